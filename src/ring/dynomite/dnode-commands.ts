@@ -1,5 +1,5 @@
-// What may be sent to a Dynomite node: it closes the connection at a command that it does not know,
-// or not in that form.
+// Checks whether a command can be sent to a Dynomite node. Dynomite closes the connection when it
+// receives an unknown command, or a known command in an unsupported form.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { CommandTable, KeyspaceCommand } from "../commands/local-commands.ts";
@@ -7,18 +7,18 @@ import { notWithDnode } from "../commands/ring-error.ts";
 import type { Member } from "../placement/member.ts";
 import { memberName } from "../placement/member.ts";
 
-/** What a buffer of Dynomite keeps for itself, and a key leaves free, in bytes. */
+/** Number of bytes in a Dynomite buffer (mbuf) that a key cannot use. */
 const BUFFER_OVERHEAD_BYTES = 65;
 
 /**
- * Longest key, in bytes, that Dynomite nodes take whose buffers have `mbufBytes`: a key must fit
- * one of them.
+ * Returns the maximum key length, in bytes, for Dynomite nodes with buffers of `mbufBytes`. A key
+ * must fit in a single buffer.
  */
 export const maxDnodeKeyBytes = (mbufBytes: number): number => mbufBytes - BUFFER_OVERHEAD_BYTES;
 
 /**
- * Throws RingletError VERSION_1_PEER for a command that `peer`, a Dynomite node, would close its
- * connection at.
+ * Throws RingletError VERSION_1_PEER if the command would make the Dynomite node `peer` close its
+ * connection.
  */
 export function requireTakenByDynomite(
   peer: Member,
@@ -29,7 +29,7 @@ export function requireTakenByDynomite(
 ): void {
   const who = memberName(peer);
   const name = wordOf(args[0]!);
-  // Dynomite gets the command as the client sent it, also where this node runs it in another form.
+  // Dynomite receives the command as the client sent it, even if this node runs it in another form.
   const command = commands.get(name)?.command;
   const { takes, unreadableWith } = command?.dynomite ?? {};
   if (command === undefined || takes === undefined)
@@ -49,17 +49,20 @@ export function requireTakenByDynomite(
   }
 }
 
-/** Options stand behind the name, the key, and what is looked for: three arguments at least. */
+/**
+ * Index of the first possible option. Options follow the command name, the key, and at least three
+ * arguments that describe the search.
+ */
 const FIRST_OPTION = 5;
 
 type Range = readonly [fewest: number, most: number, step?: number];
 
-/** The number of arguments that Redis takes. */
+/** Returns the range of argument counts that Redis accepts for a command. */
 function asHere({ arity, keys }: KeyspaceCommand["command"]): Range {
   return arity > 0 ? [arity, arity] : [-arity, Number.POSITIVE_INFINITY, keys.step];
 }
 
-/** An argument in lower case; nothing of one that is too long for a word. */
+/** Returns an argument in lower case, or "" if it is too long to be a command name or option. */
 function wordOf(argument: Uint8Array): string {
   return argument.length > MAX_WORD_BYTES ? "" : latin1(argument).toLowerCase();
 }

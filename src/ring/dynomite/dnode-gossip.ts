@@ -1,4 +1,5 @@
-// The gossip of a node's ring: whom it goes to, and over what.
+// Sets up gossip with Dynomite nodes: decides which members may receive it, and connects the Gossip
+// class to a timer and to the network.
 
 import { isAnywhere } from "../../base/host-port.ts";
 import type { Timer } from "../../base/runtime.ts";
@@ -14,11 +15,11 @@ import { Gossip } from "./gossip.ts";
 export interface GossipingRing {
   readonly gossip: Gossip;
   start(): void;
-  /** Ends the connections that gossip leaves by. */
+  /** Stops gossiping and closes the outgoing gossip connections. */
   close(): void;
 }
 
-/** Undefined where gossip is not enabled. */
+/** Creates the node's gossip. Returns undefined if gossip is not enabled. */
 export function gossipOf(
   parts: RingParts & { readonly codec: Codec },
   peers: Peers,

@@ -1,6 +1,6 @@
 /**
- * Version 1 connections in the clear, as far as the kernel does their work: it makes requests for
- * Dynomite nodes and counts their answers, and answers simple requests of peers, many at a time.
+ * Connects unencrypted dnode connections to the kernel's fast paths. The kernel builds requests for
+ * Dynomite nodes, counts their responses, and serves simple requests from peers, all in batches.
  */
 
 import type { Runtime } from "../../base/runtime.ts";
@@ -16,15 +16,15 @@ export interface DnodeKernelParts {
   readonly clock: { now(): number };
   readonly store: EmbeddedStore;
   readonly settings: Settings;
-  /** Something waits to be sent: it leaves at the end of this turn. */
+  /** Schedules a flush of pending output at the end of this event loop turn. */
   touch(): void;
 }
 
-/** Bytes that the kernel may read behind its input. */
+/** Number of bytes that the kernel may read past the end of its input. */
 const SLACK_BYTES = 64;
-/** Most bytes of input that the kernel is given at a time. */
+/** Maximum number of input bytes passed to the kernel in one call. */
 const MOST_INPUT_BYTES = 1024 * 1024;
-/** Part of maxLinkQueueBytes from which on a link is left to the host. */
+/** Fraction of maxLinkQueueBytes above which the kernel leaves a link to the host. */
 const FULL_QUEUE = 0.5;
 
 const NOTHING = { count: 0, end: 0 } as const;
@@ -32,14 +32,14 @@ const NOTHING = { count: 0, end: 0 } as const;
 export class DnodeKernel {
   readonly #parts: DnodeKernelParts;
   readonly #sessions = new Map<number, DnodeSession>();
-  /** Address of the context, 0 before the first use. */
+  /** Address of the kernel context, or 0 before the first use. */
   #context = 0;
 
   constructor(parts: DnodeKernelParts) {
     this.#parts = parts;
   }
 
-  /** A connection to a Dynomite node in this datacenter is open. */
+  /** Called when a connection to a Dynomite node in this datacenter has opened. */
   opened(session: DnodeSession): void {
     const { kernel } = this.#parts.store;
     const { link } = session;
@@ -54,12 +54,12 @@ export class DnodeKernel {
     this.#parts.touch();
   }
 
-  /** Sends the requests that the kernel has made. */
+  /** Sends the requests that the kernel has queued. */
   flushAll(): void {
     for (const session of this.#sessions.values()) this.#flush(session);
   }
 
-  /** Answers GET and SET of peers in the order in which they came. */
+  /** Serves GET and SET requests from peers, in order of arrival. */
   answerMany: AnswerMany = (input, send) => {
     const { store, clock } = this.#parts;
     const { kernel, memory } = store;
@@ -126,7 +126,10 @@ export class DnodeKernel {
     kernel.linkSettle(link, isFull ? LINK_FLAG.full : 0);
   }
 
-  /** Copies bytes to where the kernel reads; 0: it is not to read them. */
+  /**
+   * Copies bytes into the kernel's input buffer and returns their address. Returns 0 if the input
+   * is too large or there is not enough memory.
+   */
   #place(bytes: Uint8Array): number {
     if (bytes.length > MOST_INPUT_BYTES) return 0;
     const { kernel, memory } = this.#parts.store;

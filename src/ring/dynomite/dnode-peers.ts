@@ -1,5 +1,6 @@
-// Peers that speak framing version 1 alone, Dynomite nodes: what this node does for those that dial
-// it, and what becomes of members that it has dialled.
+// Configures connections with Dynomite nodes, which speak only dnode (framing version 1). Covers
+// both directions: serving peers that connect to this node, and handling dialled members that turn
+// out to be Dynomite nodes.
 
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -28,8 +29,8 @@ import type { Gossip } from "./gossip.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
 /**
- * Runs a command of a version 1 peer: the reply in RESP 2. `isForwarded`: the other racks here are
- * to get what it writes.
+ * Runs a Redis command from a dnode peer and returns the RESP2 reply. If `isForwarded` is true, the
+ * command's writes must also be replicated to the other racks of this datacenter.
  */
 export type PeerCommandHandler = (
   args: readonly Uint8Array[],
@@ -37,21 +38,21 @@ export type PeerCommandHandler = (
 ) => Uint8Array | Promise<Uint8Array>;
 
 /**
- * Runs a request of a version 1 peer in the memcached text protocol: the reply, nothing where the
- * peer wants none.
+ * Runs a memcached text protocol request from a dnode peer and returns the reply. The reply is
+ * empty if the peer asked for none.
  */
 export type PeerItemHandler = (
   request: Uint8Array,
   isForwarded: boolean,
 ) => Uint8Array | Promise<Uint8Array>;
 
-/** Who runs the requests of version 1 peers: set by who serves clients. */
+/** Handlers for requests from dnode peers. They are set by the components that serve clients. */
 export interface PeerRequestHandlers {
   onPeerCommand: PeerCommandHandler | undefined;
   onPeerItem: PeerItemHandler | undefined;
   /**
-   * Has the server that has all the data run any of them, in the protocol of that; undefined: there
-   * is none.
+   * Forwards any request, in the backend's own protocol, to a backend that holds all the data.
+   * Undefined if the node has no such backend.
    */
   onPassedRequest: ((request: Uint8Array) => Promise<Uint8Array>) | undefined;
 }
@@ -60,25 +61,25 @@ export interface DnodeParts {
   readonly codec: Codec;
   readonly settings: Settings;
   /**
-   * The cluster secret; a peer of version 1 cannot prove that it knows it, and is served where
-   * there is one only if it encrypts.
+   * The cluster secret. A dnode peer cannot prove that it knows the secret, so a node that has a
+   * secret serves only peers that encrypt their connections.
    */
   readonly secret: string | undefined;
-  /** What decrypts connections of such peers; undefined: those that are encrypted are closed. */
+  /** Keys for decrypting dnode connections. If undefined, encrypted connections are closed. */
   readonly security: PeerSecurity | undefined;
   readonly keptBy: StorageKind;
-  /** Takes what such peers tell of the members; undefined: nobody does. */
+  /** Receives the gossip that dnode peers send. Undefined if gossip is disabled. */
   readonly gossip: Gossip | undefined;
   readonly heartbeats: () => Heartbeats;
   readonly handlers: PeerRequestHandlers;
   readonly kernel: DnodeKernel;
 }
 
-/** How connections of version 1 peers are served. */
+/** Returns the options for serving incoming dnode connections. */
 export function servedDnode(parts: DnodeParts): ServedConnectionsOptions {
   const { codec, settings, secret, security, keptBy, gossip, heartbeats, handlers, kernel } = parts;
   const isSecured = secret !== undefined || settings.get("requireEncryption");
-  // Who can encrypt for the key of this node is one of those who were given it.
+  // A peer that can encrypt for this node's key must have been given that key, so it is trusted.
   const isOpen = security !== undefined || !isSecured;
   const mustEncrypt = isSecured || security?.option === "all";
   const payload = { node: "either", server: "redis", memcached: "memcached" } as const;
@@ -111,7 +112,7 @@ export function servedDnode(parts: DnodeParts): ServedConnectionsOptions {
   };
 }
 
-/** Arrays, and PING, which is the one inline command between nodes. */
+/** Returns true for a RESP array or for PING, the only inline command that nodes send. */
 function isRedisRequest([first = 0, second = 0]: Uint8Array): boolean {
   return first === ASTERISK || ((first | CASE) === SMALL_P && (second | CASE) === SMALL_I);
 }
@@ -134,21 +135,26 @@ export interface DialledParts {
   readonly codec: Codec;
   readonly settings: Settings;
   readonly secret: string | undefined;
-  /** What encrypts for them; undefined: nothing does. */
+  /**
+   * Keys for encrypting connections to Dynomite nodes. Undefined if encryption is not configured.
+   */
   readonly security: PeerSecurity | undefined;
   readonly log: Logger;
   readonly peers: Peers;
   readonly catchingUp: CatchingUp;
   readonly readiness: Readiness;
-  /** The kernel works for such members where its table holds this node's keys. */
+  /** Where the keys are stored. The kernel's fast paths apply only if the kernel stores them. */
   readonly keptBy: StorageKind;
   readonly kernel: DnodeKernel;
 }
 
-/** Most racks that a datacenter with a Dynomite node may have: it keeps three answers. */
+/**
+ * Maximum number of racks in a datacenter that has a Dynomite node. Dynomite has space for only
+ * three responses per request.
+ */
 const MAX_RACKS_OF_C = 3;
 
-/** What becomes of members that show themselves to be Dynomite nodes. */
+/** Returns the callbacks that handle dialled members that turn out to be Dynomite nodes. */
 export function dialledDnode(parts: DialledParts): DnodePeers {
   const { ring, runtime, codec, settings, secret, security, keptBy } = parts;
   const { log, peers, catchingUp, readiness, kernel } = parts;

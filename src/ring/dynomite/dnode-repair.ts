@@ -1,6 +1,6 @@
-// Repair of replicas that a read has found to differ where a Dynomite node is among them. It has no
-// stamps, so it is repaired only to a value that a majority of the configured replicas holds, and
-// only while it holds what it was seen to hold.
+// Read repair for replica sets that include a Dynomite node. Dynomite has no stamps, so a replica
+// is repaired only to a value that a majority of the configured replicas holds, and only if the
+// replica's value has not changed since it was read.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { DynomiteFacts } from "../../store/commands/other-engines.ts";
@@ -13,46 +13,49 @@ import { isMajority } from "../quorum/levels.ts";
 export interface DnodeRepairParts {
   readonly context: RingContext;
   isDynomite(member: Member): boolean;
-  /** The reply of one replica to a read. Rejects where it has none. */
+  /** Sends a read to one replica and returns its reply. Rejects if the replica does not reply. */
   ask(member: Member, command: ReplicaCommand): Promise<Uint8Array>;
-  /** Gives a Dynomite node a command. */
+  /** Sends a command to a Dynomite node. */
   send(member: Member, args: readonly Uint8Array[], deadline: number): Promise<Uint8Array>;
   /**
-   * Runs a write in this node's own copy alone, no other write of its key in between, where
-   * `isStill` says so then.
+   * Runs a write on the local copy only, provided that `isStill` resolves to true. No other write
+   * to the key runs between the check and the write.
    */
   adopt(command: ReplicaCommand, isStill: () => Promise<boolean>): Promise<void>;
 }
 
 /**
- * How long after a read has found replicas to differ they are looked at again, in ms: what is on
- * its way has arrived then. Only those that hold the same as before are repaired.
+ * Delay in ms before replicas that differed are read again, which lets writes in flight arrive.
+ * Only replicas whose value is unchanged at the second read are repaired.
  */
 const SETTLED_MS = 1000;
-/** Keys that wait for that look; what is found beyond them is left to a later read. */
+/**
+ * Maximum number of pending second reads. Further differences are left for a later read to find.
+ */
 const MAX_LOOKS = 1024;
 
-/** What one replica has answered to a read; undefined: nothing, or an error. */
+/** The value that one replica returned. Undefined if it did not reply or returned an error. */
 type Held = string | undefined;
 
 /**
- * What a replica holds, as the text that a script compares and sets: "v" and the value, or "n" for
- * none.
+ * Marks a missing value. The repair script compares and sets values in an encoded form: "v"
+ * followed by the value, or "n" if there is no value.
  */
 const NONE = "n";
 
 /**
- * What brings a replica to the value that the others have: a fact of the read that has found it.
+ * The command templates that set or remove a value during repair. They are part of the definition
+ * of the read command that found the difference.
  */
 type Repair = NonNullable<DynomiteFacts["repair"]>;
 
-/** The words of one of the two commands. */
+/** Splits a `set` or `unset` template into words, keeping the bracketed part only if `expires`. */
 const wordsOf = (command: string, expires: boolean): string[] =>
   command.replace(/ \[(.*)\]/, expires ? " $1" : "").split(" ");
 
 /**
- * What stands for something in them, in a script: ARGV has what is held as it was seen, what is to
- * be held, the time to live, and `arg`.
+ * Lua expressions for the placeholders in a template. ARGV holds the value that was read, the
+ * desired value, the time to live, and `arg`.
  */
 const IN_SCRIPT: Readonly<Record<string, string>> = {
   key: "KEYS[1]",
@@ -66,8 +69,8 @@ function call(words: readonly string[]): string {
 }
 
 /**
- * Repairs a server that still holds what it was seen to hold. A reply of 0 or 1 says whether there
- * is something.
+ * Returns a compare-and-set script that repairs a server if it still holds the value that was read.
+ * For reads that reply with 0 or 1, the script treats 0 as a missing value.
  */
 export function repairScript(read: string, { set, unset }: Repair): string {
   return `local held = redis.call('${read.toUpperCase()}', KEYS[1], unpack(ARGV, 4))
@@ -90,7 +93,7 @@ return 1`;
 
 export class DnodeRepair {
   readonly #parts: DnodeRepairParts;
-  /** What waits for its look, by what was asked. */
+  /** The read commands, as text, that are waiting for their second read. */
   readonly #looks = new Set<string>();
 
   constructor(parts: DnodeRepairParts) {
@@ -98,8 +101,8 @@ export class DnodeRepair {
   }
 
   /**
-   * Looks, when all replicas have answered a read, whether they differ. `replies` is in the order
-   * of `members`.
+   * Waits for all replies to a read, and schedules a repair if they differ. `replies` must be in
+   * the same order as `members`.
    */
   consider(
     command: ReplicaCommand,
@@ -142,13 +145,16 @@ export class DnodeRepair {
         );
       };
       void look()
-        // A replica that is gone is looked at by the next read that finds it.
+        // Ignore failures. An unreachable replica is checked by the next read that reaches it.
         .catch(() => {})
         .finally(() => this.#looks.delete(asked));
     });
   }
 
-  /** The time to live of the key, in ms, "0" for none; undefined: the key is not there any more. */
+  /**
+   * Returns the key's time to live in ms, "0" if it has no expiry, or undefined if the key no
+   * longer exists.
+   */
   async #ttlAt(member: Member, command: ReplicaCommand): Promise<string | undefined> {
     const { commands } = this.#parts.context;
     const found = commands.get("pttl")!;
@@ -176,8 +182,8 @@ export class DnodeRepair {
       await send(member, args, command.deadline);
       return;
     }
-    // Members of our kind have stamps, and settle it among themselves; one that is alone among
-    // Dynomite nodes cannot.
+    // Ringlet members repair each other by comparing stamps. This repair is needed only if this
+    // node is the only Ringlet replica of the key.
     const isAlone = [...seen.keys()].every((other) => other === member || isDynomite(other));
     if (member !== context.port.topology.self || !isAlone) return;
     const value = wanted === NONE ? NOTHING : fromLatin1(wanted.slice(1));
@@ -191,12 +197,12 @@ export class DnodeRepair {
   }
 }
 
-/** Whether a replica held the same at both looks, and another value than the one that is wanted. */
+/** Returns true if a replica had the same value at both reads and that value is not `wanted`. */
 function isLeft(before: Held, now: Held, wanted: string): boolean {
   return now !== undefined && now === before && now !== wanted;
 }
 
-/** What a majority of all replicas holds, if one value is. */
+/** Returns the value that a majority of all replicas holds, or undefined if there is none. */
 function majorityValue(held: readonly Held[]): string | undefined {
   const isWidelyHeld = (one: Held) =>
     isMajority(held.filter((other) => other === one).length, held.length);
@@ -208,7 +214,7 @@ async function heldBy(replies: readonly Promise<Uint8Array>[]): Promise<Held[]> 
   return settled.map((one) => (one.status === "fulfilled" ? heldIn(one.value) : undefined));
 }
 
-/** The value in a reply of RESP 2 to one of these reads. */
+/** Extracts the encoded value from the RESP2 reply to a repairable read. */
 function heldIn(reply: Uint8Array): Held {
   const text = textOf(reply);
   if (text === "$-1\r\n" || text === ":0\r\n") return NONE;

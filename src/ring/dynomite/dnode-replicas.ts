@@ -1,6 +1,7 @@
-// Commands on keys that a Dynomite node holds a replica of. It gets the client's command, as
-// Dynomite would send it, and its reply counts towards the quorum; nodes of ours get what the
-// command has changed, with its stamp. A quorum has answered when so many replies are the same.
+// Coordinates commands on keys that have a replica on a Dynomite node. The Dynomite node receives
+// the client's command, as it would from another Dynomite node, and its reply counts towards the
+// quorum. Ringlet replicas receive the command's effects with their stamp. A quorum is reached when
+// enough replies are equal.
 
 import { RingletError } from "../../base/errors.ts";
 import { isBlind, isRemoval } from "../commands/blind-writes.ts";
@@ -22,7 +23,7 @@ import { agreed, inProtocol } from "./dnode-replies.ts";
 export class DnodeReplicas implements DynomiteReplicas {
   readonly #context: RingContext;
   readonly #own: OwnCopy;
-  /** Writes of a key leave for the others in the order in which this node's own copy took them. */
+  /** Ensures that writes to a key are sent to other replicas in the order they ran locally. */
   readonly #order = new KeyOrder();
   readonly #repair: DnodeRepair;
 
@@ -42,8 +43,8 @@ export class DnodeReplicas implements DynomiteReplicas {
   }
 
   /**
-   * Whether a member holds a replica that is known to be a Dynomite node, up or down; for a read,
-   * in this datacenter.
+   * Returns true if any replica is known to be a Dynomite node, whether it is up or down. For
+   * reads, only replicas in this datacenter are considered.
    */
   concerns({ local, remote }: ReplicaSet, writes: boolean): boolean {
     return (writes ? [...local, ...remote.flat()] : local).some((member) =>
@@ -51,15 +52,15 @@ export class DnodeReplicas implements DynomiteReplicas {
     );
   }
 
-  /** Whether a replica in this datacenter is one of ours, and can be reached. */
+  /** Returns true if a Ringlet replica in this datacenter is reachable. */
   hasOurs({ local }: ReplicaSet): boolean {
     const { port } = this.#context;
     return local.some((member) => !this.#isDynomite(member) && port.isUp(member));
   }
 
   /**
-   * Throws RingletError VERSION_1_PEER, with the reason, for a command that such replicas cannot be
-   * given.
+   * Throws RingletError VERSION_1_PEER, with the reason, if the command cannot be sent to Dynomite
+   * replicas.
    */
   require({ args, keys, set, options }: ReplicaCommand): void {
     const peer = [...set.local, ...set.remote.flat()].find((member) => this.#isDynomite(member))!;
@@ -71,18 +72,18 @@ export class DnodeReplicas implements DynomiteReplicas {
     requireTakenByDynomite(peer, this.#context.commands, args, keys, dnodeKeyBytes);
   }
 
-  /** Throws QuorumFailure. */
+  /** Runs a read at the command's consistency level. Throws QuorumFailure. */
   async read(command: ReplicaCommand): Promise<Uint8Array> {
     this.require(command);
     const { found, set, options } = command;
     const { self } = this.#context.port.topology;
     const need = this.#requireReach(command);
-    // Two replicas give walks cursors of their own.
+    // Cursors and random results differ between replicas, so such commands read only one replica.
     const isOfOne = found.command.cursor !== undefined || found.command.dynomite?.isRandom;
     if (options.level === "DC_ONE" || isOfOne) {
       return inProtocol(await this.#readOne(command), command);
     }
-    // This node's own reply comes first: where no two agree, it is the one.
+    // Ask this node first, so that its reply is used if no two replicas agree.
     const others = set.local.filter((member) => member !== self);
     const order = set.local.includes(self) ? [self, ...others] : others;
     const replies = order.map((member) => this.#ask(member, command));
@@ -90,7 +91,7 @@ export class DnodeReplicas implements DynomiteReplicas {
     return inProtocol(await agreed(command, replies, need), command);
   }
 
-  /** Runs a write here, where this node is a replica, and at all others. Throws QuorumFailure. */
+  /** Runs a write on all replicas, including this node if it is a replica. Throws QuorumFailure. */
   async write(command: ReplicaCommand): Promise<Uint8Array> {
     this.require(command);
     const { found, args, set, options } = command;
@@ -114,8 +115,8 @@ export class DnodeReplicas implements DynomiteReplicas {
   }
 
   /**
-   * Sends a write to all other replicas: what those of this datacenter answer, this node's own
-   * reply first.
+   * Sends a write to all other replicas. Returns the replies of the replicas in this datacenter,
+   * starting with the local reply.
    */
   #sendAll(
     command: ReplicaCommand,
@@ -132,8 +133,8 @@ export class DnodeReplicas implements DynomiteReplicas {
   }
 
   /**
-   * Throws QuorumFailure when fewer replicas can be reached than the level needs; returns how many
-   * that are.
+   * Returns the number of replicas that the consistency level requires. Throws QuorumFailure if
+   * fewer are reachable.
    */
   #requireReach({ set, options }: ReplicaCommand): number {
     const { port } = this.#context;
@@ -165,7 +166,7 @@ export class DnodeReplicas implements DynomiteReplicas {
     throw last;
   }
 
-  /** The reply of one replica to a read. Rejects where it has none. */
+  /** Sends a read to one replica and returns its reply. Rejects if the replica does not reply. */
   async #ask(member: Member, command: ReplicaCommand): Promise<Uint8Array> {
     const { port, runtime } = this.#context;
     const { args, deadline } = command;
@@ -189,9 +190,9 @@ export class DnodeReplicas implements DynomiteReplicas {
   }
 
   /**
-   * Gives what a command has changed to other replicas of ours: each resolves to the command's
-   * reply when that has it. Where one holds something newer, a blind write is run once more, so
-   * that all get it with a newer stamp.
+   * Sends a command's effects to other Ringlet replicas. Returns one promise per replica, which
+   * resolves to the command's reply once that replica has acknowledged the write. If a replica has
+   * a newer value, a blind write is run again, so that all replicas receive it with a newer stamp.
    */
   #give(members: readonly Member[], own: Run<Uint8Array>, command: ReplicaCommand) {
     const { found, args } = command;
@@ -228,7 +229,7 @@ export class DnodeReplicas implements DynomiteReplicas {
     return outcomes.some(({ stale }) => stale) ? "stale" : "failed";
   }
 
-  /** Has the newest that other replicas of ours hold in this node's own copy. */
+  /** Updates the local copy with the newest values that the other Ringlet replicas hold. */
   async #readAmong(members: readonly Member[], { keys, deadline }: ReplicaCommand): Promise<void> {
     const { port } = this.#context;
     const among = members.filter((member) => port.isUp(member));
@@ -247,14 +248,14 @@ export class DnodeReplicas implements DynomiteReplicas {
   }
 
   /**
-   * Sends a write to one node of each other datacenter, which gives it to the other racks there;
-   * nobody waits for that.
+   * Sends a write to one node in each remote datacenter, which relays it to the other racks there.
+   * Does not wait for responses.
    */
   #spread(command: ReplicaCommand, own: Run<Uint8Array> | undefined): void {
     for (const replicas of command.set.remote) {
       const reached = replicas.filter((member) => this.#isReached(member));
-      // One of Dynomite gives it to all racks that it has dialled; one of ours only to those that
-      // are ours.
+      // A Dynomite node relays to every rack that it has dialled, but a Ringlet node relays only to
+      // Ringlet members.
       const ofC = reached.filter((member) => this.#isDynomite(member));
       const isMixed = ofC.length < reached.length && own !== undefined;
       const { port } = this.#context;
@@ -271,13 +272,15 @@ export class DnodeReplicas implements DynomiteReplicas {
     }
   }
 
-  /** Whether a Dynomite node that spreads a command would lose it on the way to the others. */
+  /** Returns true if a command is so large that a Dynomite node would lose it while relaying it. */
   #isLostBehind({ args }: ReplicaCommand): boolean {
     const bytes = args.reduce((sum, { length }) => sum + length, 0);
     return bytes > this.#context.port.maxRelayedBytes;
   }
 
-  /** Gives a write to each replica of another datacenter, so that none of them has to spread it. */
+  /**
+   * Sends a write directly to every replica in a remote datacenter, so that none has to relay it.
+   */
   #giveEach(
     replicas: readonly Member[],
     command: ReplicaCommand,
@@ -291,8 +294,8 @@ export class DnodeReplicas implements DynomiteReplicas {
   }
 
   /**
-   * Has the first of some Dynomite nodes that takes a write spread it; what one may have run,
-   * another gets where that is harmless.
+   * Asks the first Dynomite node that accepts a write to relay it. If a node may already have run
+   * the write, the next node is tried only if running the write twice is harmless.
    */
   async #forward(members: readonly Member[], command: ReplicaCommand): Promise<void> {
     const { found, args } = command;
@@ -308,7 +311,7 @@ export class DnodeReplicas implements DynomiteReplicas {
     }
   }
 
-  /** Gives a command to the Dynomite nodes among replicas, whatever they answer. */
+  /** Sends a command to the Dynomite replicas in `local` and ignores their replies. */
   give({ local }: ReplicaSet, args: readonly Uint8Array[], deadline: number): void {
     const { port } = this.#context;
     for (const member of local) {

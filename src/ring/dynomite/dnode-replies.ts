@@ -1,5 +1,5 @@
-// Replies of the replicas of a key that a Dynomite node is among: compared as it does, since they
-// have no stamps there.
+// Compares the replies from a replica set that includes a Dynomite node. Dynomite has no stamps, so
+// the replies are compared by content, as Dynomite itself does.
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { concat } from "../../codec/concat.ts";
@@ -9,9 +9,11 @@ import type { ConsistencyLevel } from "../quorum/levels.ts";
 import { QuorumFailure } from "../quorum/quorum.ts";
 
 /**
- * The first reply that so many replicas give. Where all have answered and no so many agree: at
- * DC_QUORUM the first that came, if enough did answer; where there are only errors, the first of
- * them. Throws QuorumFailure.
+ * Resolves to the first reply on which `need` replicas agree. If all replicas have responded
+ * without such agreement:
+ * - At DC_QUORUM, resolves to the earliest successful reply, if there were at least `need`.
+ * - If all replies were errors, resolves to the first error.
+ * - Otherwise, rejects with QuorumFailure.
  */
 export function agreed(
   { found, options }: ReplicaCommand,
@@ -47,7 +49,10 @@ export function agreed(
   });
 }
 
-/** The same array with its items in an order that depends on nothing but them. */
+/**
+ * Sorts the items of an array reply, in groups of `together`, so that replies that differ only in
+ * order compare as equal.
+ */
 function inOrder(reply: Uint8Array, together: number): Uint8Array {
   if (reply[0] !== STAR) return reply;
   const items = itemsOf(reply);
@@ -68,7 +73,10 @@ const STAR = 42;
 const NULL = new TextEncoder().encode("$-1\r\n");
 const NULL_3 = new TextEncoder().encode("_\r\n");
 
-/** A reply of RESP 2 in the client's protocol, as far as the commands of Dynomite need it. */
+/**
+ * Converts a RESP2 reply to the client's protocol. Handles only the conversions that Dynomite's
+ * commands need.
+ */
 export function inProtocol(reply: Uint8Array, { found, options }: ReplicaCommand): Uint8Array {
   if (options.protocol === 2) return reply;
   if (areEqualBytes(reply, NULL)) return NULL_3;

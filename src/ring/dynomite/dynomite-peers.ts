@@ -1,6 +1,6 @@
 /**
- * What a member needs to speak with Dynomite nodes. Runtimes that reach none leave it out, and so
- * do their bundles.
+ * Collects the components that a member needs to communicate with Dynomite nodes. Runtimes that
+ * cannot reach Dynomite nodes do not import this module, which keeps it out of their bundles.
  */
 import type { Codec } from "../../codec/codec.ts";
 import { HubConnections, type MakeHubConnections } from "../../link/dnode/hub-connections.ts";
@@ -9,7 +9,7 @@ import { dialledDnode, servedDnode } from "./dnode-peers.ts";
 
 const connections: MakeHubConnections = (options, hub) => new HubConnections(options, hub);
 
-/** `codec`: whole, since such nodes have ciphers of their own. */
+/** `codec` must be the full codec, because Dynomite nodes use their own ciphers. */
 export const dynomitePeers = (codec: Codec) => ({
   codec,
   connections,

@@ -1,8 +1,8 @@
 /**
- * Gossip with the Dynomite nodes: what this node tells them of the members, and what it takes from
- * what they tell. They may say where a member of their kind has moved to, and how it is; who is a
- * member, and where its tokens are, is configured. Members of our kind gossip with nobody: their
- * sessions tell.
+ * Exchanges gossip about the cluster's members with Dynomite nodes. Incoming gossip can update the
+ * address and state of a Dynomite member. It never changes the membership or the tokens, which come
+ * from the configuration. Ringlet members do not gossip with each other, because their sessions
+ * provide the same information.
  */
 
 import type { Logger } from "../../base/logger.ts";
@@ -29,35 +29,35 @@ export interface GossipParts {
   readonly runtime: Pick<Runtime, "now" | "randomBytes">;
   readonly log: Logger;
   readonly intervalMs: number;
-  /** How far ahead of this node's a clock may be, in ms. */
+  /** Maximum time by which another node's clock may be ahead of the local clock, in ms. */
   readonly maxAheadMs: () => number;
-  /** Longest text, in bytes. */
+  /** Maximum size of a gossip message, in bytes. */
   readonly maxTextBytes: number;
-  /** Sends a text to a Dynomite node. */
+  /** Sends a gossip message to a Dynomite node. */
   send(text: Uint8Array, to: Member): void;
-  /** Dials a member at another address from now on. */
+  /** Called when a member's address has changed, so that future dials use the new address. */
   moved(member: Member): void;
 }
 
-/** A member that has not been heard of for so many intervals is told to be down. */
+/** Number of gossip intervals without news of a member after which it is reported as down. */
 const SILENT_INTERVALS = 40;
 
 /**
- * How long a member is looked for at one address, in ms: several dials, and the time that one takes
- * to show what it is.
+ * Time in ms for which a member is dialled at one address before the other address is tried. It
+ * covers several dials, plus the time needed to detect the member's protocol.
  */
 const LOOKED_FOR_MS = 15_000;
 
-/** What has been told of a Dynomite member last. */
+/** The latest gossip received about a Dynomite member. */
 type Told = Pick<GossipRecord, "timestamp" | "state" | "host">;
 
 export class Gossip {
   readonly #parts: GossipParts;
   readonly #said: RepeatedLog;
   readonly #told = new Map<Member, Told>();
-  /** Where the members were configured to be. */
+  /** The configured address of each member. */
   readonly #configured: ReadonlyMap<Member, PeerAddress>;
-  /** When a member was looked for elsewhere last, in ms since the epoch. */
+  /** Time of each member's last address change, in ms since the epoch. */
   readonly #movedAt = new Map<Member, number>();
   #isJoining: boolean;
   #isPaused = false;
@@ -70,36 +70,42 @@ export class Gossip {
     this.#isJoining = members.length > 1;
   }
 
-  /** Whether nobody in the ring has been heard of yet. */
+  /** True until this node has heard from any other member. */
   get isJoining(): boolean {
     return this.#isJoining;
   }
 
-  /** The state that a member was told to be in; undefined: nothing was told. */
+  /** Returns a member's state according to gossip, or undefined if no gossip has mentioned it. */
   stateOf(member: Member): string | undefined {
     const told = this.#told.get(member);
     return told && GOSSIP_STATES[told.state as keyof typeof GOSSIP_STATES];
   }
 
   /**
-   * An operator has taken the node out of service, or back: meanwhile it tells nothing, as in
-   * Dynomite.
+   * Pauses or resumes gossip when an operator takes the node out of service or returns it. As in
+   * Dynomite, a paused node sends no gossip.
    */
   pause(isPaused: boolean): void {
     this.#isPaused = isPaused;
   }
 
-  /** A session with a member of our kind has opened. */
+  /** Called when a session with a Ringlet member has opened. */
   heard(): void {
     this.#isJoining = false;
   }
 
-  /** A Dynomite node is linked: it may wait to hear of anybody. */
+  /**
+   * Called when a link to a Dynomite node has opened. Sends gossip immediately, because that node
+   * may be waiting to hear from another member.
+   */
   linked(member: Member): void {
     if (!this.#isPaused) this.#sendTo(member);
   }
 
-  /** Takes what a Dynomite node has sent; false: it is no gossip, and nothing of it was taken. */
+  /**
+   * Processes a message from a Dynomite node. Returns false, without applying any part of the
+   * message, if it is not valid gossip.
+   */
   received(text: Uint8Array): boolean {
     const records = readGossip(text);
     if (records === undefined) return false;
@@ -108,7 +114,7 @@ export class Gossip {
     return true;
   }
 
-  /** What is to be done once an interval. */
+  /** Runs one round of gossip. Called once per interval. */
   tick(): void {
     const { peers, runtime } = this.#parts;
     for (const { member } of peers.all) {
@@ -120,8 +126,8 @@ export class Gossip {
     const [random = 0] = runtime.randomBytes(1);
     const told = this.#isJoining ? linked : linked.slice(random % linked.length).slice(0, 1);
     for (const { member } of told) this.#sendTo(member);
-    // A Dynomite node that has heard of nobody answers nothing, and is not known to be one before
-    // it answers.
+    // Also gossip to unreachable members. A Dynomite node does not respond until it has heard of
+    // another node, and it cannot be identified as a Dynomite node until it responds.
     for (const { member } of peers.all) if (!peers.isReached(member)) this.#sendTo(member);
   }
 
@@ -149,8 +155,8 @@ export class Gossip {
   }
 
   /**
-   * A member that cannot be reached where it was is looked for where gossip says that it is and, as
-   * what is told may be wrong, in turn where it was configured to be.
+   * Switches the address of an unreachable member. Gossip can be wrong, so the node alternates
+   * between the gossiped address and the configured address.
    */
   #move(member: Member): void {
     const { peers, runtime, log, moved } = this.#parts;
@@ -178,8 +184,8 @@ export class Gossip {
   }
 
   /**
-   * All other members that can be told of. Which come first changes from time to time: there may
-   * not be room for all.
+   * Returns the gossip records of all other members that can be reported. The list starts at a
+   * random member, because a message may not have space for all records.
    */
   #others(): GossipRecord[] {
     const { peers, runtime } = this.#parts;
@@ -203,8 +209,8 @@ export class Gossip {
   }
 
   /**
-   * Undefined for a member whose address a Dynomite node would take for another one than it knows:
-   * it compares numbers.
+   * Returns the gossip record of a peer. Returns undefined if only its host name is known, because
+   * Dynomite compares numeric addresses and would treat the name as a different address.
    */
   #recordOf({ member, session, isDynomite }: Peer): GossipRecord | undefined {
     const told = isDynomite || session === undefined ? this.#told.get(member) : undefined;
@@ -225,7 +231,7 @@ export class Gossip {
   }
 }
 
-/** An address of version 4, and no name. */
+/** Matches an IPv4 address, as opposed to a host name. */
 const NUMBERS = /^\d+\.\d+\.\d+\.\d+$/;
 
 function placeOf({ datacenter, rack, firstToken }: Member) {

@@ -1,12 +1,15 @@
 /**
- * Heartbeats of members that speak dnode: frames of gossip with the sender's address as
- * `host:port`, as the nodes of dynomite-engine send them. They show that a member lives, and
- * GOSSIP_SHUTDOWN that it goes. Such a node takes only those for alive that it hears, too: so each
- * heartbeat is answered with one. Dynomite itself sends none, and would crash if a GOSSIP_SYN with
- * an address came: so nobody is sent one who has not begun, and then in a type that it passes over.
+ * Handles heartbeats from dnode members. A heartbeat is a gossip frame that contains the sender's
+ * address as `host:port`. Nodes of dynomite-engine send heartbeats to show that they are alive, and
+ * GOSSIP_SHUTDOWN when they shut down. They consider a peer alive only if they hear from it, so
+ * this node replies to each heartbeat.
  *
- * Such a node also takes a REQ for that of a client, and has all racks run it: it gets REQ_FORWARD
- * in its place.
+ * Dynomite itself sends no heartbeats, and would crash on a GOSSIP_SYN that contains an address.
+ * This node therefore never sends the first heartbeat, and replies with a frame type that Dynomite
+ * ignores.
+ *
+ * A dynomite-engine node also treats a REQ as a client request and runs it on all racks, so members
+ * that send heartbeats receive REQ_FORWARD instead.
  */
 import { formatHostPort, type HostPort, isAnywhere, parseHostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -24,19 +27,22 @@ export interface HeartbeatsParts {
   readonly peers: Peers;
   readonly runtime: Pick<Runtime, "monotonic" | "now">;
   readonly log: Logger;
-  /** Ends the connection with a member, and does not dial it for so many ms. */
+  /** Closes the connection to a member and does not dial it again for `ms` milliseconds. */
   readonly rest: (member: Member, ms: number) => void;
-  /** Dials a member now. */
+  /** Dials a member immediately. */
   readonly dial: (member: Member) => void;
 }
 
-/** How long a member that has said that it goes is left alone, in ms, unless it is heard again. */
+/**
+ * Time in ms for which a member is not dialled after it announced its shutdown. A new heartbeat
+ * ends the wait.
+ */
 const GONE_MS = 30_000;
-/** A member is dead when its silence is so surprising: after 18 times the usual time. */
+/** Phi accrual threshold at which a member is dead: a silence of about 18 usual intervals. */
 const DEAD_PHI = 8;
-/** Heartbeats are not expected more often than this, in ms. */
+/** Lower bound for the expected interval between heartbeats, in ms. */
 const SHORTEST_MS = 1000;
-/** Longest address, in bytes: a host name, a colon and a port. */
+/** Maximum length of an address (host name, colon and port), in bytes. */
 const MAX_ADDRESS_BYTES = 255 + 6;
 
 interface Heard {
@@ -45,7 +51,7 @@ interface Heard {
   since: number;
   reason: string;
   heardAt: number;
-  /** Undefined until it is known how often it speaks. */
+  /** The member's failure detector. Undefined until its heartbeat interval is known. */
   phi: Phi | undefined;
 }
 
@@ -65,7 +71,7 @@ export class Heartbeats {
     });
   }
 
-  /** Takes gossip of a frame of this type; false: it is no heartbeat. */
+  /** Processes a gossip frame of the given type. Returns false if the frame is not a heartbeat. */
   received(text: Uint8Array, type: number): boolean {
     const address = addressIn(text);
     if (address === undefined) return false;
@@ -76,21 +82,21 @@ export class Heartbeats {
       this.#said.say(`heartbeat ${address}`, "unknown", words);
       return true;
     }
-    // What a session tells is proven, and newer.
+    // Prefer an open session, whose information is verified and more recent.
     if (peers.isUp(member)) return true;
     if (type === DNODE_TYPE.gossipShutdown) this.#goes(member);
     else this.#lives(member, type);
     return true;
   }
 
-  /** Whether a member has ever sent one. */
+  /** Returns true if the member has ever sent a heartbeat. */
   knows(member: Member): boolean {
     return this.#heard.has(member);
   }
 
   /**
-   * What is known of a member by its heartbeats; undefined: there are none, or its session tells
-   * more.
+   * Returns a member's health according to its heartbeats. Returns undefined if the member has sent
+   * none, or if it has an open session, which gives better information.
    */
   find(member: Member): Finding | undefined {
     const heard = this.#heard.get(member);
@@ -99,12 +105,12 @@ export class Heartbeats {
     return { health, since, reason, phi: phi?.at(this.#parts.runtime.monotonic()) ?? 0 };
   }
 
-  /** Whether a member is silent though its connection may be open. */
+  /** Returns true if a member's heartbeats have stopped, even if its connection is still open. */
   isDoubted(member: Member): boolean {
     return this.find(member)?.health === "dead";
   }
 
-  /** To be called every now and then. */
+  /** Marks members whose heartbeats have stopped as dead. Must be called periodically. */
   tick(): void {
     const now = this.#parts.runtime.monotonic();
     for (const heard of this.#heard.values()) {
@@ -114,7 +120,7 @@ export class Heartbeats {
     }
   }
 
-  /** This node goes: those that expect heartbeats are told. */
+  /** Notifies the members that expect heartbeats that this node is shutting down. */
   close(): void {
     for (const { member, health } of this.#heard.values()) {
       if (health !== "left") this.#tell(member, DNODE_TYPE.gossipShutdown);
@@ -144,7 +150,7 @@ export class Heartbeats {
     const wasAway = heard.health !== "alive";
     this.#become(heard, "alive", "it sends heartbeats");
     if (wasAway && !peers.isReached(member)) dial(member);
-    // An answer is answered by nobody.
+    // Reply only to GOSSIP_SYN. An acknowledgement is never acknowledged.
     if (type === DNODE_TYPE.gossipSyn) this.#tell(member, DNODE_TYPE.gossipAck);
   }
 
@@ -184,7 +190,7 @@ export class Heartbeats {
   }
 }
 
-/** The address that a text is, as members have theirs; undefined: it is none. */
+/** Parses a heartbeat's text as a normalized address. Returns undefined if it is not an address. */
 function addressIn(text: Uint8Array): string | undefined {
   if (text.length > MAX_ADDRESS_BYTES) return undefined;
   const address = parseHostPort(new TextDecoder().decode(text).trim());

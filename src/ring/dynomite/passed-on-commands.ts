@@ -1,6 +1,6 @@
-// Commands of Dynomite's clients that the server behind a node runs as they came. The other nodes
-// cannot be told what such a command changes as a value with a stamp, or the command is about the
-// server itself.
+// Identifies the commands of Dynomite's clients that are forwarded to the backend unchanged. Either
+// the effects of such a command cannot be replicated as stamped values, or the command concerns the
+// backend itself.
 
 import { COMMANDS_ABOUT_SERVERS } from "../../base/generated/commands.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -12,10 +12,10 @@ export interface PassedOnCommand {
   readonly keys: readonly Uint8Array[];
 }
 
-/** Longest name of a command. */
+/** Maximum length of a command name, in bytes. */
 const MAX_NAME_BYTES = 64;
 
-/** What is known of such a command; undefined for all others. */
+/** Returns the metadata of a command that is forwarded unchanged, or undefined for any other. */
 export function passedOnCommand(
   commands: CommandTable,
   args: readonly Uint8Array[],

@@ -1,13 +1,14 @@
-// Commands of version 1 peers: a Dynomite node sends what its client has sent, and this node does
-// what Dynomite would do with it.
+// Runs commands from dnode peers. A Dynomite node forwards its client's command, and this node
+// handles the command as Dynomite would.
 //
-// REQ: this node alone runs it, since the peer asks the other replicas itself. What it writes gets
-// its stamp here. REQ_FORWARD: the peer is in another datacenter, and sends it to no other node of
-// this one: what it writes goes on to the other racks, and to no other datacenter.
+// - REQ: The command runs only on this node, because the peer contacts the other replicas itself.
+//   Writes are stamped here.
+// - REQ_FORWARD: The peer is in another datacenter and sends the command to no other node in this
+//   datacenter. Writes are replicated to the other local racks, but not to other datacenters.
 //
-// Commands with no rule here (passed-on-commands.ts) go to a server behind this node as they came.
-// What they change of the keys that they name gets its stamp at once: found later, it would be
-// newer than what has been written since.
+// Commands that have no replication rule (see passed-on-commands.ts) are forwarded to the backend
+// unchanged. The keys that they name and change are stamped immediately. If such a change were only
+// detected later, its stamp would be newer than writes that actually followed it.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -32,8 +33,8 @@ import type { ServerKeys } from "../server-interfaces.ts";
 import { passedOnCommand } from "./passed-on-commands.ts";
 
 /**
- * What commands of version 1 peers work with: they know one database, and count their quorums
- * themselves.
+ * Request options for commands from dnode peers. These peers support only database 0 and count
+ * their own quorums.
  */
 const OPTIONS: RequestOptions = {
   database: 0,
@@ -44,8 +45,8 @@ const OPTIONS: RequestOptions = {
 };
 
 /**
- * The copy of the keys that this node keeps, and how a server behind it, if there is one, runs what
- * has no rule here.
+ * The node's local copy of the data and, in proxy mode, the function that runs commands without a
+ * replication rule on the backend.
  */
 export interface PeerCopy {
   readonly own: OwnCopy;
@@ -58,13 +59,15 @@ export class PeerCommands {
   readonly #copy: PeerCopy;
   readonly #runPart: (command: ReplicaCommand) => Promise<Uint8Array>;
   /**
-   * A server's connections have no order among each other, and a write that looks at what is there
-   * takes longer than one that does not.
+   * Orders commands per key. Backend connections are not ordered relative to each other, and a
+   * write that depends on the current value takes longer than a blind write.
    */
   readonly #order = new KeyOrder();
   readonly #start: StartGate;
 
-  /** `runPart` runs a command for keys of one replica set, wherever that is to be. */
+  /**
+   * `runPart` runs a command whose keys share one replica set, on whichever member should run it.
+   */
   constructor(
     context: RingContext,
     executor: Executor,
@@ -90,9 +93,11 @@ export class PeerCommands {
   }
 
   /**
-   * The reply in RESP 2, an error where it failed. `args` must not change later. Right after the
-   * start, what this node cannot do yet waits a little: the peer sends it once, and would not have
-   * it run later.
+   * Runs a peer's command and returns the RESP2 reply, which is an error reply on failure. The
+   * caller must not modify `args` afterwards.
+   *
+   * Just after startup, a command that the node cannot run yet waits briefly, because the peer
+   * sends each command only once and does not retry it.
    */
   run(args: readonly Uint8Array[], isForwarded: boolean): Uint8Array | Promise<Uint8Array> {
     const { commands } = this.#context;
@@ -127,17 +132,20 @@ export class PeerCommands {
   }
 
   /**
-   * Whether a command is about the servers of the ring (FLUSHALL, PUBLISH …), which peers ask
-   * nothing of.
+   * Returns true for commands that concern the ring's backends as a whole, such as FLUSHALL and
+   * PUBLISH. Only clients may send these commands, not peers.
    */
   #isOfClients({ command, reads }: KeyspaceCommand, args: readonly Uint8Array[]): boolean {
-    // Peers may ask about all keys of the server (DBSIZE).
+    // Peers may run reads that cover all keys of the backend, such as DBSIZE.
     const isAboutAll = reads && command.ring?.overAll === true;
     if (this.#copy.runUnmodified === undefined || isAboutAll) return false;
     return command.keys.first === 0 && keyIndexes(command, args).length === 0;
   }
 
-  /** Undefined: no server behind this node takes such a command. */
+  /**
+   * Forwards a command to the backend unchanged. Returns undefined if the node has no backend or
+   * the command is not of that kind.
+   */
   #runUnmodified(
     args: readonly Uint8Array[],
     isForwarded: boolean,
@@ -149,12 +157,13 @@ export class PeerCommands {
     const { keys, writes } = command;
     if (this.#context.port.isFenced && keys.length > 0) return COPIES_FIRST;
     const found = writes ? this.#context.commands.find(args) : undefined;
-    // Where it stores its result, too.
+    // The written keys include the destination key, if the command stores its result.
     const written = found === undefined ? [] : keysOf(found, args);
     const reply = this.#order.run(keys, () => runUnmodified(args, written)).catch(storageRefused);
     const [first] = keys;
     if (!isForwarded || !writes || first === undefined) return reply;
-    // Behind what was forwarded before, which goes on when the server has done it.
+    // Relay the command only after the backend has run it. Earlier forwarded writes are relayed at
+    // the same point, so this preserves their order.
     return reply.then((bytes) => {
       this.#passOn(first, args);
       return bytes;
@@ -162,8 +171,9 @@ export class PeerCommands {
   }
 
   /**
-   * Has the servers behind all nodes run a command of a client: the reply of the one here, or where
-   * that does not run it, of another one. Others may be gone.
+   * Runs a client's command on the backends of all nodes. Returns the reply of the local backend
+   * or, if that backend did not run the command, the reply of another. Unreachable nodes are
+   * ignored.
    */
   async runEverywhere(args: readonly Uint8Array[]): Promise<Uint8Array> {
     const { port } = this.#context;
@@ -181,8 +191,8 @@ export class PeerCommands {
   }
 
   /**
-   * Has the other replicas of this datacenter run a command of a peer, each by itself; nobody waits
-   * for that.
+   * Relays a peer's command to the other replicas in this datacenter, each of which runs it
+   * locally. Does not wait for their replies.
    */
   #passOn(key: Uint8Array, args: readonly Uint8Array[]): void {
     const { port } = this.#context;
@@ -191,7 +201,7 @@ export class PeerCommands {
     for (const one of this.#haveRun(others, args)) one.catch(() => {});
   }
 
-  /** Has each of other members that can be reached run a command by itself. */
+  /** Asks each reachable member in `members` to run a command locally. */
   #haveRun(members: readonly Member[], args: readonly Uint8Array[]): Promise<Uint8Array>[] {
     const { port, runtime, requestTimeoutMs } = this.#context;
     const timeoutMs = requestTimeoutMs();
@@ -221,7 +231,9 @@ export class PeerCommands {
     return this.#order.run(only.keys, () => this.#runPart(command));
   }
 
-  /** A command whose keys have several owners runs where its first key is, as in Dynomite. */
+  /**
+   * Runs a command whose keys have different owners on its first key's owners, as Dynomite does.
+   */
   async #runWhole(
     found: KeyspaceCommand,
     args: readonly Uint8Array[],
@@ -251,8 +263,8 @@ export class PeerCommands {
   }
 
   /**
-   * What a node that lacks its data must not do: answer reads, and write what depends on what
-   * should be there.
+   * Returns an error reply if the node is fenced and the command needs the missing data. This
+   * applies to reads and to writes that depend on the current value.
    */
   #refusal(found: KeyspaceCommand, args: readonly Uint8Array[]): Uint8Array | undefined {
     if (!this.#context.port.isFenced) return undefined;
@@ -285,18 +297,18 @@ const COPIES_FIRST = errorReply(
   "ERR Dynomite: Dynomite's current state does not allow this request (the node copies its data from the other replicas first)",
 );
 
-/** Characters of a command's name that an error repeats. */
+/** Maximum number of bytes of a command name that an error message repeats. */
 const MAX_NAME_BYTES = 64;
 
 /**
- * What runs or keeps scripts: Dynomite nodes keep their metadata with these if read_repairs_enabled
- * is set.
+ * Commands that run or store scripts. Dynomite nodes use them to maintain their metadata if
+ * read_repairs_enabled is set.
  */
 const SCRIPTS: ReadonlySet<string> = new Set(
   [...commands.filter(runsScripts), ...scriptCommands].map(({ name }) => name),
 );
 
-/** The reply to a command that is none on keys. */
+/** Returns the reply to a command that does not operate on keys. */
 export function withoutKeyspace([first, message]: readonly Uint8Array[]): Uint8Array {
   const word = first?.subarray(0, MAX_NAME_BYTES) ?? new Uint8Array(0);
   const name = latin1(word).replace(/[^\x21-\x7e]/g, "?");
@@ -305,7 +317,7 @@ export function withoutKeyspace([first, message]: readonly Uint8Array[]): Uint8A
       if (message === undefined) return TEXT.encode("+PONG\r\n");
       return concat([TEXT.encode(`$${message.length}\r\n`), message, TEXT.encode("\r\n")]);
     case "quit":
-      // The connection is that of a node, and stays.
+      // The connection belongs to a peer node rather than a client, so it stays open.
       return TEXT.encode("+OK\r\n");
   }
   if (SCRIPTS.has(name.toLowerCase())) {
