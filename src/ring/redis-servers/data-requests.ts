@@ -1,10 +1,13 @@
 /**
- * WRITE, BATCH and READ frames for replicas that have a server behind them, which answer when that
- * has: requests between hosts, one for all that goes to a member in a turn.
+ * Sends WRITE, BATCH and READ frames to replicas in proxy mode. Such a replica can respond only
+ * after its backend has replied, so the frames travel in host requests. All frames for one member
+ * in one event loop turn share a request.
  *
  *   request    a list of frames
- *   response   a list of as many answers: u8 what it says   of "stale" the u64 stamp (little-endian) of what it holds, or may
- *              have held; of "newer" the WRITE frame of what it holds
+ *   response   a list with one answer per frame
+ *   answer     u8 status, followed by:
+ *              for "stale", the u64 stamp (little-endian) that the replica holds or may have held
+ *              for "newer", a WRITE frame with the replica's record
  */
 
 import type { Runtime } from "../../base/runtime.ts";
@@ -13,15 +16,15 @@ import { RequestBatches } from "../peers/request-batches.ts";
 import type { Member } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 
-/** What a replica answers to a frame. "failed": it has not done it, or nobody knows. */
+/** A replica's response to a frame. "failed" means that it failed or its outcome is unknown. */
 export type DataAnswer =
   | { readonly says: "held" | "older" | "failed" }
   | { readonly says: "stale"; readonly stamp: bigint }
   | { readonly says: "newer"; readonly write: Uint8Array };
 
-/** What they need of the ring's driver. */
+/** The part of the ring driver that data requests need. */
 export interface DataRing extends RingPort {
-  /** A member lacks what could not be sent to it, and is told so. */
+  /** Records that a write could not be sent to a member, so that the member is notified. */
   noteMissed(link: number, frame: Uint8Array): void;
 }
 
@@ -43,12 +46,12 @@ export class DataRequests {
     });
   }
 
-  /** Resolves when all that was asked before has been given to the links. */
+  /** Resolves when all earlier requests have been handed to their links. */
   sent(): Promise<void> {
     return this.#batches.sent();
   }
 
-  /** Sends a frame to a member. `deadline`: when it has failed, in ms of Runtime.monotonic(). */
+  /** Sends a frame to a member. The request fails at `deadline`, in ms of Runtime.monotonic(). */
   async ask(member: Member, frame: Uint8Array, deadline: number): Promise<DataAnswer> {
     const answer = await this.#batches.ask(member, frame, deadline);
     return answer === undefined ? FAILED : decodeAnswer(answer);
@@ -63,7 +66,7 @@ export function encodeAnswer(answer: DataAnswer): Uint8Array {
   return bytes;
 }
 
-/** An answer that is none counts as failed. */
+/** Decodes a response. A malformed response counts as "failed". */
 function decodeAnswer(answer: Uint8Array): DataAnswer {
   const says = SAYS[answer[0] ?? -1];
   if (says === undefined) return FAILED;

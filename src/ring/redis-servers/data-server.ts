@@ -1,4 +1,4 @@
-// Answers the data requests of other nodes from the server behind this one.
+// Serves the data requests of other members (see data-requests.ts) from the local backend.
 
 import { RingletError } from "../../base/errors.ts";
 import {
@@ -71,7 +71,10 @@ export class DataServer {
     }
   }
 
-  /** What the server has not taken, this node lacks, and copies from the others when it can. */
+  /**
+   * Applies writes to the backend. Writes that the backend does not accept are recorded as missed,
+   * so that this node copies them from the other replicas later.
+   */
   async #apply(frames: readonly Uint8Array[]): Promise<readonly DataAnswer[]> {
     const { ring, store } = this.#parts;
     const writes = frames.map((frame) => decodeWrite(frame));
@@ -91,8 +94,8 @@ export class DataServer {
   }
 
   /**
-   * What may be older than a write that this node has acknowledged and lost with its server is not
-   * acknowledged.
+   * Returns the response to a write that the backend now holds. The write is not acknowledged if it
+   * may be older than an acknowledged write that this node lost with its backend's data.
    */
   #held(stamp: bigint): DataAnswer {
     const { forgotten } = this.#parts.ring;
@@ -113,7 +116,7 @@ export class DataServer {
     return { says: compareStamps(stamp, than) === 0 ? "held" : "older" };
   }
 
-  /** Sends a frame from another datacenter on to the other replicas of this one. */
+  /** Relays a frame from another datacenter to the other replicas in this datacenter. */
   #passOn(frame: Uint8Array, key: Uint8Array, deadline: number): void {
     if ((frameHead(frame).flags & FRAME_FLAG.spread) === 0) return;
     frame[FLAGS_AT]! &= ~FRAME_FLAG.spread;
@@ -126,7 +129,7 @@ export class DataServer {
 
 const FLAGS_AT = 5;
 
-/** What a row of writes that count together has come to. */
+/** Combines the results of a batch of writes into one response by choosing the worst. */
 function worst(answers: readonly DataAnswer[]): DataAnswer {
   const by = (says: DataAnswer["says"]) => answers.find((answer) => answer.says === says);
   return by("failed") ?? by("stale") ?? { says: "held" };

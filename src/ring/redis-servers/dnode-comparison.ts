@@ -1,14 +1,17 @@
 /**
- * Compares what the server behind this node holds with the servers behind the other replicas where
- * a Dynomite node is one of them. Those nodes have no stamps, and nothing can be copied from them;
- * but what a majority of the configured replicas of a key agrees on while this node differs, this
- * node has missed: it was away, or a Dynomite node had not dialled it again yet. That is taken
- * over, with a stamp of now.
+ * Anti-entropy for mixed rings: compares the local backend with the backends of the other replicas,
+ * for keys that have a replica on a Dynomite node.
  *
- * What is under way must not be taken for a difference: a key counts when nothing about it has
- * changed for SETTLE_MS. What was acknowledged here alone, at DC_ONE, the others may lack: where
- * clients write at that level, only values without a stamp of the ring are replaced. Replies of
- * Dynomite bring at most one array, so a whole batch of keys is asked for as one script.
+ * Dynomite nodes have no stamps and cannot serve range copies. However, if a majority of a key's
+ * configured replicas agree on a value that differs from the local value, this node has missed a
+ * write, because it was down or a Dynomite node had not yet reconnected to it. The node then adopts
+ * the majority's value with a new stamp.
+ *
+ * A write in flight must not be mistaken for a difference, so a key is repaired only if it stays
+ * unchanged for SETTLE_MS. At DC_ONE, this node may have acknowledged a write that the other
+ * replicas lack. If clients write at that level, only values without a ring stamp are replaced.
+ *
+ * A Dynomite reply can carry at most one array, so each batch of keys is queried with one script.
  */
 
 import { FieldWriter } from "../../base/fields.ts";
@@ -30,35 +33,33 @@ export interface DnodeComparisonParts {
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly codec: Pick<Backend["codec"], "parseReplies">;
-  /** Whether a write is acknowledged by a quorum, as it is configured now. */
+  /** Returns true if the current configuration requires a quorum to acknowledge writes. */
   readonly writesAtQuorum: () => boolean;
 }
 
 /**
- * How long a Dynomite node may wait before it dials this one again, and a little, in ms: until then
- * it sends nothing here.
+ * The longest time that a Dynomite node may wait before it reconnects to this node, plus a margin,
+ * in ms. It sends no writes to this node until then.
  */
 export const REJOIN_MS = 12_000;
-/**
- * How long what is compared must have stayed as it is, in ms: longer than a request is under way.
- */
+/** Time in ms for which a difference must stay unchanged. Longer than any request is in flight. */
 export const SETTLE_MS = 5000;
-/** How often all is compared while a Dynomite node is there, in ms. */
+/** Interval between full comparisons while a Dynomite node is up, in ms. */
 export const COMPARE_EVERY_MS = 10 * 60_000;
-/** How long a Dynomite node may take for one batch, in ms. */
+/** Timeout for a Dynomite node's response to one batch, in ms. */
 const ANSWER_MS = 10_000;
-/** Keys of one batch, and their bytes: less than one buffer of Dynomite. */
+/** Maximum keys and key bytes per batch. A batch must be smaller than one Dynomite buffer. */
 const BATCH_KEYS = 64;
 const BATCH_BYTES = 8192;
-/** Keys that differ and are looked at again at a time; what is beyond them the next pass finds. */
+/** Maximum number of differences that one pass rechecks. The next pass finds the rest. */
 const MAX_DIFFERENCES = 100_000;
 
-/** A key of which the others agree on something else. */
+/** A key for which the other replicas agree on a state that differs from the local state. */
 interface Difference {
   readonly key: Uint8Array;
   readonly own: string;
   readonly theirs: string;
-  /** One of those that agree. */
+  /** One of the replicas that agree. */
   readonly from: Member;
 }
 
@@ -74,7 +75,9 @@ export class DnodeComparison {
     this.#parts = parts;
   }
 
-  /** A Dynomite node is up: it may know what this one has missed. */
+  /**
+   * Schedules a comparison when a Dynomite node comes up, as it may have writes this node missed.
+   */
   peerUp(): void {
     this.#schedule(REJOIN_MS);
   }
@@ -113,7 +116,10 @@ export class DnodeComparison {
     if (this.#voters.length > 0) this.#schedule(waitMs);
   }
 
-  /** Undefined: it is too early, or nobody is there. */
+  /**
+   * Runs one full comparison. Returns undefined if this node is still fenced or has no reachable
+   * replica to compare with.
+   */
   async #pass(): Promise<{ readonly keys: number; readonly taken: number } | undefined> {
     const voters = this.#voters;
     if (voters.length === 0 || this.#parts.ring.isFenced) return undefined;
@@ -177,8 +183,8 @@ export class DnodeComparison {
   }
 
   /**
-   * Those keys of which a majority of the configured replicas agrees on something else than is
-   * here.
+   * Returns the keys for which a majority of the configured replicas agree on a state that differs
+   * from the local state.
    */
   async #differences(
     keys: readonly Uint8Array[],
@@ -248,7 +254,7 @@ export class DnodeComparison {
     return itemsOf(codec.parseReplies(reply).values[0]!);
   }
 
-  /** Members that can be reached and share keys with this node that a Dynomite node holds, too. */
+  /** The reachable members that share a replica set with both this node and a Dynomite node. */
   get #voters(): readonly Member[] {
     const { ring } = this.#parts;
     const { self } = ring.topology;
@@ -269,7 +275,7 @@ export class DnodeComparison {
 
 const NOTHING_HELD = "n";
 
-/** Keys in batches that fit one request; a longer key is left out. */
+/** Splits keys into batches that each fit in one request. Skips keys longer than BATCH_BYTES. */
 function batchesOf(keys: readonly Uint8Array[]): Uint8Array[][] {
   const batches: Uint8Array[][] = [];
   let bytes = BATCH_BYTES;

@@ -1,5 +1,5 @@
 /**
- * Requests of version 1 peers that go to the server behind this node as they came, over one
+ * Forwards requests from dnode peers to the backend unchanged. All requests use the same
  * connection, so that they take effect in order.
  */
 import { concat } from "../../codec/concat.ts";
@@ -14,10 +14,10 @@ import { withoutKeyspace } from "../dynomite/peer-commands.ts";
 import { ServerCommands } from "./server-commands.ts";
 
 const TEXT = new TextEncoder();
-/** Its answer ends the replies to a request that may have none. */
+/** Sent after a request that may have no reply. The reply to `version` marks the end. */
 const VERSION = TEXT.encode("version\r\n");
 const NOTHING = new Uint8Array(0);
-/** Longest value in bytes: the server has its own limit. */
+/** Maximum value length, in bytes. The backend enforces its own limit. */
 const MAX_VALUE_BYTES = 512 * 1024 * 1024;
 
 export class PassedRequests {
@@ -29,8 +29,8 @@ export class PassedRequests {
   }
 
   /**
-   * Resolves to the reply of the server, nothing where it gives none, or to an error in its
-   * protocol.
+   * Forwards a request and resolves to the backend's reply, which is empty if the backend sends
+   * none. A failure is returned as an error reply in the backend's protocol.
    */
   run(request: Uint8Array): Promise<Uint8Array> {
     return this.#backend.options.kind === "redis"
@@ -50,7 +50,10 @@ export class PassedRequests {
     }
   }
 
-  /** Whether it is about keys, and neither waits nor changes the connection that all share. */
+  /**
+   * Returns true if a command operates on keys, does not block, and does not change the state of
+   * the shared connection.
+   */
   #isOnKeys(args: readonly Uint8Array[]): boolean {
     if (passedOnCommand(this.#commands, args) !== undefined) return true;
     const found = this.#commands.find(args);
@@ -83,7 +86,7 @@ export class PassedRequests {
     return collect(await this.#connection(), count, request, () => undefined, options);
   }
 
-  /** Rejects with BackendError. */
+  /** Returns the shared connection once it can accept requests. Rejects with BackendError. */
   async #connection(): Promise<BackendConnection> {
     for (;;) {
       const connection = this.#backend.shareFor(0);

@@ -1,5 +1,5 @@
-// What PUBSUB tells about the clients of all nodes, from what each server tells about those of its
-// own.
+// Merges the PUBSUB replies of all backends. Each backend knows only the subscribers of its own
+// node, and the merged reply covers the whole ring.
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
@@ -8,14 +8,14 @@ import { integerOf, isError, itemsOf } from "../commands/reply-parts.ts";
 const TEXT = new TextEncoder();
 
 /**
- * Makes one reply, in RESP, of those of the servers to such a subcommand; the first error where one
- * failed.
+ * Merges the backends' replies to a PUBSUB subcommand into one RESP reply. Returns the first error
+ * if any reply is an error.
  */
 export function mergePubsub(subcommand: string, replies: readonly Uint8Array[]): Uint8Array {
   return replies.find(isError) ?? MERGES.get(subcommand)!(replies);
 }
 
-/** Whether a subcommand asks about the clients of all nodes. */
+/** Returns true if a PUBSUB subcommand must be sent to all backends. */
 export const asksAllServers = (subcommand: string): boolean => MERGES.has(subcommand);
 
 const MERGES: ReadonlyMap<string, (replies: readonly Uint8Array[]) => Uint8Array> = new Map([
@@ -29,7 +29,7 @@ const MERGES: ReadonlyMap<string, (replies: readonly Uint8Array[]) => Uint8Array
 const sumOf = (integers: readonly Uint8Array[]): number =>
   integers.reduce((sum, integer) => sum + integerOf(integer), 0);
 
-/** Names with numbers behind them, the same names in each reply. */
+/** Sums the counts in arrays of name and count pairs. Every reply lists the same names. */
 function sumPairs(replies: readonly Uint8Array[]): Uint8Array {
   const all = replies.map(itemsOf);
   return arrayOf(
@@ -39,7 +39,7 @@ function sumPairs(replies: readonly Uint8Array[]): Uint8Array {
   );
 }
 
-/** Each name once. */
+/** Returns the union of the names in all replies. */
 function unite(replies: readonly Uint8Array[]): Uint8Array {
   const named = replies.flatMap(itemsOf).map((item) => [latin1(item), item] as const);
   return arrayOf([...new Map(named).values()]);

@@ -1,7 +1,8 @@
 /**
- * The Redis or Valkey server behind a member of a ring. Before clients' commands go over a
- * connection it looks whether the server is one that can keep stamps, and whether it was started
- * again since: what it held may be gone then, and the node copies it from others.
+ * Connects a ring member's Redis or Valkey backend to the ring. Before a connection carries client
+ * commands, the node checks that the backend can store stamps, and whether the backend has
+ * restarted. A restarted backend may have lost its data, so the node then copies the data from the
+ * other replicas.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -39,27 +40,27 @@ import { ServerWide } from "./server-wide.ts";
 
 export interface RingServerParts {
   readonly backend: Backend;
-  /** Whose clock mints the stamps. */
+  /** The embedded store whose clock generates the stamps. */
   readonly clock: EmbeddedStore;
   readonly runtime: Runtime;
   readonly settings: Settings;
   readonly log: Logger;
-  /** This node's place in stamps. */
+  /** The node number that this node uses in stamps. */
   readonly node: number;
 }
 
-/** What it needs of the ring's driver. */
+/** The part of the ring driver that RingServer needs. */
 export interface ServedRing extends DataRing {
   noteRefusedStamp(stamp: bigint): void;
   lose(reason: string): void;
   onMembers(listener: (event: MemberEvent) => void): () => void;
 }
 
-/** The first version of Redis with all that the scripts use. */
+/** The oldest major version of Redis that supports everything the scripts use. */
 const FIRST_VERSION = 7;
 /**
- * How often a full server is offered what it lacks, in ms: it may have that already, or have room
- * again.
+ * Interval in ms at which missed records are offered to a backend that is out of memory. The
+ * backend may already have the records, or may have free memory again.
  */
 const FULL_RETRY_MS = 5000;
 
@@ -71,7 +72,7 @@ export class RingServer {
   readonly #health: ServerHealth;
   readonly #onTrouble: (() => void)[] = [];
   #isFollowing = false;
-  /** When a full server is offered what it lacks again, in ms of Runtime.monotonic(). */
+  /** Time at which to next offer records to a full backend, in ms of Runtime.monotonic(). */
   #offerAt = 0;
   #ring: ServedRing | undefined;
   #copy: OwnCopy | undefined;
@@ -79,9 +80,9 @@ export class RingServer {
   #functions: ServerFunctions | undefined;
   #flush: ServerFlush | undefined;
   #wide: ServerWide | undefined;
-  /** Which run of the server was seen last. */
+  /** The run ID that the backend last reported. */
   #runId: string | undefined;
-  /** The connections that lead to that run: clients' commands go over no others. */
+  /** The connections known to lead to that run ID. Client commands use only these connections. */
   readonly #known = new Set<BackendConnection>();
 
   constructor(parts: RingServerParts) {
@@ -124,7 +125,8 @@ export class RingServer {
   }
 
   /**
-   * A server that follows another one holds what that has, and not what its node has acknowledged.
+   * Reports data loss when the backend becomes a replica of another server. It then holds that
+   * server's data instead of the writes that this node acknowledged.
    */
   #considerMaster(): void {
     const follows = FOLLOWS.has(codeWordOf(this.trouble?.says ?? ""));
@@ -155,7 +157,7 @@ export class RingServer {
     });
   }
 
-  /** Who leads clients through the keys of this run of the server. */
+  /** Creates a Walker, which translates scan cursors, for the current run of the backend. */
   #walkerIn(ring: Pick<RingPort, "topology" | "hasOlderMembers">): Walker {
     const { topology } = ring;
     const isNameless = () => ring.hasOlderMembers === true;
@@ -163,7 +165,7 @@ export class RingServer {
     return new Walker(run, topology.self.index, topology.members.length, isNameless);
   }
 
-  /** Answers the other nodes of the ring from now on. */
+  /** Starts serving requests from the other members of the ring. */
   join(ring: ServedRing): void {
     const { runtime, settings } = this.#parts;
     const { store } = this;
@@ -199,18 +201,18 @@ export class RingServer {
     });
   }
 
-  /** Ends what goes on by itself. */
+  /** Stops background work. */
   close(): void {
     this.#comparison?.stop();
   }
 
-  /** What the executor works with; once it has joined. */
+  /** The local copy of the data, as the executor uses it. Available only after join(). */
   get copy(): OwnCopy {
     if (this.#copy === undefined) throw new Error("the server has not joined the ring");
     return this.#copy;
   }
 
-  /** Tells which keys the server holds. */
+  /** Lists the keys that the backend holds. */
   get keys(): KeyTeller {
     const { clock } = this.#parts;
     return new ScannedKeys({
@@ -220,7 +222,7 @@ export class RingServer {
     });
   }
 
-  /** Runs a command of a version 1 peer as it came; see ServerKeys. */
+  /** Runs a dnode peer's command on the backend unchanged. See ServerKeys. */
   async runUnmodified(
     args: readonly Uint8Array[],
     written: readonly Uint8Array[],
@@ -230,35 +232,35 @@ export class RingServer {
     return result;
   }
 
-  /** Whether a command is about the servers; once it has joined. */
+  /** Returns true if a command is server-wide (see ServerWide). Available only after join(). */
   isWide(...command: Parameters<ServerWide["isWide"]>): boolean {
     return this.#wide!.isWide(...command);
   }
 
-  /** Runs one of these. */
+  /** Runs a server-wide command. */
   runWide(...command: Parameters<ServerWide["run"]>): Promise<Uint8Array> {
     return this.#wide!.run(...command);
   }
 
-  /** The server answers, for the first time or again. */
+  /** Called when the backend becomes reachable, at startup or after an outage. */
   serverIsBack(): void {
     this.#functions?.serverIsBack();
     this.#flush?.serverIsBack();
   }
 
-  /** What is done every now and then. */
+  /** Runs periodic maintenance. */
   tick(): void {
     this.#health.tick();
     this.#flush?.tick();
   }
 
-  /** What FLUSHALL is for the servers; once it has joined. */
+  /** The FLUSHALL handler for backends. Available only after join(). */
   get flush(): ServerFlush {
     if (this.#flush === undefined) throw new Error("the server has not joined the ring");
     return this.#flush;
   }
 
-  /** Looks at the server over a connection that was just opened. Rejects with BackendError. */
+  /** Checks the backend over a newly opened connection. Rejects with BackendError. */
   async greet(connection: BackendConnection): Promise<void> {
     const { codec } = this.#parts.backend;
     const questions = [
@@ -279,7 +281,8 @@ export class RingServer {
   }
 
   /**
-   * Looks which server it is to which a connection of one client leads. Rejects with BackendError.
+   * Checks the backend's run ID over a client's new dedicated connection. Rejects with
+   * BackendError.
    */
   async greetOwn(connection: BackendConnection): Promise<void> {
     const { codec } = this.#parts.backend;
@@ -295,9 +298,9 @@ export class RingServer {
   }
 
   /**
-   * Takes note of the run of the server to which a connection leads. Where it is another one than
-   * before, the others close: they may still lead to who was at the address then, and what is read
-   * and written must be at one server.
+   * Records the run ID of the backend that a connection leads to. If the run ID has changed, closes
+   * all other connections. They may still lead to the previous server at this address, and all
+   * reads and writes must go to the same server.
    */
   #recognize(connection: BackendConnection, runId: string | undefined): void {
     for (const known of this.#known) if (!known.isOpen) this.#known.delete(known);
@@ -318,7 +321,9 @@ export class RingServer {
 
 const UTF8 = new TextDecoder();
 
-/** Why a server cannot hold the keys of a node of a ring. */
+/**
+ * Returns the reason why a server cannot be the backend of a ring member, or undefined if it can.
+ */
 function refusalOf(fields: ReadonlyMap<string, string>, side: string): string | undefined {
   const version = fields.get("redis_version");
   if (version === undefined) return "it does not report its version (INFO server)";
@@ -338,7 +343,7 @@ function refusalOf(fields: ReadonlyMap<string, string>, side: string): string | 
   return undefined;
 }
 
-/** The lines "name:value" of INFO. */
+/** Parses the "name:value" lines of an INFO reply. */
 function fieldsOf(text: string): ReadonlyMap<string, string> {
   const pairs = text.split("\r\n").flatMap((line): [string, string][] => {
     const colon = line.indexOf(":");

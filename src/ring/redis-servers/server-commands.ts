@@ -1,5 +1,5 @@
-// The commands that clients of a ring may send if a Redis or Valkey server keeps the keys of each
-// node: from the rows of the embedded store's commands, and of those that only servers have.
+// The command table of a ring with Redis or Valkey backends. It combines the definitions of the
+// embedded store's commands with those of the commands that only backends implement.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Command } from "../../store/commands/command.ts";
@@ -9,7 +9,7 @@ import type { ServerCommand } from "../../store/commands/server-only/server-comm
 import { keyIndexes } from "../commands/command-keys.ts";
 import type { CommandTable, KeyspaceCommand } from "../commands/local-commands.ts";
 
-/** Longest name of a command. */
+/** Maximum length of a command name, in bytes. */
 const MAX_NAME_BYTES = 64;
 
 export class ServerCommands implements CommandTable {
@@ -49,8 +49,8 @@ export class ServerCommands implements CommandTable {
 }
 
 /**
- * A command with subcommands as the server's: it has subcommands that the embedded store lacks,
- * which name no keys.
+ * Adapts a command with subcommands for use with a backend. The backend may have subcommands that
+ * the embedded store lacks, and these are treated as having no keys.
  */
 function withKeysOf(command: Command, subcommands: readonly Command[]): ServerCommand {
   const writes = subcommands.some(({ flags }) => flags.includes("write"));
@@ -64,7 +64,7 @@ function withKeysOf(command: Command, subcommands: readonly Command[]): ServerCo
   };
 }
 
-/** An argument in lower case; nothing of one that is too long for a word. */
+/** Returns an argument in lower case, or "" if it is too long to be a command name or option. */
 function wordOf(argument: Uint8Array): string {
   return argument.length > MAX_NAME_BYTES ? "" : latin1(argument).toLowerCase();
 }

@@ -1,4 +1,4 @@
-// The keys of a node with a server behind it, as the executor works with them.
+// Implements OwnCopy, the executor's local copy of the data, for a node with a Redis backend.
 
 import type { RingletError } from "../../base/errors.ts";
 import { decodeWrite, encodeRead, FRAME_FLAG } from "../../link/frame.ts";
@@ -40,9 +40,9 @@ export interface ServerCopyParts {
   readonly port: RingPort;
   readonly store: StampedStore;
   readonly requests: DataRequests;
-  /** Who leads clients through what is at a key: another one for each run of the server. */
+  /** Returns the Walker that translates scan cursors. Each run of the backend has its own. */
   readonly walker: () => Walker;
-  /** When what begins now has failed, in ms of Runtime.monotonic(). */
+  /** Returns the deadline for a request that starts now, in ms of Runtime.monotonic(). */
   readonly deadline: () => number;
 }
 
@@ -66,7 +66,8 @@ export class ServerCopy implements OwnCopy {
   }
 
   async write({ found, args, keys, options }: ReplicaCommand): Promise<Run<Uint8Array>> {
-    // What it depends on was read before: it must not be gone.
+    // A write that depends on the current value must not run if the backend has lost its data since
+    // that value was read.
     const mayRun = isBlind(found, args) || isRemoval(found) ? undefined : this.#mayRead;
     mayRun?.();
     const command = { args, keys, leaves: whatItLeaves(found, args) };
@@ -137,7 +138,7 @@ export class ServerCopy implements OwnCopy {
       if (lacking.length !== 0) void this.#repair(key, lacking, deadline);
     });
     const outcome = await quorumOf(answers, need);
-    // The others have answered, and the server behind this node does not take what is newer there.
+    // The other replicas responded, but the local backend refused to store their newer value.
     if (!outcome.ok && refusal !== undefined) throw notDone(refusal);
     return outcome;
   }
@@ -171,8 +172,8 @@ export class ServerCopy implements OwnCopy {
     { deadline = this.#parts.deadline() }: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome> {
     const outcome = quorumOf(this.#tellAll(members, frame, deadline), need);
-    // Whoever hears that it was done hears of it first: what is written behind it then has a newer
-    // stamp.
+    // Send the write before the client gets its reply. Replicas then see this write first, and any
+    // write that follows the reply gets a newer stamp.
     if (need <= 0) await this.#parts.requests.sent();
     return outcome;
   }
@@ -191,12 +192,15 @@ export class ServerCopy implements OwnCopy {
     const asked = this.#parts.requests.ask(member, frame, deadline);
     this.#told.add(member, frame, asked);
     const answer = await asked;
-    // What is written again is newer.
+    // Advance the clock, so that a repeated write gets a newer stamp.
     if (answer.says === "stale") this.#parts.store.observe(answer.stamp);
     return answer.says === "held" || answer.says === "stale" ? answer.says : "failed";
   }
 
-  /** Sends what is held to members that hold less; the next read does it again where that fails. */
+  /**
+   * Sends the local record to members that have an older one. If this fails, the next read retries
+   * the repair.
+   */
   async #repair(key: Uint8Array, members: readonly Member[], deadline: number): Promise<void> {
     try {
       const { effect } = await this.#parts.store.read(key, OLDEST);
@@ -206,7 +210,10 @@ export class ServerCopy implements OwnCopy {
     }
   }
 
-  /** Has another node do what the server has not: nothing was changed. */
+  /**
+   * Awaits work that changes nothing. Converts a backend failure to an error that lets another node
+   * run the command.
+   */
   async #orElsewhere<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;
@@ -217,7 +224,7 @@ export class ServerCopy implements OwnCopy {
     }
   }
 
-  /** The same with what may have changed something. */
+  /** Like #orElsewhere(), but for writes. Throws OUTCOME_UNKNOWN if the write may have run. */
   async #orUnknown<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;
@@ -229,7 +236,7 @@ export class ServerCopy implements OwnCopy {
     }
   }
 
-  /** The server may have become another one since, which holds nothing yet. */
+  /** Checks the fence again, because an empty server may have replaced the backend meanwhile. */
   readonly #mayRead = (): void => this.#requireReadable();
 
   #requireReadable(): void {
@@ -242,7 +249,7 @@ export class ServerCopy implements OwnCopy {
   }
 }
 
-/** What becomes of the keys of a command. */
+/** Classifies the effect of a command on its keys. */
 function whatItLeaves(
   found: KeyspaceCommand,
   args: readonly Uint8Array[],
@@ -251,7 +258,7 @@ function whatItLeaves(
   return isBlind(found, args) || found.command.ring?.looks === true ? "replaced" : "depends";
 }
 
-/** The server has done nothing: another node may. */
+/** Returns the error for a command that the backend did not run, so another node may run it. */
 function notDone(error: RingletError): RingletError {
   const says = error instanceof ServerRefusal || error instanceof LongArgument;
   return says ? refusedByServer(error.message) : notHere(error.message);
@@ -259,7 +266,7 @@ function notDone(error: RingletError): RingletError {
 
 const FLAGS_AT = 5;
 
-/** What the server has not done is a failure of the replica; anything else is one of ours. */
+/** Counts a backend failure as a failed replica. Rethrows any other error, which is internal. */
 function failedServer(error: unknown): Said {
   if (isServerFailure(error)) return "failed";
   throw error;

@@ -1,10 +1,12 @@
 /**
- * FLUSHALL where servers hold the keys: the floor of a ring's database (flush.ts), and what it asks
- * of a server: to let go of all at or below it, a few keys at a time. The server keeps the floor
- * beside the keys, as the stamp of what it does not have. A node hears of floors by STATUS too, so
- * one that was away lets go of what it has when it is back.
+ * Implements FLUSHALL for a ring with Redis backends. FLUSHALL raises the database's floor (see
+ * flush.ts), and each node then deletes its backend's keys at or below the floor, a few at a time.
+ * The backend also stores the floor, which serves as the stamp of every missing key. Floors are
+ * included in STATUS frames too, so a node that was down deletes its old keys when it returns.
  *
- *   REQUEST_KIND.flush   a list of FLOOR frames   answer, when the server has nothing below them any more: empty
+ *   REQUEST_KIND.flush
+ *     request    a list of FLOOR frames
+ *     response   empty, sent once the backend has no keys below those floors
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -28,7 +30,9 @@ import { floorIn } from "../stamps/floors.ts";
 export interface ServerFlushParts {
   readonly ring: RingPort;
   readonly store: StampedStore;
-  /** Its table is empty; its floors are what this node knows of those of the ring. */
+  /**
+   * The embedded store. It holds no keys, but records the ring's floors as this node knows them.
+   */
   readonly clock: EmbeddedStore;
   readonly log: Logger;
 }
@@ -37,9 +41,9 @@ const NOTHING = new Uint8Array(0);
 
 export class ServerFlush {
   readonly #parts: ServerFlushParts;
-  /** The floor that the server has nothing below; undefined: it has not been asked. */
+  /** The floor up to which the backend has been cleared. Undefined until the backend is checked. */
   #reached: Stamp | undefined;
-  /** What goes on with the server. */
+  /** The sweep in progress, if any. */
   #going: Promise<void> | undefined;
 
   constructor(parts: ServerFlushParts) {
@@ -51,7 +55,10 @@ export class ServerFlush {
     });
   }
 
-  /** Tells another member of floors, and has its server let go of what is below: whether it has. */
+  /**
+   * Sends floors to another member, which clears its backend up to them. Resolves to true if the
+   * member did so.
+   */
   async tell(member: Member, frames: readonly Uint8Array[], leftMs: number): Promise<boolean> {
     const body = new FieldWriter().list(frames).done();
     try {
@@ -63,12 +70,12 @@ export class ServerFlush {
     }
   }
 
-  /** The server was away: it may have another floor, or none. */
+  /** Called when the backend is reachable again. It may now have a different floor, or none. */
   serverIsBack(): void {
     this.#reached = undefined;
   }
 
-  /** Looks whether the server is to let go of something. */
+  /** Starts a sweep if the backend may still hold keys at or below the floor. */
   tick(): void {
     const isBehind = this.#reached === undefined || compareStamps(this.#floor, this.#reached) > 0;
     if (!isBehind || this.#going !== undefined || !this.#parts.store.isUp) return;
@@ -85,8 +92,8 @@ export class ServerFlush {
   }
 
   /**
-   * Resolves when the server holds nothing at or below the floor that this node knows now. Rejects
-   * with RingletError.
+   * Resolves when the backend holds nothing at or below the current floor. Rejects with
+   * RingletError.
    */
   async reach(): Promise<void> {
     const wanted = this.#floor;
@@ -106,7 +113,7 @@ export class ServerFlush {
   async #sweep(): Promise<void> {
     const { clock, store } = this.#parts;
     const { floor: held, isReached } = await store.floor();
-    // A node that was started again learns it from its server.
+    // A restarted node learns the floor from its backend.
     if (compareStamps(held, this.#floor) > 0) applyFrame(clock, encodeFloor(frameOf(held)));
     const floor = this.#floor;
     if (!isReached || compareStamps(floor, held) > 0) await store.raiseFloor(floor);

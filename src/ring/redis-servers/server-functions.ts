@@ -1,12 +1,13 @@
 /**
- * The functions of the servers behind all members (FUNCTION LOAD …): one value with a stamp, the
- * newest wins. One member changes them, so that of two changes at once none is lost, and tells all
- * others what there is then; who was away asks when it is back.
+ * Replicates Redis functions (FUNCTION LOAD and others) to the backends of all members. All
+ * libraries together form one stamped value, and the last write wins. A single member applies every
+ * change, so that concurrent changes are not lost, and sends the result to the others. A member
+ * that was down requests the current value when it returns.
  *
- *   REQUEST_KIND.functions   u8 what
- *     CHANGE   a list of arguments         answer: the reply of the server
- *     ASK      empty                       answer: the stamp and what FUNCTION DUMP says
- *     TAKE     u64 stamp, bytes of a dump  answer: empty
+ *   REQUEST_KIND.functions starts with a u8 operation:
+ *     CHANGE   a list of arguments         response: the backend's reply
+ *     ASK      empty                       response: the stamp and the output of FUNCTION DUMP
+ *     TAKE     u64 stamp, bytes of a dump  response: empty
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -35,16 +36,16 @@ const TAKE = 3;
 
 const TEXT = new TextEncoder();
 const NOTHING = new Uint8Array(0);
-/** Subcommands of FUNCTION that change what there is. */
+/** The FUNCTION subcommands that modify the libraries. */
 const CHANGES: ReadonlySet<string> = new Set(["load", "delete", "flush", "restore"]);
 const DUMP = ["FUNCTION", "DUMP"].map((word) => TEXT.encode(word));
-/** Longest subcommand. */
+/** Maximum length of a subcommand, in bytes. */
 const WORD_BYTES = 64;
 
 export class ServerFunctions {
   readonly #parts: ServerFunctionsParts;
   readonly #facts: ServerFacts;
-  /** The last thing that was begun with them: one at a time. */
+  /** The most recently queued operation. Operations on functions run one at a time. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(parts: ServerFunctionsParts) {
@@ -65,7 +66,8 @@ export class ServerFunctions {
   }
 
   /**
-   * Has the first member that is there change them: its server's reply, when the others have heard.
+   * Runs a change on the first available member. Resolves to that member's backend reply after the
+   * change has been sent to the other members.
    */
   async change(args: readonly Uint8Array[], deadline: number): Promise<Uint8Array> {
     const { ring, runtime } = this.#parts;
@@ -78,8 +80,8 @@ export class ServerFunctions {
   }
 
   /**
-   * The server behind this node is there again: it may lack what was changed meanwhile, or all of
-   * it.
+   * Called when the backend is reachable again. Fetches the functions from the other members,
+   * because the backend may have missed changes or lost all of its functions.
    */
   serverIsBack(): void {
     for (const member of this.#others()) void this.#learnFrom(member);
@@ -118,7 +120,7 @@ export class ServerFunctions {
     return reply;
   }
 
-  /** The stamp and the dump. */
+  /** Encodes the stamp and the dump of the local backend's functions. */
   async #told(): Promise<Uint8Array> {
     const stamp = await this.#facts.read("functions");
     const dump = await this.#parts.store.query(DUMP);
@@ -142,7 +144,7 @@ export class ServerFunctions {
     }
   }
 
-  /** Takes over what another server has, where that is newer. */
+  /** Restores another backend's functions if their stamp is newer. */
   #take(stamp: bigint, dump: Uint8Array): Promise<void> {
     const { log, store } = this.#parts;
     return this.#inTurn(async () => {

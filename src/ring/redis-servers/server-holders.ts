@@ -1,6 +1,8 @@
-// How many servers of a ring hold what was written: WAIT.
+// Implements WAIT for a ring with Redis backends, by counting the backends that hold a write.
 //
-//   REQUEST_KIND.stamps   a list of keys   answer: of each the u64 stamp and u32 node of what the server holds, 0 for nothing
+//   REQUEST_KIND.stamps
+//     request    a list of keys
+//     response   for each key, the u64 stamp and u32 node of the backend's record, or 0 if none
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -38,9 +40,10 @@ export class ServerHolders {
   }
 
   /**
-   * The replicas beside one that hold the newest of each of these keys, in all datacenters, at the
-   * key with the fewest. Without keys: those that can be reached. `deadline`: in ms of
-   * Runtime.monotonic(); who has not answered by then does not count.
+   * Counts the replicas, in all datacenters, that hold the newest version of each key. Returns the
+   * lowest count minus one, because WAIT reports additional copies. Without keys, counts reachable
+   * replicas instead. Members that have not responded by `deadline`, in ms of Runtime.monotonic(),
+   * are not counted.
    */
   async count(keys: readonly Uint8Array[], deadline: number): Promise<number> {
     const { ring } = this.#parts;
@@ -72,7 +75,7 @@ export class ServerHolders {
     return Math.max(0, Math.min(...counts) - 1);
   }
 
-  /** Nothing of one that does not answer. */
+  /** Returns a member's stamps for `keys`, or an empty list if the member does not respond. */
   async #stampsOf(
     member: Member,
     keys: readonly Uint8Array[],

@@ -1,5 +1,5 @@
-// The records of the server behind the node, page by page, for range copies: first all keys, then
-// the side records without a value.
+// Reads and writes a backend's records page by page, for range copies. A copy covers all keys
+// first, and then the side records that have no value (tombstones).
 
 import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
@@ -16,15 +16,15 @@ import type { RingPort } from "../ring-api.ts";
 export interface ServerPagesParts {
   readonly port: RingPort;
   readonly store: StampedStore;
-  /** Bytes of frames in one page, about, as it is when a page is served. */
+  /** Returns the approximate size of a page, in bytes of frames. Called for each page served. */
   readonly pageBytes: () => number;
 }
 
-/** Keys that are looked at in one step, about: fewer where their values are more than a page. */
+/** Approximate number of keys per step. The next count is tried if the values exceed a page. */
 const STEP_KEYS = [128, 8, 1] as const;
-/** Keys that are read or written at a time. */
+/** Number of keys that are read or written concurrently. */
 const PARALLEL = 16;
-/** Steps for one page at most: a page of few records must not take long. */
+/** Maximum number of steps per page, so that a page with few records does not take too long. */
 const MAX_STEPS = 32;
 
 export class ServerPages implements RecordPages {
@@ -83,7 +83,7 @@ export class ServerPages implements RecordPages {
     throw new Error("the last step takes any length");
   }
 
-  /** The frames of keys; undefined where they have more than `most` bytes. */
+  /** Returns the WRITE frames for `keys`, or undefined if they exceed `most` bytes. */
   async #frames(
     keys: readonly Uint8Array[],
     ofKeys: boolean,
@@ -97,7 +97,7 @@ export class ServerPages implements RecordPages {
       const held = await Promise.all(some.map((key) => this.#parts.store.read(key, than)));
       for (const { effect } of held) {
         if (effect === undefined) continue;
-        // A value was found, or will be, among the keys.
+        // Take only tombstones from the side records. The scan of the keys covers the values.
         if (ofKeys || effect.kind === "tombstone") frames.push(effectFrame(effect));
       }
       if (lengthOf(frames) > most) return undefined;
@@ -105,7 +105,7 @@ export class ServerPages implements RecordPages {
     return frames;
   }
 
-  /** Whether a member is a replica of a key. */
+  /** Returns true if the member with index `link` is a replica of `key`. */
   #isFor(link: number, key: Uint8Array): boolean {
     const { local, remote } = this.#parts.port.replicasOf(key);
     return [local, ...remote].some((members) => members.some(({ index }) => index === link));

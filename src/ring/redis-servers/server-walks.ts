@@ -1,5 +1,5 @@
-// Walks through what is at one key of the server behind this node: its cursors are those of this
-// run of this server.
+// Runs commands that scan the elements of one key, such as HSCAN, on the backend. It translates
+// their cursors, which are valid only for the current run of this backend.
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
@@ -10,8 +10,8 @@ import type { Walker } from "../../store/walker.ts";
 import { contentOf, errorReply, isError, itemsOf } from "../commands/reply-parts.ts";
 
 /**
- * Runs a command whose argument `at` is a cursor. `query` runs it in the server. Rejects as that
- * does.
+ * Runs a command whose argument at index `at` is a cursor. `query` sends the command to the
+ * backend, and its rejections are passed on.
  */
 export async function walkOn(
   walker: Walker,

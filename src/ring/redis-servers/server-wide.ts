@@ -1,6 +1,5 @@
-// Commands that are about the servers behind the members of a ring, and name no keys: most go to
-// the server behind this node as they came, what publishes goes to all of them, and so does what
-// changes functions.
+// Runs server-wide commands, which name no keys, in a ring with Redis backends. Most go to the
+// local backend unchanged. Commands that publish messages or change functions go to all backends.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -27,7 +26,7 @@ export interface ServerWideParts {
   readonly commands: CommandTable;
 }
 
-/** What a client has chosen, and until when it waits, in ms of Runtime.monotonic(). */
+/** The client's protocol version, and its deadline in ms of Runtime.monotonic(). */
 interface ServerWideOptions {
   readonly protocol: 2 | 3;
   readonly deadline: number;
@@ -50,7 +49,8 @@ export class ServerWide {
   }
 
   /**
-   * Whether a command is about the servers, though it may have keys: a script that names none is.
+   * Returns true if a command is server-wide. This includes commands that can take keys but were
+   * called without any, such as a script with no keys.
    */
   isWide({ name, command }: KeyspaceCommand, args: readonly Uint8Array[]): boolean {
     if (command.redisServer?.withoutKeys !== undefined) return wordOf(args[2]) === "0";
@@ -58,7 +58,7 @@ export class ServerWide {
     return command.keys.first === 0 && keyIndexes(command, args).length === 0;
   }
 
-  /** Runs a command by its name in lower case: the reply in RESP, an error where it failed. */
+  /** Runs the command with the lower-case `name`. Returns a RESP reply, an error on failure. */
   async run(
     name: string,
     args: readonly Uint8Array[],
@@ -66,7 +66,7 @@ export class ServerWide {
   ): Promise<Uint8Array> {
     const { commands, functions, holders, store } = this.#parts;
     const { runsOnAll, withoutKeys } = commands.get(name)?.command.redisServer ?? {};
-    // The door has put keys in the place of the client's arguments.
+    // The listener has replaced the client's arguments with the keys to check.
     if (name === "wait") return integer(await holders.count(args.slice(1), options.deadline));
     if (runsOnAll) {
       const counts = (await this.#runEverywhere(args, options)).filter((one) => !isError(one));
@@ -91,8 +91,8 @@ export class ServerWide {
   }
 
   /**
-   * The replies of all servers; who cannot be reached gives none. A client subscribes at the server
-   * behind its node alone, so each message gets to each subscriber once.
+   * Runs a command on all backends and returns the replies of those that are reachable. A client
+   * subscribes only at its own node's backend, so each subscriber receives each message once.
    */
   #runEverywhere(
     args: readonly Uint8Array[],
@@ -106,8 +106,8 @@ export class ServerWide {
   }
 
   /**
-   * The reply of the server behind this node, or where that has not run it, of another one, as
-   * protocol 2 has it.
+   * Runs a command on the local backend. If that backend does not run it, tries the backends of
+   * other members, whose replies are in RESP2.
    */
   async #runAnywhere(
     args: readonly Uint8Array[],
@@ -127,7 +127,7 @@ export class ServerWide {
     return refusal;
   }
 
-  /** The other members that have a server and can be reached. */
+  /** The other reachable members, excluding Dynomite nodes. */
   get #others(): readonly Member[] {
     const { ring } = this.#parts;
     const { members, self } = ring.topology;
@@ -142,9 +142,9 @@ export class ServerWide {
   }
 }
 
-/** What a server says of a script that may write where it must not; it has changed nothing. */
+/** Matches the backend's error for a read-only script that tried to write. Nothing was changed. */
 const WRITES = /Write commands are not allowed|Can not execute a script with write flag/;
-/** Of an error, the bytes that are looked at. */
+/** Number of bytes of an error reply that are examined. */
 const SHOWN_BYTES = 512;
 const OK = TEXT.encode("+OK\r\n");
 
@@ -152,8 +152,8 @@ const writesWithoutKeys = (name: string): string =>
   `ERR '${name}' names no key: nothing was done. In a ring, a command runs where its keys are: pass numkeys and the key names`;
 
 /**
- * The reply to SCRIPT KILL or FUNCTION KILL from those of the servers, of which one or none was
- * running something.
+ * Combines the backends' replies to SCRIPT KILL or FUNCTION KILL. Normally at most one backend was
+ * running a script.
  */
 function killed(replies: readonly Uint8Array[]): Uint8Array {
   if (replies.some((reply) => !isError(reply))) return OK;
@@ -165,7 +165,7 @@ function killed(replies: readonly Uint8Array[]): Uint8Array {
 const isKill = ([name, subcommand]: readonly Uint8Array[]): boolean =>
   /^(?:script|function)$/.test(wordOf(name)) && wordOf(subcommand) === "kill";
 
-/** An argument in lower case, as far as one can be that means something. */
+/** Returns an argument in lower case, or "" if it is missing or too long to be a keyword. */
 function wordOf(argument: Uint8Array | undefined): string {
   return argument === undefined || argument.length > 64 ? "" : latin1(argument).toLowerCase();
 }

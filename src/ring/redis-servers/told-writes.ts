@@ -1,15 +1,15 @@
-// What other members are being told about keys: a command on such a key must not overtake that, or
-// it would run on what was there before.
+// Tracks the writes that are in flight to other members. A command on the same key must not
+// overtake such a write, or it would run on the old value.
 
 import { latin1 } from "../../base/latin1.ts";
 import { decodeBatch, decodeWrite, FRAME, frameHead } from "../../link/frame.ts";
 import type { Member } from "../placement/topology.ts";
 
 export class ToldWrites {
-  /** The last answer that each member owes about a key. */
+  /** For each member and key, the pending response to the most recent write. */
   readonly #owed = new Map<Member, Map<string, Promise<unknown>>>();
 
-  /** Takes note of a WRITE or BATCH frame on its way to a member; `answer` must not reject. */
+  /** Records a WRITE or BATCH frame that is in flight to a member. `answer` must not reject. */
   add(member: Member, frame: Uint8Array, answer: Promise<unknown>): void {
     const owed = this.#owed.get(member) ?? new Map<string, Promise<unknown>>();
     this.#owed.set(member, owed);
@@ -23,8 +23,9 @@ export class ToldWrites {
   }
 
   /**
-   * Resolves when a member has answered about some keys, or all if none are named, or cannot;
-   * undefined: it owes no answer.
+   * Returns a promise that resolves when a member's pending writes to `keys` have been answered or
+   * have failed. Covers all keys if `keys` is omitted. Returns undefined if no such write is
+   * pending.
    */
   answered(member: Member, keys?: readonly Uint8Array[]): Promise<unknown> | undefined {
     const owed = this.#owed.get(member);
