@@ -1,5 +1,5 @@
-// The commands by which members of a ring have items of the memcached servers behind them read and
-// changed. Clients name none of them.
+// The internal commands that ring members use to read and change items in their memcached backends.
+// Clients cannot call these commands.
 
 import { latin1 } from "../../base/latin1.ts";
 import { ITEM_COMMANDS } from "../../store/commands/memcached/item-message.ts";
@@ -7,7 +7,7 @@ import type { CommandTable, KeyspaceCommand } from "../commands/local-commands.t
 
 const ARITY = 4;
 
-/** A read, and everything that the executor of the key must do. */
+/** One command for reads, and one for all operations that must run on the key's executor. */
 const COMMANDS: readonly KeyspaceCommand[] = [ITEM_COMMANDS.read, ITEM_COMMANDS.write].map(
   (name) => ({
     command: { arity: ARITY, keys: { first: 1, last: 1, step: 1 } },

@@ -1,11 +1,12 @@
 /**
- * What members of a ring ask each other about items of the memcached servers behind them: parts of
- * a request between hosts.
+ * Wire format of the messages that ring members exchange about items in their memcached backends.
+ * Each message is one part of a host request.
  *
- *   part     u8 kind   u8 1: pass it on to the other replicas of the receiver's datacenter   bytes key
- *            of "put": a copy   of "touch": u64 expiry
- *   copy     u32 flags   u64 expiry   bytes value
- *   answer   u8 what it says   of "item": a copy
+ *   part     u8 kind, u8 relay, bytes key; then a copy for "put", or u64 expiry for "touch"
+ *   copy     u32 flags, u64 expiry, bytes value
+ *   answer   u8 status; then a copy for "item"
+ *
+ * If relay is 1, the receiver forwards the message to the other replicas in its datacenter.
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -14,13 +15,13 @@ import type { ItemCopy, ItemEffect } from "../../store/memcached-server/server-i
 export type ItemMessage = { readonly key: Uint8Array; readonly isSpread: boolean } & (
   | ItemEffect
   | { readonly do: "read" }
-  /** Asked of the executor of a key: replicas differ. */
+  /** Asks the key's executor to repair replicas that differ. */
   | { readonly do: "settle" }
   /** Removes all items. */
   | { readonly do: "flush" }
 );
 
-/** "failed": it was not done, or nobody knows. */
+/** The response to an item message. "failed" means that it failed or its outcome is unknown. */
 export type ItemAnswer =
   | { readonly says: "done" | "missing" | "failed" }
   | { readonly says: "item"; readonly copy: ItemCopy };
@@ -39,7 +40,9 @@ export function encodeMessage(message: ItemMessage): Uint8Array {
   return writer.done();
 }
 
-/** Throws RingletError MALFORMED_REQUEST. What it returns are views of `part`. */
+/**
+ * Decodes a message. The result contains views of `part`. Throws RingletError MALFORMED_REQUEST.
+ */
 export function decodeMessage(part: Uint8Array): ItemMessage {
   const reader = new FieldReader(part);
   const kind = KINDS[reader.u8()];
@@ -72,7 +75,7 @@ export function encodeAnswer(answer: ItemAnswer): Uint8Array {
   return writer.done();
 }
 
-/** Undefined, and what is no answer, count as failed. */
+/** Decodes a response. A missing or malformed response counts as "failed". */
 export function decodeAnswer(bytes: Uint8Array | undefined): ItemAnswer {
   if (bytes === undefined) return FAILED;
   try {

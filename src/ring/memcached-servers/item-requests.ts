@@ -1,5 +1,5 @@
-// What this node asks the servers behind other members about items, and what it answers them from
-// its own.
+// Sends item requests to the other members of a memcached ring, and serves their item requests from
+// the local backend.
 
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -25,7 +25,7 @@ export interface ItemRequestsParts {
   readonly port: RingPort;
   readonly runtime: Runtime;
   readonly items: ServerItems;
-  /** Makes the replicas of a key equal; this node is its executor. */
+  /** Repairs the replicas of a key for which this node is the executor. */
   settle(key: Uint8Array): Promise<void>;
 }
 
@@ -40,7 +40,10 @@ export class ItemRequests {
     port.onRequest(REQUEST_KIND.items, ({ body, deadline }) => this.#serve(body, deadline));
   }
 
-  /** What a member holds; null: nothing; undefined: it has not answered. */
+  /**
+   * Reads a member's copy of an item. Resolves to null if the member does not have the item, or to
+   * undefined if it did not respond.
+   */
   async read(
     member: Member,
     key: Uint8Array,
@@ -52,8 +55,8 @@ export class ItemRequests {
   }
 
   /**
-   * Has a member change its copy; resolves to whether it has. `isSpread`: the other replicas of its
-   * datacenter, too.
+   * Asks a member to apply a change to its copy, and resolves to true if it did. If `isSpread` is
+   * true, the member also relays the change to the other replicas in its datacenter.
    */
   async tell(
     member: Member,
@@ -69,13 +72,13 @@ export class ItemRequests {
     void this.#ask(member, { do: "settle", key, isSpread: false }, deadline);
   }
 
-  /** Has a member remove all items; resolves to whether it has. */
+  /** Asks a member to remove all items, and resolves to true if it did. */
   async flush(member: Member, deadline: number): Promise<boolean> {
     const message = { do: "flush", key: NOTHING, isSpread: false } as const;
     return (await this.#ask(member, message, deadline)).says === "done";
   }
 
-  /** Resolves when all that was asked before has been given to the links. */
+  /** Resolves when all earlier requests have been handed to their links. */
   sent(): Promise<void> {
     return this.#batches.sent();
   }
@@ -120,7 +123,7 @@ export class ItemRequests {
     }
   }
 
-  /** Sends what has come from another datacenter on to the other replicas of this one. */
+  /** Relays a message from another datacenter to the other replicas in this datacenter. */
   #passOn(message: ItemMessage, deadline: number): void {
     const { port } = this.#parts;
     for (const member of port.replicasOf(message.key).local) {

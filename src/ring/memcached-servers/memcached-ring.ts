@@ -1,4 +1,4 @@
-/** The memcached server behind a member of a ring, as the ring and its clients work with it. */
+/** Connects a ring member's memcached backend to the ring and to the member's clients. */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -21,7 +21,7 @@ export interface MemcachedRingParts {
   readonly backend: Backend;
   readonly runtime: Runtime;
   readonly settings: Settings;
-  /** This node's number. */
+  /** This node's member number. */
   readonly node: number;
 }
 
@@ -49,17 +49,17 @@ export class MemcachedRing implements KeyServer {
   readonly takesRecords = true;
   onTrouble(): void {}
 
-  /** There is nothing to copy. */
+  /** Returns an empty source of pages, because a memcached backend has no records to copy. */
   pages(): RecordPages {
     return NO_PAGES;
   }
 
-  /** Looks at the server over a connection that was just opened. Rejects with BackendError. */
+  /** Checks the backend over a newly opened connection. Rejects with BackendError. */
   greet(connection: BackendConnection): Promise<void> {
     return this.#items.greet(connection);
   }
 
-  /** Answers the other nodes of the ring from now on. */
+  /** Starts serving requests from the other members of the ring. */
   join(port: RingPort): void {
     const { runtime } = this.#parts;
     const requests = new ItemRequests({
@@ -80,13 +80,13 @@ export class MemcachedRing implements KeyServer {
     this.#replicas = replicas;
   }
 
-  /** What runs operations on items; once it has joined. */
+  /** The runner for item operations. Available only after join(). */
   get runner(): CommandRunner {
     if (this.#replicas === undefined) throw new Error("the server has not joined the ring");
     return this.#replicas;
   }
 
-  /** Removes all items of all members. Rejects with FLUSH_INCOMPLETE. */
+  /** Removes all items on all members. Rejects with FLUSH_INCOMPLETE if any member fails. */
   async flush(): Promise<void> {
     const { members, self } = this.#port!.topology;
     const deadline = this.#deadline();

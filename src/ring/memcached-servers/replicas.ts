@@ -1,12 +1,12 @@
 /**
- * Runs operations on items whose replicas are in memcached servers, which know no stamps: what
- * replicas hold is compared.
+ * Runs operations on items that are replicated across memcached backends. memcached cannot store
+ * stamps, so replicas are compared by value.
  *
- * All that changes an item runs at one member, the executor of its key, one after the other, and
- * what has come of it is put at the others in the same order. A read at a quorum answers what so
- * many replicas hold the same; where there is a majority that one of them has not, the executor
- * puts it there, unless what it found there has changed since. The numbers that clients get as cas
- * are those of the executor's server, so who wants one reads there.
+ * All changes to an item run one at a time on a single member, the key's executor, which sends the
+ * results to the other replicas in the same order. A quorum read returns the value on which enough
+ * replicas agree. If a replica lacks the majority's value, the executor repairs it, unless the
+ * value that it found there has changed in the meantime. The CAS values that clients see come from
+ * the executor's backend, so reads that need a CAS value also run on the executor.
  */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -37,20 +37,20 @@ export interface ComparedReplicasParts {
   readonly items: ServerItems;
   readonly requests: ItemRequests;
   readonly runtime: Runtime;
-  /** When what begins now has failed, in ms of Runtime.monotonic(). */
+  /** Returns the deadline for a request that starts now, in ms of Runtime.monotonic(). */
   readonly deadline: () => number;
 }
 
-/** What a replica holds; null: nothing; undefined: it has not answered. */
+/** A replica's copy of an item: null if it has none, undefined if it did not respond. */
 type Copy = ItemCopy | null | undefined;
 
-/** Keys that are being made equal at a time; what is found beyond them waits for the next read. */
+/** Maximum number of concurrent key repairs. Further differences wait for the next read. */
 const MAX_SETTLING = 256;
 
 export class ComparedReplicas implements CommandRunner {
   readonly #parts: ComparedReplicasParts;
   readonly #order = new KeyOrder();
-  /** What the executor has sent of each key and is not answered yet. */
+  /** For each key, the changes that the executor has sent and that still await a response. */
   readonly #underWay = new Map<string, Set<Promise<unknown>>>();
   readonly #settling = new Map<string, Promise<void>>();
 
@@ -58,7 +58,7 @@ export class ComparedReplicas implements CommandRunner {
     this.#parts = parts;
   }
 
-  /** Answers a read as its level says. Throws QuorumFailure. */
+  /** Runs a read at the command's consistency level. Throws QuorumFailure. */
   async read(command: ReplicaCommand): Promise<Uint8Array> {
     const { items } = this.#parts;
     const operation = operationOf(command);
@@ -75,8 +75,8 @@ export class ComparedReplicas implements CommandRunner {
   }
 
   /**
-   * What another replica holds of a key that the server behind this node may have had no memory
-   * for.
+   * Looks for an item on the other replicas. The local backend may have refused the item because it
+   * was out of memory.
    */
   async #findElsewhere(
     key: Uint8Array,
@@ -90,7 +90,7 @@ export class ComparedReplicas implements CommandRunner {
   }
 
   /**
-   * Runs an operation as the executor of its key. Throws QuorumFailure, NOT_HERE and
+   * Runs an operation as the executor of its key. Throws QuorumFailure, NOT_HERE or
    * OUTCOME_UNKNOWN.
    */
   async write(command: ReplicaCommand): Promise<Uint8Array> {
@@ -104,10 +104,10 @@ export class ComparedReplicas implements CommandRunner {
     let told: Promise<boolean> = Promise.resolve(true);
     const { outcome } = await this.#order.run([key], async () => {
       const run = await this.#runHere(key, operation);
-      // The server has let go of what was there, where memcached does. Another replica may have the
-      // memory.
+      // The backend is out of memory, and has dropped the old item in the cases where memcached
+      // does so. Another replica may have enough memory.
       if (run.failure !== undefined) throw refusedByServer(wordsOf(run.failure));
-      // It goes out before the next operation on the key runs.
+      // Send the change before the next operation on the key runs.
       if (run.effect !== undefined) told = this.#tell(key, run.effect, command);
       return run;
     });
@@ -119,7 +119,7 @@ export class ComparedReplicas implements CommandRunner {
     return encode(outcome, operation);
   }
 
-  /** Makes the replicas of a key equal, where a majority of them is; of the executor. */
+  /** Repairs the replicas of a key if a majority of them agree. Runs on the key's executor. */
   async settle(key: Uint8Array): Promise<void> {
     const name = latin1(key);
     let settling = this.#settling.get(name);
@@ -133,11 +133,11 @@ export class ComparedReplicas implements CommandRunner {
 
   async #settleSoon(key: Uint8Array, name: string): Promise<void> {
     try {
-      // What is on its way would look like a difference.
+      // Wait for changes in flight, which would otherwise look like a difference.
       await Promise.all(this.#underWay.get(name) ?? []);
       await this.#order.run([key], () => this.#settle(key));
     } catch (error) {
-      // The next read finds it again.
+      // If the repair fails, the next read detects the difference again.
       if (!(error instanceof RingletError)) throw error;
     } finally {
       this.#settling.delete(name);
@@ -162,8 +162,8 @@ export class ComparedReplicas implements CommandRunner {
   }
 
   /**
-   * Throws NOT_HERE for a key that another replica holds, and this node's server had no memory for:
-   * what changes it must have it.
+   * Throws NOT_HERE if another replica holds a key for which the local backend had no memory. An
+   * operation that depends on the item must run on a member that has it.
    */
   async #requireOwn(key: Uint8Array, command: ReplicaCommand): Promise<void> {
     const { items } = this.#parts;
@@ -171,10 +171,7 @@ export class ComparedReplicas implements CommandRunner {
     if ((await this.#findElsewhere(key, command)) !== undefined) throw refusedByServer(NO_MEMORY);
   }
 
-  /**
-   * Where a majority of the replicas holds something else than the server of this node, has it put
-   * there.
-   */
+  /** Repairs the local backend if a majority of the replicas holds a different value. */
   async #makeOwnRight(key: Uint8Array, command: ReplicaCommand): Promise<void> {
     const { items } = this.#parts;
     const wanted = await this.#agreed(key, command, false);
@@ -189,9 +186,10 @@ export class ComparedReplicas implements CommandRunner {
   }
 
   /**
-   * What so many replicas hold the same as the level needs, in each datacenter that it counts.
-   * Where no so many do, though enough have answered: what the first in the fixed order of the key
-   * holds, where all changes begin; not at the safe levels. Throws QuorumFailure.
+   * Returns the copy on which enough replicas agree, in every datacenter that the consistency level
+   * counts. If enough replicas respond but they disagree, returns the copy of the first replica in
+   * the key's fixed order, where all changes originate. The safe consistency levels do not use this
+   * fallback. Throws QuorumFailure.
    */
   async #agreed(key: Uint8Array, command: ReplicaCommand, repairs = true): Promise<Copy & {}> {
     const { set, options, deadline } = command;
@@ -259,7 +257,7 @@ export class ComparedReplicas implements CommandRunner {
     else if (executor !== undefined) requests.askToSettle(executor, key, deadline());
   }
 
-  /** Runs an operation on the server behind this node. */
+  /** Runs an operation on the local backend. */
   async #runHere(key: Uint8Array, operation: ItemOperation) {
     try {
       return await this.#parts.items.run(key, operation);
@@ -274,7 +272,8 @@ export class ComparedReplicas implements CommandRunner {
   }
 
   /**
-   * Gives what has changed to the other replicas; resolves to whether enough hold it for the level.
+   * Sends a change to the other replicas. Resolves to true if enough replicas stored it to satisfy
+   * the consistency level.
    */
   async #tell(key: Uint8Array, effect: ItemEffect, command: ReplicaCommand): Promise<boolean> {
     const { port, requests } = this.#parts;
@@ -314,7 +313,7 @@ export class ComparedReplicas implements CommandRunner {
     requireReach(set, options.level, port.topology.self, (member) => port.isUp(member));
   }
 
-  /** Has another node do what the server has not: nothing was changed. */
+  /** Converts a backend failure that changed nothing to NOT_HERE, so that another node is tried. */
   async #orElsewhere<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;
@@ -325,14 +324,14 @@ export class ComparedReplicas implements CommandRunner {
   }
 }
 
-/** What memcached says behind SERVER_ERROR where it has no memory for an item. */
+/** The text after SERVER_ERROR when memcached has no memory for an item. */
 const NO_MEMORY = "out of memory storing object";
 
-/** Whether a server has said that it has no memory for what it was asked. */
+/** Returns true if the backend reported that it is out of memory. */
 const isNoMemory = ({ message }: RingletError): boolean =>
   /SERVER_ERROR out of memory/.test(message);
 
-/** What a server has said behind SERVER_ERROR, which clients get anyway. */
+/** Returns the backend's error text after SERVER_ERROR. Clients get that prefix in any case. */
 const wordsOf = ({ message }: RingletError): string => message.replace(/^.*SERVER_ERROR /, "");
 
 const NOT_SENT: ReadonlySet<string> = new Set([
@@ -345,7 +344,7 @@ function operationOf({ args }: ReplicaCommand): ItemOperation {
   return readOperation(new ListedArguments(args));
 }
 
-/** Whether the outcome does not depend on what is there. */
+/** Returns true if the outcome of the operation does not depend on the current item. */
 function isBlind(operation: ItemOperation): boolean {
   return operation.do === "store" && operation.mode === "set" && operation.cas === undefined;
 }
@@ -361,7 +360,7 @@ function effectOf(wanted: ItemCopy | null): ItemEffect {
   return wanted === null ? { do: "remove" } : { do: "put", copy: wanted };
 }
 
-/** What a majority of so many replicas holds; undefined: nothing is held by one. */
+/** Returns the copy that a majority of `replicas` holds, or undefined if there is no majority. */
 function majorityOf(copies: readonly Copy[], replicas: number): ItemCopy | null | undefined {
   return copies.find(
     (copy) =>
@@ -370,7 +369,10 @@ function majorityOf(copies: readonly Copy[], replicas: number): ItemCopy | null 
   );
 }
 
-/** Whether two replicas hold the same. When it expires, servers round each for itself. */
+/**
+ * Returns true if two copies are equal. Expiry times are ignored, because each backend rounds them
+ * independently.
+ */
 function isSame(one: Copy, other: Copy): boolean {
   if (one === undefined || other === undefined) return false;
   if (one === null || other === null) return one === other;
