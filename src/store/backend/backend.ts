@@ -1,5 +1,6 @@
-// The server behind a node: a few connections that all clients share, some that belong to one
-// client each, and dialling it again.
+// Manages the connections to a node's backend (a Redis, Valkey or memcached server): a few
+// connections that all clients share, dedicated connections for individual clients, and
+// reconnecting after failures.
 
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -16,7 +17,7 @@ import { BACKEND_LIMITS, type BackendLimits } from "./limits.ts";
 import { prepare as prepareMemcached } from "./memcached-opening.ts";
 import { type OpeningCodec, prepare as prepareRedis } from "./redis-opening.ts";
 
-/** Opens a stream to the server; rejects with a RingletError as Transport.dial() does. */
+/** Opens a stream to the backend. Rejects with a RingletError, like Transport.dial(). */
 export type DialBackend = (
   address: BackendOptions["address"],
   timeoutMs: number,
@@ -27,36 +28,36 @@ export interface BackendParts {
   readonly dial: DialBackend;
   readonly runtime: Runtime;
   readonly log: Logger;
-  /** Of its own: its scratch memory is as large as the largest chunk of the server. */
+  /** A codec used only for the backend. Its scratch memory grows to the largest chunk received. */
   readonly codec: OpeningCodec &
     RespRelayFace &
     MemcachedRelayFace &
     Pick<MemcachedFace, "writeMemcachedRequest" | "parseMemcachedReplies">;
-  /** How long a request may wait for its reply; read at every use. */
+  /** Returns the reply timeout in ms. Called on every use, so the timeout can change. */
   readonly timeoutMs: () => number;
   readonly limits?: Partial<BackendLimits>;
   /**
-   * What is done over each connection before clients get it. A rejection with BackendError refuses
-   * the server: the connection closes, and one that clients share is made anew later. `isOwn`: it
-   * is that of one client.
+   * Runs on each new connection before clients can use it. `isOwn` is true for a dedicated
+   * connection. Rejecting with BackendError refuses the backend: the connection is closed and, if
+   * it is a shared connection, opened again later.
    */
   readonly greet?: ((connection: BackendConnection, isOwn: boolean) => Promise<void>) | undefined;
-  /** The server answers, for the first time or again. */
+  /** Called when the backend becomes reachable, at startup or after an outage. */
   readonly onReached?: () => void;
 }
 
-/** A connection of one client. */
+/** A connection that is dedicated to one client. */
 export interface OwnConnection {
   readonly connection: BackendConnection;
   readonly protocol: 2 | 3;
-  /** The database that it began with. */
+  /** The database that was selected when the connection was opened. */
   readonly database: number;
 }
 
-/** One place for a connection that clients share. */
+/** Holds one shared connection and its reconnection state. */
 class Slot {
   connection: BackendConnection | undefined;
-  /** When it was opened, on the monotonic clock, in ms. */
+  /** Time at which the connection was opened, in ms on the monotonic clock. */
   openedAt = 0;
   readonly backoff: Backoff;
   timer: Timer | undefined;
@@ -75,13 +76,10 @@ export class Backend {
   readonly #slots: Slot[];
   readonly #own = new Set<BackendConnection>();
   #opening = 0;
-  /**
-   * Connections that no client needs any more, as they were at the beginning; the longest idle
-   * first.
-   */
+  /** Unused dedicated connections in their initial state, with the longest idle first. */
   readonly #idle: { readonly own: OwnConnection; readonly since: number }[] = [];
   #nextSlot = 0;
-  /** Connections that could not be made, in a row. */
+  /** Number of consecutive failed connection attempts. */
   #failures = 0;
   #error: BackendError = new BackendError(
     "BACKEND_UNREACHABLE",
@@ -90,7 +88,7 @@ export class Backend {
   #said = "";
   #closed = false;
   #keepsOrder = false;
-  /** It called itself memcached, and answered keys in another order all the same. */
+  /** True if the backend claimed to be memcached but returned keys out of order. */
   #isDisordered = false;
 
   constructor(parts: BackendParts) {
@@ -105,7 +103,7 @@ export class Backend {
     this.#slots = Array.from({ length: parts.options.connections }, () => new Slot(waits));
   }
 
-  /** Dials the server; resolves when each connection is open or has failed for the first time. */
+  /** Connects to the backend. Resolves when each shared connection has opened or failed once. */
   async start(): Promise<void> {
     await Promise.all(this.#slots.map((slot) => this.#connect(slot)));
   }
@@ -122,26 +120,28 @@ export class Backend {
     for (const connection of [...this.#own]) connection.close(error);
   }
 
-  /** Whether the server answers. */
+  /** True if at least one shared connection is open. */
   get isUp(): boolean {
     return this.#slots.some(({ connection }) => connection !== undefined);
   }
 
-  /** "up"; "down" after as many failures as the options say; "connecting" before that. */
+  /**
+   * "up" while connected. Otherwise "connecting", or "down" after `failureLimit` failures in a row.
+   */
   get state(): "up" | "connecting" | "down" {
     if (this.isUp) return "up";
     return this.#failures >= this.options.failureLimit ? "down" : "connecting";
   }
 
   /**
-   * Whether one get of many keys can stand for several gets: the server answers keys in their
-   * order.
+   * True if several gets can be merged into one multi-key get, which requires a backend that
+   * returns keys in request order.
    */
   get joinsGets(): boolean {
     return this.#keepsOrder && !this.#isDisordered;
   }
 
-  /** Why it does not answer, while it does not. */
+  /** The reason why the backend is unavailable. Meaningful only while it is not up. */
   get error(): BackendError {
     return this.#error;
   }
@@ -151,12 +151,12 @@ export class Backend {
     return "path" in address ? address.path : `${address.host}:${address.port}`;
   }
 
-  /** Open connections that clients share, and those of one client each, idle ones included. */
+  /** Numbers of open connections. The count of dedicated connections (`own`) includes `idle`. */
   get connectionCount(): { readonly shared: number; readonly own: number; readonly idle: number } {
     return { shared: this.shared.length, own: this.#own.size, idle: this.#idle.length };
   }
 
-  /** Requests that the server has not taken in bytes, and those without a reply. */
+  /** The request bytes that the backend has not yet read, and the requests that await a reply. */
   get queues(): { readonly inBytes: number; readonly out: number } {
     let inBytes = 0;
     let out = 0;
@@ -167,10 +167,7 @@ export class Backend {
     return { inBytes, out };
   }
 
-  /**
-   * An open connection that clients share, each time another; undefined: the server does not
-   * answer.
-   */
+  /** Returns an open shared connection, chosen round-robin, or undefined if none is open. */
   share(): BackendConnection | undefined {
     const slots = this.#slots;
     for (let i = 0; i < slots.length; i++) {
@@ -180,26 +177,26 @@ export class Backend {
     return undefined;
   }
 
-  /** Those that are open. */
+  /** The open shared connections. */
   get shared(): readonly BackendConnection[] {
     return this.#slots.flatMap(({ connection }) => connection ?? []);
   }
 
-  /** The same, for equal numbers the same one as long as it is open. */
+  /** Like share(), but returns the same connection for the same number while it stays open. */
   shareFor(number: number): BackendConnection | undefined {
     this.#nextSlot = number;
     return this.share();
   }
 
-  /** A connection for one client that is open already; undefined: ask open() for one. */
+  /** Returns an idle dedicated connection, or undefined if the caller must use open() instead. */
   takeIdle(protocol: 2 | 3, database: number): OwnConnection | undefined {
     if (protocol === 3 || database !== 0) return undefined;
     return this.#idle.pop()?.own;
   }
 
   /**
-   * A new connection for one client. Rejects with BackendError: BACKEND_BUSY where there are as
-   * many as may be, else why the server could not be reached.
+   * Opens a dedicated connection. Rejects with BackendError: BACKEND_BUSY if the connection limit
+   * has been reached, or otherwise the reason why the backend is unreachable.
    */
   async open(protocol: 2 | 3, database: number): Promise<OwnConnection> {
     const { maxOwnConnections } = this.limits;
@@ -218,8 +215,9 @@ export class Backend {
   }
 
   /**
-   * Has `work` done over a connection that goes to no client: to a server that may answer nobody,
-   * as one that is busy with a script, or may be another one than before.
+   * Runs `work` on a temporary connection that skips `greet` and is never given to a client. Use it
+   * for a backend that may not be serving commands, for example while it runs a script, or that may
+   * have been replaced by another server.
    */
   async aside<T>(work: (connection: BackendConnection) => Promise<T>): Promise<T> {
     const { connection } = await this.#openOwn(2, 0, false);
@@ -244,8 +242,8 @@ export class Backend {
   }
 
   /**
-   * Takes back a connection that is again as it was at the beginning, with no request without its
-   * reply.
+   * Returns a dedicated connection to the idle pool. The connection must be in its initial state
+   * and have no pending requests.
    */
   giveBack(own: OwnConnection): void {
     if (
@@ -260,15 +258,15 @@ export class Backend {
   }
 
   /**
-   * Closes all connections; those that clients share are made anew at once, to whoever is at the
-   * address now.
+   * Closes all connections. Shared connections are reopened immediately, to whichever server is now
+   * at the address.
    */
   reconnect(reason: string): void {
     const error = new BackendError("BACKEND_LOST", reason);
     for (const connection of this.#all()) connection.close(error);
   }
 
-  /** Closes connections that have been idle for long. */
+  /** Closes connections that have been idle for longer than `idleConnectionMs`. */
   tick(): void {
     const since = this.#parts.runtime.monotonic() - this.limits.idleConnectionMs;
     while (this.#idle[0] !== undefined && this.#idle[0].since < since) {
@@ -298,7 +296,7 @@ export class Backend {
         },
         async (connection) => this.#parts.greet?.(connection, false),
       );
-      // It may be gone again already, and is being made anew then.
+      // The connection may already have closed, in which case a reconnect has been scheduled.
       if (!connection.isOpen) return;
       slot.connection = connection;
       slot.openedAt = this.#parts.runtime.monotonic();
@@ -311,7 +309,9 @@ export class Backend {
     }
   }
 
-  /** `onClosed`: the connection was open, and is gone. */
+  /**
+   * Opens and prepares a connection. `onClosed` is called only if it closes after that succeeded.
+   */
   async #dial(
     protocol: 2 | 3,
     database: number,
@@ -395,7 +395,10 @@ export class Backend {
     this.#failed(slot, unreachable, livedMs >= LIVED_MS);
   }
 
-  /** `hasLived`: the connection was open for some time, so that it is dialled again at once. */
+  /**
+   * Records a failure and schedules a reconnect. If `hasLived` is true, the connection had been
+   * open for a while, so the reconnect is immediate.
+   */
   #failed(slot: Slot, error: BackendError, hasLived = false): void {
     if (this.#closed) return;
     this.#error = error;
@@ -415,5 +418,5 @@ export class Backend {
   }
 }
 
-/** A connection that was open for so long was no failed attempt. */
+/** A connection that stayed open for this many ms does not count as a failed attempt. */
 const LIVED_MS = 1000;

@@ -1,13 +1,15 @@
-// Requests of the node's own to the server behind it, while a connection is opened.
+// Sends the node's own requests to the backend, for example while opening a connection, and
+// collects the replies.
 
 import { concat } from "../../codec/concat.ts";
 import type { BackendConnection, ReplySink, SendOptions } from "./connection.ts";
 import { BackendError } from "./failure.ts";
 
 /**
- * Sends `count` requests and resolves to the bytes of their replies. `refusal`: what the server
- * means by the last it said before it closed the connection; undefined: nothing. Rejects with
- * BackendError.
+ * Sends `count` requests and resolves to the bytes of their replies. Rejects with BackendError.
+ *
+ * If the connection closes early, `refusal` is called with the text received so far. It returns the
+ * backend's reason for refusing the connection, or undefined if the text is not a refusal.
  */
 export function collect(
   connection: BackendConnection,
@@ -26,7 +28,7 @@ export function collect(
         left -= came;
       },
       failed(_, error) {
-        // A server that turns a client away says why, and closes.
+        // A server that rejects a client sends the reason and then closes the connection.
         const reason = refusal(new TextDecoder().decode(concat(parts)).trim());
         failure =
           reason === undefined

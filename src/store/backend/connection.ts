@@ -1,5 +1,5 @@
-// One connection to the server behind a node: requests out in batches, replies back to those that
-// wait for them, in order.
+// A single pipelined connection to the backend. It writes requests in batches and delivers the
+// replies to their senders in request order.
 
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { ReplyCutter, ReplyTaker } from "../../codec/reply-cutter.ts";
@@ -8,64 +8,66 @@ import type { BackendCounters } from "./counters.ts";
 import { BackendError } from "./failure.ts";
 import type { BackendLimits } from "./limits.ts";
 
-/** Who waits for replies. */
+/** Receives the replies to requests. */
 export interface ReplySink {
   /**
-   * Bytes of replies, the ends of `count` of them among them. They are there until this returns;
-   * send nothing from in here.
+   * Receives reply bytes, which complete `count` replies. The bytes are valid only until this
+   * method returns. Implementations must not send requests from this method.
    */
   replies(bytes: Uint8Array, count: number): void;
-  /** `count` replies will not come; `torn`: of the first one a part has been given. */
+  /** Reports that `count` replies will not arrive. `torn`: the first was partly delivered. */
   failed(count: number, error: BackendError, torn: boolean): void;
-  /** After replies() or failed(): the sink may send again. */
+  /** Called after replies() or failed(), when the sink may send requests again. */
   settled(): void;
 }
 
 export interface ConnectionParts {
   readonly runtime: Runtime;
-  /** Of its own: it cuts what the server sends. */
+  /** Splits the backend's output into replies. Each connection needs its own cutter. */
   readonly cutter: ReplyCutter;
   readonly stream: ByteStream;
   readonly limits: BackendLimits;
   readonly counters: BackendCounters;
-  /** How long a request may wait for its reply; read at every use. */
+  /** Returns the reply timeout in ms. Called on every use, so the timeout can change. */
   readonly timeoutMs: () => number;
-  /** What came is not the reply to a joined request. */
+  /** Called when the backend's reply to a merged get does not match the request. */
   readonly onDisorder: () => void;
-  /** The connection is gone. Called once, after those that waited have been told. */
+  /** Called once when the connection has closed, after all pending requests have been failed. */
   readonly onClosed: (connection: BackendConnection, error: BackendError) => void;
 }
 
-/** How a request is sent, where not as most are. */
+/** Options for requests that need special handling. */
 export interface SendOptions {
-  /** Its replies may take any time. */
+  /** Disables the reply timeout for these requests. */
   readonly forEver?: boolean;
   /**
-   * Nobody knows the number of its replies: they are what comes up to so many marks of the
-   * protocol.
+   * For requests with an unknown number of replies: the number of marker replies to wait for.
+   * Everything up to the last marker belongs to these requests.
    */
   readonly marks?: number;
-  /** The bytes are one get in the place of `count`, which get a reply each. They are kept. */
+  /**
+   * True if the bytes are one multi-key get that replaces `count` gets, each of which receives its
+   * own reply. The connection retains the bytes.
+   */
   readonly joined?: boolean;
 }
 
 interface Waiting {
   readonly sink: ReplySink;
   count: number;
-  /** The line that was sent for all of them, where it is one. */
+  /** The merged get that was sent in place of these requests, if any. */
   readonly joined: Uint8Array | undefined;
-  /** Marks that end its replies; 0: they are counted. */
+  /** Number of marker replies still expected, or 0 if the replies are counted instead. */
   marks: number;
-  /** On the monotonic clock; Infinity: it may wait as long as it likes. */
+  /** Send time on the monotonic clock, or Infinity if the requests have no timeout. */
   readonly since: number;
 }
 
 /**
- * Bytes of requests that are gathered before they are written; longer ones are written by
- * themselves.
+ * Maximum number of request bytes buffered before a write. Longer requests are written directly.
  */
 const BATCH_BYTES = 64 * 1024;
-/** What a connection has room for at first: most connections of one client never need more. */
+/** Initial size of the batch buffer. Most dedicated connections never need more. */
 const FIRST_BATCH_BYTES = 1024;
 
 export class BackendConnection implements StreamHandler, ReplyTaker {
@@ -75,25 +77,25 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   #batch = new Uint8Array(FIRST_BATCH_BYTES);
   #batchBytes = 0;
   #flushAsked = false;
-  /** Those that wait, from #first on, in the order of their requests. */
+  /** Queue of pending requests in send order. Entries before #first are finished. */
   #waiting: Waiting[] = [];
   #first = 0;
   #outstanding = 0;
   /**
-   * When the last request that could wait for ever was answered: those behind it have waited since
-   * then at most.
+   * Time at which the last request without a timeout was answered. The timeouts of the requests
+   * queued after it start no earlier than this.
    */
   #freedAt = 0;
   #timer: Timer | undefined;
   #timerAt = 0;
-  /** Whose reply was too late at the last look. */
+  /** The entry that was overdue at the last timeout check. */
   #suspect: Waiting | undefined;
   readonly #settled = new Set<ReplySink>();
   readonly #needRoom = new Set<() => void>();
-  /** Whose connection it is, where the bytes of the server go as they come. */
+  /** In raw mode, the sink that receives all bytes from the backend unparsed. */
   #raw: ReplySink | undefined;
   #error: BackendError | undefined;
-  /** The number of the connection in the server; undefined where it did not tell. */
+  /** The backend's client ID for this connection, or undefined if the backend reported none. */
   serverId: number | undefined;
 
   constructor(parts: ConnectionParts) {
@@ -107,35 +109,35 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
     return this.#error === undefined;
   }
 
-  /** Why it is gone. */
+  /** The reason why the connection closed, or undefined while it is open. */
   get error(): BackendError | undefined {
     return this.#error;
   }
 
-  /** Requests without a reply. */
+  /** Number of requests that await a reply. */
   get outstanding(): number {
     return this.#outstanding;
   }
 
-  /** Bytes of requests that the server has not taken. */
+  /** Number of request bytes that the backend has not yet read. */
   get queuedBytes(): number {
     return this.isOpen ? this.#stream.bufferedBytes + this.#batchBytes : 0;
   }
 
-  /** Whether requests must wait; whenRoom() says until when. */
+  /** True if callers must wait before sending more requests. See whenRoom(). */
   get isFull(): boolean {
     const { maxOutstandingRequests, maxQueuedBytes } = this.#parts.limits;
     return this.#outstanding >= maxOutstandingRequests || this.queuedBytes >= maxQueuedBytes;
   }
 
-  /** Calls `task` once when there is room, or the connection is gone. */
+  /** Calls `task` once, when the connection can accept requests again or has closed. */
   whenRoom(task: () => void): void {
     this.#needRoom.add(task);
   }
 
   /**
-   * Sends requests, `count` of which the server answers; their replies go to `sink`. `bytes` are
-   * the caller's again when this returns. On a connection that is gone it fails the sink at once.
+   * Sends requests and delivers their `count` replies to `sink`. The caller may reuse `bytes` after
+   * this returns. If the connection is closed, the sink fails immediately.
    */
   send(sink: ReplySink, count: number, bytes: Uint8Array, options: SendOptions = {}): void {
     if (this.#error !== undefined) {
@@ -149,8 +151,8 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   }
 
   /**
-   * Sends bytes that nobody waits for a reply to: a part of a request that send() began, or on a
-   * raw connection.
+   * Sends bytes without expecting a reply. Used for the rest of a request that send() started, and
+   * in raw mode.
    */
   write(bytes: Uint8Array): void {
     if (this.#error !== undefined) return;
@@ -173,14 +175,14 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   }
 
   /**
-   * From now on all that comes goes to `sink` as it is, and nothing is too late. Only where nobody
-   * waits.
+   * Switches to raw mode, in which all received bytes go to `sink` unchanged and no timeout
+   * applies. Must be called only when no request is pending.
    */
   startRaw(sink: ReplySink): void {
     this.#raw = sink;
   }
 
-  /** Closes it; those that wait get `error`. */
+  /** Closes the connection and fails all pending requests with `error`. */
   close(error: BackendError): void {
     if (this.#error !== undefined) return;
     this.#error = error;
@@ -219,19 +221,19 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
     else this.#lost("err", `the connection was lost: ${error.message}`);
   }
 
-  /** @internal of the cutter */
+  /** @internal Used by the reply cutter. */
   expected(): number {
     const waiting = this.#waiting[this.#first];
     if (waiting === undefined) return 0;
     return waiting.marks === 0 ? waiting.count : -waiting.marks;
   }
 
-  /** @internal of the cutter */
+  /** @internal Used by the reply cutter. */
   get joined(): Uint8Array | undefined {
     return this.#waiting[this.#first]?.joined;
   }
 
-  /** @internal of the cutter */
+  /** @internal Used by the reply cutter. */
   take(bytes: Uint8Array, read: number): void {
     const waiting = this.#waiting[this.#first]!;
     const { sink } = waiting;
@@ -278,7 +280,7 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
     }
   }
 
-  /** Looks at the oldest request at `at`, on the monotonic clock, or before. */
+  /** Schedules a timeout check for no later than `at`, on the monotonic clock. */
   #armTimer(at: number): void {
     if (this.#timer !== undefined && this.#timerAt <= at) return;
     this.#timer?.cancel();
@@ -291,8 +293,8 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   }
 
   /**
-   * Closes the connection where the oldest request is too late: what comes could not be told from
-   * other replies any more.
+   * Closes the connection if the oldest request has timed out. After an abandoned reply, later
+   * replies could not be matched to their requests.
    */
   #checkTime(): void {
     const oldest = this.#waiting[this.#first];
@@ -305,7 +307,7 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
       return;
     }
     if (this.#suspect !== oldest) {
-      // Where this process stood still, the reply has come and was not read yet.
+      // Check once more. If this process was stalled, the reply may have arrived but be unread.
       this.#suspect = oldest;
       this.#armTimer(now + SECOND_LOOK_MS);
       return;
@@ -391,12 +393,9 @@ export class BackendConnection implements StreamHandler, ReplyTaker {
   }
 }
 
-/**
- * How long after the first look a request that is too late is looked at again, before the
- * connection closes.
- */
+/** Delay in ms before an overdue request is checked a second time and the connection is closed. */
 const SECOND_LOOK_MS = 10;
-/** Entries in front of the first one that waits, before the list is cut. */
+/** Number of finished entries at the front of the queue above which the array is compacted. */
 const MANY_SHIFTED = 1024;
-/** Of what the server says unasked, the bytes that are shown. */
+/** Number of bytes of unsolicited backend output that an error message shows. */
 const SHOWN_BYTES = 120;

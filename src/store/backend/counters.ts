@@ -1,24 +1,24 @@
-// What is counted of the server behind a node, from its start; the names are Dynomite's in camel
-// case where it has them.
+// Statistics about a node's backend, counted since the node started. Counters that Dynomite also
+// has use Dynomite's names in camel case.
 
 export class BackendCounters {
-  /** Connections that were made. */
+  /** Connections opened. */
   connects = 0;
-  /** Connections that the server closed. */
+  /** Connections closed by the backend. */
   eof = 0;
-  /** Connections that failed: refused, cut, or with bytes that are no reply. */
+  /** Connections that were refused, were lost, or delivered an invalid reply. */
   err = 0;
-  /** Connections that were closed because a reply was too late. */
+  /** Connections closed because a reply timed out. */
   timedout = 0;
-  /** How often the server went down. */
+  /** Number of times the backend was marked as down. */
   ejects = 0;
   requests = 0;
   requestBytes = 0;
   responses = 0;
   responseBytes = 0;
   /**
-   * Requests that ended with an error of ours: nothing was sent, the connection was lost, no reply
-   * in time.
+   * Requests that ended with an error from the node because they could not be sent, the connection
+   * was lost, or the reply timed out.
    */
   droppedRequests = 0;
   timedoutRequests = 0;

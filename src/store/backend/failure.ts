@@ -1,22 +1,23 @@
-// Why a request to the server behind a node ended without its reply.
+// Errors for backend requests that ended without a reply.
 
 import { RingletError } from "../../base/errors.ts";
 
 /**
- * The server did not answer. `code`: BACKEND_UNREACHABLE and BACKEND_BUSY (nothing was sent),
- * BACKEND_LOST and BACKEND_TIMEOUT (the command may have been executed), BACKEND_REFUSED (the
- * server took the connection and would not serve it), SERVER_TROUBLE (it said why it runs nothing
- * now, see server-trouble.ts).
+ * The backend did not answer a request. `code` gives the reason:
+ * - BACKEND_UNREACHABLE, BACKEND_BUSY: Nothing was sent.
+ * - BACKEND_LOST, BACKEND_TIMEOUT: The command may have been executed.
+ * - BACKEND_REFUSED: The backend accepted the connection but would not serve it.
+ * - SERVER_TROUBLE: The backend reported that it cannot run commands now (see server-trouble.ts).
  */
 export class BackendError extends RingletError {}
 
-/** The words of the error reply for it, which are Dynomite's; what happened stands behind them. */
+/** Returns the text of the client's error reply: Dynomite's wording, followed by the details. */
 export function failureText(error: BackendError): string {
   const detail = error.message.replace(/[\r\n]+/g, " ");
   return `Storage: Datastore refused connection (${detail})`;
 }
 
-/** What has kept a connection from being made. */
+/** Converts an error from a connection attempt to a BackendError. */
 export function asBackendError(error: unknown): BackendError {
   if (error instanceof BackendError) return error;
   const detail = error instanceof RingletError ? error.message : String(error);

@@ -1,29 +1,28 @@
-// Bounds of what a node holds for the server behind it.
+// Limits on the connections and buffers that a node uses for its backend.
 
 export interface BackendLimits {
-  /** Requests without a reply, for each connection; beyond them clients wait. */
+  /** Maximum number of pending requests per connection. At the limit, clients wait. */
   readonly maxOutstandingRequests: number;
-  /**
-   * Bytes of requests that the server has not taken, for each connection; beyond them clients wait.
-   */
+  /** Maximum unsent request bytes per connection. At the limit, clients wait. */
   readonly maxQueuedBytes: number;
-  /** Connections that belong to one client each; beyond them commands that need one are refused. */
+  /** Maximum number of dedicated connections. At the limit, commands that need one are refused. */
   readonly maxOwnConnections: number;
-  /** Of those that no client needs any more, how many are kept for the next, and how long. */
+  /** Maximum number of idle dedicated connections kept for reuse, and their lifetime in ms. */
   readonly maxIdleConnections: number;
   readonly idleConnectionMs: number;
-  /** How long connecting may take, the first replies of the server included. */
+  /** Timeout in ms for opening a connection, including the backend's first replies. */
   readonly dialTimeoutMs: number;
   /**
-   * The first wait before a lost server is dialled again; it doubles up to the retry timeout of the
-   * options.
+   * Initial delay in ms before reconnecting. The delay doubles after each failure, up to the retry
+   * timeout in the backend's options.
    */
   readonly reconnectMinMs: number;
 }
 
 /**
- * Longest argument that every Redis server takes: its proto-max-bulk-len is no less. On a longer
- * one it may close the connection, so that nothing else may be under way there.
+ * The longest argument that every Redis server accepts, because proto-max-bulk-len cannot be lower.
+ * A longer argument may make the server close the connection, so it must be sent on a connection
+ * that has no other requests in flight.
  */
 export const SURE_ARGUMENT_BYTES = 1024 * 1024;
 

@@ -1,5 +1,5 @@
-// Opens a connection to a memcached server behind a node: hears that it answers, and whether it is
-// memcached itself.
+// Handshake for a new connection to a memcached backend. It checks that the backend responds, and
+// whether it is memcached itself rather than a proxy.
 
 import { collect } from "./collect.ts";
 import type { BackendConnection } from "./connection.ts";
@@ -7,15 +7,13 @@ import { BackendError } from "./failure.ts";
 
 const VERSION = new TextEncoder().encode("version\r\n");
 
-/**
- * What memcached calls itself; what passes requests on to several servers has versions of its own.
- */
+/** Matches memcached's version reply. Proxies in front of several servers report other versions. */
 const MEMCACHED = /^VERSION 1\.\d+\.\d/;
 
 /**
- * Prepares a connection that has just been made. Resolves to whether the server is memcached, which
- * answers the keys of a get in their order. Rejects with BackendError BACKEND_REFUSED or that of
- * the connection.
+ * Prepares a newly opened connection. Resolves to true if the backend is memcached, which returns
+ * the keys of a get in request order. Rejects with BackendError: BACKEND_REFUSED, or the error that
+ * closed the connection.
  */
 export async function prepare(connection: BackendConnection): Promise<boolean> {
   const refusal = (said: string) => (/^[A-Z_]*ERROR/.test(said) ? said : undefined);

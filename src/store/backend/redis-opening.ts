@@ -1,5 +1,5 @@
-// Opens a connection to a Redis server behind a node: gives the password, chooses protocol and
-// database, and hears that it answers.
+// Handshake for a new connection to a Redis backend. It authenticates, selects the protocol version
+// and the database, and checks that the backend responds.
 
 import { concat } from "../../codec/concat.ts";
 import type { RespReplyFace } from "../../codec/resp-reply.ts";
@@ -9,7 +9,7 @@ import { collect } from "./collect.ts";
 import type { BackendConnection } from "./connection.ts";
 import { BackendError } from "./failure.ts";
 
-/** What a connection is to be like. */
+/** The settings to apply to a new connection. */
 export interface ConnectionKind {
   readonly protocol: 2 | 3;
   readonly database: number;
@@ -21,13 +21,13 @@ export type OpeningCodec = Pick<RespReplyFace, "parseReply" | "parseReplies" | "
 
 interface Step {
   readonly request: readonly (string | number)[];
-  /** Why the server cannot be used, from the text of its error; undefined: it can all the same. */
+  /** Returns why an error reply makes the backend unusable, or undefined if it is harmless. */
   readonly refusal: (error: string) => string | undefined;
 }
 
 /**
- * Prepares a connection that has just been made. Rejects with BackendError BACKEND_REFUSED or that
- * of the connection.
+ * Prepares a newly opened connection. Rejects with BackendError: BACKEND_REFUSED, or the error that
+ * closed the connection.
  */
 export async function prepare(
   connection: BackendConnection,
@@ -76,7 +76,10 @@ function stepsOf({ protocol, database, password }: ConnectionKind): Step[] {
   return steps;
 }
 
-/** A server that is loading, busy or without its master says so to clients itself. */
+/**
+ * Returns the reason if an error makes the connection unusable. A backend that is loading, busy or
+ * disconnected from its master is accepted, because it reports that state to clients itself.
+ */
 function refusalOf(error: string): string | undefined {
   if (error.startsWith("NOAUTH")) {
     return "the server requires a password: set redis_requirepass in the configuration file";

@@ -1,7 +1,7 @@
 /**
- * How a Redis or Valkey server is, beside whether it answers: it is asked every now and then, by a
- * read and by a write that change nothing. One that is read-only may have been replaced at its
- * address, so a new connection looks who is there.
+ * Health checks for a Redis or Valkey backend that is reachable but may refuse commands. The node
+ * periodically sends a read and a write that change nothing. A read-only backend may have been
+ * replaced by another server at the same address, so the node also probes it over a new connection.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -12,11 +12,11 @@ import type { BackendConnection } from "./connection.ts";
 import { BackendError } from "./failure.ts";
 import { codeWordOf, troubleOf } from "./server-trouble.ts";
 
-/** Why a server does not do all that it is asked. */
+/** The reason why a backend refuses some or all commands. */
 export interface ServerTrouble {
-  /** What it says, its code word first. */
+  /** The backend's error message, starting with its error code. */
   readonly says: string;
-  /** Whether it answers what only reads. */
+  /** True if the backend still serves reads. */
   readonly answersReads: boolean;
 }
 
@@ -24,19 +24,21 @@ export interface ServerHealthParts {
   readonly backend: Backend;
   readonly runtime: Pick<Runtime, "monotonic">;
   readonly log: Logger;
-  /** The trouble is another one, or over. */
+  /** Called when the backend's problem changes or ends. */
   readonly changed: () => void;
-  /** What becomes of commands meanwhile, for the log: a part of a sentence. */
+  /** A clause for the log message that says how commands are handled while the problem lasts. */
   readonly meanwhile: string;
 }
 
-/** How often the server is asked, in ms. */
+/** Interval between health checks, in ms. */
 export const HEALTH_INTERVAL_MS = 1000;
-/** How often another server is looked for at the address of one that is read-only, in ms. */
+/** Interval in ms between checks for a new server at the address of a read-only backend. */
 const REPLACED_INTERVAL_MS = 3000;
-/** What a server says that follows another one. */
+/** Error codes that show that the backend is a replica of another server. */
 export const FOLLOWS: ReadonlySet<string> = new Set(["READONLY", "MASTERDOWN"]);
-/** Both need the rights of any client; to write nothing makes no key and changes none. */
+/**
+ * The probes need only ordinary client permissions. Writing zero bytes creates or changes no key.
+ */
 const QUESTIONS = [
   ["GET", ""],
   ["SETRANGE", "", "0", ""],
@@ -53,19 +55,19 @@ export class ServerHealth {
     this.#parts = parts;
   }
 
-  /** Undefined: there is none, as far as is known. */
+  /** The backend's current problem, or undefined if none is known. */
   get trouble(): ServerTrouble | undefined {
     return this.#trouble;
   }
 
-  /** A command was refused for what the server says of itself. */
+  /** Records that the backend refused a command because of its own state. */
   heard(says: string): void {
     if (codeWordOf(this.#trouble?.says ?? "") === codeWordOf(says)) return;
     this.#set({ says, answersReads: this.#trouble?.answersReads ?? true });
     this.#nextAt = 0;
   }
 
-  /** Asks the server where it is time to. */
+  /** Starts a health check if one is due. */
   tick(): void {
     const now = this.#parts.runtime.monotonic();
     if (now < this.#nextAt || !this.#parts.backend.isUp) return;
@@ -73,8 +75,8 @@ export class ServerHealth {
   }
 
   /**
-   * Asks the server; resolves when `trouble` says how it is. Where it does not answer, that stays
-   * as it was.
+   * Runs a health check and resolves when `trouble` is up to date. If the backend does not respond,
+   * `trouble` stays unchanged.
    */
   async check(): Promise<void> {
     this.#checking ??= this.#check().finally(() => {
@@ -107,8 +109,8 @@ export class ServerHealth {
   }
 
   /**
-   * Where the server follows another one: whoever is at its address now may be the one that is
-   * written to.
+   * If the backend is a replica, checks whether a writable server now answers at its address, and
+   * reconnects if so.
    */
   async #lookForAnother(): Promise<void> {
     const { backend, runtime, log } = this.#parts;

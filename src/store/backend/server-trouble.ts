@@ -1,14 +1,14 @@
 /**
- * What a Redis or Valkey server says of itself in the place of an answer: it loads, its disk is
- * full, it follows another one. Nothing was run then, and whoever else holds the same data can
- * answer.
+ * Recognizes error replies that describe the state of a Redis or Valkey backend rather than the
+ * command, for example that it is loading, has a full disk, or is a replica. The command did not
+ * run in these cases, so another node with the same data can serve it.
  */
 import { latin1 } from "../../base/latin1.ts";
 import { BackendError } from "./failure.ts";
 
 /**
- * The first words of errors that tell of the server, whatever it was asked. Those like BUSYKEY and
- * BUSYGROUP tell of the command.
+ * Error codes that describe the backend's state, regardless of the command. Codes such as BUSYKEY
+ * and BUSYGROUP are not included, because they describe the command.
  */
 export const TROUBLES: readonly string[] = [
   "LOADING",
@@ -24,16 +24,16 @@ export const TROUBLES: readonly string[] = [
 ];
 
 const MINUS = 0x2d;
-/** Of an error, the bytes that are told on. */
+/** Maximum number of bytes of an error message that are passed on. */
 const MAX_TEXT_BYTES = 512;
-/** What EXEC says in front of the reason for which it was refused. */
+/** The prefix that EXEC puts before the reason why a transaction was refused. */
 const DISCARDED = /^EXECABORT Transaction discarded because of: /;
-/** How some versions say within scripts that the user of the node may not do something. */
+/** The wording that some versions use when a script lacks an ACL permission of the node's user. */
 const FORBIDDEN = /^(?:ERR )?The user executing the script can't /;
 
 /**
- * What the server says of itself in a reply in RESP, its code word first; undefined: the reply is
- * that of the command.
+ * Returns the error message, starting with its code, if a RESP reply describes the backend's state.
+ * Returns undefined if the reply is the command's own result.
  */
 export function troubleIn(reply: Uint8Array): string | undefined {
   if (reply[0] !== MINUS) return undefined;
@@ -41,7 +41,7 @@ export function troubleIn(reply: Uint8Array): string | undefined {
   return troubleOf(line);
 }
 
-/** The same of the text of an error. */
+/** Like troubleIn(), but takes the text of an error. */
 export function troubleOf(error: string): string | undefined {
   const text = error
     .replace(DISCARDED, "")
@@ -49,12 +49,12 @@ export function troubleOf(error: string): string | undefined {
   return TROUBLES.includes(codeWordOf(text)) ? text : undefined;
 }
 
-/** The first word of an error. */
+/** Returns the error code, which is the first word of an error message. */
 export const codeWordOf = (text: string): string => text.split(" ", 1)[0]!;
 
 /**
- * The server has run nothing because of how it is; the message is what it says, its code word
- * first.
+ * The backend did not run a command because of its own state. The message is the backend's error,
+ * starting with its code.
  */
 export class ServerRefusal extends BackendError {
   constructor(says: string) {

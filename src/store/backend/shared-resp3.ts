@@ -1,5 +1,5 @@
-// The connection that all clients of protocol 3 share where a server answers them with types of its
-// own, made when it is first needed.
+// A backend connection that all RESP3 clients share, so that the backend itself produces the RESP3
+// reply types. It is opened on first use.
 
 import type { Backend } from "./backend.ts";
 import type { BackendConnection } from "./connection.ts";
@@ -13,7 +13,7 @@ export class SharedResp3 {
     this.#backend = backend;
   }
 
-  /** The connection, open. Rejects with BackendError. */
+  /** Returns the connection, opening it if necessary. Rejects with BackendError. */
   async take(): Promise<BackendConnection> {
     if (this.#connection?.isOpen) return this.#connection;
     this.#opening ??= this.#open();
