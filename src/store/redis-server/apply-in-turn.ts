@@ -1,20 +1,22 @@
-// How writes that count together come into a full server: what some of them free others may take.
+// Applies a batch of writes to a backend that is out of memory. Memory that some writes of the
+// batch free can be used by the others.
 
 import type { WriteFrame } from "../../link/frame.ts";
 import { isRefusedForMemory } from "./stamped-runs.ts";
 
 export interface FullServer<Outcome> {
   /**
-   * Applies a write that weighs no more than what it replaces and `freed`. Rejects with what
-   * isRefusedForMemory() knows.
+   * Applies a write if its size is at most that of the value it replaces plus `freed`. Otherwise
+   * rejects with an error that isRefusedForMemory() recognizes.
    */
   apply(write: WriteFrame, freed: number): Promise<Outcome>;
-  /** About what a key takes. */
+  /** Returns the approximate size of a key's value, in bytes. */
   weigh(key: Uint8Array): Promise<number>;
 }
 
 /**
- * What became of each. Rejects where one needs more than the others free; they are applied then.
+ * Applies the writes and returns the outcome of each. Rejects if a write needs more memory than the
+ * others free. In that case, the other writes remain applied.
  */
 export async function applyInTurn<Outcome>(
   writes: readonly WriteFrame[],

@@ -1,25 +1,25 @@
-// The floor of a server behind a member of a ring: the stamp at and below which everything is gone
-// (FLUSHALL), and how it comes to be so.
+// Reads and raises the floor of a ring member's backend. The floor is the stamp of the last
+// FLUSHALL, and all records at or below it are deleted.
 
 import type { RespValue } from "../../codec/resp-value.ts";
 import { OLDEST, type Stamp } from "../replication/stamp.ts";
 import { SIDE_DATABASE } from "./scripts.ts";
 import { textOf } from "./server-scripts.ts";
 
-/** Runs a script without keys. */
+/** Runs a script that takes no keys. */
 export type RunScript = (
   name: "floor" | "sweep",
   args: readonly (string | number)[],
 ) => Promise<readonly RespValue[]>;
 
 export interface HeldFloor {
-  /** OLDEST: there was no FLUSHALL. */
+  /** The floor, or OLDEST if there has been no FLUSHALL. */
   readonly floor: Stamp;
-  /** Whether nothing below it is left. */
+  /** True if all records below the floor have been removed. */
   readonly isReached: boolean;
 }
 
-/** Keys that one step looks at, about: some ms of the server's time. */
+/** Approximate number of keys per sweep step. A step takes a few ms on the backend. */
 const STEP_KEYS = 500;
 
 export async function readFloor(run: RunScript): Promise<HeldFloor> {
@@ -29,13 +29,13 @@ export async function readFloor(run: RunScript): Promise<HeldFloor> {
 }
 
 /**
- * Removes all keys and side records at or below a stamp. What is written meanwhile is newer, and
- * stays.
+ * Removes all keys and side records at or below a stamp. Concurrent writes have newer stamps and
+ * are not removed.
  */
 export async function raiseFloor(run: RunScript, { ms, tail }: Stamp): Promise<void> {
   await run("floor", [ms, tail, "rising"]);
-  // Tombstones are in the side database alone, and values that were written past the ring have no
-  // side record.
+  // Scan both databases. Tombstones exist only in the side database, and values that were written
+  // directly to the backend have no side record.
   for (const database of [SIDE_DATABASE, 0]) {
     let cursor = "0";
     do {

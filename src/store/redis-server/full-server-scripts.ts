@@ -1,17 +1,17 @@
-// What the scripts of a server have to do more where it is full (maxmemory): a write of another
-// member comes in where it takes no more than what is there, so that a full ring can be emptied,
-// and none grows beyond its limit.
+// Lua fragments for a backend that has reached maxmemory. A write from another member is accepted
+// if it is no larger than the value that it replaces. A full ring can therefore be emptied, and no
+// backend grows beyond its limit.
 
 /**
- * In front of a script that writes: a full server runs it. What it adds is less than what it, or
- * the command before it, removes.
+ * Script header that lets a writing script run on a full backend. Such a script must add less data
+ * than it, or the command before it, removes.
  */
 export const AT_FULL = "#!lua flags=allow-oom\n";
 
-/** What an item takes beside its bytes, about. */
+/** Approximate overhead of one element of a collection, in bytes. */
 const ITEM_BYTES = 16;
 
-/** About what values take, the same however a server keeps them. */
+/** Defines weightOf(), which estimates the size of a value regardless of the backend's encoding. */
 export const WEIGHT_OF = `
 local ITEMS = {
   list = function(key) return redis.call('LRANGE', key, 0, -1) end,
@@ -32,9 +32,9 @@ end
 `;
 
 /**
- * Where a write of another member (see APPLY) is about to be put in the place of what is older:
- * refuses it where it weighs more, beside ARGV[9], the weight of what has gone with the same write.
- * `database`: where nothing of clients is.
+ * Returns a check that the apply script runs before it replaces an older value. The check refuses
+ * the write if it is larger than the old value plus ARGV[9], the size that the same batch has
+ * freed. `database` is used as scratch space and must hold no client keys.
  */
 export const requireFit = (database: number): string => `
 local weight = 0
@@ -51,7 +51,7 @@ if weight > weightOf(key) + tonumber(ARGV[9]) then
 end
 `;
 
-/** KEYS: keys. Answers their weight together. */
+/** Returns the total estimated size of the values of KEYS. */
 export const WEIGH = `${WEIGHT_OF}
 local weight = 0
 for _, key in ipairs(KEYS) do weight = weight + weightOf(key) end

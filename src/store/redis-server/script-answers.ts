@@ -1,4 +1,4 @@
-// What the scripts of a server are asked and answer, as keys, stamps and effects.
+// Builds the arguments of the backend's scripts, and converts their replies to stamps and effects.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
@@ -6,24 +6,25 @@ import type { Effect } from "../replication/effect.ts";
 import { nodeOf, type Stamp, timeOf } from "../replication/stamp.ts";
 import { textOf } from "./server-scripts.ts";
 
-/** A command for the server. */
+/** A command to run on the backend and then stamp. */
 export interface StampedCommand {
   readonly args: readonly Uint8Array[];
   readonly keys: readonly Uint8Array[];
   /**
-   * What becomes of its keys: "replaced" and "removed", whatever was there, so that they get its
-   * stamp though they may be as they were; or that depends.
+   * The command's effect on its keys. With "replaced" and "removed", the result does not depend on
+   * the old value, and the keys get the command's stamp even if they are unchanged. With "depends",
+   * only keys that changed are stamped.
    */
   readonly leaves: "replaced" | "removed" | "depends";
 }
 
 /**
- * What the script "stamp" is told of a key: it is stamped where it has changed, always, or where it
- * is gone.
+ * Per-key marks for the "stamp" script: stamp the key if it changed (0), always (1), or also if it
+ * is missing (2).
  */
 const MARKS = { depends: "0", replaced: "1", removed: "2" } as const;
 
-/** The keys of commands, each once, and a mark for each. */
+/** Returns the keys of the commands, and one mark per key. Merges the keys of several commands. */
 export function keysOf(commands: readonly StampedCommand[]): {
   readonly keys: readonly Uint8Array[];
   readonly marks: string;
@@ -34,7 +35,7 @@ export function keysOf(commands: readonly StampedCommand[]): {
   }
   const found = new Map<string, { readonly key: Uint8Array; isWritten: boolean }>();
   for (const { keys, leaves } of commands) {
-    // What one has removed, another may have made anew.
+    // Treat "removed" as "replaced", because another command may have recreated the key.
     const isWritten = leaves !== "depends";
     for (const key of keys) {
       const name = latin1(key);
@@ -50,7 +51,7 @@ export function keysOf(commands: readonly StampedCommand[]): {
   };
 }
 
-/** The stamp that answers of scripts begin with. */
+/** Parses the stamp at the start of a script's reply. */
 export function stampOf([ms, tail]: readonly RespValue[]): Stamp {
   return { ms: Number(textOf(ms!)), tail: Number(textOf(tail!)) };
 }

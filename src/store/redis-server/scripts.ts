@@ -1,30 +1,35 @@
-// The scripts that a server behind a member of a ring runs: each reads or changes a value and its
-// side record at once.
+// The Lua scripts that a ring member runs on its Redis backend. Each script reads or changes a
+// value and its side record atomically.
 //
-// The side record of a key has the key's name, in database SIDE_DATABASE: "kind ms tail expiry
-// digest". The kind is v (a value) or t (a tombstone); ms and tail are the stamp as in stamp.ts;
-// the expiry is that of the value in ms since the epoch, 0 for never; the digest is of the value,
-// the same however the server keeps it. What the side record does not describe was not written
-// through the ring: it gets a stamp when it is found. A value that is missing though its side
-// record neither is a tombstone nor has expired was evicted: nothing is held of it.
+// A key's side record has the same name as the key and is stored in database SIDE_DATABASE. Its
+// format is "kind ms tail expiry digest":
+// - kind is v for a value or t for a tombstone.
+// - ms and tail form the stamp (see stamp.ts).
+// - expiry is the value's expiry time in ms since the epoch, or 0 if it never expires.
+// - digest is a hash of the value that does not depend on the backend's encoding.
 //
-// The floor is in FACTS_DATABASE: "ms tail state", the stamp of the last FLUSHALL. It is the stamp
-// of whatever is not there. While the state is "rising", what is below it is being removed.
+// A value that does not match its side record was written without going through the ring, and is
+// stamped when a script finds it. If a value is missing but its side record is neither a tombstone
+// nor expired, the value was evicted, and the key is treated as having no record.
+//
+// The floor, which is the stamp of the last FLUSHALL, is stored in FACTS_DATABASE as "ms tail
+// state". It serves as the stamp of every key without a record. While the state is "rising",
+// records below the floor are still being removed.
 
 import { AT_FULL, requireFit, WEIGH, WEIGHT_OF } from "./full-server-scripts.ts";
 
-/** Where side records are; clients' keys are in database 0. */
+/** The database that holds the side records. Client keys are in database 0. */
 export const SIDE_DATABASE = 15;
-/** What the server keeps of the ring as a whole. */
+/** The database that holds ring-wide metadata. */
 export const FACTS_DATABASE = 14;
-/** The ms of the stamp of what was there before the ring: the oldest. */
+/** The ms part of the stamp for values that predate the ring. It is the oldest possible stamp. */
 const FOUND_MS = 1;
-/** How long a tombstone is kept, in ms: 7 days. */
+/** Lifetime of a tombstone, in ms (7 days). */
 export const TOMBSTONE_MS = 7 * 24 * 3600 * 1000;
 
 /**
- * What values are: their digests, the same however a server keeps them, and what is told of a key
- * of a server without side records.
+ * Lua helpers that describe values: a digest that does not depend on the backend's encoding, and
+ * the state and payload of a key. They also work on backends without side records.
  */
 const STATES_OF = `
 local function joined(items)
@@ -162,9 +167,13 @@ end
 `;
 
 /**
- * KEYS: a key. ARGV: ms and tail for what is found, this node, ms and tail that the asker holds.
- * Answers ms, tail, whether it was found, the kind (n: nothing, t: a tombstone, s: a string, d: as
- * DUMP has it) and the expiry; the value where it is newer.
+ * Reads a key's record.
+ * - KEYS: the key.
+ * - ARGV: ms and tail for a value that needs a new stamp, this node's number, and ms and tail of
+ *   the stamp that the caller holds.
+ * - Returns: ms, tail, whether the value was newly stamped, kind, expiry, and the value if it is
+ *   newer than the caller's. The kind is n (no record), t (tombstone), s (string), d (DUMP
+ *   payload), or v (a value that is not returned).
  */
 const READ = `${COMMON}
 write = redis.pcall
@@ -178,9 +187,12 @@ return {text(held.ms), text(held.tail), held.isFound or 0, kind, text(held.expir
 `;
 
 /**
- * KEYS: a key. ARGV: ms and tail for what is found, this node, then the write: ms, tail, kind (t,
- * s, d), expiry, value. Answers ms and tail of what was held, whether it was found, and what became
- * of the write: applied, equal or stale.
+ * Applies a write if it is newer than the key's record.
+ * - KEYS: the key.
+ * - ARGV: ms and tail for a value that needs a new stamp, this node's number, and then the write's
+ *   ms, tail, kind (t, s or d), expiry and value.
+ * - Returns: ms and tail of the previous record, whether the previous value was newly stamped, and
+ *   the outcome ("applied", "equal" or "stale").
  */
 const apply = (requirement = "") => `
 local key = KEYS[1]
@@ -207,10 +219,12 @@ return {text(held.ms), text(held.tail), isFound, 'applied'}
 `;
 
 /**
- * Behind a command in its transaction. KEYS: the keys of the command. ARGV: ms and tail that were
- * minted for it, this node, and a mark for each key: 1 where it was written whatever was there, 2
- * where it was if it is gone, else 0. Answers ms, tail, and of each key that it has changed: index,
- * kind, expiry, value.
+ * Stamps the keys that a command changed. Runs after the command, in the same transaction.
+ * - KEYS: the command's keys.
+ * - ARGV: ms and tail of the command's stamp, this node's number, and a string with one mark per
+ *   key. Changed keys are always stamped. Mark 1 also stamps an unchanged key, mark 2 also stamps a
+ *   missing key, and mark 0 does neither.
+ * - Returns: ms and tail, followed by the index, kind, expiry and value of each stamped key.
  */
 const STAMP = `
 local ms, tail, node = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])
@@ -254,8 +268,8 @@ return answer
 `;
 
 /**
- * KEYS: keys. Answers the state of each. It runs on servers behind Dynomite nodes, too, and changes
- * nothing.
+ * Returns the state of each key in KEYS. This script changes nothing, and also runs on the backends
+ * of Dynomite nodes.
  */
 export const STATES = `${STATES_OF}
 local states = {}
@@ -264,7 +278,8 @@ return states
 `;
 
 /**
- * The same of one key, with its kind (t, s, d), its value, and the ms that it has left, 0 for ever.
+ * Returns the state of one key, followed by its kind (t, s or d), its value, and its remaining time
+ * to live in ms (0 if it never expires).
  */
 export const TAKE = `${STATES_OF}
 local key = KEYS[1]
@@ -277,9 +292,12 @@ return {state, kind, value, string.format('%.0f', left)}
 `;
 
 /**
- * KEYS: a key. ARGV: ms and tail that were minted for it, this node, the state that it must have,
- * then what TAKE answered of another server: kind, value, and the ms that it has left; then 1 where
- * a stamp of the ring is no hindrance. Answers whether it was taken over: 1 or 0.
+ * Stores a value from another backend under a new stamp.
+ * - KEYS: the key.
+ * - ARGV: ms and tail of the new stamp, this node's number, the state that the key must have, the
+ *   kind, value and time to live that TAKE returned, and 1 if a value with a ring stamp may be
+ *   replaced.
+ * - Returns: 1 if the value was stored, otherwise 0.
  */
 const ADOPT = `${COMMON}
 local key = KEYS[1]
@@ -305,8 +323,9 @@ return {1}
 `;
 
 /**
- * KEYS: none. ARGV: a database, a cursor, about how many keys. Answers the next cursor and the
- * keys.
+ * Runs one SCAN step on a database.
+ * - ARGV: the database, the cursor, and the approximate number of keys.
+ * - Returns: the next cursor and the keys.
  */
 const WALK = `
 redis.call('SELECT', ARGV[1])
@@ -316,8 +335,9 @@ return step
 `;
 
 /**
- * KEYS: none. ARGV: ms, tail and state that the floor is to have, where it has not a newer one; or
- * nothing. Answers ms, tail and state of the floor.
+ * Reads the floor, or sets it unless the stored floor is newer.
+ * - ARGV: ms, tail and state of the new floor, or no arguments to read only.
+ * - Returns: ms, tail and state of the floor.
  */
 const FLOOR = `
 redis.call('SELECT', ${FACTS_DATABASE})
@@ -334,8 +354,9 @@ return {ms, tail, state}
 `;
 
 /**
- * KEYS: none. ARGV: a database, a cursor, about how many keys, ms and tail of a stamp. Removes the
- * keys that are at or below it, with their side records, and answers the next cursor.
+ * Runs one SCAN step, and removes the keys at or below a stamp together with their side records.
+ * - ARGV: the database, the cursor, the approximate number of keys, and ms and tail of the stamp.
+ * - Returns: the next cursor.
  */
 const SWEEP = `
 redis.call('SELECT', ARGV[1])

@@ -1,7 +1,9 @@
 /**
- * The connections over which a member of a ring works with its server. A server that is full queues
- * nothing between MULTI and EXEC, so what frees memory and its stamping stand side by side on one
- * connection, without anything in between: everything goes over that one meanwhile.
+ * Chooses the connections over which a ring member sends requests to its backend.
+ *
+ * A backend that is out of memory queues no commands between MULTI and EXEC. A command that frees
+ * memory and the script that stamps it must then be sent back to back, with no other request
+ * between them. While the backend is full, all requests therefore use a single connection.
  */
 import { latin1 } from "../../base/latin1.ts";
 import type { Backend } from "../backend/backend.ts";
@@ -12,16 +14,19 @@ import { SharedResp3 } from "../backend/shared-resp3.ts";
 import { ask } from "./server-scripts.ts";
 
 /**
- * Looks whether a command may still run, when there is a connection for it, which it may have
- * waited for: throws where it may not. A connection that leads to another server than the one
- * before is there only after that has been noticed.
+ * Throws if a command may no longer run. Called once a connection is available, which can involve
+ * waiting. A connection to a replaced backend becomes available only after the replacement has been
+ * detected, so this check sees the new state.
  */
 export type MayRun = () => void;
 
 export class ServerConnections {
   readonly #backend: Backend;
   readonly #resp3: SharedResp3;
-  /** The one that everything goes over, once all that was under way over others is done. */
+  /**
+   * The connection that carries all requests while the backend is full. `ready` resolves when the
+   * requests in flight on the other connections have finished.
+   */
   #only: { readonly connection: BackendConnection; readonly ready: Promise<unknown> } | undefined;
 
   constructor(backend: Backend) {
@@ -30,9 +35,9 @@ export class ServerConnections {
   }
 
   /**
-   * One that clients share and that takes requests now; of protocol 3 only for what changes
-   * nothing, or does so between MULTI and EXEC. Rejects with BackendError, and with what `mayRun`
-   * throws.
+   * Returns a shared connection that can accept requests. Use RESP3 only for commands that change
+   * nothing or that run between MULTI and EXEC. Rejects with BackendError, or with the error that
+   * `mayRun` throws.
    */
   async take(protocol: 2 | 3 = 2, mayRun?: MayRun): Promise<BackendConnection> {
     const connection = await (protocol === 3
@@ -45,9 +50,8 @@ export class ServerConnections {
   }
 
   /**
-   * Has `work` send `args` over one that nobody else uses, and that ends with it: for those that
-   * the server may take for too long. Rejects as take(), and with LongArgument where the server
-   * does.
+   * Runs `work` on a dedicated connection that is closed afterwards. Used when `args` may exceed
+   * the backend's size limit. Rejects like take(), and with LongArgument if they do exceed it.
    */
   async alone<T>(
     args: readonly Argument[],
@@ -67,26 +71,26 @@ export class ServerConnections {
   }
 
   /**
-   * A server closes the connection on what is too long, often without a word of it: so it is asked
-   * before.
+   * Throws LongArgument if an argument exceeds the backend's limit. The limit is checked in advance
+   * because the backend would close the connection, often without an error message.
    */
   async #requireTaken(args: readonly Argument[], connection: BackendConnection): Promise<void> {
     const { codec } = this.#backend;
     const answer = await ask(connection, [codec.writeRequest(["CONFIG", "GET", LIMIT])]);
     const told = /\n(\d+)\r\n$/.exec(latin1(answer));
-    // Some services have no CONFIG.
+    // Some hosted services do not support CONFIG.
     if (told === null) return;
     const most = Number(told[1]);
     const longest = Math.max(...args.map((one) => (one instanceof Uint8Array ? one.length : 0)));
     if (longest > most) throw new LongArgument(longest, most);
   }
 
-  /** Always the same, for what must stay in its order. */
+  /** Returns the same connection every time, for requests that must stay in order. */
   takeFirst(): Promise<BackendConnection> {
     return this.#whenRoom(() => this.#backend.shareFor(0));
   }
 
-  /** The one over which everything goes from now on, until spread(). */
+  /** Routes all requests over a single connection until spread() is called, and returns it. */
   async takeOnly(): Promise<BackendConnection> {
     for (;;) {
       if (this.#only?.connection.isOpen !== true) this.#only = this.#choose();
@@ -96,7 +100,7 @@ export class ServerConnections {
     }
   }
 
-  /** Everything may go over any connection again, once what was sent over the one is done. */
+  /** Resumes using all connections once the requests on the single connection have finished. */
   spread(): void {
     const only = this.#only;
     if (only === undefined) return;
@@ -127,7 +131,7 @@ export class ServerConnections {
 
 type Argument = Uint8Array | string | number;
 
-/** The server accepts no argument that is so long; nothing was sent. */
+/** An argument is longer than the backend accepts. The command was not sent. */
 export class LongArgument extends BackendError {
   constructor(bytes: number, most: number) {
     super(
@@ -139,16 +143,19 @@ export class LongArgument extends BackendError {
 
 const LIMIT = "proto-max-bulk-len";
 
-/** Whether a server may close the connection on one of some arguments. */
+/** Returns true if an argument is long enough that the backend might close the connection. */
 export function isLong(args: readonly Argument[]): boolean {
   return args.some((one) => one instanceof Uint8Array && one.length > SURE_ARGUMENT_BYTES);
 }
 
-/** Resolves when all that those send who have taken a connection is answered, or it is gone. */
+/**
+ * Resolves when all callers that have already taken the connection have received their replies, or
+ * when the connection has closed.
+ */
 async function quiet(connection: BackendConnection, { codec }: Backend): Promise<void> {
   try {
-    // Who has just taken it sends in the same turn: that is behind the first request, and before
-    // the second.
+    // A caller that has just taken the connection sends in the same event loop turn. Its request
+    // may follow the first PING, but always precedes the second.
     for (let i = 0; i < 2; i++) await ask(connection, [codec.writeRequest(["PING"])]);
   } catch (error) {
     if (!(error instanceof BackendError)) throw error;

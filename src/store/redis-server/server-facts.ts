@@ -1,5 +1,5 @@
-// What a server keeps of the ring as a whole, beside the keys and their side records: stamps by
-// name, in a database of their own.
+// Stores ring-wide metadata in a backend. The metadata consists of named stamps, in a database
+// separate from the keys and their side records.
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -21,12 +21,12 @@ return 'OK'`;
 export class ServerFacts {
   readonly #query: (args: readonly Uint8Array[]) => Promise<Uint8Array>;
 
-  /** `query` runs a command in the server: its reply as protocol 2 has it. */
+  /** `query` runs a command on the backend and returns the RESP2 reply. */
   constructor(query: (args: readonly Uint8Array[]) => Promise<Uint8Array>) {
     this.#query = query;
   }
 
-  /** 0n: there is none. */
+  /** Returns the stamp stored under `name`, or 0n if there is none. */
   async read(name: FactName): Promise<bigint> {
     const reply = await this.#run(READ, [name]);
     return BigInt(reply.split("\r\n")[1] ?? 0);

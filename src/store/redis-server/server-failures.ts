@@ -1,10 +1,8 @@
-/** What an error says of a request to the server behind a member of a ring. */
+/** Classifies the errors of requests to a ring member's backend. */
 import { RingletError } from "../../base/errors.ts";
 import { BackendError } from "../backend/failure.ts";
 
-/**
- * Whether an error says that the server has not done, or may not have done, what it was asked for.
- */
+/** Returns true if an error means that the backend did not, or may not have, run a request. */
 export function isServerFailure(error: unknown): error is RingletError {
   return error instanceof BackendError || codeOf(error) === "SERVER_SCRIPT";
 }
@@ -17,7 +15,9 @@ const NOT_SENT: ReadonlySet<string> = new Set([
   "SERVER_TAKES_LESS",
 ]);
 
-/** Whether an error says that nothing was sent to the server, or that it has run nothing. */
+/**
+ * Returns true if an error means that the request was not sent or that the backend did not run it.
+ */
 export function wasNotSent(error: unknown): boolean {
   return NOT_SENT.has(codeOf(error));
 }

@@ -1,5 +1,5 @@
-// The scripts as a server knows them: loaded over each connection before it is used, and again
-// where the server has forgotten them.
+// Loads and runs the ring's Lua scripts on a backend. The scripts are loaded over each shared
+// connection before it is used, and loaded again if the backend replies with NOSCRIPT.
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -15,42 +15,44 @@ type Argument = Uint8Array | string | number;
 type Codec = Backend["codec"];
 
 const UTF8 = new TextDecoder();
-/** Texts up to this length are ASCII: stamps, kinds, expiries. */
+/**
+ * Bulk strings up to this length are assumed to be ASCII, such as stamps, kinds and expiry times.
+ */
 const SHORT_BYTES = 24;
 const NAMES = Object.keys(SCRIPTS) as ScriptName[];
 
 export class ServerScripts {
   readonly #codec: Codec;
-  /** What the server calls them; the same on every server. */
+  /** The SHA1 hash of each script, by name. The hashes are the same on every backend. */
   #hashes: Readonly<Record<string, string>> = {};
 
   constructor(codec: Codec) {
     this.#codec = codec;
   }
 
-  /** Has the server learn the scripts. */
+  /** Loads all scripts into the backend. */
   async load(connection: BackendConnection): Promise<void> {
     const requests = NAMES.map((name) =>
       this.#codec.writeRequest(["SCRIPT", "LOAD", SCRIPTS[name]]),
     );
     const { values } = this.#codec.parseReplies(await ask(connection, requests));
     const hashes: Record<string, string> = {};
-    // One that takes none now, as while it loads, is asked again when it does not know them.
+    // A backend may refuse scripts, for example while loading. They are loaded again on NOSCRIPT.
     for (const [i, name] of NAMES.entries()) {
       if (values[i]!.type === "bulk") hashes[name] = textOf(values[i]!);
     }
     this.#hashes = hashes;
   }
 
-  /** The request that runs a script. */
+  /** Encodes the EVALSHA request for a script. */
   request(name: ScriptName, keys: readonly Uint8Array[], args: readonly Argument[]): Uint8Array {
     const hash = this.#hashes[name] ?? "";
     return this.#codec.writeRequest(["EVALSHA", hash, keys.length, ...keys, ...args]);
   }
 
   /**
-   * Runs a script and resolves to the items of its answer. Rejects with BackendError, and
-   * SERVER_SCRIPT for its error.
+   * Runs a script and resolves to the items of its reply. Rejects with BackendError, or with
+   * SERVER_SCRIPT if the script fails.
    */
   async run(
     connection: BackendConnection,
@@ -68,7 +70,7 @@ export class ServerScripts {
 }
 
 /**
- * Sends requests, one reply each, and resolves to the bytes of their replies. Rejects with
+ * Sends requests that each have one reply, and resolves to the bytes of the replies. Rejects with
  * BackendError.
  */
 export function ask(
@@ -78,31 +80,34 @@ export function ask(
   return collect(connection, requests.length, concat(requests), () => undefined);
 }
 
-/** Whether the server has forgotten its scripts. */
+/** Returns true if a reply says that the backend no longer has the script. */
 export function isForgotten(reply: RespValue): boolean {
   return reply.type === "error" && reply.text.startsWith("NOSCRIPT");
 }
 
-/** The items of an answer. Throws SERVER_SCRIPT where it is none. */
+/** Returns the items of an array reply. Throws SERVER_SCRIPT for any other reply. */
 export function itemsOf(reply: RespValue): readonly RespValue[] {
   if (reply.type === "array") return reply.items;
   throw new RingletError("SERVER_SCRIPT", `the backend replied: ${textOf(reply)}`);
 }
 
-/** The same of a script that has changed nothing before it fails. Throws ServerRefusal, too. */
+/**
+ * Like itemsOf(), for a script that changes nothing if it fails. Throws ServerRefusal if the error
+ * describes the backend's state.
+ */
 function itemsOfWhole(reply: RespValue): readonly RespValue[] {
   const trouble = reply.type === "error" ? troubleOf(reply.text) : undefined;
   if (trouble === undefined) return itemsOf(reply);
   throw new ServerRefusal(trouble.replace(WHERE, ""));
 }
 
-/** What a server says behind the error of a script. */
+/** Matches the script location that the backend appends to a script's error. */
 const WHERE = / script: .*on @user_script:\d+\.$/;
 
 export function textOf(value: RespValue): string {
   if (value.type === "bulk") {
     const { bytes } = value;
-    // Most are numbers and single letters.
+    // Most strings are numbers or single letters.
     return bytes.length > SHORT_BYTES ? UTF8.decode(bytes) : latin1(bytes);
   }
   if (value.type === "simple" || value.type === "error") return value.text;

@@ -1,6 +1,6 @@
 /**
- * Runs commands of clients in the server behind a member of a ring, and stamps what they change,
- * with nothing of another client in between.
+ * Runs client commands on a ring member's backend and stamps the keys that they change. No other
+ * client's command runs between a command and its stamping.
  */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -20,33 +20,34 @@ export interface StampedRunsParts {
   readonly scripts: ServerScripts;
   readonly connections: ServerConnections;
   readonly health: ServerHealth;
-  /** This node's place in stamps. */
+  /** The node number that this node uses in stamps. */
   readonly node: number;
-  /** A stamp newer than every one that was minted or seen here. */
+  /** Returns a stamp newer than every stamp that this node has generated or seen. */
   readonly mint: () => bigint;
   readonly observe: (stamp: bigint) => boolean;
 }
 
-/** What commands have given. */
+/** The replies and effects of a group of commands. */
 export interface StampedReplies {
-  /** Undefined: a watched key has changed, and nothing was run. */
+  /** Undefined if a watched key changed, in which case nothing was run. */
   readonly replies: readonly RespValue[] | undefined;
   readonly effects: readonly Effect[];
 }
 
-/** The server has not taken a command, and has run none of those that came with it. */
+/** The backend refused one command of a transaction, and ran none of its commands. */
 interface Refused {
   readonly refused: string;
 }
 
-/** What the script "stamp" is asked behind commands. */
+/** The keys and arguments of the "stamp" script that follows the commands. */
 interface Stamping {
   readonly keys: readonly Uint8Array[];
   readonly args: readonly (string | number)[];
 }
 
 /**
- * Commands that run others: an error with a code word of the server's may be of their own making.
+ * Matches commands that run scripts. A script can return any error, so an error code from these
+ * commands does not necessarily describe the backend's state.
  */
 const SCRIPTS = /^(?:eval|fcall)/i;
 const MAX_NAME_BYTES = 16;
@@ -59,7 +60,7 @@ export class StampedRuns {
   }
 
   /**
-   * Runs one command. Rejects with ServerRefusal where the server has not, because of how it is.
+   * Runs one command. Rejects with ServerRefusal if the backend's state prevents it from running.
    */
   async one(
     command: StampedCommand,
@@ -75,14 +76,16 @@ export class StampedRuns {
     const trouble = troubleOf(ran.refused);
     if (trouble === undefined) return { reply: errorOf(ran.refused), effects: [] };
     health.heard(trouble);
-    // What replaces whatever is there needs memory, and what was not done must get no stamp.
+    // Do not retry an unconditional write on a full backend. It needs memory, and its keys would be
+    // stamped even if it failed.
     if (!isFull(trouble) || command.leaves === "replaced") throw new ServerRefusal(trouble);
     return this.#atFull(command, protocol, mayRun);
   }
 
   /**
-   * Runs several over a connection on which keys may be watched. Rejects with ServerRefusal, and
-   * RingletError TRANSACTION_REFUSED: the server takes one of them not, and has run none.
+   * Runs several commands as a transaction, on a connection that may be watching keys. Rejects with
+   * ServerRefusal, or with RingletError TRANSACTION_REFUSED if the backend refused one of the
+   * commands and therefore ran none.
    */
   async several(
     connection: BackendConnection,
@@ -98,7 +101,7 @@ export class StampedRuns {
     throw new ServerRefusal(trouble);
   }
 
-  /** Between MULTI and EXEC. */
+  /** Runs the commands and the "stamp" script between MULTI and EXEC. */
   async #together(
     connection: BackendConnection,
     commands: readonly StampedCommand[],
@@ -121,8 +124,9 @@ export class StampedRuns {
   }
 
   /**
-   * At a full server that takes nothing between MULTI and EXEC, as Redis: the command by itself, so
-   * that the server says whether it frees memory, and its stamping directly behind it.
+   * Runs a command on a full backend that, like Redis, queues nothing between MULTI and EXEC. The
+   * command is sent outside a transaction, so that the backend decides whether to allow it, and the
+   * "stamp" script is sent directly after it.
    */
   async #atFull(command: StampedCommand, protocol: 2 | 3, mayRun?: MayRun) {
     const { backend, connections, scripts } = this.#parts;
@@ -141,7 +145,9 @@ export class StampedRuns {
     return this.#answer(command, values[protocol === 3 ? 1 : 0]!, effects);
   }
 
-  /** The reply to a command, where it is one. */
+  /**
+   * Returns a command's result. Throws ServerRefusal if the reply describes the backend's state.
+   */
   async #answer(command: StampedCommand, reply: RespValue, effects: readonly Effect[]) {
     const trouble = isError(reply) && effects.length === 0 ? troubleOf(textOf(reply)) : undefined;
     if (trouble !== undefined && (await this.isTrouble(command.args, trouble))) {
@@ -150,7 +156,10 @@ export class StampedRuns {
     return { reply, effects };
   }
 
-  /** Whether the server speaks of itself, and not a script that has given an error such a word. */
+  /**
+   * Returns true if an error describes the backend's state, rather than coming from a script that
+   * used the same error code.
+   */
   async isTrouble(args: readonly Uint8Array[], says: string): Promise<boolean> {
     const { health } = this.#parts;
     const name = args[0]!;
@@ -170,8 +179,8 @@ export class StampedRuns {
   }
 
   /**
-   * What the stamping has answered. What was changed without a stamp is stamped now, before another
-   * node is told.
+   * Converts the reply of the "stamp" script to effects. If the backend no longer had the script,
+   * the changes are stamped now, before they are sent to other nodes.
    */
   async #effects(
     connection: BackendConnection,
@@ -196,13 +205,15 @@ export class StampedRuns {
 const MULTI = new TextEncoder().encode("*1\r\n$5\r\nMULTI\r\n");
 const EXEC = new TextEncoder().encode("*1\r\n$4\r\nEXEC\r\n");
 
-/** Whether a server has said that it has no memory left. */
+/** Returns true if an error message says that the backend is out of memory. */
 export const isFull = (says: string): boolean => codeWordOf(says) === "OOM";
 
 export const isRefusedForMemory = (error: unknown): boolean =>
   error instanceof ServerRefusal && isFull(error.message);
 
-/** The command was run, whatever the server says now. */
+/**
+ * Converts a ServerRefusal during stamping to SERVER_SCRIPT, because the command has already run.
+ */
 function notStamped(error: unknown): never {
   if (!(error instanceof ServerRefusal)) throw error;
   throw new RingletError("SERVER_SCRIPT", `the backend replied: ${error.message}`);

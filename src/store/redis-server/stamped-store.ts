@@ -1,7 +1,7 @@
 /**
- * A Redis or Valkey server as the store of a member of a ring: every write has a stamp, kept in a
- * side record of the key, and the newer stamp wins. What a command changes is told as whole values:
- * a string as it is, any other type as DUMP has it.
+ * Uses a Redis or Valkey backend as the store of a ring member. Every write has a stamp, which is
+ * stored in the key's side record, and the newer stamp wins. A command's effects are reported as
+ * whole values: strings unchanged, and other types in DUMP format.
  */
 import type { RingletError } from "../../base/errors.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
@@ -27,66 +27,69 @@ export interface StampedStoreParts {
   readonly backend: Backend;
   readonly scripts: ServerScripts;
   readonly health: ServerHealth;
-  /** This node's place in stamps. */
+  /** The node number that this node uses in stamps. */
   readonly node: number;
-  /** A stamp newer than every one that was minted or seen here. */
+  /** Returns a stamp newer than every stamp that this node has generated or seen. */
   readonly mint: () => bigint;
-  /** Takes note of a stamp: whether it is not too far ahead of the clock. */
+  /** Advances the clock past a stamp. Returns false if the stamp is too far ahead of the clock. */
   readonly observe: (stamp: bigint) => boolean;
 }
 
-/** What the server holds of a key. */
+/** The backend's record of a key. */
 export interface HeldKey {
-  /** OLDEST: nothing. */
+  /** The record's stamp, or OLDEST if there is no record. */
   readonly stamp: Stamp;
-  /** All of it, where it is newer than what the asker holds. */
+  /** The full record, if it is newer than the caller's stamp. */
   readonly effect: Effect | undefined;
 }
 
-/** What became of a write, and what the server held before it. */
+/** The outcome of a write, and the stamp that the backend held before the write. */
 export interface ApplyOutcome {
   readonly outcome: Exclude<Applied, "merged" | "noMemory">;
   readonly held: Stamp;
 }
 
-/** What has come of a command: its reply, and what it changed. */
+/** A command's reply and effects. */
 export interface StampedRun {
   readonly result: Uint8Array;
   readonly effects: readonly Effect[];
 }
 
-/** A key that a client watches, and what versions() said of it. */
+/** A key that a client watches, and the version that versions() returned for it. */
 export interface WatchedVersion {
   readonly key: Uint8Array;
   readonly version: string;
 }
 
-/** The same of a transaction; undefined: a watched key has changed, and nothing was run. */
+/**
+ * A transaction's replies and effects. `result` is undefined if a watched key changed, in which
+ * case nothing was run.
+ */
 export interface StampedTransaction {
   readonly result: readonly Uint8Array[] | undefined;
   readonly effects: readonly Effect[];
 }
 
-/** A value as another server has told it: what TAKE answers. */
+/** A value from another backend, as returned by the TAKE script. */
 export interface TakenValue {
   readonly state: string;
   readonly kind: string;
   readonly value: Uint8Array;
-  /** The ms that it has left, 0 for ever. */
+  /** Remaining time to live in ms, or "0" if the value never expires. */
   readonly left: string;
 }
 
-/** What the store has seen since the node began. */
+/** Statistics of the store since the node started. */
 export class StampedCounters {
-  /** Values that were not written through the ring, and got a stamp when they were found. */
+  /** Values that were written directly to the backend and were stamped when they were found. */
   foundUnstamped = 0;
-  /** Values that were taken over from Dynomite nodes. */
+  /** Values that were adopted from Dynomite nodes. */
   adopted = 0;
-  /** Reads and writes of other nodes, and of this one, that the server did not do. */
+  /** Reads and writes, from this node or others, that the backend failed to run. */
   failures = 0;
 }
 
-/** A step through the keys of a database: 0 ends it. */
+/** One step of a scan through a database. The scan is complete when `next` is 0. */
 export interface WalkStep {
   readonly next: number;
   readonly keys: readonly Uint8Array[];
@@ -104,37 +107,37 @@ export class StampedStore {
     this.#runs = new StampedRuns({ ...parts, connections: this.#connections });
   }
 
-  /** Whether the server answers what reads. */
+  /** True if the backend is connected and serves reads. */
   get isUp(): boolean {
     const { backend, health } = this.#parts;
     return backend.isUp && health.trouble?.answersReads !== false;
   }
 
   /**
-   * Why the server refuses commands, its code word first; undefined: it does not, as far as is
-   * known.
+   * The error with which the backend refuses commands, starting with its code. Undefined if no
+   * problem is known.
    */
   get trouble(): string | undefined {
     return this.#parts.health.trouble?.says;
   }
 
-  /** Takes note of what the server has not done. */
+  /** Records a request that the backend failed to run. */
   failed(error: RingletError): void {
     this.counters.failures++;
     if (error instanceof ServerRefusal) this.#parts.health.heard(error.message);
   }
 
-  /** The server has refused something, or does all again. */
+  /** Called when the backend starts or stops refusing commands. */
   troubleChanged(): void {
     if (!isFull(this.trouble ?? "")) this.#connections.spread();
   }
 
-  /** Takes note of a stamp: what is written from now on is newer. */
+  /** Advances the clock past a stamp, so that later writes are newer. */
   observe(stamp: bigint): void {
     this.#parts.observe(stamp);
   }
 
-  /** What is held of a key; its value where that is newer than `than`. */
+  /** Reads a key's stamp, and also its value if the stamp is newer than `than`. */
   async read(key: Uint8Array, than: Stamp, mayRun?: MayRun): Promise<HeldKey> {
     const connection = await this.#connections.take(2, mayRun);
     const items = await this.#run("read", key, [than.ms, than.tail], connection);
@@ -150,8 +153,8 @@ export class StampedStore {
   }
 
   /**
-   * Applies what another node has written, where it is newer. A full server takes it where it
-   * weighs no more than what it replaces and `freed`.
+   * Applies another node's write if it is newer than the local record. A full backend accepts the
+   * write only if its size is at most that of the value it replaces plus `freed`.
    */
   async apply(write: WriteFrame, freed = 0): Promise<ApplyOutcome> {
     return this.#apply("apply", write).catch((error: unknown) => {
@@ -160,11 +163,11 @@ export class StampedStore {
     });
   }
 
-  /** The same with writes that count together: what some of them free others may take. */
+  /** Applies a batch of writes. On a full backend, memory that some free can be used by others. */
   async applyAll(writes: readonly WriteFrame[]): Promise<readonly ApplyOutcome[]> {
     if (writes.length === 1) return [await this.apply(writes[0]!)];
-    // What a full server refuses it has not done: what it is to let go of comes behind, so that it
-    // can be weighed.
+    // Try the values first and the deletions afterwards. A write that a full backend refuses has no
+    // effect, and the keys to delete still exist, so the memory that they free can be measured.
     const kept = writes.filter((write) => !isTombstone(write));
     const first = await Promise.allSettled(kept.map((write) => this.#apply("apply", write)));
     const failed = first.find((one) => one.status === "rejected");
@@ -202,14 +205,14 @@ export class StampedStore {
     return Number(textOf(weight!));
   }
 
-  /** A stamp newer than every one that was minted or seen here. */
+  /** Returns a stamp newer than every stamp that this node has generated or seen. */
   newStamp(): bigint {
     return BigInt.asUintN(64, this.#parts.mint());
   }
 
   /**
-   * Runs a command that only reads, or is about no keys; its reply as the protocol has it. Rejects
-   * with ServerRefusal where the server has not, because of how it is.
+   * Runs a command that only reads or has no keys, and returns its reply in the given protocol.
+   * Rejects with ServerRefusal if the backend's state prevents the command from running.
    */
   async query(args: readonly Uint8Array[], protocol?: 2 | 3, mayRun?: MayRun): Promise<Uint8Array> {
     const { codec } = this.#parts.backend;
@@ -222,21 +225,27 @@ export class StampedStore {
     throw new ServerRefusal(trouble);
   }
 
-  /** Runs one behind all that was begun so before; its reply is the server's, whatever it says. */
+  /**
+   * Runs a command after all earlier inOrder() commands. Returns the backend's reply, even if it is
+   * an error.
+   */
   async inOrder(args: readonly Uint8Array[]): Promise<Uint8Array> {
     const { codec } = this.#parts.backend;
     return ask(await this.#connections.takeFirst(), [codec.writeRequest(args)]);
   }
 
-  /** The same over a connection of its own, while another command may keep the server busy. */
+  /**
+   * Like inOrder(), but uses a separate connection and does not wait for earlier commands, which
+   * may be keeping the backend busy.
+   */
   async aside(args: readonly Uint8Array[]): Promise<Uint8Array> {
     const { backend } = this.#parts;
     return backend.aside((connection) => ask(connection, [backend.codec.writeRequest(args)]));
   }
 
   /**
-   * Runs a command and stamps what it has changed, at once. Rejects with ServerRefusal where the
-   * server has not.
+   * Runs a command and stamps its changes atomically. Rejects with ServerRefusal if the backend's
+   * state prevents the command from running.
    */
   async write(command: StampedCommand, protocol: 2 | 3 = 2, mayRun?: MayRun): Promise<StampedRun> {
     const { reply, effects } = await this.#runs.one(command, protocol, mayRun);
@@ -244,8 +253,9 @@ export class StampedStore {
   }
 
   /**
-   * The same with several commands, if no watched key has changed. Rejects with ServerRefusal, too,
-   * and RingletError TRANSACTION_REFUSED: the server takes one of them not, and has run none.
+   * Like write(), but runs several commands, and only if no watched key has changed. Also rejects
+   * with RingletError TRANSACTION_REFUSED if the backend refused one of the commands and therefore
+   * ran none.
    */
   async transaction(
     commands: readonly StampedCommand[],
@@ -271,8 +281,7 @@ export class StampedStore {
       return run(await this.#connections.take(protocol, mayRun));
     }
     const { backend } = this.#parts;
-    // The server looks after the keys of a connection, so this one belongs to nobody else
-    // meanwhile.
+    // The backend tracks watched keys per connection, so this needs a dedicated connection.
     const own = backend.takeIdle(protocol, 0) ?? (await backend.open(protocol, 0));
     const { connection } = own;
     try {
@@ -293,7 +302,7 @@ export class StampedStore {
     }
   }
 
-  /** What WATCH remembers of keys (replication/versions.ts). */
+  /** Returns the versions of keys that WATCH records (see replication/versions.ts). */
   versions(
     keys: readonly Uint8Array[],
     connection?: BackendConnection,
@@ -309,7 +318,7 @@ export class StampedStore {
     );
   }
 
-  /** A step through the keys of clients, or through the side records. */
+  /** Runs one step of a scan through the client keys or the side records. */
   async walk(database: "keys" | "side", cursor: number, count: number): Promise<WalkStep> {
     const number = database === "keys" ? 0 : SIDE_DATABASE;
     const connection = await this.#connections.take();
@@ -326,7 +335,7 @@ export class StampedStore {
   }
 
   /**
-   * What the server holds of keys, in words that are the same on every server that holds the same.
+   * Returns a state string for each key. Backends that hold the same value return the same string.
    */
   async states(keys: readonly Uint8Array[]): Promise<readonly string[]> {
     const connection = await this.#connections.take();
@@ -334,8 +343,9 @@ export class StampedStore {
   }
 
   /**
-   * Takes over what another server holds, with a stamp of now, where a key still has the state
-   * `expected`, and no stamp of the ring or `evenStamped`: whether it did.
+   * Stores another backend's value under a new stamp, if the key still has the state `expected`. A
+   * value with a ring stamp is replaced only if `evenStamped` is true. Resolves to true if the
+   * value was stored.
    */
   async adopt(
     key: Uint8Array,
@@ -350,12 +360,12 @@ export class StampedStore {
     return isDone;
   }
 
-  /** The stamp at and below which the server has nothing. */
+  /** Returns the backend's floor, the stamp at or below which all records count as deleted. */
   floor(): Promise<HeldFloor> {
     return readFloor(this.#runWide);
   }
 
-  /** Has the server let go of all at or below a stamp, which may take long. */
+  /** Deletes all records at or below a stamp from the backend. This can take a long time. */
   raiseFloor(floor: Stamp): Promise<void> {
     return raiseFloor(this.#runWide, floor);
   }
@@ -369,7 +379,7 @@ export class StampedStore {
     });
   };
 
-  /** Runs a script on a key; without `connection` over one that clients share. */
+  /** Runs a script on one key, over `connection` or otherwise over a shared connection. */
   async #run(
     name: "read" | "apply" | "applyFull" | "adopt",
     key: Uint8Array,
