@@ -1,8 +1,8 @@
 /**
- * The items of a memcached server behind a member of a ring: operations on one item as its meta
- * commands do them (memcached, doc/protocol.txt), what they have changed, and how a copy of an item
- * is put there. Requests for one key go over one connection, so that they take effect in their
- * order.
+ * Accesses the items in a ring member's memcached backend through the meta commands (see
+ * memcached's doc/protocol.txt). Runs client operations, reports their effects for replication, and
+ * stores copies from other replicas. All requests for a key use the same connection, so that they
+ * take effect in order.
  */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -14,21 +14,21 @@ import type { BackendConnection } from "../backend/connection.ts";
 import { BackendError } from "../backend/failure.ts";
 import { expiryOfExptime, type Item, type ItemOperation, type ItemOutcome } from "../items.ts";
 
-/** What is the same on every server that holds an item. */
+/** The parts of an item that are the same on every replica. */
 export interface ItemCopy {
   readonly flags: number;
-  /** In ms since the epoch; 0: never. */
+  /** Expiry time in ms since the epoch, or 0 if the item never expires. */
   readonly expiry: number;
   readonly value: Uint8Array;
 }
 
-/** An item, with the number that its server gave to its last write. */
+/** An item as read from a backend, with the CAS value that the backend gave its last write. */
 export interface HeldItem extends ItemCopy {
   readonly serverCas: bigint;
   readonly idleSeconds: number;
 }
 
-/** What an operation has changed, for the other replicas. */
+/** The change that an operation made, to be applied on the other replicas. */
 export type ItemEffect =
   | { readonly do: "put"; readonly copy: ItemCopy }
   | { readonly do: "touch"; readonly expiry: number }
@@ -36,23 +36,23 @@ export type ItemEffect =
 
 export interface ItemRun {
   readonly outcome: ItemOutcome;
-  /** What the server says where that is no outcome, though something has changed. */
+  /** A backend error that is not a normal outcome. The item may have changed nevertheless. */
   readonly failure?: RingletError | undefined;
   readonly effect?: ItemEffect | undefined;
 }
 
-/** Of the numbers that clients see as cas, the lower part is the server's. */
+/** Number of low bits in a client's CAS value that come from the backend's CAS value. */
 const CAS_BITS = 48n;
 const CAS_MASK = (1n << CAS_BITS) - 1n;
-/** No item has it. */
+/** A CAS value that matches no item. */
 const NO_CAS = 0xffff_ffff_ffff_ffffn;
-/** What a server says when it began may differ by so many seconds each time. */
+/** Number of seconds by which a backend's computed start time may vary without a restart. */
 const SAME_START_SECONDS = 2;
 const MODES = { set: "S", add: "E", append: "A", prepend: "P", replace: "R" } as const;
 const MAX_KEY_BYTES = 250;
 /**
- * How long a server may lack what it had no memory for, in ms: what is read until then is looked
- * for elsewhere.
+ * Time in ms after an out-of-memory error during which the backend may lack items. During this
+ * time, reads that miss also check the other replicas.
  */
 const REFUSED_MS = 60_000;
 
@@ -65,20 +65,20 @@ export class ServerItems {
   readonly #now: () => number;
   readonly #member: number;
   #startedAt = 0;
-  /** When it had no memory for something last, in ms since the epoch. */
+  /** Time of the backend's last out-of-memory error, in ms since the epoch. */
   #refusedAt = Number.NEGATIVE_INFINITY;
 
-  /** `member`: number of this node; `now`: in ms since the epoch. */
+  /** `member` is this node's member number. `now` returns the time in ms since the epoch. */
   constructor(backend: Backend, member: number, now: () => number) {
     this.#backend = backend;
     this.#member = member;
     this.#now = now;
   }
 
-  /** Looks at the server over a connection that was just opened. Rejects with BackendError. */
+  /** Checks the backend over a newly opened connection. Rejects with BackendError. */
   async greet(connection: BackendConnection): Promise<void> {
     const { codec } = this.#backend;
-    // The lines of "stats" are not counted: they are what comes up to the answer to "version".
+    // "stats" returns an unknown number of lines, so the reply to "version" marks the end.
     const questions = [
       { command: "mn" },
       { command: "stats", tokens: [] },
@@ -98,7 +98,9 @@ export class ServerItems {
     if (Math.abs(startedAt - this.#startedAt) > SAME_START_SECONDS) this.#startedAt = startedAt;
   }
 
-  /** Whether the server has had no memory for something lately, which others may hold. */
+  /**
+   * True if the backend recently ran out of memory, so it may lack items that other replicas hold.
+   */
   get mayLack(): boolean {
     return this.#now() - this.#refusedAt < REFUSED_MS;
   }
@@ -113,8 +115,8 @@ export class ServerItems {
   }
 
   /**
-   * Runs an operation of a client. Rejects with BackendError, and SERVER_ITEMS for an error of the
-   * server.
+   * Runs a client's operation. Rejects with BackendError, or with SERVER_ITEMS if the backend
+   * replies with an error.
    */
   async run(key: Uint8Array, operation: ItemOperation): Promise<ItemRun> {
     switch (operation.do) {
@@ -143,8 +145,8 @@ export class ServerItems {
   }
 
   /**
-   * Puts a copy in the place of what is there; false: something else is there than what has
-   * `serverCas` (0n: than nothing). Rejects as run().
+   * Stores a copy of an item. If `serverCas` is given, the current item must have that CAS value,
+   * or be absent if it is 0n. Resolves to false if the condition fails. Rejects like run().
    */
   async put(key: Uint8Array, copy: ItemCopy, serverCas?: bigint): Promise<boolean> {
     const { flags, expiry, value } = copy;
@@ -162,7 +164,7 @@ export class ServerItems {
     codeOf(reply!);
   }
 
-  /** Removes what is there; with `serverCas` only the item that has it. */
+  /** Removes an item. If `serverCas` is given, removes it only if it has that CAS value. */
   async remove(key: Uint8Array, serverCas?: bigint): Promise<void> {
     const tokens = serverCas === undefined ? [] : [`C${serverCas}`];
     const [reply] = await this.#ask(key, [this.#meta("md", key, tokens)]);
@@ -177,7 +179,7 @@ export class ServerItems {
     if (reply?.type !== "status") throw serverError(reply!);
   }
 
-  /** The outcome for a client of what is there. */
+  /** Converts the result of a read to the outcome that a client receives. */
   outcomeOf(held: HeldItem | undefined): ItemOutcome {
     return held === undefined ? { status: "missing" } : { status: "done", item: this.#item(held) };
   }
@@ -198,7 +200,7 @@ export class ServerItems {
       const outcome = { status: "tooLarge" } as const;
       const failure = refusal === "no memory" ? serverError(reply!) : undefined;
       if (mode !== "set") return { outcome, failure };
-      // What was there must not be taken for what a client wanted to set.
+      // Remove the old item, so that it is not mistaken for the value that the client tried to set.
       await this.remove(key);
       return { outcome, failure, effect: { do: "remove" } };
     }
@@ -224,12 +226,12 @@ export class ServerItems {
     }
     if (reply!.type !== "meta-value") return { outcome: { status: STATUSES[codeOf(reply!)] } };
     const { outcome, effect } = this.#changed(this.#heldIn(back!));
-    // The number is there with spaces behind it where it has become shorter.
+    // Return the value from the reply. memcached pads a stored number with spaces when it shrinks.
     const item = { ...NO_ITEM, ...outcome.item, value: reply!.value };
     return { outcome: { status: "done", item }, effect };
   }
 
-  /** `held`: what is there now. */
+  /** Builds the result of a successful change. `held` is the item after the change. */
   #changed(held: HeldItem | undefined): ItemRun {
     if (held === undefined) {
       return { outcome: { status: "done", item: NO_ITEM }, effect: { do: "remove" } };
@@ -247,13 +249,14 @@ export class ServerItems {
   }
 
   /**
-   * Tells the numbers of this run of this server from those of others: member, and when it began.
+   * The high bits of client CAS values, derived from the member number and the backend's start
+   * time. They distinguish CAS values from different backends and from different runs of a backend.
    */
   get #tag(): bigint {
     return BigInt(((this.#member & 0xff) << 8) | (this.#startedAt & 0xff));
   }
 
-  /** What makes an operation depend on a number that a client was told. */
+  /** Returns the meta flag that makes an operation conditional on a client's CAS value. */
   #casToken(cas: bigint | undefined): string[] {
     if (cas === undefined) return [];
     const isOfServer = cas >> CAS_BITS === this.#tag && (cas & CAS_MASK) !== 0n;
@@ -307,7 +310,7 @@ export class ServerItems {
     return replies;
   }
 
-  /** The connection of a key, when it takes requests. Rejects with BackendError. */
+  /** Returns the connection for a key once it can accept requests. Rejects with BackendError. */
   async #connect(key: Uint8Array): Promise<BackendConnection> {
     let sum = 0;
     for (const byte of key) sum = (sum * 31 + byte) >>> 0;
@@ -320,7 +323,9 @@ export class ServerItems {
   }
 }
 
-/** Value, flags, number, seconds left, and since it was used. */
+/**
+ * Meta flags that request the value, flags, CAS value, remaining TTL and time since last access.
+ */
 const READ = ["v", "f", "c", "t", "l"];
 const NOTHING = new Uint8Array(0);
 const NO_ITEM: Item = { flags: 0, expiry: 0, value: NOTHING, idleSeconds: 0, cas: 0n };
@@ -333,14 +338,14 @@ const STATUSES = {
   NS: "refused",
 } as const satisfies Record<string, ItemOutcome["status"]>;
 
-/** A key as meta commands take it: in base64 where its bytes cannot stand in a line. */
+/** Encodes a key for a meta command, using base64 if it cannot appear in a command line. */
 function nameOf(key: Uint8Array): { readonly key: Uint8Array; readonly tokens: string[] } {
   const isText = key.length <= MAX_KEY_BYTES && key.every((byte) => byte > 0x20 && byte !== 0x7f);
   if (isText) return { key, tokens: [] };
   return { key: new TextEncoder().encode(btoa(latin1(key))), tokens: ["b"] };
 }
 
-/** The code of a reply of a meta command. Throws SERVER_ITEMS for an error. */
+/** Returns the status code of a meta command's reply. Throws SERVER_ITEMS for an error reply. */
 function codeOf(reply: MemcachedReply): keyof typeof STATUSES {
   if (reply.type === "meta") return reply.code;
   if (reply.type === "meta-value") return "HD";
@@ -352,7 +357,7 @@ function tokenOf(reply: MemcachedReply, letter: string): string | undefined {
   return reply.tokens.find((token) => token[0] === letter)?.slice(1);
 }
 
-/** Why a server has no room for a value. */
+/** Returns the reason if a reply says that the backend had no space for a value. */
 function refusalIn(reply: MemcachedReply): "too large" | "no memory" | undefined {
   if (reply.type !== "error") return undefined;
   if (/too large/.test(reply.text)) return "too large";
