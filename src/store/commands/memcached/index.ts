@@ -1,5 +1,5 @@
-// What the memcached door has the executor of a key run in a ring. No client of the RESP door can
-// name these commands.
+// Internal commands that the memcached listener uses to run an operation on a key's executor in a
+// ring. RESP clients cannot call these commands.
 
 import { runItem } from "../../items.ts";
 import { type Command, type CommandFlag, ONE_KEY, type RingFacts } from "../command.ts";

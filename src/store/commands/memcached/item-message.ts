@@ -1,8 +1,10 @@
-// Operations on items, and how they ended, as arguments and reply of a command that a node of a
-// ring has another one run.
+// Encodes memcached item operations and their outcomes as the arguments and reply of an internal
+// command, so that one ring member can run an operation on another.
 //
-//   arguments   name of the command, key, operation (JSON: numbers of 64 bits as text; no value), value
-//   reply       status, and of an item: flags, version, expiry, idle seconds, value
+//   arguments   command name, key, operation, value
+//   reply       status; then, if there is an item: flags, CAS value, expiry, idle seconds, value
+//
+// The operation is encoded as JSON without the value. 64-bit numbers are written as strings.
 
 import type { RespValue } from "../../../codec/resp-value.ts";
 import type { ArgumentReader } from "../../arguments.ts";
@@ -10,17 +12,17 @@ import type { Item, ItemOperation, ItemOutcome, ItemStatus, StoreMode } from "..
 import type { Reply } from "../../reply.ts";
 import { syntaxError } from "../command.ts";
 
-/** Names of the commands; clients cannot call them. */
+/** Names of the internal commands. Clients cannot call them. */
 export const ITEM_COMMANDS = {
   read: "memcached|read",
-  /** Deletes, or changes the expiry: it needs no room. */
+  /** Deletes an item or changes its expiry, which needs no free memory. */
   change: "memcached|change",
-  /** Replaces whatever is there: any replica may run it. */
+  /** Replaces an item unconditionally, so any replica may run it. */
   set: "memcached|set",
   write: "memcached|write",
 } as const;
 
-/** The command that runs an operation. */
+/** Returns the name of the command that runs an operation. */
 export function itemCommandOf(operation: ItemOperation): string {
   switch (operation.do) {
     case "read":
@@ -42,8 +44,8 @@ const UTF8 = new TextDecoder();
 const NOTHING = new Uint8Array(0);
 
 /**
- * The arguments of a command, copied. `name`: of the command, where it is not the one that always
- * runs such an operation.
+ * Encodes an operation as command arguments, copying the key and the value. `name` overrides the
+ * command that normally runs the operation.
  */
 export function encodeOperation(
   key: Uint8Array,
@@ -57,14 +59,14 @@ export function encodeOperation(
   return [TEXT.encode(name), key.slice(), TEXT.encode(text), value.slice()];
 }
 
-/** Throws a syntax error for what is no operation, or one of another command. */
+/** Decodes an operation. Throws a syntax error if it is invalid or belongs to another command. */
 export function decodeOperation(args: ArgumentReader): ItemOperation {
   const operation = readOperation(args);
   if (itemCommandOf(operation) !== args.text(0)) throw syntaxError();
   return operation;
 }
 
-/** The operation of any command. Throws a syntax error for what is none. */
+/** Decodes an operation without checking the command name. Throws a syntax error if invalid. */
 export function readOperation(args: ArgumentReader): ItemOperation {
   let fields: Readonly<Record<string, unknown>>;
   try {
@@ -109,7 +111,7 @@ export function readOperation(args: ArgumentReader): ItemOperation {
   }
 }
 
-/** `operation`: what was run; who has stored a value is not told it. */
+/** Writes the outcome of `operation` as a reply. The reply to a store omits the value. */
 export function writeOutcome(
   reply: Reply,
   { status, item }: ItemOutcome,
@@ -125,7 +127,7 @@ export function writeOutcome(
   reply.bulk(operation.do === "store" ? NOTHING : item.value);
 }
 
-/** The outcome that writeOutcome() wrote; undefined for any other reply. */
+/** Decodes an outcome that writeOutcome() wrote. Returns undefined for any other reply. */
 export function readOutcome(value: RespValue): ItemOutcome | undefined {
   if (value.type !== "array") return undefined;
   const [status, flags, cas, expiry, idle, bytes] = value.items;
