@@ -1,11 +1,11 @@
-// Finds the keys of commands whose arguments say where they are.
+// Finds the keys of commands whose key positions depend on their arguments.
 
-/** Returns the indexes of the keys among the arguments; the name of the command has index 0. */
+/** Returns the indexes of the keys among the arguments. The command name has index 0. */
 export type FindKeys = (args: readonly string[]) => number[];
 
 /**
- * The argument at `at` is the number of keys, and the keys follow it. None if there are fewer
- * arguments.
+ * Finds keys that follow a key count at index `at`. Finds none if there are fewer arguments than
+ * the count requires.
  */
 export function counted(at: number): FindKeys {
   return (args) => {
@@ -15,7 +15,7 @@ export function counted(at: number): FindKeys {
   };
 }
 
-/** The first argument, where the result goes, and the keys that are counted at `at`. */
+/** Finds a destination key in the first argument, and source keys after a count at index `at`. */
 export function countedBehindTarget(at: number): FindKeys {
   const sources = counted(at);
   return (args) => {
@@ -24,14 +24,17 @@ export function countedBehindTarget(at: number): FindKeys {
   };
 }
 
-/** Options, and how many arguments belong to each. */
+/** The number of arguments that each option takes. */
 const WITH_ARGUMENTS: ReadonlyMap<string, number> = new Map([
   ["limit", 2],
   ["get", 1],
   ["by", 1],
 ]);
 
-/** The first argument, and the one behind the last STORE or STOREDIST. Options begin at `from`. */
+/**
+ * Finds the key in the first argument, and the key after the last STORE or STOREDIST option.
+ * Options start at index `from`.
+ */
 export function withTarget(from: number): FindKeys {
   return (args) => {
     let stored: number | undefined;
@@ -44,7 +47,7 @@ export function withTarget(from: number): FindKeys {
   };
 }
 
-/** The first half of the arguments behind STREAMS. */
+/** Finds the stream keys, which are the first half of the arguments after STREAMS. */
 export const ofStreams: FindKeys = (args) => {
   const first = args.findIndex((argument) => argument.toLowerCase() === "streams") + 1;
   if (first === 0) return [];

@@ -1,4 +1,4 @@
-// Every command that only Redis servers have.
+// Lists the definitions of all commands that only Redis backends implement.
 
 import { messageCommands } from "./messages.ts";
 import { scriptCommands } from "./scripts.ts";

@@ -1,4 +1,4 @@
-// Commands of Redis servers on messages.
+// Definitions of the Pub/Sub commands for Redis backends.
 
 import { NO_KEYS } from "../command.ts";
 import type { ServerCommand } from "./server-command.ts";

@@ -1,4 +1,4 @@
-// What Redis servers remember of scripts and functions.
+// Definitions of FUNCTION and SCRIPT, which manage the functions and scripts of a Redis backend.
 
 import { NO_KEYS } from "../command.ts";
 import { OF_SERVERS } from "../other-engines.ts";

@@ -1,9 +1,12 @@
+// The type that describes a command that only Redis backends implement.
+
 import type { Command } from "../command.ts";
 
 /**
- * A command that only Redis servers have: clients may send it to nodes with servers behind them.
- * When the embedded store gets the command, its row moves to a file of its own in the folder of its
- * family. A command whose arguments change what it does to keys counts as a write.
+ * A command that only Redis backends implement, which clients can send to nodes in proxy mode. If
+ * the embedded store later implements the command, move its definition to its own file in the
+ * folder of its command family. A command whose effect on keys depends on its arguments counts as a
+ * write.
  */
 export type ServerCommand = Pick<
   Command,

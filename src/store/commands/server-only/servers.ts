@@ -1,4 +1,5 @@
-// Commands of Redis servers on the server itself.
+// Definitions of the commands that concern a Redis backend itself, such as its persistence and
+// replication.
 
 import { NO_KEYS } from "../command.ts";
 import type { ServerCommand } from "./server-command.ts";
@@ -15,7 +16,7 @@ export const serverCommands: readonly ServerCommand[] = [
   { name: "lolwut", arity: -1, flags: ["readonly"], keys: NO_KEYS },
   { name: "pfselftest", arity: 1, flags: ["readonly"], keys: NO_KEYS },
   { name: "save", arity: 1, flags: ["readonly"], keys: NO_KEYS },
-  // The node puts the keys in the place of the arguments.
+  // The node replaces the client's arguments with the keys to check.
   { name: "wait", arity: -1, flags: ["readonly"], keys: NO_KEYS, redisServer: { way: "wait" } },
   {
     name: "failover",
