@@ -1,6 +1,7 @@
-// Answers of Dynomite nodes to requests of the kernel: whole RES frames in the usual form, one
-// after the other, with the ids in order. At the first that is anything else the host goes on,
-// which knows every form, and gives what it finds in it back.
+// Processes the responses of Dynomite nodes to requests that the kernel sent. This fast path
+// handles consecutive, complete RES frames in the usual form whose IDs are in order. It stops at
+// the first other frame. The host, which can parse every form, then reads that frame and passes its
+// payload back through dnodeAnswer().
 
 import { CTX_CONSUMED } from "../../context";
 import { ACKS_RECEIVED, incrementCounter } from "../counters";
@@ -15,9 +16,9 @@ const DOLLAR: u32 = 36;
 const LINE_END: u32 = 0x0a0d;
 
 /**
- * Takes the answers in `length` bytes at `input`, which lie in the context's input with DNODE_SLACK
- * bytes behind them: up to `most`, the first of them with the id `first`. Returns how many;
- * CTX_CONSUMED is behind them.
+ * Processes up to `most` responses from the `length` bytes at `input`. The first response must have
+ * the ID `first`. The bytes must be in the context's input buffer, followed by DNODE_SLACK more
+ * bytes. Returns the number of responses processed, and sets CTX_CONSUMED to the end of the last.
  */
 export function dnodeAnswers(context: u32, link: u32, input: u32, length: u32, first: u64, most: u32): u32 {
   const end = input + length;
@@ -38,7 +39,10 @@ export function dnodeAnswers(context: u32, link: u32, input: u32, length: u32, f
   return count;
 }
 
-/** Takes the answer to the oldest request, whatever it is; with `length` 0 there will be none. */
+/**
+ * Processes the response to the link's oldest request, in any form. A `length` of 0 means that no
+ * response will arrive.
+ */
 export function dnodeAnswer(link: u32, payload: u32, length: u32): void {
   if (linkIsOpen(link) && load<u32>(linkAddress(link), LINK_PENDING) != 0) take(link, payload, length);
 }
@@ -49,7 +53,7 @@ function isOk(payload: u32, length: u32): bool {
   return length == OK_BYTES && load<u32>(payload) == 0x0d4b4f2b && load<u8>(payload, 4) == 10;
 }
 
-/** Whether bytes are "+OK", a null, or one whole bulk string. */
+/** Returns true if the payload is "+OK", a null, or exactly one complete bulk string. */
 // @ts-ignore: decorator
 @inline
 function isUsual(payload: u32, length: u32): bool {
@@ -86,12 +90,12 @@ function take(link: u32, payload: u32, length: u32): void {
   slotAnswered(slot, link, slotHas(slot, SLOT_WRITE) ? isOk(payload, length) : isReply(slot, payload, length));
 }
 
-/** Whether an answer is the reply that stands in a slot's stream. */
+/** Returns true if a response equals the local reply, which is in the slot's output stream. */
 function isReply(slot: u32, payload: u32, length: u32): bool {
   const connection = slotConnection(slot);
   const begin = slotBegin(slot);
   const own = slotEnd(slot) - begin;
   if (own == length) return streamHolds(connection, begin, payload, length);
-  // A null of RESP 3.
+  // The three-byte RESP3 null matches a RESP2 null.
   return own == 3 && length == OK_BYTES && isNull(payload);
 }

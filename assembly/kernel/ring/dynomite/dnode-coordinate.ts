@@ -1,9 +1,10 @@
-// Commands of clients whose other replicas are all Dynomite nodes in this datacenter: GET and SET
-// at DC_ONE and DC_QUORUM. The others get the command as it came, a read one of them alone, and an
-// answer counts where it is the same as the reply here, as the C engine counts. A read that finds
-// another reply, or waits too long for it, is asked again by the host, which compares all replies
-// (src/ring/dynomite/dnode-replicas.ts states the rules); a write has failed without a quorum.
-// Everything else is the host's.
+// Coordinates GET and SET at DC_ONE and DC_QUORUM for keys whose other replicas are all Dynomite
+// nodes in this datacenter. The host coordinates all other commands.
+//
+// The client's command is forwarded unchanged: a write to every other replica, a read to only one.
+// As in Dynomite, a response counts towards the quorum if it equals the local reply. If the
+// response to a read differs or is late, the host repeats the read and compares the replies of all
+// replicas (see src/ring/dynomite/dnode-replicas.ts). A write fails if it does not reach a quorum.
 
 import { changes } from "../../clock";
 import { argument, argumentLength, database, DONE, LARGE } from "../../commands/command";
@@ -32,21 +33,23 @@ import {
   dnodeWriters,
 } from "./dnode-links";
 
-/** Longest key that Dynomite takes, in bytes: see dnode-commands.ts. */
+/** Maximum key length that Dynomite accepts, in bytes. See dnode-commands.ts. */
 const MAX_KEY_BYTES: u32 = 16_319;
 const MINUS: u32 = 45;
 /**
- * "*3 CR LF $3 CR LF", which stands in front of the name; the digits are compared by themselves.
+ * The bytes "*0 CR LF $3 CR LF" that precede a three-letter command name. The argument count is
+ * added to the "0" before the comparison.
  */
 const NAME_HEADER: u64 = 0x0a0d33240a0d302a;
 const NAME_HEADER_BYTES: u32 = 8;
 
-/** Bytes of the command that asBulk() has found. */
+/** Length in bytes of the command that asBulk() last found. */
 let commandBytes: u32 = 0;
 
 /**
- * Where a command whose name has three letters begins, in the form that clients write: an array of
- * fewer than ten bulk strings without leading zeros; 0 for any other form.
+ * Returns the start address of a command with a three-letter name, if the command has the form that
+ * clients normally send: an array of fewer than ten bulk strings, with no leading zeros in the
+ * lengths. Returns 0 for any other form.
  */
 function asBulk(argv: u32, argc: u32): u32 {
   const begin = argument(argv, 0) - NAME_HEADER_BYTES;
@@ -63,8 +66,8 @@ function asBulk(argv: u32, argc: u32): u32 {
 }
 
 /**
- * Runs a command of a client: DONE, HOST, FULL or PEERS. `reply`: where its reply begins; `level`:
- * LEVEL_ONE or LEVEL_QUORUM.
+ * Runs a client's command and returns DONE, HOST, FULL or PEERS. `reply` is the address at which
+ * the reply starts, and `level` is LEVEL_ONE or LEVEL_QUORUM.
  */
 export function coordinateDnode(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, level: u32): i32 {
   if (database != 0 || (command != GET && (command != SET || (argc != 3 && !isBlindSet(argv, argc))))) return leaveToHost();
@@ -80,7 +83,7 @@ export function coordinateDnode(command: u32, argv: u32, argc: u32, hash: u32, r
   const links =
     command == SET ? dnodeWriters(set, commandBytes) : need == 0 ? 0 : dnodeReaders(set, commandBytes);
   if (links == DNODE_NO_ROOM) return PEERS;
-  // Too few are there, too: the host has the words.
+  // The host also handles the case of too few reachable replicas, because it builds the error.
   if (links == DNODE_NOT || links < need) return leaveToHost();
   const outcome =
     command == GET
@@ -106,7 +109,7 @@ function read(
     return run(GET, argv, argc, hash);
   }
   if (!slotsHaveRoom()) return refuseMore();
-  // For the host, should the replies differ.
+  // Save the request, so that the host can repeat it if the replies differ.
   const request = requestOf(argv, argc);
   if (request == 0) return refuseMore();
   const outcome = run(GET, argv, argc, hash);

@@ -1,37 +1,37 @@
-// Frames of framing version 1 in the one form that nodes write them in: nothing in front of them,
-// plain, one byte of data, and the length that the payload has. What comes in any other form
-// (codec/dnode.ts has them all) is left to the host.
+// Reads and writes the headers of dnode frames (framing version 1) in the usual form, which is the
+// form that nodes write: no leading bytes, no encryption, a one-byte data field, and the actual
+// length of the payload. Frames in any other form are left to the host (see codec/dnode.ts).
 //
 //   "   $2014$ " id " 3 0 1 " same_dc " *1 d *" length CR LF payload          REQ; RES has type 5
 //
-// Readers look up to DNODE_SLACK bytes behind the end of what came: whoever gives them input keeps
-// so many behind it.
+// The parser may read up to DNODE_SLACK bytes past the end of its input, so callers must reserve
+// that many extra bytes.
 
-/** Most bytes of a header. */
+/** Maximum size of a header, in bytes. */
 export const DNODE_HEADER_BYTES: u32 = 64;
-/** Bytes behind the input that must be there, whatever they are. */
+/** Number of readable bytes that must follow the input. Their contents do not matter. */
 export const DNODE_SLACK: u32 = 64;
 
-/** "   $2014$ ", the first eight of it and the last two. */
+/** The magic string "   $2014$ ", split into its first eight and last two bytes. */
 const MAGIC: u64 = 0x3431303224202020;
 const MAGIC_END: u32 = 0x2024;
 export const MAGIC_BYTES: u32 = 10;
-/** " 3 0 1 1" and " 5 0 1 1", which " *1 d *" follows. */
+/** The fields " 3 0 1 1" (request) and " 5 0 1 1" (response). Both are followed by " *1 d *". */
 export const FIELDS_OF_REQUEST: u64 = 0x3120312030203320;
 export const FIELDS_OF_ANSWER: u64 = 0x3120312030203520;
 const DATA_FIELD: u64 = 0x2a206420312a20;
 const SEVEN_BYTES: u64 = 0xffffffffffffff;
 const FIELDS_BYTES: u32 = 15;
-/** The last byte of the fields is same_dc, "0" or "1". */
+/** Mask for same_dc, the last byte of the fields, which is "0" or "1". */
 const SAME_DC: u64 = 1 << 56;
 
-/** Most digits of an id, and of a length, that are read here. */
+/** Maximum number of digits that this parser accepts in an ID and in a length. */
 export const MAX_ID_DIGITS: u32 = 19;
 const MAX_LENGTH_DIGITS: u32 = 9;
 
 /**
- * Of the header that readDnode() read last: the end of the id's digits, the id, the address of the
- * payload, and its length.
+ * Results of the last readDnode() call: the address after the ID's digits, the ID, the address of
+ * the payload, and the length of the payload.
  */
 export let readIdEnd: u32 = 0;
 export let readId: u64 = 0;
@@ -39,8 +39,8 @@ export let readPayload: u32 = 0;
 export let readLength: u32 = 0;
 
 /**
- * Reads the header at `at`, whose fields are `fields` but for same_dc; false where it is in another
- * form.
+ * Parses the header at `at`, whose fields must equal `fields` except for same_dc. Returns false if
+ * the header has any other form.
  */
 export function readDnode(at: u32, fields: u64): bool {
   if (load<u64>(at) != MAGIC || <u32>load<u16>(at, 8) != MAGIC_END) return false;
@@ -53,7 +53,7 @@ export function readDnode(at: u32, fields: u64): bool {
     digit = <u32>load<u8>(++pos) - 48;
     if (pos - first > MAX_ID_DIGITS) return false;
   }
-  // Answers have the id as it was written, and zeros in front are not.
+  // A response copies the ID's digits from the request, and must not have leading zeros.
   if (pos == first || (pos - first > 1 && <u32>load<u8>(first) == 48)) return false;
   if ((load<u64>(pos) | SAME_DC) != fields || (load<u64>(pos, 8) & SEVEN_BYTES) != DATA_FIELD) return false;
   readIdEnd = pos;
@@ -74,8 +74,8 @@ export function readDnode(at: u32, fields: u64): bool {
 }
 
 /**
- * Writes the header of a frame whose id has the `digits` digits at `id`; returns the address behind
- * it.
+ * Writes a frame header, copying the ID from the `digits` digits at address `id`. Returns the
+ * address after the header.
  */
 // @ts-ignore: decorator
 @inline
@@ -83,13 +83,13 @@ export function writeDnode(out: u32, id: u32, digits: u32, fields: u64, length: 
   return writeLength(writeFields(out, id, digits, fields), length);
 }
 
-/** Writes a header up to the length of the payload. */
+/** Writes the part of a header that precedes the payload length. */
 // @ts-ignore: decorator
 @inline
 export function writeFields(out: u32, id: u32, digits: u32, fields: u64): u32 {
   store<u64>(out, MAGIC);
   store<u16>(out, <u16>MAGIC_END, 8);
-  // Behind the header there is room for what is written too much here.
+  // This store may write past the ID, which is safe because the buffer has space for it.
   store<u64>(out, load<u64>(id), MAGIC_BYTES);
   if (digits > 8) memory.copy(out + MAGIC_BYTES, id, digits);
   const at = out + MAGIC_BYTES + digits;
@@ -98,7 +98,7 @@ export function writeFields(out: u32, id: u32, digits: u32, fields: u64): u32 {
   return at + FIELDS_BYTES;
 }
 
-/** Writes the length of the payload, and the end of the line behind it. */
+/** Writes the payload length and the CR LF that follows it. */
 // @ts-ignore: decorator
 @inline
 export function writeLength(at: u32, length: u32): u32 {
@@ -112,7 +112,7 @@ export function writeLength(at: u32, length: u32): u32 {
   return behind;
 }
 
-/** How many digits a length has. */
+/** Returns the number of decimal digits in `length`. */
 // @ts-ignore: decorator
 @inline
 export function lengthDigits(length: u32): u32 {

@@ -1,6 +1,7 @@
-// Links of framing version 1: the outbox has REQ frames, ids ascend by one on each of them, and
-// answers come in the order of the requests, so the FIFO of a link serves as in version 2. The host
-// reads and writes the connection; requests of its own take ids between those of the kernel.
+// The kernel's side of dnode links (framing version 1). A link's outbox holds REQ frames with
+// consecutive IDs. Responses arrive in request order, so the link's FIFO matches them to requests
+// as it does in version 2. The host reads and writes the connection, and its own requests use IDs
+// from the same sequence, between those of the kernel.
 
 import { copyCalled } from "../../memory/bytes";
 import { linkDown, linkOpen } from "../links/open-links";
@@ -13,16 +14,16 @@ import { turns } from "../waiting/streams";
 import { FIELDS_OF_REQUEST, DNODE_HEADER_BYTES, writeDnode } from "./dnode-frames";
 
 /**
- * Requests without an answer from which on a link is left to the host, which waits for each of its
- * own: Dynomite closes a connection with more than 20,000.
+ * Number of pending requests at which a link is left to the host, which waits for each request that
+ * it sends. Dynomite closes a connection that has more than 20,000 pending requests.
  */
 const MOST_PENDING: u32 = 16_000;
-/** Digits that an id has room for. */
+/** Maximum number of digits in a request ID. */
 const ID_DIGITS: u32 = 20;
 
 /**
- * Makes the link to a member in this datacenter ready that is a Dynomite node: its address; 0: no
- * memory.
+ * Opens the link to a Dynomite node in this datacenter. Returns the address of the link, or 0 if
+ * there is not enough memory.
  */
 export function dnodeOpen(link: u32): u32 {
   const at = linkOpen(link);
@@ -32,11 +33,11 @@ export function dnodeOpen(link: u32): u32 {
   return at;
 }
 
-/** The connection to such a member is gone: requests on it fail. */
+/** Closes the link to a Dynomite node after its connection was lost, and fails pending requests. */
 export function dnodeClose(link: u32): void {
   if (linkIsOpen(link)) {
     const at = linkAddress(link);
-    // Whoever hears of a failure sends nothing more here.
+    // Clear the flags first, so that the failure handlers send nothing more on this link.
     linkKnow(link, 0);
     while (load<u32>(at, LINK_PENDING) != 0) dnodeLost(link, at);
     linkDown(link);
@@ -44,14 +45,14 @@ export function dnodeClose(link: u32): void {
   linkKnow(link, LINK_DNODE);
 }
 
-/** The oldest request of a link will have no answer. */
+/** Fails the oldest pending request of a link. */
 function dnodeLost(link: u32, at: u32): void {
   const handle = linkAwaited(at);
   linkAnswered(at);
   slotFailed(handle, link, FAIL_LINK_DOWN);
 }
 
-/** The next request of the kernel on a link has this id. */
+/** Sets the ID of the next request that the kernel sends on a link. */
 export function dnodeNextId(link: u32, id: u64): void {
   if (!linkIsOpen(link)) return;
   const at = linkAddress(link);
@@ -64,7 +65,7 @@ export function dnodeNextId(link: u32, id: u64): void {
   store<u32>(at, digits, LINK_ID_DIGITS);
 }
 
-/** Makes the digits of an id those of the next one. */
+/** Increments the link's request ID, which is stored as decimal digits. */
 // @ts-ignore: decorator
 @inline
 function increaseId(at: u32): void {
@@ -85,35 +86,34 @@ function carryId(at: u32, digits: u32): void {
     }
     store<u8>(first + i - 1, 48);
   }
-  // All of them were nines. The highest ids are never reached.
+  // All digits were nines, so the ID needs another digit. The maximum is never reached in practice.
   if (digits == ID_DIGITS) return;
   store<u8>(first, 49);
   store<u8>(first + digits, 48);
   store<u32>(at, digits + 1, LINK_ID_DIGITS);
 }
 
-// ---- The links of a set
-// ---------------------------------------------------------------------------------------------
+// ---- The links of a replica set ----
 
-/** Addresses of the links of a set that are open. */
+/** Addresses of the open links of the replica set that gather() last examined. */
 const gathered: usize = memory.data(32 * 4, 16);
-/** How many; DNODE_NOT where the host must look at the set. */
+/** Number of gathered links, or DNODE_NOT if the host must handle the replica set. */
 let gatheredCount: u32 = 0;
-/** Which of them the reads of a turn are sent to, and that turn. */
+/** Index of the gathered link that receives reads, and the event loop turn that chose it. */
 let reader: u32 = 0;
 let readerTurn: u32 = 0;
 let gatheredSet: u32 = 0;
 let gatheredChanges: u32 = 0;
 
 /**
- * Not all other replicas are Dynomite nodes in this datacenter, or one is so far behind that the
- * host must wait for it.
+ * The host must coordinate the command. Either some other replica is not a Dynomite node in this
+ * datacenter, or a replica lags so much that the host must wait for it.
  */
 export const DNODE_NOT: u32 = 0xffffffff;
-/** An outbox lacks room. */
+/** An outbox does not have enough free space. */
 export const DNODE_NO_ROOM: u32 = 0xfffffffe;
 
-/** Forgets what was gathered: the tables have changed. */
+/** Discards the gathered links. Called when the routing tables change. */
 export function dnodeInit(): void {
   gatheredSet = 0;
   reader = 0;
@@ -126,7 +126,10 @@ function gatheredLink(index: u32): u32 {
   return load<u32>(gathered + (index << 2));
 }
 
-/** How many other replicas of a set take a write of `length` bytes; or DNODE_NOT, DNODE_NO_ROOM. */
+/**
+ * Returns the number of other replicas in `set` that can accept a write of `length` bytes, or
+ * DNODE_NOT or DNODE_NO_ROOM.
+ */
 export function dnodeWriters(set: u32, length: u32): u32 {
   if (set != gatheredSet || gatheredChanges != linkChanges) gather(set);
   const count = gatheredCount;
@@ -139,9 +142,11 @@ export function dnodeWriters(set: u32, length: u32): u32 {
 }
 
 /**
- * Whether another replica of a set takes a read of `length` bytes: 1 or 0; or DNODE_NOT,
- * DNODE_NO_ROOM. All reads of a turn go to the same one, so that they leave together; then it is
- * the one with the fewest requests under way, each in its turn.
+ * Chooses another replica in `set` for a read of `length` bytes. Returns 1 if there is such a
+ * replica, 0 if there is none, or DNODE_NOT or DNODE_NO_ROOM.
+ *
+ * All reads in one event loop turn go to the same replica, so that they are sent together. Each
+ * turn chooses the replica with the fewest pending requests, and breaks ties round-robin.
  */
 export function dnodeReaders(set: u32, length: u32): u32 {
   if (set != gatheredSet || gatheredChanges != linkChanges) gather(set);
@@ -167,7 +172,7 @@ function leastAsked(count: u32): u32 {
   return least;
 }
 
-/** 1, or DNODE_NOT, DNODE_NO_ROOM. */
+/** Returns 1 if the link can accept `length` bytes, otherwise DNODE_NOT or DNODE_NO_ROOM. */
 // @ts-ignore: decorator
 @inline
 function roomFor(at: u32, length: u32): u32 {
@@ -192,8 +197,8 @@ function gather(set: u32): void {
 }
 
 /**
- * Sends a write, as its `length` bytes, to the links that dnodeWriters() has counted; `handle`
- * waits for their answers.
+ * Sends the `length` bytes of a write command on the links that dnodeWriters() counted. The slot
+ * `handle` receives the responses. Returns the number of links.
  */
 export function dnodeWrite(handle: u32, command: u32, length: u32): u32 {
   const count = gatheredCount;
@@ -201,7 +206,7 @@ export function dnodeWrite(handle: u32, command: u32, length: u32): u32 {
   return count;
 }
 
-/** Sends a read to the link that dnodeReaders() has found. */
+/** Sends a read on the link that dnodeReaders() chose. */
 // @ts-ignore: decorator
 @inline
 export function dnodeRead(handle: u32, command: u32, length: u32): void {

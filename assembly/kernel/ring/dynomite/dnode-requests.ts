@@ -1,6 +1,7 @@
-// Requests of Dynomite nodes, and of ours that speak as they do: GET and blind SET in REQ frames of
-// the usual form are run here, with a stamp minted on arrival, and answered at once. At the first
-// that is anything else the host goes on.
+// Serves requests from Dynomite nodes, and from Ringlet nodes that use dnode. This fast path runs
+// GET and blind SET (a SET that does not depend on the current value) from REQ frames in the usual
+// form. It stamps writes on arrival and responds immediately. The host takes over at the first
+// other frame.
 
 import { arenaMaintain } from "../../table/compaction";
 import { batchHash, batchLookUp, batchNote, batchSlot } from "../../batch";
@@ -44,13 +45,14 @@ import {
 } from "./dnode-frames";
 
 const STAR: u32 = 42;
-/** Arguments that the index must have room for. */
+/** Number of arguments for which the argument index must have space. */
 const MOST_ARGUMENTS: u32 = 16;
 
 /**
- * Runs the requests in `length` bytes at `input`, which lie in the context's input with DNODE_SLACK
- * bytes behind them, as far as they are whole, in the usual form and simple, and their answers fit
- * the output. Returns how many; CTX_CONSUMED is behind them.
+ * Runs the requests in the `length` bytes at `input`. The bytes must be in the context's input
+ * buffer, followed by DNODE_SLACK more bytes. Stops at the first request that is incomplete, is not
+ * a simple request in the usual form, or whose response does not fit in the output buffer. Returns
+ * the number of requests run, and sets CTX_CONSUMED to the end of the last.
  */
 export function dnodeRequests(context: u32, input: u32, length: u32): u32 {
   const output = load<u32>(context, CTX_OUTPUT);
@@ -73,7 +75,10 @@ export function dnodeRequests(context: u32, input: u32, length: u32): u32 {
   return count;
 }
 
-/** Parses up to 32 requests that are run here, and loads what they will look up; how many. */
+/**
+ * Parses up to 32 requests that the kernel can run, and prefetches the table entries that they will
+ * look up. Returns the number of requests parsed.
+ */
 function parseBatch(context: u32, at: u32, end: u32): u32 {
   let argv = load<u32>(context, CTX_INDEX);
   let entry = context + CTX_BATCH;
@@ -104,7 +109,10 @@ function parseBatch(context: u32, at: u32, end: u32): u32 {
   return count;
 }
 
-/** Runs the first `count` requests of the batch as far as it can; how many. */
+/**
+ * Runs the first `count` requests of the batch, stopping early if necessary. Returns the number of
+ * requests run.
+ */
 function runBatch(context: u32, count: u32): u32 {
   let entry = context + CTX_BATCH;
   for (let i: u32 = 0; i < count; i++) {
@@ -119,8 +127,8 @@ function runBatch(context: u32, count: u32): u32 {
 }
 
 /**
- * Runs the request of the frame at `request` and writes its answer; false, with nothing done, when
- * the host must.
+ * Runs the request in the frame at `request` and writes the response. Returns false, without
+ * changing anything, if the host must run the request.
  */
 // @ts-ignore: decorator
 @inline
@@ -128,10 +136,10 @@ function answer(request: u32, entry: u32, hash: u32): bool {
   const frame = outNext;
   readDnode(request, FIELDS_OF_REQUEST);
   const id = request + MAGIC_BYTES;
-  // same_dc is answered as it came.
+  // The response echoes the request's same_dc flag.
   const fields = FIELDS_OF_ANSWER - 0x0100000000000000 + (<u64>(load<u8>(readIdEnd, 7) & 1) << 56);
   const lengthAt = writeFields(frame, id, readIdEnd - id, fields);
-  // Most replies are shorter than ten bytes, and stay where they are written.
+  // Leave space for a one-digit length. Most replies are shorter than ten bytes and need no move.
   const reply = lengthAt + 3;
   setOutput(reply, outEnd);
   if (run(load<u32>(entry, BATCH_COMMAND), load<u32>(entry, BATCH_ARGV), load<u32>(entry, BATCH_ARGC), hash) != DONE) {
