@@ -1,14 +1,15 @@
 /**
- * Who a peer is where members have joined or left: by what both sides know of the topology, the
- * newest of it.
+ * Identifies a peer during the handshake in a cluster whose membership has changed, using the newer
+ * of the two sides' topology documents.
  */
 import type { HelloFacts } from "../../link/link.ts";
 import type { AgreedMembers } from "../peers/peer-admission.ts";
 import { readDocument, type TopologyDocument } from "./document.ts";
 
 /**
- * `own`: undefined where this node knows of no change; `self`: its id and index. Undefined: neither
- * side knows of one.
+ * Returns the functions that identify or refuse a peer, or undefined if neither side knows of a
+ * membership change. `own` is this node's document, or undefined if it knows of no change. `self`
+ * is this node's id and index.
  */
 export function agreedMembers(
   own: TopologyDocument | undefined,
@@ -29,18 +30,19 @@ export function agreedMembers(
         return "members have joined or left this cluster, and the node is of a release that keeps to its list of members: upgrade it";
       }
       const refusal = refusalOf(newest, facts.state.member, facts.state.index, "the node");
-      // Who was taken out while nobody reached it hears so by the session: a hello proves nothing.
+      // If this node was removed while it was unreachable, it must learn that over an open session,
+      // because a hello alone proves nothing.
       if (refusal !== undefined || hasGone(newest, self.id)) return refusal;
       return refusalOf(newest, self.id, self.index, "the node that it speaks with");
     },
   };
 }
 
-/** Whether a node was a member and is none any more. */
+/** Returns true if the node with the given id is a former member. */
 export const hasGone = ({ gone }: TopologyDocument, id: unknown): boolean =>
   gone.some((one) => one.id === id);
 
-/** What somebody does to have a node in the cluster that is no member, or no longer one. */
+/** Instructions for adding a node that is not, or is no longer, a member. */
 export const HOW_TO_JOIN =
   "to have it join, start it with an empty directory for its data and with --join and the address of a member";
 

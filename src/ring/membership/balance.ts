@@ -1,29 +1,32 @@
 /**
- * Who owns which part of a rack's ring when members come and go: as much of it each, with as little
- * as possible moved. A member that comes gets a part of what each of the others has; what a member
- * had that goes is shared out among the rest.
+ * Rebalances a rack's token ranges when members join or leave. The goal is equal shares with as
+ * little data movement as possible. A joining member receives part of the other members' shares,
+ * and a leaving member's share is divided among the rest.
  */
 
-/** The positions behind `from` up to `end`. */
+/** The ring positions after `from`, up to and including `end`. */
 interface Part {
   readonly from: bigint;
   readonly end: bigint;
   readonly owner: number;
 }
 
-/** Ends of ranges, ascending, by the index of their owner. */
+/** Maps each member's index to the ends of its ranges, in ascending order. */
 export type Ownership = ReadonlyMap<number, readonly bigint[]>;
 
-/** Parts of a share by which members may differ: what is less is not worth moving. */
+/** Shares may differ by 1/SLACK. A smaller difference is not worth moving data. */
 const SLACK = 200n;
 /**
- * Most members that give a part to a new one. In a larger rack those give that have most, each this
- * part of its share. So members differ by a few percent, and a member has no more tokens than that,
- * however many there are.
+ * The maximum number of members that give ranges to a new member. In a larger rack, the members
+ * with the largest shares each give 1/GIVERS of a share. As a result, shares differ by only a few
+ * percent, and a member has at most GIVERS tokens regardless of the size of the rack.
  */
 const GIVERS = 28n;
 
-/** `last`: the ring's last position; `members`: who is there afterwards, one at least. */
+/**
+ * Returns the balanced ownership for `members`, the rack's members after the change (at least one).
+ * `last` is the last position of the ring.
+ */
 export function balanced(owned: Ownership, members: readonly number[], last: bigint): Ownership {
   const fair = (last + 1n) / BigInt(members.length);
   const isLarge = BigInt(members.length) > GIVERS;
@@ -39,7 +42,7 @@ export function balanced(owned: Ownership, members: readonly number[], last: big
   const byShare = members.toSorted((a, b) => compare(has.get(b)!, has.get(a)!));
   for (const member of byShare) {
     const most = has.get(member)! - fair;
-    // In a large rack all have about as much, and a few give for all.
+    // In a large rack, shares are about equal, and a few members give on behalf of all.
     let over = isLarge && most < slack && lacking > 0n ? least(slack, lacking) : most;
     if (over <= (isLarge && lacking <= 0n ? slack : fair / SLACK)) break;
     lacking -= over;
@@ -58,8 +61,8 @@ export function balanced(owned: Ownership, members: readonly number[], last: big
     const member = members.reduce((one, other) => (has.get(other)! < has.get(one)! ? other : one));
     const lacks = fair - has.get(member)!;
     const part = free.shift()!;
-    // Of a large rack a few get what somebody had that goes, about as much each as they would give
-    // to a new one.
+    // In a large rack, a leaving member's share goes to only a few members. Each receives about as
+    // much as it would give to a new member.
     const [given, rest] = isLarge
       ? cut(part, lacks > slack ? lacks : slack, slack / 8n)
       : lacks > slack
@@ -79,7 +82,7 @@ function largestOf(parts: readonly Part[], owner: number): Part {
   return own.reduce((one, other) => (bySize(one, other) <= 0 ? one : other));
 }
 
-/** The share of the ring that has another owner afterwards, from 0 to 1. */
+/** Returns the fraction of the ring that changes its owner, from 0 to 1. */
 export function movedShare(before: Ownership, after: Ownership, last: bigint): number {
   const former = partsOf(before, last);
   let moved = 0n;
@@ -93,15 +96,15 @@ export function movedShare(before: Ownership, after: Ownership, last: bigint): n
   return Number(moved) / Number(last + 1n);
 }
 
-/** The share of the ring that a member has, from 0 to 1. */
+/** Returns the fraction of the ring that a member owns, from 0 to 1. */
 export function shareOf(owned: Ownership, member: number, last: bigint): number {
   const parts = partsOf(owned, last).filter(({ owner }) => owner === member);
   return Number(parts.reduce((sum, part) => sum + sizeOf(part), 0n)) / Number(last + 1n);
 }
 
 /**
- * The first `size` positions of a part, and the rest; all of it where no more than `slack` would be
- * left.
+ * Splits a part into its first `size` positions and the rest. The part is not split if at most
+ * `slack` positions would remain.
  */
 function cut(part: Part, size: bigint, slack = 0n): [Part, Part?] {
   if (sizeOf(part) <= size + slack) return [part];
@@ -113,8 +116,8 @@ function cut(part: Part, size: bigint, slack = 0n): [Part, Part?] {
 }
 
 /**
- * All parts of the ring in their order. What lies behind the last end belongs to the owner of the
- * first.
+ * Returns all parts of the ring in order. Positions after the last token wrap around to the owner
+ * of the first token.
  */
 function partsOf(owned: Ownership, last: bigint): Part[] {
   const ends = [...owned]
@@ -127,7 +130,7 @@ function partsOf(owned: Ownership, last: bigint): Part[] {
     parts.push({ from, end, owner });
     from = end;
   }
-  // Tokens that no key reaches own nothing, or all where there are no others.
+  // Tokens beyond the range of the hash own nothing, unless there are no other tokens.
   const first = ends[0]?.owner ?? [...owned.keys()][0]!;
   if (from < last) parts.push({ from, end: last, owner: first });
   return parts;
@@ -138,7 +141,7 @@ function ownershipOf(parts: readonly Part[], members: readonly number[], last: b
   const tokens = new Map<number, bigint[]>(members.map((member) => [member, []]));
   for (const [i, { end, owner }] of sorted.entries()) {
     const next = sorted[i + 1];
-    // The first owner has what lies behind the last end.
+    // The final token is redundant if its range wraps around to the same owner.
     const isWrapped = next === undefined && end === last && sorted[0]!.owner === owner;
     if (next?.owner !== owner && !(isWrapped && tokens.get(owner)!.length > 0)) {
       tokens.get(owner)!.push(end);

@@ -1,21 +1,22 @@
 /**
- * How the members agree on the next version of the topology: by one ballot after the other (Paxos),
- * each for one document, among those that own tokens in the present one. More than half of them
- * must take part, so that two operators never change it at once.
+ * Single-decree Paxos, which the members use to agree on each new version of the topology. The
+ * voters are the members that own tokens in the current version. A decision needs a majority, so
+ * two operators can never change the topology concurrently.
  *
- * A member that has lost its votes with its process takes no part before it has those of the
- * others: of more than half of them, or of all where more have lost theirs. A vote that it gave
- * before is void for everybody who knows its new process by then.
+ * A member that lost its votes in a restart does not vote until it has recovered them from the
+ * other voters. It needs responses from a majority of the others that still have their votes, or
+ * from all of the others. A vote from before the restart is ignored if any voter already knows the
+ * member's new process.
  */
 import type { TopologyDocument } from "./document.ts";
 
-/** Who counts votes, and which time: a greater one wins. */
+/** A Paxos ballot number, made of a round and the proposer's index. The higher ballot wins. */
 export interface Ballot {
   readonly round: number;
   readonly by: number;
 }
 
-/** Above all others: in the place of a promise for a version that is decided. */
+/** The highest possible ballot. It is reported as the promise for a version that is decided. */
 export const DECIDED: Ballot = { round: Number.MAX_SAFE_INTEGER, by: 0 };
 
 export interface Accepted {
@@ -23,17 +24,17 @@ export interface Accepted {
   readonly document: TopologyDocument;
 }
 
-/** What a member has promised and accepted for a version. */
+/** The ballot that a member has promised and the proposal that it has accepted for a version. */
 export interface Votes {
   readonly version: number;
   readonly promised?: Ballot | undefined;
   readonly accepted?: Accepted | undefined;
 }
 
-/** The processes of members as one of them knows them, by index. */
+/** The run ids (process identities) that a member knows, by member index. */
 export type Runs = Readonly<Record<string, string>>;
 
-/** The answer of a voter: its process, and those that it knows. */
+/** A voter's response, with its own run id and the run ids that it knows. */
 export interface Vote {
   readonly isGiven: boolean;
   readonly run: string;
@@ -41,9 +42,9 @@ export interface Vote {
   readonly votes: Votes;
 }
 
-/** A voter that tells what it has voted. */
+/** A voter's state, as reported to a member that is recovering its votes. */
 export interface ToldVotes {
-  /** It has lost votes that it may have given. */
+  /** True if the voter may have cast votes that it no longer remembers. */
   readonly isFresh: boolean;
   readonly votes: Votes;
 }
@@ -54,9 +55,9 @@ export const isAbove = (one: Ballot, other: Ballot | undefined): boolean =>
   (one.round === other.round && one.by > other.by);
 
 export interface VoterParts {
-  /** What it had voted when its last process ended; undefined: nobody knows. */
+  /** The votes that the previous process persisted, or undefined if they are unknown. */
   readonly persisted: Votes | undefined;
-  /** Resolves when the votes outlive the process, where anything does. */
+  /** Persists the votes if the node has a disk, and resolves when they are durable. */
   keep(votes: Votes): Promise<void>;
 }
 
@@ -76,8 +77,8 @@ export class Voter {
   }
 
   /**
-   * Promises to take part in nothing below a ballot; undefined: it has promised more, or may not
-   * vote.
+   * Promises to reject all lower ballots, and returns the earlier votes. Returns undefined if the
+   * voter has already promised an equal or higher ballot, or may not vote yet.
    */
   async promise(version: number, ballot: Ballot): Promise<Votes | undefined> {
     const before = this.#of(version);
@@ -98,8 +99,8 @@ export class Voter {
   }
 
   /**
-   * Takes over what others have voted, `others` being how many there are. Whether it may vote from
-   * now on.
+   * Recovers this voter's state from the other voters' reports. `others` is the total number of
+   * other voters. Returns true if this voter may now vote.
    */
   async recover(told: readonly ToldVotes[], others: number): Promise<boolean> {
     const knowing = told.filter(({ isFresh }) => !isFresh).length;
@@ -131,16 +132,19 @@ export class Voter {
 }
 
 export interface BallotParts {
-  /** Indexes of all who may vote. */
+  /** The indexes of all voters. */
   readonly voters: readonly number[];
-  /** Asks a voter; undefined: it does not answer, or does not vote. */
+  /**
+   * Asks a voter for its promise. Resolves to undefined if it does not respond or does not vote.
+   */
   promise(voter: number, version: number, ballot: Ballot): Promise<Vote | undefined>;
   accept(voter: number, accepted: Accepted): Promise<Vote | undefined>;
 }
 
 /**
- * Has the voters decide on a version: the document, or another one that some have accepted already.
- * Undefined: too few have taken part, and whether it is decided is unknown.
+ * Runs one ballot. Returns the decided document, which is either `document` or a proposal that a
+ * voter had already accepted. Returns undefined if there was no majority, in which case the outcome
+ * is unknown.
  */
 export async function decide(
   document: TopologyDocument,
@@ -162,9 +166,9 @@ export async function decide(
   return valid(voters, answers).length * 2 > voters.length ? proposed.document : undefined;
 }
 
-/** Votes that are given, but for those of processes that another voter knows to be over. */
+/** Returns the granted votes, except those from processes that another voter knows have exited. */
 function valid(voters: readonly number[], votes: readonly (Vote | undefined)[]): Vote[] {
-  // Most know the same.
+  // Most voters share the same run ids, so check each distinct set only once.
   const known = [...new Set(votes.flatMap((vote) => (vote === undefined ? [] : [vote.runs])))];
   return votes.filter((vote, i): vote is Vote => {
     if (vote?.isGiven !== true) return false;

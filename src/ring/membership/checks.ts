@@ -1,6 +1,6 @@
 /**
- * Whether a change of the members can begin: all that must hear of it are there, and nothing would
- * be lost that nobody has named.
+ * The preconditions of a membership change. All members that must learn of the change have to be
+ * reachable, and the change must not lose anything that the operator has not explicitly accepted.
  */
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
@@ -14,9 +14,9 @@ import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
 import { knowsChanges } from "./knows-changes.ts";
 import type { TopologyAnswers } from "./messages.ts";
 
-/** How long a change waits for what is left to do after the one before, in ms. */
+/** How long a change waits for the cleanup after the previous change, in ms. */
 const TIDY_MS = 5000;
-/** How often it is looked at whether that is done, in ms. */
+/** The polling interval while a change waits, in ms. */
 const LOOK_MS = 100;
 
 export class ChangeChecks {
@@ -28,9 +28,7 @@ export class ChangeChecks {
     this.#parts = parts;
   }
 
-  /**
-   * Resolves when no member holds anything any more that has gone to others, or that takes long.
-   */
+  /** Resolves when all members have deleted the records that moved away, or after TIDY_MS. */
   async tidied(): Promise<void> {
     const { runtime, peers } = this.#parts;
     const until = runtime.monotonic() + TIDY_MS;
@@ -41,8 +39,8 @@ export class ChangeChecks {
   }
 
   /**
-   * Throws where a change could not be told to a member, but for those that are down and go, or
-   * would not work there.
+   * Throws unless every member is reachable, supports membership changes and has finished cleaning
+   * up. Members in `going` are exempt if they are down.
    */
   requireAll(going: readonly Member[] = []): void {
     const { peers, unavailableReason } = this.#parts;
@@ -69,7 +67,7 @@ export class ChangeChecks {
     }
   }
 
-  /** Throws where something would be lost with the members that go, as any member says. */
+  /** Asks all members that are up, and throws if removing the leaving members would lose data. */
   async requireNoLoss({ change, members }: TopologyDocument): Promise<void> {
     const { runtime, peers, ring } = this.#parts;
     const { goes = [], comes = [], lost = [] } = change ?? {};
@@ -89,7 +87,7 @@ export class ChangeChecks {
         (answer) => answer?.objection ?? [],
       );
       if (silent === undefined && objections.length === 0) return;
-      // A group may only be electing a leader.
+      // Retry until the timeout, because a group may merely be electing a leader.
       if (runtime.monotonic() > until) {
         const [why = `${memberName(silent!)} did not report whether data would be lost`] =
           objections;
@@ -101,9 +99,9 @@ export class ChangeChecks {
   }
 
   /**
-   * Those of the members that go which may take writes with them that nobody else has: so many
-   * replicas of a range are down with them that the rest is no majority. Throws unless all of them
-   * are named.
+   * Returns the leaving members whose removal may lose acknowledged writes. That is the case if
+   * they are down and one of their ranges has no majority of replicas up. Throws unless `accepted`
+   * names all of them.
    */
   requireWrites(going: readonly Member[], accepted: readonly string[]): readonly Member[] {
     const { peers, ring } = this.#parts;

@@ -1,6 +1,6 @@
 /**
- * This node's part in deciding on versions of the topology: its votes, and the ballots that it
- * holds, one thing at a time.
+ * This node's role in the Paxos decisions on topology versions (ballots.ts). The node answers as a
+ * voter, and runs its own ballots one at a time as a proposer.
  */
 import { digestOf } from "../placement/digest.ts";
 import {
@@ -20,15 +20,14 @@ import { keepVotes } from "./persisted.ts";
 export interface DecisionParts
   extends Pick<TopologyKeeperParts, "runtime" | "peers" | "ring" | "votes" | "persistence"> {
   readonly document: () => TopologyDocument;
-  /** Undefined: the member does not answer. */
+  /** Sends a request to a member. Resolves to undefined if the member does not respond. */
   ask(index: number, message: TopologyMessage): Promise<unknown>;
-  /** The members have decided on a document. */
+  /** Called with each document that has been decided. */
   take(decided: TopologyDocument): void;
 }
 
 /**
- * The longest wait between two ballots, and how often it is looked at whether it is this one's
- * turn, in ms.
+ * The maximum random delay between two ballots, and the polling interval of alone(), both in ms.
  */
 const MAX_REST_MS = 150;
 const TURN_MS = 25;
@@ -44,26 +43,26 @@ export class Decisions {
   constructor(parts: DecisionParts) {
     const { votes, persistence } = parts;
     this.#parts = parts;
-    // Without a disk, others tell what was voted.
+    // Without a disk, the votes are recovered from the other members after a restart.
     const keep = async (given: Votes) => {
       if (persistence !== undefined) await keepVotes(persistence, given);
     };
     this.#voter = new Voter({ persisted: votes, keep });
   }
 
-  /** Whether this node asks for a decision, or for the votes of others. */
+  /** True while this node is running a ballot or recovering its votes. */
   get isBusy(): boolean {
     return this.#isBusy;
   }
 
-  /** This node has started anew, and does not vote before it has heard what it may have voted. */
+  /** True if this node cannot vote yet, because it has not recovered its votes since it started. */
   get lacksVotes(): boolean {
     return this.#voter.told.isFresh;
   }
 
   /**
-   * What this node has voted. Nobody votes any more on a version that it works with: that is
-   * decided, and needs no document.
+   * This node's votes, as reported to other members. A version that this node already uses is
+   * reported as decided, without its document, so that the recipient cannot vote on it again.
    */
   get told(): ToldVotes {
     const { isFresh, votes } = this.#voter.told;
@@ -72,7 +71,7 @@ export class Decisions {
     return { isFresh, votes: isDecided ? { version: votes.version, promised: DECIDED } : votes };
   }
 
-  /** Does one thing at a time that others are asked for. */
+  /** Runs `work` exclusively, so that only one ballot or recovery is in progress at a time. */
   async alone<T>(work: () => Promise<T>): Promise<T> {
     while (this.#isBusy) await this.#rest(TURN_MS);
     this.#isBusy = true;
@@ -84,7 +83,8 @@ export class Decisions {
   }
 
   /**
-   * Has the members decide on the next version; the document that it is. Undefined: too few answer.
+   * Proposes the next version in up to `ballots` ballots. Returns the decided document, which may
+   * differ from `next`, or undefined if no ballot reached a majority.
    */
   async decide(next: TopologyDocument, ballots: number): Promise<TopologyDocument | undefined> {
     const { runtime, ring, document, take } = this.#parts;
@@ -112,8 +112,8 @@ export class Decisions {
   }
 
   /**
-   * Gets the votes that this node may have given in an earlier process; whether it may vote from
-   * now on.
+   * Recovers the votes that this node may have cast before it restarted. Returns true if the node
+   * may now vote.
    */
   async recover(): Promise<boolean> {
     const { ask, document, ring } = this.#parts;
@@ -131,7 +131,7 @@ export class Decisions {
     return this.#voter.recover(answers, others.length);
   }
 
-  /** The vote of this node: only who has the present version votes on the next one. */
+  /** Answers a Paxos request. A node votes only on the version that follows its current one. */
   async vote(
     message: TopologyMessage & { readonly type: "promise" | "accept" },
   ): Promise<ToldVote> {
@@ -146,18 +146,22 @@ export class Decisions {
           : await this.#voter.accept(message.accepted);
     }
     const votes = given ?? this.#voter.told.votes;
-    // Who asks for a promise must hear what was accepted before; all others need no document.
+    // Only a granted promise must include the previously accepted document.
     const isHeard = message.type === "promise" && given !== undefined;
     return {
       isGiven: given !== undefined,
       run: ring.runId,
-      // Of a thousand members each would tell 25 KB.
+      // Omit the run ids if the proposer knows the same ones. With 1,000 members, they would add 25
+      // KB to every response.
       ...(message.knows !== this.#digest && { runs: this.#runs }),
       votes: isHeard ? votes : { version: votes.version, promised: votes.promised },
     };
   }
 
-  /** `runs`: what the message says that this node knows. */
+  /**
+   * Requests a vote. `runs` are the run ids whose digest is in `message`. They are used if the
+   * response omits its own.
+   */
   async #askVote(voter: number, message: TopologyMessage, runs: Runs): Promise<Vote | undefined> {
     const vote = (await this.#parts.ask(voter, message)) as ToldVote | undefined;
     const { round = 0 } = vote?.votes.promised ?? {};
@@ -165,7 +169,7 @@ export class Decisions {
     return vote && { ...vote, runs: vote.runs ?? runs };
   }
 
-  /** The same for equal processes. */
+  /** A digest of the run ids that this node knows. */
   get #digest(): string {
     const { turn } = this.#parts.peers;
     if (this.#digestAt !== turn) {
@@ -177,7 +181,7 @@ export class Decisions {
   #digestAt = -1;
   #known = "";
 
-  /** Its own process, and those of the members that it is linked with. */
+  /** The run ids of this node and of the connected members. */
   get #runs(): Runs {
     const { peers, ring } = this.#parts;
     const others = peers.open.flatMap(({ member, state }) =>

@@ -1,16 +1,16 @@
 /**
- * What has changed between two versions of the topology: all that members need who have the one
- * before, however many they are.
+ * Computes and applies the difference between two versions of the topology document. A member that
+ * has the previous version needs only the difference, which stays small even in a large cluster.
  */
 import type { DocumentMember, TopologyDocument } from "./document.ts";
 
 export interface Difference {
-  /** The version that it is for. */
+  /** The version to which the difference applies. */
   readonly from: number;
   readonly next: Omit<TopologyDocument, "members">;
-  /** Members that are new, or otherwise than before. */
+  /** The members that were added or modified. */
   readonly members: readonly DocumentMember[];
-  /** Those that are none any more, by index. */
+  /** The indexes of the members that were removed. */
   readonly without: readonly number[];
 }
 
@@ -23,7 +23,7 @@ export function differenceOf(before: TopologyDocument, after: TopologyDocument):
   return { from: before.version, next, members: others, without };
 }
 
-/** The later of the two documents; undefined: the difference is not for this one. */
+/** Applies a difference to a document. Returns undefined if it applies to another version. */
 export function withDifference(
   before: TopologyDocument,
   { from, next, members, without }: Difference,

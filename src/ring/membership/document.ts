@@ -1,16 +1,20 @@
 /**
- * The topology as the members agree on it: a document whose versions form a chain, with one change
- * under way at most. A cluster that is configured by lists has none until its members first change.
+ * The topology document, which records the membership that the members have agreed on. Its versions
+ * form a sequence, and at most one change is in progress at a time. A cluster that is configured
+ * with static member lists has no document until its first membership change.
  *
- * A change goes through steps, each a version of its own, and members that are one version apart
- * work together:
+ * A change proceeds in steps. Each step is a new version, and members can work together if they are
+ * at most one version apart.
  *
- *   waiting     all know who comes, and its process starts; a change without a new member begins with the next step
- *   writing     writes go to the present owners and the next ones
- *   copying     the next owners copy what was written before; who does not write to both yet is let in no more
- *   reading     the next owners are read; writes still go to both
- *   settling    who still reads the former owners is let in no more; members that leave let their clients go
- *   (over)      the next owners are all there are
+ *   waiting    All members learn of the joining members, whose processes start. A change
+ *              without a joining member skips this step.
+ *   writing    Writes go to both the current and the new owners.
+ *   copying    The new owners copy the earlier writes. Members that do not yet write to both
+ *              are disconnected.
+ *   reading    Reads go to the new owners. Writes still go to both.
+ *   settling   Members that still read from the former owners are disconnected. Leaving members
+ *              drain their clients.
+ *   (done)     Only the new owners remain.
  */
 import type { HostPort } from "../../base/host-port.ts";
 
@@ -18,34 +22,36 @@ export const STEPS = ["waiting", "writing", "copying", "reading", "settling"] as
 export type Step = (typeof STEPS)[number];
 
 export interface DocumentMember {
-  /** Its number in stamps and of its link, which no other member has had. */
+  /** The member's number in stamps, and the number of its link. An index is never reused. */
   readonly index: number;
   readonly id: string;
-  /** What hints, groups and people know it by: it outlives its address. */
+  /**
+   * The member's name for hints, groups and operators. It stays the same if the address changes.
+   */
   readonly place: string;
   readonly address: HostPort;
   readonly datacenter: string;
   readonly rack: string;
-  /** Ends of the ranges that are read there: positions on the ring, decimal, ascending. */
+  /** The ends of the ranges that the member serves reads for, as ascending decimal positions. */
   readonly tokens: readonly string[];
 }
 
 export interface TopologyChange {
-  /** Never that of another change. */
+  /** A unique identifier of the change. */
   readonly id: string;
-  /** When it began, in ms since the epoch. */
+  /** When the change started, in ms since the Unix epoch. */
   readonly since: number;
-  /** What it does, for people. */
+  /** A human-readable description of the change. */
   readonly what: string;
   readonly step: Step;
-  /** Members that come and that go, by index. */
+  /** The indexes of the joining members (`comes`) and of the leaving members (`goes`). */
   readonly comes: readonly number[];
   readonly goes: readonly number[];
-  /** Groups that are given up with who goes; left out: none are. */
+  /** The groups whose loss the operator has accepted. Omitted if there are none. */
   readonly lost?: readonly string[] | undefined;
   /**
-   * Members that are down for good, for which no quorum waits: what they alone have acknowledged is
-   * given up. By index; left out: none are.
+   * The indexes of permanently failed members that quorums no longer wait for. Writes that only
+   * these members acknowledged are lost. Omitted if there are none.
    */
   readonly givenUp?: readonly number[] | undefined;
   /**
@@ -55,8 +61,8 @@ export interface TopologyChange {
    */
   readonly patienceMs?: number | undefined;
   /**
-   * By index: the ranges that a member is to have when the change is over; from "reading" on those
-   * that it had. Left out: the same.
+   * The tokens that members will have after the change, by index. From the "reading" step onwards,
+   * it holds their former tokens instead. Members whose tokens do not change are omitted.
    */
   readonly beside: Readonly<Record<string, readonly string[]>>;
 }
@@ -73,23 +79,25 @@ export interface TopologyDocument {
   readonly cluster: string;
   readonly hash: string;
   readonly hashTag: string;
-  /** The digest of the lists that the cluster began with: disks know its ranges by that. */
+  /**
+   * The digest of the cluster's initial member lists. It identifies the cluster's ranges on disk.
+   */
   readonly origin: string;
-  /** In the order of their indexes. */
+  /** The members, sorted by index. */
   readonly members: readonly DocumentMember[];
-  /** The lowest index that no member has had. */
+  /** The lowest index that has never been assigned. */
   readonly next: number;
-  /** The version in which the present change began, or the last one. */
+  /** The version in which the current or most recent change started. */
   readonly began: number;
   readonly change?: TopologyChange | undefined;
-  /** The last ones first. */
+  /** The members that have left, most recent first. */
   readonly gone: readonly GoneMember[];
 }
 
-/** Members that have left and are remembered. */
+/** The maximum number of former members that a document records. */
 export const MAX_GONE = 64;
 
-/** Reads a document of another member, or of the disk; undefined where it is none. */
+/** Validates a document from another member or from disk. Returns undefined if it is invalid. */
 export function readDocument(json: unknown): TopologyDocument | undefined {
   if (!isObject(json)) return undefined;
   const { version, cluster, hash, hashTag, origin, members, next, began, change, gone } = json;

@@ -1,6 +1,6 @@
 /**
- * The steps of a change, its beginning and its end, as documents. All of it throws RingletError
- * RING_BUSY or RING_REFUSED, with what to do.
+ * Builds the topology documents that start, advance, complete or cancel a membership change. Errors
+ * are RingletErrors with code RING_BUSY or RING_REFUSED and a message that says what to do.
  */
 import { RingletError } from "../../base/errors.ts";
 import { placeName } from "../placement/member.ts";
@@ -14,21 +14,21 @@ import {
   type TopologyDocument,
 } from "./document.ts";
 
-/** When a change begins, in ms since the epoch, and what no other one is called. */
+/** The unique id of a change, and its start time in ms since the Unix epoch. */
 export interface Beginning {
   readonly id: string;
   readonly since: number;
 }
 
 const WRITING = STEPS[1];
-/** Characters of a document that new members still get as one answer. */
+/** The maximum length of a document in characters. A joining member gets it in one response. */
 const MAX_DOCUMENT_LENGTH = 2_000_000;
 
 export const refused = (message: string): RingletError => new RingletError("RING_REFUSED", message);
 
 /**
- * The document of a cluster whose members have never changed: version 0, the same on all of them
- * but for addresses.
+ * Returns version 0, the document of a cluster whose membership has never changed. It is the same
+ * on all members, except for the addresses.
  */
 export function firstDocument(topology: Topology): TopologyDocument {
   const { cluster, hash, hashTag, digest, members } = topology;
@@ -54,8 +54,8 @@ export function firstDocument(topology: Topology): TopologyDocument {
 }
 
 /**
- * The same for each call, while no member moves to another address: it is looked at many times a
- * second.
+ * Returns a cached version of firstDocument(), because the document is read many times per second.
+ * The document is rebuilt when a member's address changes.
  */
 export function firstDocuments(topology: Topology): () => TopologyDocument {
   let addresses: readonly unknown[] = [];
@@ -70,7 +70,7 @@ export function firstDocuments(topology: Topology): () => TopologyDocument {
   };
 }
 
-/** The change is called off: all stays as it was. */
+/** Returns the document that cancels the current change and restores the previous membership. */
 export function withoutChange(document: TopologyDocument): TopologyDocument {
   const { change, members, ...rest } = document;
   if (change === undefined) throw refused("no change is under way");
@@ -88,7 +88,7 @@ export function withoutChange(document: TopologyDocument): TopologyDocument {
   };
 }
 
-/** The next version of a document with a change: one step further. */
+/** Returns the document that advances the current change by one step. */
 export function nextStep(document: TopologyDocument): TopologyDocument {
   const { change, members, ...rest } = document;
   if (change === undefined) return document;
@@ -104,7 +104,8 @@ export function nextStep(document: TopologyDocument): TopologyDocument {
     };
   }
   if (step !== "reading") return { ...document, version, change: { ...change, step } };
-  // From here on the former owners stand beside the next ones, but for those that nobody waits for.
+  // Swap the owners. From now on, the former owners only receive writes, except for members that
+  // were given up, which receive nothing.
   const beside = Object.fromEntries(
     members.flatMap(({ index, tokens }) =>
       index in change.beside ? [[index, change.givenUp?.includes(index) ? [] : tokens]] : [],
@@ -121,7 +122,7 @@ export function nextStep(document: TopologyDocument): TopologyDocument {
   };
 }
 
-/** What is under way, for people. */
+/** Returns a human-readable description of a change and its progress. */
 export const changeText = ({ what, since, step }: TopologyChange): string =>
   `${what} (since ${new Date(since).toISOString()}, ${step})`;
 
@@ -133,7 +134,10 @@ export function requireQuiet({ change }: TopologyDocument): void {
   );
 }
 
-/** Throws where the members would have more tokens than they can tell each other of. */
+/**
+ * Returns the document that starts a change. Throws if the members would have too many tokens for
+ * the document to be transmitted.
+ */
 export function begun(
   document: TopologyDocument,
   beginning: Beginning,

@@ -1,33 +1,36 @@
 /**
- * What counts on members besides the ring: groups whose voters they are. Before a member goes, all
- * others are asked whether something would be lost with it; and a change goes on when nothing
- * counts any more on who goes.
+ * Tracks the components other than the ring that depend on members, such as Raft groups in which
+ * the members vote. Before a member leaves, all members are asked whether anything would be lost.
+ * The change then proceeds only when nothing depends on the leaving member any longer.
  */
 import type { TopologyDocument } from "./document.ts";
 
-/** Members that go together, by their places. */
+/** The members that leave in one change, identified by their places. */
 export interface Departure {
   readonly goes: readonly string[];
-  /** Those that come in the same change. */
+  /** The members that join in the same change. */
   readonly comes: readonly string[];
-  /** Names of groups that may be lost. */
+  /** The names of the groups whose loss the operator has accepted. */
   readonly lost: readonly string[];
 }
 
 export interface Following {
-  /** Why members cannot go, with what would be lost; undefined: they can. */
+  /** Returns a description of what would be lost if the members left, or undefined if nothing. */
   objectionTo(departure: Departure): string | undefined;
-  /** Whether anything here still counts on a member that goes. */
+  /** Returns true if this component still depends on a leaving member. */
   countsOn(place: string, lost: readonly string[]): boolean;
-  /** What has to happen before nothing does, for people; undefined: nothing does. */
+  /**
+   * Returns a human-readable description of what must happen before the member can leave, or
+   * undefined if nothing must.
+   */
   waitsFor(place: string, lost: readonly string[]): string | undefined;
 }
 
 export class Followers {
   readonly #all: Following[] = [];
   /**
-   * The places of those that go, which is looked at several times in each tick, and the document
-   * that says so.
+   * The places of the leaving members, and the document that they come from. They are cached
+   * because they are read several times per tick.
    */
   #going: readonly string[] = [];
   #document: TopologyDocument | undefined;
@@ -44,7 +47,7 @@ export class Followers {
     return undefined;
   }
 
-  /** Whether nothing here counts on the members that go. */
+  /** Returns true if no component on this node depends on a leaving member. */
   haveLetGo(document: TopologyDocument): boolean {
     const lost = document.change?.lost ?? [];
     return !this.#goingIn(document).some((place) =>
@@ -52,7 +55,10 @@ export class Followers {
     );
   }
 
-  /** What has to happen before that is so, while data moves; undefined: nothing. */
+  /**
+   * Returns a description of what the components are waiting for in the "copying" step, or
+   * undefined if they are not waiting.
+   */
   waitFor(document: TopologyDocument): string | undefined {
     const { step, lost = [] } = document.change ?? {};
     if (step !== "copying") return undefined;

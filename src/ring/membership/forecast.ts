@@ -1,4 +1,4 @@
-/** What a change of the members would move, for people who have not begun it yet. */
+/** Previews how much data a planned membership change would move, before an operator starts it. */
 import { formatHostPort } from "../../base/host-port.ts";
 import type { HashName } from "../../codec/hash.ts";
 import { lastPosition } from "../placement/position.ts";
@@ -6,14 +6,14 @@ import { movedShare, type Ownership, shareOf } from "./balance.ts";
 import type { DocumentMember, TopologyDocument } from "./document.ts";
 import { rackOf } from "./plans.ts";
 
-/** What a node holds, and which share of all keys that is. */
+/** The amount of data on a node, and the fraction of all keys that it represents. */
 export interface HeldData {
   readonly keys: number;
   readonly bytes: number;
   readonly share: number;
 }
 
-/** `next`: the document with which the change would begin. */
+/** Formats the preview. `next` is the document that would start the change. */
 export function forecastText(
   before: TopologyDocument,
   next: TopologyDocument,
@@ -65,7 +65,7 @@ const ownershipOf = (
     }),
   );
 
-/** Of the ring: what must move at least, so that all that stay have as much. */
+/** Returns the minimum fraction of the ring that must move to give all members equal shares. */
 function leastMoved(
   now: Ownership,
   members: readonly DocumentMember[],

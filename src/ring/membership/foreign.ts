@@ -1,6 +1,6 @@
 /**
- * Lets go of records that this node holds no more: what was deleted meanwhile would be back if
- * their range ever came to it again.
+ * Deletes foreign records, which belong to ranges that this node no longer owns. If such a range
+ * ever returned to the node, its old records would restore keys that were deleted in the meantime.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -9,13 +9,13 @@ import { DATABASES } from "../../store/kernel/kernel.ts";
 export interface ForeignRecordsParts {
   readonly runtime: Pick<Runtime, "monotonic">;
   readonly store: EmbeddedStore;
-  /** Others may still send what this node holds no more. */
+  /** Returns true if other members may still send records that this node no longer owns. */
   mayCome(): boolean;
 }
 
-/** Slots of the table that are looked through at a time: about a millisecond. */
+/** The number of hash table slots scanned per tick, which takes about a millisecond. */
 const SLOTS = 65_536;
-/** How long nothing may have come that could be foreign, in ms. */
+/** The delay before the cleanup starts, in ms. It allows writes in transit to arrive. */
 const QUIET_MS = 1000;
 
 export class ForeignRecords {
@@ -29,12 +29,12 @@ export class ForeignRecords {
     this.#parts = parts;
   }
 
-  /** Whether there are none. */
+  /** True if this node has no foreign records. */
   get isClean(): boolean {
     return this.#isClean;
   }
 
-  /** There may be some from now on. */
+  /** Schedules a cleanup, because there may now be foreign records. */
   expect(): void {
     this.#isClean = false;
     this.#since = this.#parts.runtime.monotonic();
@@ -42,7 +42,7 @@ export class ForeignRecords {
     this.#hash = 0;
   }
 
-  /** Drops some of them; whether the last have just gone. */
+  /** Runs one step of a pending cleanup. Returns true if that step completed the cleanup. */
   tick(): boolean {
     const { runtime, mayCome } = this.#parts;
     if (this.#isClean || runtime.monotonic() - this.#since < QUIET_MS || mayCome()) return false;
@@ -50,7 +50,7 @@ export class ForeignRecords {
     return this.#isClean;
   }
 
-  /** Drops all of them now. */
+  /** Completes a pending cleanup immediately. */
   dropAll(): void {
     while (!this.#isClean) this.#drop();
   }
@@ -64,12 +64,12 @@ export class ForeignRecords {
   #drop(): void {
     const { store } = this.#parts;
     const { kernel } = store;
-    // Where writes of any key are taken, none are foreign.
+    // While the kernel accepts writes for any key, it considers no record foreign.
     kernel.ringTakeAll(0);
     this.#hash = kernel.dropForeign(this.#database, this.#hash, SLOTS) >>> 0;
     kernel.ringTakeAll(1);
     store.afterCommand();
-    // Most databases are empty.
+    // Skip empty databases, which are the majority.
     while (this.#hash === 0 && this.#isEmpty(++this.#database));
     this.#isClean = this.#database === DATABASES;
   }

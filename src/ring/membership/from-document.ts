@@ -1,4 +1,4 @@
-/** The topology that a document describes, as one of its members sees it. */
+/** Converts a topology document into the Topology that one of its members uses. */
 import { type HashName, wordsOf } from "../../codec/hash.ts";
 import { parseToken } from "../../codec/token.ts";
 import { digestOf } from "../placement/digest.ts";
@@ -8,8 +8,8 @@ import { groupByPlace, type Topology } from "../placement/topology.ts";
 import type { DocumentMember, Step, TopologyDocument } from "./document.ts";
 
 /**
- * `before`: the same cluster as it was; its members stay the same objects, with the addresses that
- * they have.
+ * Builds the topology for the member with index `self`. If `before`, the previous topology, is
+ * given, its Member objects are updated in place and keep their addresses.
  */
 export function topologyFrom(
   document: TopologyDocument,
@@ -24,7 +24,7 @@ export function topologyFrom(
     return same === undefined ? next : Object.assign(same, { ...next, address: same.address });
   });
   const byIndex = new Map(members.map((member) => [member.index, member]));
-  // Those that have left are still spoken of for a while.
+  // Members that have left can still be referenced for a while.
   const gone = new Set(document.gone.map(({ id }) => id));
   const former = [...(before?.former ?? []), ...(before?.members ?? [])].filter(
     ({ index, id }) => gone.has(id) && !byIndex.has(index),
@@ -37,7 +37,6 @@ export function topologyFrom(
     slices: [],
     hashTag: hashTag === "" ? undefined : [hashTag.charCodeAt(0), hashTag.charCodeAt(1)],
     members,
-    // Those that have left are still spoken of for a while.
     former,
     memberAt: (index) => byIndex.get(index) ?? former.find((member) => member.index === index),
     datacenters: groupByPlace(members.toSorted(byPlace)),
@@ -53,15 +52,15 @@ export function topologyFrom(
 }
 
 /**
- * Whether two documents share the ring out alike: they are steps of one change, between which no
- * owner changes.
+ * Returns true if two documents are steps of the same change and assign every range to the same
+ * owners.
  */
 export function haveSameOwners(one: TopologyDocument, other: TopologyDocument): boolean {
   const [a, b] = [one.change, other.change];
   return a !== undefined && a.id === b?.id && SHARES[a.step] === SHARES[b.step];
 }
 
-/** Steps with the same number have the same owners, and the same members beside them. */
+/** Steps with the same number have the same owners, and the same additional write targets. */
 const SHARES: Readonly<Record<Step, number>> = {
   waiting: 0,
   writing: 1,
@@ -71,8 +70,8 @@ const SHARES: Readonly<Record<Step, number>> = {
 };
 
 /**
- * The ranges that members have beside what is read there, of the racks in which any are others than
- * those.
+ * Returns the tokens for which members receive writes during a change, in addition to those that
+ * they serve reads for. Only racks in which tokens change are included.
  */
 function tokensBeside(
   { change, hash, members }: TopologyDocument,
@@ -92,10 +91,10 @@ function tokensBeside(
   );
 }
 
-/** `before`: the same member as it was. */
+/** Builds a Member. `before` is the same member in the previous topology, if it existed. */
 function memberOf(member: DocumentMember, hash: HashName, before: Member | undefined): Member {
   const { index, id, place, address, datacenter, rack } = member;
-  // Most members have what they had, and there may be tens of thousands of tokens.
+  // Avoid parsing unchanged tokens again, because there may be tens of thousands of them.
   const tokens =
     before?.tokenTexts === member.tokens
       ? before.tokens
@@ -113,7 +112,7 @@ function memberOf(member: DocumentMember, hash: HashName, before: Member | undef
   };
 }
 
-/** By names, so that the racks have the order that they had at first. */
+/** Orders members by datacenter and rack name, so that the racks keep their original order. */
 function byPlace(one: Member, other: Member): number {
   const [a, b] = [one, other].map(({ datacenter, rack }) => `${datacenter}\n${rack}`);
   return a === b ? one.index - other.index : a! < b! ? -1 : 1;

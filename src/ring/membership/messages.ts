@@ -1,6 +1,6 @@
 /**
- * What members say to each other about the topology: JSON in REQUEST_KIND.topology. Only links with
- * MEMBERS_CHANGE carry it.
+ * The messages that members exchange about the topology. They are sent as JSON in
+ * REQUEST_KIND.topology, and only on links with the MEMBERS_CHANGE capability.
  */
 import { parseObject } from "../../link/host-frame.ts";
 import type { Accepted, Ballot, Runs, ToldVotes, Vote } from "./ballots.ts";
@@ -8,49 +8,52 @@ import type { TopologyDocument } from "./document.ts";
 import type { Departure } from "./following.ts";
 import type { JoinOptions } from "./plans.ts";
 
-/** How far a member is with a version. */
+/** A member's topology version and its progress in the current step. */
 export interface Progress {
   readonly version: number;
-  /** It holds all that it is to hold when the change is over. */
+  /** True if the member has finished the current step, such as copying its new ranges. */
   readonly isReady: boolean;
-  /** It holds nothing that is not its own. */
+  /** True if the member has deleted all records that it no longer owns. */
   readonly isClean: boolean;
-  /** It has a link with each member that comes. */
+  /** True if the member has a link to every joining member. */
   readonly isLinked: boolean;
-  /** How long it will copy, in ms, as far as that can be told; left out: it does not. */
+  /** The estimated remaining copy time, in ms. Omitted if the member is not copying. */
   readonly leftMs?: number | undefined;
   /**
-   * What else than members has to let go of those that leave, and what an operator can do, for
-   * people; left out: nothing has.
+   * A human-readable description of what still depends on the leaving members, and of what an
+   * operator can do about it. Omitted if nothing does.
    */
   readonly waitsFor?: string | undefined;
 }
 
-/** What an operator wants of a member. */
+/** An operator's request to take a member out of the cluster. */
 export interface MemberChangeRequest {
   /**
-   * leave: it is up, and goes when others have its data. remove: it is down, and does not come
-   * back.
+   * "leave" is for a running member, which exits once other members have its data. "remove" is for
+   * a member that is down permanently.
    */
   readonly action: "leave" | "remove";
-  /** Where its peers reach it, "host:port", or its place, "datacenter/rack/…". */
+  /** The member's peer address ("host:port") or its place ("datacenter/rack/…"). */
   readonly member: string;
   readonly accepts?: AcceptedLosses | undefined;
 }
 
-/** What an operator has named that may be lost. */
+/** The losses that an operator has explicitly accepted. */
 export interface AcceptedLosses {
-  /** Groups of collections. */
+  /** The names of collection groups. */
   readonly groups?: readonly string[];
-  /** Copies of all data: racks as "datacenter/rack", and datacenters. */
+  /** Complete copies of the data: racks, written as "datacenter/rack", and datacenters. */
   readonly copies?: readonly string[];
-  /** Addresses of members that are down, with the writes that nobody else has. */
+  /** The addresses of failed members, whose unreplicated writes may be lost. */
   readonly writes?: readonly string[];
 }
 
-/** Several members that come and go at once. Members are named as in MemberChangeRequest. */
+/**
+ * A request to add and remove several members in one change. Members are named as in
+ * MemberChangeRequest.
+ */
 export interface WantedChange {
-  /** `instead`: a member that goes, whose place this one takes. */
+  /** The members to add. `instead` names a leaving member that the new member replaces. */
   readonly adds: readonly (JoinOptions & { readonly instead?: string | undefined })[];
   readonly removes: readonly string[];
   readonly accepts?: AcceptedLosses | undefined;
@@ -64,24 +67,24 @@ export interface JoinRequest extends JoinOptions {
 
 export interface AskedVote {
   /**
-   * The digest of the processes that the asker knows: who knows the same leaves them out of its
-   * answer.
+   * The digest of the run ids that the proposer knows. A voter that knows the same run ids omits
+   * them from its response.
    */
   readonly knows: string;
 }
 
-/** A Vote as it is answered. */
+/** A Vote as it is transmitted. */
 export interface ToldVote extends Omit<Vote, "runs"> {
-  /** Left out: those that the asker knows. */
+  /** Omitted if the proposer knows the same run ids. */
   readonly runs?: Runs | undefined;
 }
 
 export type TopologyMessage =
-  /** Gets no answer. */
+  /** Reports the sender's progress. There is no response. */
   | ({ readonly type: "has" } & Progress)
-  /** The answer is the newest document, or what has changed since this version of it. */
+  /** Requests the newest document, or its difference from version `since`. */
   | { readonly type: "get"; readonly since?: number }
-  /** For who is too far behind. Gets no answer. */
+  /** Sends the whole document to a member that is too far behind. There is no response. */
   | { readonly type: "newest"; readonly document: TopologyDocument }
   | { readonly type: "votes" }
   | ({ readonly type: "promise"; readonly version: number; readonly ballot: Ballot } & AskedVote)
@@ -89,12 +92,12 @@ export type TopologyMessage =
   | ({ readonly type: "join" } & JoinRequest)
   /** Asks whether clients of the member must authenticate. */
   | { readonly type: "requires-auth" }
-  /** Of a member that comes: the present change is to be called off. The answer is what was. */
+  /** Sent by a joining member to cancel the current change. The response describes the change. */
   | { readonly type: "cancel" }
-  /** Asks what would be lost with members. */
+  /** Asks what would be lost if the given members left. */
   | ({ readonly type: "may-go" } & Departure);
 
-/** The answers to those that get one. */
+/** The response types, by message type. */
 export interface TopologyAnswers {
   readonly votes: ToldVotes;
   readonly promise: ToldVote;
@@ -113,10 +116,10 @@ export interface TopologyAnswers {
 export const encodeMessage = (content: unknown): Uint8Array =>
   new TextEncoder().encode(JSON.stringify(content));
 
-/** Undefined for bytes that are no message. */
+/** Decodes a message. Returns undefined if the bytes are not a JSON object. */
 export const decodeMessage = (body: Uint8Array): TopologyMessage | undefined =>
   parseObject(body) as TopologyMessage | undefined;
 
-/** Of a member of this build, which has checked what it says. */
+/** Decodes a response without validating it, because the member that sent it is trusted. */
 export const decodeAnswer = <Answer>(body: Uint8Array): Answer =>
   JSON.parse(new TextDecoder().decode(body)) as Answer;

@@ -1,10 +1,11 @@
 /**
- * Speaks with the other members about the topology: says how far this node is, hears the same of
- * them, and gives and gets what has changed.
+ * Exchanges topology information with the other members. It reports this node's progress, records
+ * the progress of the others, and sends and fetches new versions of the document.
  *
- * Each member tells each other one of every version, behind all that it has sent with the one
- * before. So what comes over a link was sent with the version that came last, and no other frame
- * has to name one. This is one packet a version and link, as many as heartbeats are in a second.
+ * Every member announces each version on every link, after all frames that it created under the
+ * previous version. A frame therefore belongs to the version last announced on its link, and does
+ * not need to carry a version itself. This costs one packet per version and link, the same as one
+ * second of heartbeats.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { HelloFacts, LinkSession } from "../../link/link.ts";
@@ -31,49 +32,52 @@ import { Others } from "./others.ts";
 import { decode, readTold, Telling, versionIn } from "./telling.ts";
 import { isVisitor, VisitorFrames, visitorLink } from "./visitors.ts";
 
-/** The keeper of the topology, as what speaks for it needs it. */
+/** The part of the TopologyKeeper that the messenger uses. */
 export interface SpokenForKeeper {
-  /** The newest one that this node works with. */
+  /** The document that this node currently uses. */
   readonly document: TopologyDocument;
-  /** The version of that; 0: the members are those that were configured. */
+  /** The version of `document`. It is 0 if the members are still those of the configuration. */
   readonly version: number;
-  /** The newest version that is here, though the ring may not work with it yet. */
+  /** The newest version that this node has received, even if the ring does not use it yet. */
   readonly newest: number;
-  /** Whether the others have gone on without this node. */
+  /** True if this node has been removed from the cluster. */
   readonly isOut: boolean;
   readonly progress: Progress;
-  /** The member that has a change go on; undefined: this node reaches none. */
+  /** The member that advances changes, or undefined if no such member is reachable. */
   readonly leader: Member | undefined;
   readonly decisions: Pick<Decisions, "told" | "vote">;
   readonly memberRequests: Pick<MemberRequests, "join" | "cancel">;
   readonly followers: Pick<Followers, "objectionTo">;
-  /** A document has come; `mayWait`: the ring may go on with the present one for a while. */
+  /** Handles a received document. If `mayWait` is true, the switch to it may be delayed briefly. */
   take(document: TopologyDocument | undefined, mayWait?: boolean): void;
 }
 
-/** How long another member may take to answer, in ms. */
+/** The timeout of a request to another member, in ms. */
 const ANSWER_MS = 2000;
-/** How long it may take to say what is new before somebody else is asked, too, in ms. */
+/** How long to wait for a requested document before also asking another member, in ms. */
 const NEWS_MS = 300;
-/** When all hear what concerns only the leader: members may see different ones, in ms. */
+/**
+ * The delay, in ms, after which progress that concerns only the leader is sent to all members. This
+ * is needed because members may disagree on who the leader is.
+ */
 const LATER_MS = 500;
 const NOTHING = new Uint8Array(0);
 
 export class TopologyMessenger implements AgreedTopology {
-  /** What the other members have said. */
+  /** The progress that the other members have reported. */
   readonly others: Others;
   readonly #keeper: SpokenForKeeper;
   readonly #parts: TopologyKeeperParts;
   readonly #telling: Telling;
   readonly #visitors: VisitorFrames;
-  /** What this node has said last to all of how far it is, and until when that was so. */
+  /** The progress last sent to all members, its JSON, and the last time at which it was current. */
   #told: Progress | undefined;
   #said = "";
   #saidAt = 0;
-  /** What it has said since to the member that has the change go on. */
+  /** The progress sent only to the leader since then. */
   #saidToLeader = "";
   #leader: Member | undefined;
-  /** The newest version that another member has told of, and when one was asked for it. */
+  /** The newest version that another member has announced, and when it was last requested. */
   #heardOf = 0;
   #askedAt = Number.NEGATIVE_INFINITY;
   #turn = 0;
@@ -87,8 +91,7 @@ export class TopologyMessenger implements AgreedTopology {
     parts.requests.onRequest(REQUEST_KIND.topology, (request) => this.#answer(request));
   }
 
-  // ---- Sessions
-  // ------------------------------------------------------------------------------------------------------
+  // ---- Sessions ----
 
   get facts(): Readonly<Record<string, unknown>> {
     const { id, index } = this.#parts.ring.topology.self;
@@ -103,21 +106,22 @@ export class TopologyMessenger implements AgreedTopology {
   }
 
   membersFor(facts: HelloFacts): AgreedMembers | undefined {
-    // Who hears only the version of its peer knows that by the list that it began with.
+    // If the hello has only a version and no document, identify the peer by this node's document,
+    // even if that is the initial member list.
     const own = "documentVersion" in facts.state ? this.#keeper.document : this.#known;
     return agreedMembers(own, this.#parts.ring.topology.self, facts);
   }
 
   opened(session: LinkSession): boolean {
     const theirs = readDocument(session.peer.state.document);
-    // A hello proves nothing before the session is open, and only the newest document says who the
-    // peer is.
+    // Adopt the peer's document only now, because a hello proves nothing until the session is open.
+    // Only the newest document identifies the peer.
     this.#keeper.take(theirs, this.#parts.peers.of(session.link) !== undefined);
     const version = versionIn(session.peer.state);
     const { isOut } = this.#keeper;
     if (isOut || version + 1 < this.#keeper.version) {
-      // What it sends may be for owners of before the last two steps. It comes again with what it
-      // has heard here.
+      // The peer may be routing to owners that are two or more steps out of date. It will reconnect
+      // with the document that it receives here.
       this.#telling.tellNewest(session);
       session.close(isOut ? "this node has left the cluster" : "its topology was too old");
       return false;
@@ -127,8 +131,8 @@ export class TopologyMessenger implements AgreedTopology {
   }
 
   /**
-   * A node that is no member hears that it has left, if it was one: it may have been taken out
-   * while nobody reached it.
+   * Sends the newest document to a visitor that is a former member. The visitor may have been
+   * removed while it was unreachable, and learns of its removal this way.
    */
   visited(session: LinkSession): void {
     if (session.peer.state.visitor === undefined) this.#telling.tellNewest(session);
@@ -138,10 +142,9 @@ export class TopologyMessenger implements AgreedTopology {
     this.#sayTo([peer]);
   }
 
-  // ---- What this node says
-  // -------------------------------------------------------------------------------------------
+  // ---- Sending ----
 
-  /** The work of every tick. */
+  /** Reports changes in this node's progress and fetches newer documents. Called on every tick. */
   tick(): void {
     const { progress, leader } = this.#keeper;
     const now = this.#parts.runtime.monotonic();
@@ -157,13 +160,13 @@ export class TopologyMessenger implements AgreedTopology {
     this.#getNews();
   }
 
-  /** The ring works with another document from now on. */
+  /** Announces that the ring has switched to a new document. */
   replace(document: TopologyDocument, before: TopologyDocument): void {
     this.#telling.replace(document, before);
     this.sayToAll();
   }
 
-  /** Tells all members how far this node is. */
+  /** Sends this node's progress to all connected members. */
   sayToAll(): void {
     const { progress } = this.#keeper;
     this.#told = progress;
@@ -178,13 +181,16 @@ export class TopologyMessenger implements AgreedTopology {
     const message = encodeMessage({ type: "has", ...this.#keeper.progress });
     for (const peer of some) {
       if (!knowsChanges(peer.session)) continue;
-      // What waits there was made with the version before.
+      // Send the queued frames first, because they were created under the previous version.
       outboxes.flush(peer);
       requests.tell(peer.session, REQUEST_KIND.topology, message);
     }
   }
 
-  /** Asks a member, or this node; undefined: it does not answer. */
+  /**
+   * Sends a request to a member, which may be this node. Resolves to undefined if the member does
+   * not respond.
+   */
   async ask(index: number, message: TopologyMessage): Promise<unknown> {
     const { peers, ring } = this.#parts;
     try {
@@ -203,11 +209,11 @@ export class TopologyMessenger implements AgreedTopology {
     return decodeAnswer(await requests.request(session, REQUEST_KIND.topology, body, ANSWER_MS));
   }
 
-  // ---- What it hears
-  // -------------------------------------------------------------------------------------------------
+  // ---- Receiving ----
 
   #answer({ link, body }: Parameters<RequestHandler>[0]): Uint8Array | Promise<Uint8Array> {
-    // With each version one such message comes from each member, and most of them say the same.
+    // Every member sends a "has" message for each version, and most are identical. Parse the
+    // message only if it differs from the previous one.
     if (!isSame(body, this.#hasBody)) {
       const told = decodeMessage(body);
       if (told?.type !== "has") return this.#answerMember(link, told);
@@ -271,8 +277,8 @@ export class TopologyMessenger implements AgreedTopology {
   }
 
   /**
-   * Gets the newest version that others have told of. All of them tell of it at about the same
-   * time, so one is asked, and another one when that one is late.
+   * Fetches the newest version that other members have announced. All members announce a version at
+   * about the same time, so only one is asked, and another only if the first is slow.
    */
   #getNews(): void {
     const { runtime, peers } = this.#parts;
@@ -296,15 +302,15 @@ export class TopologyMessenger implements AgreedTopology {
       });
   }
 
-  /** Undefined: this node knows of no change. */
+  /** The current document, or undefined if this node knows of no membership change. */
   get #known(): TopologyDocument | undefined {
     return this.#keeper.version === 0 ? undefined : this.#keeper.document;
   }
 }
 
 /**
- * Whether all look at what has changed since they were told. The rest is for the leader, whoever it
- * is: mostly the next version comes before LATER_MS.
+ * Returns true if the progress has changed in a field that all members use. The other fields
+ * concern only the leader, and the next version usually arrives before LATER_MS has passed.
  */
 const isForAll = (now: Progress, told: Progress | undefined): boolean =>
   now.version !== told?.version ||

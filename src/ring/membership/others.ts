@@ -1,6 +1,6 @@
 /**
- * What the other members have said of how far they are with the topology, and the links with those
- * that are none any more.
+ * Records the topology progress that the other members have reported, and closes the links to
+ * members that have left.
  */
 import type { LinkSession } from "../../link/link.ts";
 import type { Member } from "../placement/topology.ts";
@@ -9,7 +9,7 @@ import type { Progress } from "./messages.ts";
 
 export class Others {
   readonly #parts: Pick<TopologyKeeperParts, "peers" | "ring" | "runtime">;
-  /** By link; a session that is over has said nothing. */
+  /** The latest report by link. A report is valid only while its session is open. */
   readonly #told = new Map<number, { readonly by: LinkSession; readonly progress: Progress }>();
 
   constructor(parts: Pick<TopologyKeeperParts, "peers" | "ring" | "runtime">) {
@@ -31,7 +31,7 @@ export class Others {
     return (this.toldBy(member)?.version ?? -1) >= version;
   }
 
-  /** Whether any member that is linked may still work with an older version than this one. */
+  /** Returns true if any connected member may still be using a version older than `version`. */
   mayLag(version: number): boolean {
     const { peers, ring } = this.#parts;
     const members = new Set(ring.topology.members);
@@ -41,12 +41,13 @@ export class Others {
   }
 
   /**
-   * Forgets members that have left; `isLate`: ends the links with them, too, if they do not do so.
+   * Forgets members that have left. If `isLate` is true, also closes their sessions that are still
+   * open.
    */
   forgetGone(isLate: boolean): void {
     const { peers, ring, runtime } = this.#parts;
     const { members } = ring.topology;
-    // All members have a peer but this one.
+    // Every member except this node has a peer, so any additional peer is a former member.
     if (peers.count < members.length) return;
     const present = new Set(members);
     const gone = peers.all.filter(({ member }) => !present.has(member));

@@ -1,17 +1,19 @@
 /**
- * What a member keeps of the topology from one process to the next: the newest document, which
- * member it is, and its votes. Each is JSON behind a checksum of it; what is damaged counts as
- * lost, and the others tell it again.
+ * Persists a member's topology state across restarts: the newest document, the member's own index,
+ * and its Paxos votes. A damaged value is treated as missing, and is recovered from the other
+ * members.
  *
- *   key     0 u8 AREA.topology   1 u8 1: document and number of the member, 2: votes
- *   value   0 u32 checksum, little-endian   4 JSON, UTF-8
+ *   key     0  u8   AREA.topology
+ *           1  u8   1 for the document and the member's index, 2 for the votes
+ *   value   0  u32  checksum of the JSON, little-endian
+ *           4       JSON in UTF-8
  */
 import { crc32 } from "../../base/crc32.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
 import type { Votes } from "./ballots.ts";
 import { readDocument, type TopologyDocument } from "./document.ts";
 
-/** Which member a process is, of which topology. */
+/** A topology document and this member's index in it. */
 export interface PersistedTopology {
   readonly document: TopologyDocument;
   readonly self: number;
@@ -20,7 +22,10 @@ export interface PersistedTopology {
 const DOCUMENT = Uint8Array.of(AREA.topology, 1);
 const VOTES = Uint8Array.of(AREA.topology, 2);
 
-/** Undefined: nothing is kept, or nothing that can be read. Rejects as Persistence.get() does. */
+/**
+ * Reads the persisted topology. Returns undefined if it is missing or damaged. Rejects if
+ * Persistence.get() does.
+ */
 export async function readTopology(
   persistence: Persistence,
 ): Promise<PersistedTopology | undefined> {

@@ -1,7 +1,8 @@
 /**
- * What members that come and go make of a document: several at once are one change. It says who is
- * to have which part of the ring, and is refused where copies of all data would be lost that nobody
- * has named. All of it throws RingletError RING_BUSY or RING_REFUSED, with what to do.
+ * Plans a membership change, in which any number of members join and leave. The plan assigns the
+ * new token ranges. It is refused if it would remove a complete copy of the data without the
+ * operator's consent. Errors are RingletErrors with code RING_BUSY or RING_REFUSED and a message
+ * that says what to do.
  */
 import { addressKey, formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { HashName } from "../../codec/hash.ts";
@@ -12,18 +13,19 @@ import { balanced } from "./balance.ts";
 import type { DocumentMember, TopologyChange, TopologyDocument } from "./document.ts";
 import { type Beginning, begun, refused, requireQuiet } from "./edits.ts";
 
-/** Who wants to become a member. */
+/** Describes a node that wants to join the cluster. */
 export interface JoinOptions {
-  /** Where its peers will reach it. */
+  /** The address at which other members will reach the node. */
   readonly address: HostPort;
   readonly datacenter?: string | undefined;
   readonly rack?: string | undefined;
-  /** Which of its databases are strict, as strictNameOf() has it; left out: none. */
+  /** The node's strict databases, as formatted by strictNameOf(). Omitted if it has none. */
   readonly strict?: string | undefined;
 }
 
 /**
- * Who comes; `instead`: the index of a member that goes, whose share of the ring it gets as it is.
+ * A joining member. `instead` is the index of a leaving member whose ranges it takes over
+ * unchanged.
  */
 export interface Comer extends JoinOptions {
   readonly instead?: number | undefined;
@@ -31,18 +33,18 @@ export interface Comer extends JoinOptions {
 
 export interface MemberPlan {
   readonly comes: readonly Comer[];
-  /** By index. */
+  /** The indexes of the leaving members. */
   readonly goes: readonly number[];
-  /** Groups that are given up with those that go. */
+  /** The groups whose loss the operator has accepted. */
   readonly lost?: readonly string[] | undefined;
-  /** Copies of all data that may go: racks as "datacenter/rack", and datacenters. */
+  /** The copies of the data that may be removed: racks ("datacenter/rack") and datacenters. */
   readonly copies?: readonly string[] | undefined;
-  /** As TopologyChange has them. */
+  /** See TopologyChange for this field and the next. */
   readonly givenUp?: readonly number[] | undefined;
   readonly patienceMs?: number | undefined;
 }
 
-/** The document with which the change begins. */
+/** Returns the document that starts the planned change. */
 export function planned(
   document: TopologyDocument,
   plan: MemberPlan,
@@ -51,7 +53,7 @@ export function planned(
   requireQuiet(document);
   const { goes, lost = [], copies = [], givenUp = [], patienceMs } = plan;
   let after = document;
-  /** By the index of who goes: who gets its share. */
+  /** Maps the index of each replaced member to the index of its replacement. */
   const heirs = new Map<number, number>();
   for (const comer of plan.comes) {
     const member = memberOf(after, comer, goes, beginning);
@@ -76,21 +78,21 @@ export function planned(
   });
 }
 
-/** A member comes, and gets a part of what each of its rack has. */
+/** Plans the addition of one member, which takes over ranges from the others in its rack. */
 export const withMember = (
   document: TopologyDocument,
   joining: JoinOptions,
   beginning: Beginning,
 ) => planned(document, { comes: [joining], goes: [] }, beginning);
 
-/** A member goes, and the others of its rack get what it has. */
+/** Plans the removal of one member, whose ranges go to the others in its rack. */
 export const withoutMember = (
   document: TopologyDocument,
   { index }: DocumentMember,
   beginning: Beginning,
 ) => planned(document, { comes: [], goes: [index] }, beginning);
 
-/** A rack as people name it. */
+/** Returns the display name of a rack, "datacenter/rack". */
 export const rackOf = ({ datacenter, rack }: Pick<DocumentMember, "datacenter" | "rack">): string =>
   `${datacenter}/${rack}`;
 
@@ -123,7 +125,7 @@ function memberOf(
   };
 }
 
-/** Where a member is to stand: in the rack with the fewest members, unless it says otherwise. */
+/** Chooses a joining member's datacenter and rack. The default is the smallest rack. */
 function placeFor(
   { members }: TopologyDocument,
   { instead, ...joining }: Comer,
@@ -154,7 +156,7 @@ function placeFor(
   return { datacenter, rack: smallest };
 }
 
-/** What each member of a rack is to have that is to have something else than now. */
+/** Returns the new tokens of the members whose tokens change in the rack of `one`. */
 function sharesIn(
   { hash, members }: TopologyDocument,
   one: DocumentMember,
@@ -186,8 +188,9 @@ function positionOf(token: string): bigint {
 }
 
 /**
- * Throws where a copy of all data goes that is not named, or where quorums of before and after
- * might miss each other: that is so when a datacenter gets or loses more than one copy at a time.
+ * Throws if the change removes a complete copy of the data that is not listed in `accepted`. Also
+ * throws if a datacenter gains or loses more than one rack, because the old and new quorums might
+ * then not overlap.
  */
 function requireCopies(
   before: TopologyDocument,
@@ -229,7 +232,7 @@ function bearing(racks: number): string {
   return dead === 0 ? "no member could fail without an error" : `${dead} could fail at a time`;
 }
 
-/** What a change does, for people: each member where there are few. */
+/** Returns a human-readable description of a change, which names the members if there are few. */
 function textOf(
   come: readonly DocumentMember[],
   going: readonly DocumentMember[],

@@ -1,5 +1,6 @@
 /**
- * When a change of the topology goes a step further: when all that it concerns are ready for that.
+ * Decides when a membership change can advance to its next step, which requires all affected
+ * members to be ready.
  */
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
 import { neededToWrite } from "../quorum/levels.ts";
@@ -7,23 +8,23 @@ import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
 
 export interface SteppingKeeper extends Omit<DecidingKeeper, "decide" | "ask"> {
   readonly version: number;
-  /** Whether any member that is linked may still work with an older version. */
+  /** True if any connected member may still be using an older version. */
   readonly mayLag: boolean;
-  /** Whether this node has done what the present step wants. */
+  /** True if this node has finished its work for the current step. */
   readonly isReady: boolean;
-  /** How long this node has worked with the present document, in ms. */
+  /** How long this node has been using the current document, in ms. */
   readonly presentForMs: number;
   hasVersion(member: Member, version: number): boolean;
 }
 
-/** How long a new member may take to start, in ms. */
+/** The default time that a joining member has to start, in ms. */
 const STARTING_MS = 60_000;
 /**
- * How long the others may take to link with it, in ms: one that does not reach it at all cannot
- * keep it out.
+ * How long the other members may take to connect to a joining member, in ms. The limit prevents a
+ * member that cannot reach it from blocking the change.
  */
 const LINKING_MS = 20_000;
-/** How long a member that goes may take to let its clients go, in ms. */
+/** How long a leaving member may take to drain its clients, in ms. */
 const LEAVING_MS = 60_000;
 
 export class Steps {
@@ -35,7 +36,7 @@ export class Steps {
     this.#parts = parts;
   }
 
-  /** Whether this node is to have the present change go on, and all are ready for that. */
+  /** True if this node is the leader and all members are ready for the next step. */
   get isNextDue(): boolean {
     const { ring } = this.#parts;
     const { change } = this.#keeper.document;
@@ -46,25 +47,26 @@ export class Steps {
     if (change.step === "waiting") return this.isLinked && this.#othersAreLinked;
     if (change.step === "copying") return this.#concerned.every((member) => this.#isReady(member));
     if (change.step !== "settling") return true;
-    // Who goes takes writes until the others send it none any more: each may be needed.
+    // A leaving member accepts writes until the others stop sending them, because any write may
+    // need its acknowledgement.
     const isPatient = this.#keeper.presentForMs < LEAVING_MS;
     return !isPatient || this.#going.every((member) => this.#isReady(member));
   }
 
-  /** Who has the change go on, as far as this node knows: the first owner that is up. */
+  /** The member that advances changes, as this node sees it: the first token owner that is up. */
   get leader(): Member | undefined {
     const { peers, ring } = this.#parts;
     return ring.topology.members.find((one) => one.tokens.length > 0 && peers.isUp(one));
   }
 
-  /** Whether this node has a link with each member that comes. */
+  /** True if this node has a link to every joining member. */
   get isLinked(): boolean {
     return this.#keeper.document.change?.comes.every((index) => this.#isUp(index)) ?? true;
   }
 
   /**
-   * Whether the others have said the same of themselves. Once writes go to a new member, too, they
-   * need it as soon as another member dies.
+   * True if all other connected members have reported links to the joining members. Once writes
+   * also go to a joining member, they need its acknowledgement as soon as another member fails.
    */
   get #othersAreLinked(): boolean {
     const { peers, runtime } = this.#parts;
@@ -81,7 +83,7 @@ export class Steps {
     return index === ring.topology.self.index || peers.of(index)?.session !== undefined;
   }
 
-  /** Whether a new member has not started, though it had time enough. */
+  /** True if the change has timed out while waiting for a joining member to start. */
   get isForsaken(): boolean {
     const { change } = this.#keeper.document;
     if (change?.step !== "waiting") return false;
@@ -89,8 +91,8 @@ export class Steps {
   }
 
   /**
-   * Whether nobody is missing: then no range need be looked at, of which there are many where
-   * members are.
+   * True if all members have the current version. This avoids checking each range, and a large
+   * cluster has many ranges.
    */
   get #areAllHeard(): boolean {
     return this.#parts.ring.topology.members.every((member) => this.#hasPresent(member));
@@ -104,8 +106,8 @@ export class Steps {
   }
 
   /**
-   * Whether the present version is that of so many of a range that nobody reaches a quorum who is
-   * further behind.
+   * Returns true if enough replicas of a range have the current version that members with older
+   * versions cannot form a quorum.
    */
   #isHeard(set: ReplicaSet): boolean {
     const { givenUp = [], goes = [], step } = this.#keeper.document.change ?? {};
@@ -119,13 +121,13 @@ export class Steps {
     });
   }
 
-  /** Members that are to hold more than now, and those that go and are up. */
+  /** The members that gain ranges, and the leaving members that are up. */
   get #concerned(): readonly Member[] {
     const { sets } = this.#parts.ring;
     return [...new Set([...sets.flatMap(({ beside = [] }) => beside.flat()), ...this.#going])];
   }
 
-  /** Members that go and are up. */
+  /** The leaving members that are up. */
   get #going(): readonly Member[] {
     const { memberAt } = this.#parts.ring.topology;
     const goes = this.#keeper.document.change?.goes ?? [];

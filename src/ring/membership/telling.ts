@@ -1,7 +1,8 @@
 /**
- * How members tell each other of the topology. A short document is in each hello. One of many
- * members would cost each link too much: a hello then says its version alone, who is one version
- * behind gets what has changed, and who is further behind gets all of it once.
+ * Chooses how the topology document is sent to other members. A short document is included in every
+ * hello. A large cluster's document is too expensive to send on every link, so the hello then
+ * carries only the version. A member that is one version behind receives the difference, and a
+ * member that is further behind receives the whole document once.
  */
 import type { LinkSession } from "../../link/link.ts";
 import type { LinkRequests } from "../../link/requests.ts";
@@ -11,9 +12,9 @@ import { type Difference, differenceOf, withDifference } from "./differences.ts"
 import { readDocument, type TopologyDocument } from "./document.ts";
 import { encodeMessage, type TopologyMessage } from "./messages.ts";
 
-/** Characters of a document that is in each hello, which has room for 128 KiB. */
+/** The maximum length, in characters, of a document in a hello. A hello can hold 128 KiB. */
 const MAX_HELLO_LENGTH = 100_000;
-/** Characters that each member takes in it at least. */
+/** The minimum number of characters that one member takes up in a document. */
 const LEAST_MEMBER_LENGTH = 120;
 
 export class Telling {
@@ -22,9 +23,9 @@ export class Telling {
   #document: TopologyDocument | undefined;
   #before: TopologyDocument | undefined;
   #length: number | undefined;
-  /** The answer to those that have the version before. */
+  /** The cached response for members that have the previous version. */
   #changes: Uint8Array | undefined;
-  /** What was sent last to one voter after the other. */
+  /** The last encoded "accept" message, cached because it is sent to every voter. */
   #accept: { readonly accepted: Accepted; readonly bytes: Uint8Array } | undefined;
 
   constructor(
@@ -37,7 +38,7 @@ export class Telling {
     if (document !== undefined) this.replace(document, undefined);
   }
 
-  /** Another document is the newest. */
+  /** Switches to a new document. */
   replace(document: TopologyDocument, before: TopologyDocument | undefined): void {
     this.#document = document;
     this.#before = before;
@@ -45,7 +46,10 @@ export class Telling {
     this.#length = undefined;
   }
 
-  /** Counted for the first hello or visitor with a document: mostly there is none. */
+  /**
+   * True if the document fits into a hello. The length is computed on first use, because most
+   * versions are never sent to a new peer or visitor.
+   */
   get #isShort(): boolean {
     const { members = [] } = this.#document ?? {};
     if (members.length * LEAST_MEMBER_LENGTH > this.#maxHelloLength) return false;
@@ -53,28 +57,28 @@ export class Telling {
     return this.#length <= this.#maxHelloLength;
   }
 
-  /** What a hello says of it. */
+  /** The topology fields of a hello. */
   get facts(): Readonly<Record<string, unknown>> {
     const document = this.#document;
     if (document === undefined) return {};
     return this.#isShort ? { document } : { documentVersion: document.version };
   }
 
-  /** Tells a peer all of it that is more than one version behind, unless the hello has. */
+  /** Sends the whole document to a peer that is too far behind, unless the hello contained it. */
   tellNewest(session: LinkSession): void {
     if (this.#isShort || this.#document === undefined) return;
     const newest = encodeMessage({ type: "newest", document: this.#document });
     this.#requests.tell(session, REQUEST_KIND.topology, newest);
   }
 
-  /** The answer to a member that has the version `since`. */
+  /** Returns the response to a "get" from a member that has version `since`. */
   after(since: number | undefined, present: TopologyDocument): Uint8Array {
     if (this.#before === undefined || since !== this.#before.version) return encodeMessage(present);
     this.#changes ??= encodeMessage(differenceOf(this.#before, present));
     return this.#changes;
   }
 
-  /** A message for another member. */
+  /** Encodes a message. The document in an "accept" is encoded as a difference from `present`. */
   encode(message: TopologyMessage, present: TopologyDocument): Uint8Array {
     if (message.type !== "accept") return encodeMessage(message);
     const { accepted, ...rest } = message;
@@ -88,8 +92,8 @@ export class Telling {
 }
 
 /**
- * A message that encode() has made: a proposal for another version than the next one has no
- * members, and gets no vote.
+ * Restores a message from Telling.encode(). A proposal for any version other than the next one
+ * cannot be restored, so it is given no members and will not receive a vote.
  */
 export function decode(
   message: TopologyMessage | undefined,
@@ -103,7 +107,7 @@ export function decode(
   return { ...rest, accepted: { ballot, document: told } };
 }
 
-/** The version that a hello speaks of; 0: its node knows of no change. */
+/** Returns the topology version in a hello, or 0 if its sender knows of no membership change. */
 export function versionIn({
   document,
   documentVersion,
@@ -113,15 +117,15 @@ export function versionIn({
 }
 
 /**
- * What Telling.after() and encode() make of a document; undefined: it is for a member that has
- * another version than `present`.
+ * Reads a document or difference produced by Telling.after() or Telling.encode(). Returns undefined
+ * if it is invalid, or is a difference from a version other than `present`.
  */
 export function readTold(json: unknown, present: TopologyDocument): TopologyDocument | undefined {
   const isDifference = typeof json === "object" && json !== null && "from" in json;
   if (!isDifference) return readDocument(json);
   const { next, members, without } = json as Difference;
   if (!Array.isArray(members) || !Array.isArray(without)) return undefined;
-  // The others were read when they came.
+  // Validate only the changed members. The others were validated when they were received.
   const changed = [present.members[0]!, ...members];
   if (readDocument({ ...next, members: changed }) === undefined) return undefined;
   return withDifference(present, json as Difference);

@@ -1,7 +1,7 @@
 /**
- * Sessions with nodes that are no members: those that ask to become some, and those that were
- * members and do not know that they are none any more. They have links beyond those of members,
- * which the kernel knows nothing of, and can ask for nothing but that.
+ * Sessions with visitors, which are nodes that ask to join, and former members that do not yet know
+ * of their removal. Visitors have link numbers above those of members. The kernel does not know
+ * these links, and a visitor can request nothing except to join.
  */
 
 import { RingletError } from "../../base/errors.ts";
@@ -12,10 +12,11 @@ import type { LinkRequests } from "../../link/requests.ts";
 import { hasGone } from "./agreed-members.ts";
 import type { TopologyDocument } from "./document.ts";
 
-/** The first link of a visitor; a member has no index as high as that. */
+/** The lowest link number of a visitor, which is higher than any member index. */
 const FIRST_LINK = 0x10000;
 /**
- * Longest frame that a visitor sends, and that it gets: the topology with all members, in bytes.
+ * The maximum size of a frame from a visitor, and of the response to a visitor, which contains the
+ * whole topology.
  */
 const MAX_VISITOR_FRAME_BYTES = 128 * 1024;
 export const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
@@ -23,8 +24,8 @@ export const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
 export const isVisitor = (link: number): boolean => link >= FIRST_LINK;
 
 /**
- * The link of a peer that is no member, as far as this node knows; undefined: it is one, or says
- * so.
+ * Returns the link number for a peer that is not a member as far as this node knows. Returns
+ * undefined if the peer is a member or claims to be one.
  */
 export function visitorLink(
   { state }: HelloFacts,
@@ -37,7 +38,7 @@ export function visitorLink(
   return FIRST_LINK + Number.parseInt(name, 16);
 }
 
-/** Takes the frames apart that come over a session without a kernel. */
+/** Splits and dispatches the frames of visitor sessions, which bypass the kernel. */
 export class VisitorFrames {
   readonly #requests: LinkRequests;
   readonly #maxFrameBytes: number;

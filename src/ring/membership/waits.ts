@@ -1,6 +1,6 @@
 /**
- * What a change of the members waits for, as one of them sees it, and what an operator can do about
- * it.
+ * Explains to operators what a membership change is waiting for, as seen from this member, and what
+ * they can do about it.
  */
 import { formatHostPort } from "../../base/host-port.ts";
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
@@ -13,11 +13,11 @@ import type { Progress } from "./messages.ts";
 export interface WaitingKeeper {
   readonly document: TopologyDocument;
   readonly followers: Followers;
-  /** What a member has said last of how far it is. */
+  /** Returns the progress that a member last reported. */
   toldBy(member: Member): Progress | undefined;
 }
 
-/** A sentence; undefined: it goes on by itself. */
+/** Returns a sentence that explains the wait, or undefined if the change needs no intervention. */
 export function waitOf(
   keeper: WaitingKeeper,
   { peers, ring }: Pick<TopologyKeeperParts, "peers" | "ring">,
@@ -37,7 +37,7 @@ export function waitOf(
     [local, ...remote].some(
       (all) => all.length > 0 && !isMajority(all.filter((one) => !isDown(one)).length, all.length),
     );
-  // Who takes keys over has to be there; of the present owners, a majority.
+  // The change needs all members that take over keys, and a majority of the current owners.
   const needed = ring.sets.flatMap((set) => [
     ...besideOf(set),
     ...(set.beside?.slice(1).flat() ?? []),
