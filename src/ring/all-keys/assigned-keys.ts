@@ -1,5 +1,6 @@
 /**
- * Which of the keys that a member holds it tells about, where all keys of the ring are asked for.
+ * Selects the keys that a member reports for commands that cover all keys of the ring, such as
+ * DBSIZE and SCAN. Each key is reported by exactly one of its replicas.
  */
 
 import type { Member, ReplicaSet } from "../placement/topology.ts";
@@ -7,7 +8,7 @@ import type { RingPort } from "../ring-api.ts";
 import type { GatherView } from "./gather-view.ts";
 
 export class ToldKeys {
-  /** It tells about all that it holds. */
+  /** True if the member reports every key that it stores. */
   readonly all: boolean;
   readonly #port: Pick<RingPort, "replicasOf">;
   readonly #view: GatherView;

@@ -1,12 +1,12 @@
-// FLUSHALL and FLUSHDB: every member is told a floor, a stamp at and below which everything is
-// dead.
+// FLUSHALL and FLUSHDB in a ring. Every member is sent a floor, which is a stamp at or below which
+// all writes count as deleted.
 //
-// The floor must be newer than every write that was acknowledged before: the clock of this node may
-// be behind that of another coordinator, and what a quorum acknowledged, each quorum has seen. So a
-// quorum of every range is asked for its newest stamp before the floor is minted, and nothing is
-// dead before. What is written meanwhile is on either side of it.
+// The floor must be newer than every write that was acknowledged earlier, but this node's clock may
+// lag behind that of another coordinator. Because quorums overlap, the node first asks a quorum of
+// every range for its newest stamp, and only then creates the floor. Nothing is deleted before that
+// point. Concurrent writes may fall on either side of the floor.
 //
-//   REQUEST_KIND.newestStamp   empty   answer: u64
+// REQUEST_KIND.newestStamp has an empty body, and its response is a u64 stamp.
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -20,14 +20,14 @@ import { groupsOf, QuorumFailure, requireReach } from "../quorum/quorum.ts";
 import { framesOf } from "../quorum/replication-frames.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 
-/** The servers that hold the keys of the members, where those do not themselves. */
+/** The backends that store the members' keys in proxy mode. */
 export interface FlushedServers {
   /**
-   * Has the server behind this node let go of what is below the floors that it knows. Rejects with
+   * Deletes everything below the known floors from this node's backend. Rejects with a
    * RingletError.
    */
   reach(): Promise<void>;
-  /** Tells another member of floors: whether its server has let go. */
+  /** Sends floors to another member. Resolves to true if its backend has been flushed. */
   tell(member: Member, frames: readonly Uint8Array[], leftMs: number): Promise<boolean>;
 }
 
@@ -45,9 +45,11 @@ export class Flush {
   }
 
   /**
-   * Has `flush`, a flush of this node's own databases, hold at every member that is up. `deadline`:
-   * in ms of Runtime.monotonic(). Throws QuorumFailure where a range has too few replicas that have
-   * told their newest stamp (nothing is gone then), or that have the floor.
+   * Runs `flush`, which flushes this node's own databases, and replicates it to every member that
+   * is up. `deadline` is in ms of Runtime.monotonic().
+   *
+   * Throws QuorumFailure if too few replicas of a range report their newest stamp, in which case
+   * nothing is deleted, or if too few acknowledge the floor.
    */
   async run(
     level: ConsistencyLevel,
@@ -66,14 +68,14 @@ export class Flush {
     if (effects.length === 0) return result;
     const tell = (member: Member) =>
       member === self ? this.#reachHere() : this.#tell(member, effects, deadline);
-    // A server takes its time, this node's own table none.
+    // The embedded store is already flushed, but a local backend must be awaited like any member.
     const own = this.#servers === undefined;
     const asked = own ? members.filter((member) => member !== self) : members;
     await this.#haveEnough(level, asked, tell, { own, told: true });
     return result;
   }
 
-  /** Has the server behind this node let go of what is below the floors: whether it has. */
+  /** Deletes everything below the floors from this node's backend. Returns true on success. */
   async #reachHere(): Promise<boolean> {
     try {
       await this.#servers?.reach();
@@ -89,8 +91,8 @@ export class Flush {
   }
 
   /**
-   * Takes note of a member's newest stamp, so that what is minted is newer; false: it has not told
-   * one that can be believed.
+   * Fetches a member's newest stamp and advances the clock, so that new stamps are higher. Returns
+   * false if the member did not report a plausible stamp.
    */
   async #learnFrom(member: Member, deadline: number): Promise<boolean> {
     const { port, runtime, store } = this.#context;
@@ -104,7 +106,7 @@ export class Flush {
     }
   }
 
-  /** Sends a member the floors; whether it has them. */
+  /** Sends the floors to a member. Returns true if the member acknowledged them. */
   async #tell(member: Member, effects: readonly Effect[], deadline: number): Promise<boolean> {
     const { port, runtime } = this.#context;
     const frames = framesOf(effects, false);
@@ -116,9 +118,9 @@ export class Flush {
   }
 
   /**
-   * Asks those of `members` that are up, all at once, until so many of every range have done what
-   * they were asked as the level needs: who is slow is not waited for then. `own`: this node has;
-   * `told`: they were told to let go of something.
+   * Calls `ask` concurrently for all `members` that are up, and resolves as soon as enough replicas
+   * of every range have succeeded for the consistency level. Slower members are not awaited. `own`
+   * is true if this node already counts as successful. `told` is true if the request deletes data.
    */
   async #haveEnough(
     level: ConsistencyLevel,
@@ -147,7 +149,10 @@ export class Flush {
     }
   }
 
-  /** The failure of a range of which too few are done; undefined: there is none. */
+  /**
+   * Returns the failure for a range with too few successful replicas, or undefined if there is
+   * none.
+   */
   #missing(
     level: ConsistencyLevel,
     done: ReadonlySet<Member>,

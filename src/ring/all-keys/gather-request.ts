@@ -1,15 +1,20 @@
-// What a member is asked for about the keys that it is to tell about, and what it answers.
+// The wire format of gather requests, which ask a member to count, scan or sample the keys that are
+// assigned to it.
 //
-//   body     u8 kind (1 count, 2 scan, 3 random)   u8 database   the view   then for scan: u32 cursor, u32 count,
-//            u8 1 and the pattern or 0, u8 1 and the type or 0
-//   answer   count: u64   scan: u32 next cursor, the keys   random: a list of one key or none
+//   request    u8 kind (1 count, 2 scan, 3 random), u8 database, the GatherView
+//              scan only:  u32 cursor, u32 count,
+//                          u8 1 and the pattern, or u8 0
+//                          u8 1 and the type, or u8 0
+//   response   count:      u64
+//              scan:       u32 next cursor, list of keys
+//              random:     list of zero or one key
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { notHere } from "../commands/ring-error.ts";
 import type { Topology } from "../placement/topology.ts";
 import { GatherView } from "./gather-view.ts";
 
-/** A part of what a member is asked for. */
+/** A request to one member, without the view that is sent with it. */
 export type GatherRequest =
   | { readonly kind: "count"; readonly database: number }
   | ScanRequest
@@ -19,13 +24,13 @@ export interface ScanRequest {
   readonly kind: "scan";
   readonly database: number;
   readonly cursor: number;
-  /** About how many keys to look at. */
+  /** The approximate number of keys to examine. */
   readonly count: number;
   readonly pattern: Uint8Array | undefined;
   readonly type: string | undefined;
 }
 
-/** What a scan has found, and where it goes on; 0: nowhere. */
+/** One page of a scan: the keys found and the next cursor, which is 0 at the end. */
 export interface ScanStep {
   readonly next: number;
   readonly keys: readonly Uint8Array[];
@@ -45,7 +50,7 @@ export function encodeGather(request: GatherRequest, view: GatherView): Uint8Arr
   return writer.done();
 }
 
-/** Throws MALFORMED_REQUEST, and NOT_HERE for a kind that is not known. */
+/** Decodes a request. Throws MALFORMED_REQUEST, or NOT_HERE if the kind is unknown. */
 export function decodeGather(
   body: Uint8Array,
   topology: Topology,

@@ -1,4 +1,5 @@
-// Tells other nodes (and this one) about the keys that this node holds and is to tell about.
+// Serves gather requests from this node and other members by counting, scanning or sampling the
+// local keys that are assigned to this node.
 
 import { FieldWriter } from "../../base/fields.ts";
 import { Glob } from "../../store/commands/glob.ts";
@@ -18,22 +19,25 @@ import {
   type ScanStep,
 } from "./gather-request.ts";
 
-/** Where the keys are that a member tells about. The databases that are asked for may be none. */
+/** The source of the keys that a member reports. A requested database may not exist. */
 export interface KeyTeller {
   count(database: number, told: ToldKeys): number | Promise<number>;
   scan(request: ScanRequest, told: ToldKeys): ScanStep | Promise<ScanStep>;
-  /** Undefined: there is none, or none was found. */
+  /** Returns a random key, or undefined if no key was found. */
   random(
     database: number,
     told: ToldKeys,
   ): Uint8Array | undefined | Promise<Uint8Array | undefined>;
 }
 
-/** Steps of a walk that one request takes at most through places where there is nothing. */
+/**
+ * The step limit of a scan request, before the allowance for COUNT is added. It bounds the work in
+ * empty parts of the table.
+ */
 const MIN_STEPS = 1024;
-/** Steps of a walk between which nobody comes in. */
+/** The number of scan steps that run without yielding to other clients. */
 const STEPS_AT_ONCE = 8;
-/** Keys that random() draws before it gives up finding one that it is to tell about. */
+/** The number of keys that random() draws before it gives up finding an assigned key. */
 const DRAWS = 256;
 
 export class GatherServer {
@@ -46,7 +50,10 @@ export class GatherServer {
     context.port.onRequest(REQUEST_KIND.gather, ({ body }) => this.serve(body.slice()));
   }
 
-  /** Rejects with MALFORMED_REQUEST, and NOT_HERE while this node answers no reads. */
+  /**
+   * Answers a gather request. Rejects with MALFORMED_REQUEST, or with NOT_HERE while this node does
+   * not serve reads.
+   */
   async serve(body: Uint8Array): Promise<Uint8Array> {
     const { port, store, runtime } = this.#context;
     const { topology } = port;
@@ -57,7 +64,7 @@ export class GatherServer {
   }
 }
 
-/** Answers a request from the keys of one member. Rejects as these do. */
+/** Answers a request from one member's keys. Errors from `keys` are passed on. */
 export async function tell(
   keys: KeyTeller,
   request: GatherRequest,
@@ -78,8 +85,8 @@ export async function tell(
 }
 
 /**
- * The keys of this node's own table. Where a request goes over many of them, others come in
- * between.
+ * The keys in this node's embedded store. Long requests run in slices, so that other clients are
+ * served in between.
  */
 export class EmbeddedKeys implements KeyTeller {
   readonly #store: EmbeddedStore;
@@ -120,8 +127,8 @@ export class EmbeddedKeys implements KeyTeller {
   }
 
   /**
-   * Has `look` look at all entries from a cursor on, in some steps at most, or until it wants no
-   * more. Returns where to go on.
+   * Calls `look` for each entry from `cursor` onwards, for at most `steps` steps or until `look`
+   * returns false at the end of a step. Returns the next cursor.
    */
   async #goThrough(
     database: Database,
@@ -155,7 +162,7 @@ export class EmbeddedKeys implements KeyTeller {
     return undefined;
   }
 
-  /** Throws NOT_HERE. */
+  /** Returns a database by number. Throws NOT_HERE if it does not exist. */
   #database(number: number): Database {
     const database = this.#store.databases[number];
     if (database === undefined) throw notHere("the target node has no such database");

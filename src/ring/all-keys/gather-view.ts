@@ -1,21 +1,21 @@
-// Who of the members tells about which keys when all keys are asked for: one replica of each range,
-// so that no key is told twice.
+// Decides which member reports which keys for commands that cover all keys. One replica of each
+// range, called its teller, is chosen so that no key is reported twice.
 
 import type { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { rangeUnreachable } from "../commands/ring-error.ts";
 import type { Member, ReplicaSet, Topology } from "../placement/topology.ts";
 
 /**
- * One view of who answers, taken when a command begins. Every member that is asked gets it, so that
- * all agree on who tells what: for each range the replica in the rack that was chosen, if it
- * answers, else the first of the fixed order that does.
+ * A snapshot of the readable members, taken when a command starts. It is sent to every member that
+ * is asked, so that all of them agree on the tellers. The teller of a range is its replica in the
+ * chosen rack if that replica is readable, and otherwise its first readable replica.
  */
 export class GatherView {
-  /** The members of the datacenter that answer reads. */
+  /** The members of the datacenter that serve reads. */
   readonly readable: ReadonlySet<Member>;
-  /** The rack whose members tell what they hold. */
+  /** The chosen rack, whose members are preferred as tellers. */
   readonly rack: string;
-  /** Whether all of that rack answer: each of them tells all that it holds. */
+  /** True if all members of the chosen rack are readable, so each reports all of its keys. */
   readonly isWhole: boolean;
 
   constructor(readable: ReadonlySet<Member>, rack: string, isWhole: boolean) {
@@ -24,7 +24,10 @@ export class GatherView {
     this.isWhole = isWhole;
   }
 
-  /** What a node sees now. It prefers its own rack, then any other that is whole. */
+  /**
+   * Returns this node's current view. It prefers the node's own rack, then any other rack whose
+   * members are all readable.
+   */
   static now(topology: Topology, isReadable: (member: Member) => boolean): GatherView {
     const { self, datacenters } = topology;
     const { racks } = datacenters.find(({ name }) => name === self.datacenter)!;
@@ -34,15 +37,13 @@ export class GatherView {
     return new GatherView(readable, chosen?.name ?? self.rack, chosen !== undefined);
   }
 
-  /** Who tells about the keys of a set; undefined: nobody can. */
+  /** Returns the teller of a replica set, or undefined if no replica is readable. */
   tellerOf({ local }: ReplicaSet): Member | undefined {
     const answering = local.filter((member) => this.readable.has(member));
     return answering.find(({ rack }) => rack === this.rack) ?? answering[0];
   }
 
-  /**
-   * All who tell something, by index. Throws RANGE_UNREACHABLE where nobody tells about some keys.
-   */
+  /** Returns all tellers, sorted by index. Throws RANGE_UNREACHABLE if a range has none. */
   tellers(sets: readonly ReplicaSet[]): Member[] {
     const tellers = new Set<Member>();
     for (const set of sets) {

@@ -1,4 +1,5 @@
-// Commands that read over all owners: DBSIZE, KEYS, SCAN, RANDOMKEY ask one replica of each range.
+// DBSIZE, KEYS, SCAN and RANDOMKEY in a ring. These commands ask one replica of each range (its
+// teller, see gather-view.ts) and combine the results.
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader } from "../../base/fields.ts";
@@ -29,22 +30,25 @@ import { ScanWalk } from "./scan-walk.ts";
 import { ScannedKeys } from "./scanned-keys.ts";
 
 export interface GatherOptions extends RequestOptions {
-  /** Limits the command to some keys (--cluster-enabled); undefined: all keys. */
+  /** Limits the command to some keys (--cluster-enabled). If undefined, all keys are included. */
   readonly share?: KeyFilter | undefined;
 }
 
-/** Whom a command asks, and until when, in ms of Runtime.monotonic(): of all its steps together. */
+/**
+ * The members that a command asks, and the deadline for all of its steps together, in ms of
+ * Runtime.monotonic().
+ */
 interface Look {
   readonly view: GatherView;
   readonly tellers: readonly Member[];
   readonly deadline: number;
 }
 
-/** Keys that KEYS asks a member for at a time. */
+/** The number of keys that KEYS requests from a member at a time. */
 const KEYS_AT_ONCE = 5_000;
-/** Keys that SCAN asks for at most, whatever its COUNT. */
+/** The maximum number of keys that SCAN requests, regardless of its COUNT. */
 const MAX_SCAN_COUNT = 100_000;
-/** Keys that RANDOMKEY draws before it scans for a key of the share. */
+/** The number of keys that RANDOMKEY draws before it scans for a key that matches `share`. */
 const DRAWS_FOR_SHARE = 32;
 
 export class Gather {
@@ -56,7 +60,10 @@ export class Gather {
     this.#server = server;
   }
 
-  /** DBSIZE. Throws RANGE_UNREACHABLE, as all that ask do, at the deadline at the latest. */
+  /**
+   * Runs DBSIZE. Like the other commands, it throws RANGE_UNREACHABLE if a range has not answered
+   * by the deadline.
+   */
   async size({ database, protocol, share }: GatherOptions, deadline: number): Promise<Uint8Array> {
     if (share !== undefined) {
       let count = 0;
@@ -67,7 +74,7 @@ export class Gather {
     return written(protocol, (reply) => reply.integer(sizes.reduce((sum, size) => sum + size, 0)));
   }
 
-  /** KEYS pattern. */
+  /** Runs KEYS. */
   async keys(
     { database, protocol, share }: GatherOptions,
     deadline: number,
@@ -96,9 +103,9 @@ export class Gather {
   }
 
   /**
-   * SCAN: one member after the other. Where somebody else tells the keys of a member since the walk
-   * came to it, these are told anew: some keys may be told twice, and none that is there all the
-   * time is missed.
+   * Runs SCAN, which visits one member after another. If the teller of a member's keys changes
+   * during the scan, those keys are scanned again from the start. A key may therefore be returned
+   * twice, but a key that exists throughout the scan is never missed.
    */
   async scan(
     { database, protocol, share }: GatherOptions,
@@ -112,7 +119,7 @@ export class Gather {
       surely: (member) => this.#tells(member),
       perhaps: (member) => this.#mayTell(member, database),
     });
-    // A scan starts again when members have joined or left.
+    // A scan restarts when members have joined or left.
     const cursors = new ScanCursors(port.topology, cursor);
     const { marks } = cursors;
     const place = cursor === SCAN_START ? undefined : cursors.decode(cursor);
@@ -155,7 +162,7 @@ export class Gather {
     });
   }
 
-  /** RANDOMKEY: a member by how many keys it tells about, then one of them. */
+  /** Runs RANDOMKEY. Picks a teller, weighted by its number of keys, and then one of its keys. */
   async random(options: GatherOptions, deadline: number): Promise<Uint8Array> {
     const key = await this.#randomKey(options, deadline);
     return written(options.protocol, (reply) => (key ? reply.bulk(key) : reply.null()));
@@ -217,15 +224,18 @@ export class Gather {
     return { view, tellers: view.tellers(port.sets), deadline };
   }
 
-  /** Whether a member answers reads, and the server behind it, if it is this node's, too. */
+  /**
+   * Returns true if a member serves reads. If the member is this node, its backend must also be up.
+   */
   #tells(member: Member): boolean {
     const { port } = this.#context;
     return port.isReadable(member) && port.isUp(member);
   }
 
   /**
-   * Who is not known to answer may do so, and Dynomite nodes tell what their servers hold: they are
-   * asked where nobody else can tell.
+   * Returns true if a member can be asked when no other teller is available. This includes
+   * reachable members that may be fenced, and Dynomite nodes, which report the keys of their
+   * backends.
    */
   #mayTell(member: Member, database: number): boolean {
     const { port } = this.#context;
@@ -275,7 +285,7 @@ export class Gather {
     }
   }
 
-  /** All tellers, first one that is drawn by the numbers of keys. */
+  /** Returns the tellers that have keys, starting with a random one weighted by its key count. */
   #drawOrder(tellers: readonly Member[], sizes: readonly number[]): Member[] {
     const total = sizes.reduce((sum, size) => sum + size, 0);
     if (total === 0) return [];

@@ -1,4 +1,5 @@
-// The commands that have no keys and work on all of them.
+// Dispatches the commands that operate on all keys of a ring: DBSIZE, RANDOMKEY, KEYS, SCAN,
+// FLUSHDB and FLUSHALL.
 
 import { ListedArguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/commands/command.ts";
@@ -9,7 +10,8 @@ import type { Flush } from "./flush.ts";
 import type { Gather, GatherOptions } from "./gather.ts";
 
 /**
- * Runs one of them; `here` runs it on this node alone. `deadline`: in ms of Runtime.monotonic().
+ * Runs a command on the whole ring. `here` runs the command on this node only. `deadline` is in ms
+ * of Runtime.monotonic().
  */
 export async function runOverAll(
   { gather, flush }: { readonly gather: Gather; readonly flush: Flush },

@@ -1,11 +1,11 @@
 /**
- * The cursor of SCAN in a ring, below 2^53 whatever the size of the ring, because many clients keep
- * it as a floating-point number: whose keys are told, how far whoever tells them is, and marks of
- * what must not have changed.
+ * Encodes the SCAN cursor of a ring. A cursor is always below 2^53, because many clients store it
+ * as a floating-point number. It holds the member whose keys are being scanned, the position within
+ * those keys, and two fingerprints that detect changes to the topology and to the reporting member.
  *
  *   ((topology × members + member) × marks + mark) × 2^25 + place
  *
- * `topology` is 1 to 100, and there are as many marks as have room.
+ * `topology` is between 1 and 100, and `marks` is as large as the remaining bits allow.
  *
  * Narrow cursors stay below 2^46, so they survive the 14 digits of Lua's `tostring` and `cjson`.
  * Wide cursors use all 53 bits, and are always above 2^46. Rings of more than 40 members need them
@@ -14,17 +14,17 @@
  */
 import { indexesIn, type Topology } from "../placement/topology.ts";
 
-/** A place in a walk over all members that tell. */
+/** A position in a scan of the whole ring. */
 export interface ScanPlace {
-  /** The member whose keys are told. */
+  /** The index of the member whose keys are being scanned. */
   readonly member: number;
-  /** Says who tells them, in which order: see ScanWalk. */
+  /** A fingerprint of the member that reports the keys and of their order. See ScanWalk. */
   readonly mark: number;
-  /** The teller's own cursor: one for which isShort() holds. */
+  /** The reporting member's own cursor, which must satisfy isShort(). */
   readonly local: number;
 }
 
-/** Where a walk begins, and its end. */
+/** The cursor that starts and ends a scan. */
 export const SCAN_START = 0n;
 
 const PLACES = 2 ** 25;
@@ -33,15 +33,15 @@ const NARROW_LIMIT = 2 ** 46;
 const WIDE_LIMIT = 2 ** 53;
 /** With fewer marks, a scan would too often fail to notice that a member has restarted. */
 const MIN_MARKS = 512;
-/** Cursors below this are kept as they are; of others, the lowest bits must be 0. */
+/** Local cursors below LOW are stored unchanged. Larger ones must end in ZERO_BITS zero bits. */
 const LOW = 2 ** 24;
 const ZERO_BITS = 8;
 
 /**
- * Whether a cursor of 32 bits can be kept: one whose upper 8 bits are 0, or whose lower 8 bits are.
- * Tables of this engine tell no others, since they go through hashes from the upper bits down; a
- * Redis server, which goes from the lower bits up, every now and then where its table has more than
- * 2^24 places.
+ * Returns true if a 32-bit local cursor fits into a ring cursor, which requires its upper or lower
+ * 8 bits to be 0. Ringlet's tables return only such cursors, because they iterate over hashes from
+ * the upper bits down. Redis iterates from the lower bits up, so once its table has more than 2^24
+ * buckets, only some of its cursors fit.
  */
 export function isShort(local: number): boolean {
   return local < LOW || (local & ((1 << ZERO_BITS) - 1)) === 0;
@@ -50,7 +50,7 @@ export function isShort(local: number): boolean {
 export class ScanCursors {
   readonly #members: number;
   readonly #topology: number;
-  /** How many marks can be told apart. */
+  /** The number of distinct marks that a cursor can hold. */
   readonly marks: number;
 
   /** `received` is the cursor that the client has sent. */
@@ -69,7 +69,7 @@ export class ScanCursors {
     return BigInt(stop * PLACES + place);
   }
 
-  /** Undefined: no cursor of a ring like this one. */
+  /** Decodes a cursor. Returns undefined if the cursor does not belong to this topology. */
   decode(cursor: bigint): ScanPlace | undefined {
     if (cursor > BigInt(Number.MAX_SAFE_INTEGER)) return undefined;
     const place = Number(cursor) % PLACES;

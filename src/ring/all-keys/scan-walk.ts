@@ -1,7 +1,8 @@
 /**
- * The way of SCAN through a ring: the members of one rack, which hold every key once, one after the
- * other. It is the same from whichever member a client goes on. While one of them cannot tell,
- * those do that hold its keys in other racks; nobody else's keys are told again for that.
+ * The order in which SCAN visits a ring. It visits the members of one rack in turn, because a rack
+ * stores every key exactly once. The order does not depend on the member at which the client
+ * continues the scan. While a member is unavailable, its replicas in other racks report its keys.
+ * The keys of the other members are not repeated because of that.
  */
 import { rangeUnreachable } from "../commands/ring-error.ts";
 import { digestOf } from "../placement/digest.ts";
@@ -9,14 +10,14 @@ import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import { GatherView } from "./gather-view.ts";
 
-/** One who tells the keys of a member, or some of them. */
+/** One stage of a scan, in which `teller` reports some or all of the keys of `member`. */
 export interface ScanStop {
   readonly member: Member;
   readonly teller: Member;
   readonly view: GatherView;
 }
 
-/** Whether a member can be asked: surely, or at all. */
+/** Predicates for members that are known to be readable, and for members that may be readable. */
 export interface Tellers {
   readonly surely: (member: Member) => boolean;
   readonly perhaps: (member: Member) => boolean;
@@ -32,8 +33,8 @@ export class ScanWalk {
   }
 
   /**
-   * Where a walk begins: in the rack of this node, or in another one where all tell. Throws
-   * RANGE_UNREACHABLE where it could not end.
+   * Returns the first stop of a scan. It is in this node's rack, unless only another rack is fully
+   * readable. Throws RANGE_UNREACHABLE if the scan could not be completed.
    */
   first(): ScanStop {
     for (const { local } of this.#port.sets) {
@@ -48,8 +49,8 @@ export class ScanWalk {
   }
 
   /**
-   * Where a walk goes on that has come to a member, and whether to go on there or to begin with its
-   * keys anew.
+   * Returns the stop at which a scan continues for the member with the given index. If `isSame` is
+   * false, no stop matches the cursor's mark, and the member's keys must be scanned from the start.
    */
   resume(
     index: number,
@@ -61,7 +62,7 @@ export class ScanWalk {
     return { stop: same ?? stops[0]!, isSame: same !== undefined };
   }
 
-  /** The next stop; undefined: all has been told. */
+  /** Returns the next stop, or undefined if the scan is complete. */
   after({ member, teller }: ScanStop): ScanStop | undefined {
     const stops = this.#stopsOf(member);
     const next = stops[stops.findIndex((stop) => stop.teller === teller) + 1];
@@ -72,8 +73,8 @@ export class ScanWalk {
   }
 
   /**
-   * Differs where somebody else tells, where they tell other keys, and where they go through them
-   * in another order.
+   * Returns the mark of a stop, a fingerprint of its teller, of the keys that the teller reports,
+   * and of their order.
    */
   markOf({ teller, member, view }: ScanStop, marks: number): number {
     const others = teller === member ? [] : [...view.readable].map(({ id }) => id);
@@ -84,7 +85,7 @@ export class ScanWalk {
   #stopsOf(member: Member): readonly ScanStop[] {
     const { surely, perhaps } = this.#tellers;
     if (surely(member)) return [this.#whole(member)];
-    // Who could tell in its place is known of this datacenter alone: there the walk begins anew.
+    // Substitute replicas are known only for the local datacenter, so restart the scan there.
     if (member.datacenter !== this.#port.topology.self.datacenter) return [this.first()];
     const sets = this.#port.sets.filter(({ local }) => local.includes(member));
     const stops = this.#inPlaceOf(member, sets, surely);
@@ -96,20 +97,24 @@ export class ScanWalk {
     throw rangeUnreachable(lost?.local ?? [member]);
   }
 
-  /** A member tells all that it holds. */
+  /** Returns the stop at which a member reports all of its own keys. */
   #whole(member: Member): ScanStop {
     const view = new GatherView(new Set(this.#rackOf(member)), member.rack, true);
     return { member, teller: member, view };
   }
 
-  /** Who tells the keys of a member that cannot; undefined: nobody tells some of them. */
+  /**
+   * Returns the stops at which other replicas report the keys of an unavailable member, or
+   * undefined if some of its keys have no teller.
+   */
   #inPlaceOf(
     member: Member,
     sets: readonly ReplicaSet[],
     mayTell: (member: Member) => boolean,
   ): ScanStop[] | undefined {
     const { topology } = this.#port;
-    // All others of its rack are in it, whether they answer or not: nobody else tells their keys.
+    // Include the rest of the member's rack, readable or not, so that the substitutes do not report
+    // the keys of those members too.
     const readable = topology.members.filter((other) => {
       if (other === member || other.datacenter !== member.datacenter) return false;
       return other.rack === member.rack || mayTell(other);

@@ -1,5 +1,5 @@
-// The keys of a Redis server, by its own commands: of the one behind this node, or behind a
-// Dynomite node.
+// Counts, scans and samples the keys of a Redis server using SCAN and DBSIZE. The server is the
+// backend of this node or of a Dynomite node.
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -9,14 +9,14 @@ import type { ScanRequest, ScanStep } from "./gather-request.ts";
 import type { KeyTeller } from "./gather-server.ts";
 
 export interface ScannedKeysParts {
-  /** Runs a command in the server: the reply in RESP 2. */
+  /** Runs a command on the server and returns the reply in RESP 2. */
   readonly ask: (args: readonly Uint8Array[]) => Promise<Uint8Array>;
-  /** Whether it may be asked for DBSIZE; else there is SCAN alone. */
+  /** True if DBSIZE can be used. Otherwise keys are counted with SCAN. */
   readonly knowsSize: boolean;
   readonly randomBelow: (limit: number) => number;
 }
 
-/** Keys that are looked at in one step where all are counted. */
+/** The COUNT argument of SCAN when counting or sampling keys. */
 const STEP_KEYS = "1000";
 const MAX_CURSOR = 0xffff_ffff;
 
@@ -46,7 +46,7 @@ export class ScannedKeys implements KeyTeller {
     return this.#scan(cursor, options, told);
   }
 
-  /** One of those that are found behind a place that is drawn. */
+  /** Scans from a random cursor, and returns a random key from the first non-empty page. */
   async random(_database: number, told: ToldKeys): Promise<Uint8Array | undefined> {
     let next = this.#parts.randomBelow(MAX_CURSOR);
     for (let hasWrapped = false; ; ) {
