@@ -1,5 +1,5 @@
-// The floors of this node's databases, as members tell each other: who was not reached by a flush
-// hears of it from any other.
+// Reads, applies and serializes the floors (flush timestamps) of this node's databases. Members
+// exchange their floors, so a member that missed a flush learns of it from any other member.
 
 import { encodeFloor, type FloorFrame } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -7,32 +7,32 @@ import { DATABASES } from "../../store/kernel/kernel.ts";
 import { applyFrame } from "../../store/replication/apply.ts";
 import { readStamp } from "./stamp-text.ts";
 
-/** The floor of a database; undefined: it has none. */
+/** Returns the floor of a database, or undefined if it has none. */
 export function floorIn({ kernel }: EmbeddedStore, database: number): FloorFrame | undefined {
   const stamp = BigInt.asUintN(64, kernel.floorOf(database));
   return stamp === 0n ? undefined : { database, stamp, node: kernel.floorNodeOf(database) };
 }
 
-/** All floors that there are. */
+/** Returns the floors of all databases that have one. */
 export function floorsOf(store: EmbeddedStore): FloorFrame[] {
   const databases = Array.from({ length: DATABASES }, (_, database) => database);
   return databases.flatMap((database) => floorIn(store, database) ?? []);
 }
 
 /**
- * Raises floors to those of another member. What is too far ahead of the clock is left: it is told
- * again.
+ * Raises this node's floors to those of another member. A floor that is too far ahead of the local
+ * clock is ignored for now, and will be received again later.
  */
 export function raiseFloors(store: EmbeddedStore, floors: readonly FloorFrame[]): void {
   for (const floor of floors) applyFrame(store, encodeFloor(floor));
 }
 
-/** As JSON can carry them: database, stamp, node. */
+/** Converts floors to JSON arrays of the form [database, stamp, node]. */
 export function floorsToJson(floors: readonly FloorFrame[]): unknown {
   return floors.map(({ database, stamp, node }) => [database, String(stamp), node]);
 }
 
-/** Reads floorsToJson(); undefined when it is none. */
+/** Parses the output of floorsToJson(). Returns undefined if the input is invalid. */
 export function floorsFromJson(json: unknown): FloorFrame[] | undefined {
   if (!Array.isArray(json) || json.length > DATABASES) return undefined;
   const floors = json.map(floorFromJson);

@@ -1,12 +1,14 @@
-/** Stamps from one to another, both included. */
+// Ranges of stamps (hybrid logical clock timestamps).
+
+/** An inclusive range of stamps. */
 export interface StampRange {
   readonly since: bigint;
   readonly until: bigint;
-  /** Index of the member that has minted them; undefined: any. */
+  /** The index of the member that created the stamps. If undefined, any member matches. */
   readonly by?: number | undefined;
 }
 
-/** The smallest range that has all stamps of some; undefined where there is none. */
+/** Returns the smallest range that contains all given ranges, or undefined if none is given. */
 export function spanOf(...ranges: readonly (StampRange | undefined)[]): StampRange | undefined {
   let span: { -readonly [fact in keyof StampRange]: StampRange[fact] } | undefined;
   for (const range of ranges) {

@@ -1,6 +1,6 @@
-// Stamps in JSON, whose numbers are too small for them: decimal texts.
+// Stamps are written to JSON as decimal strings, because JSON numbers cannot hold 64 bits exactly.
 
-/** Reads the text of a stamp; undefined when it is none. */
+/** Parses a stamp from a decimal string. Returns undefined if the input is invalid. */
 export function readStamp(text: unknown): bigint | undefined {
   return typeof text === "string" && /^\d{1,20}$/.test(text)
     ? BigInt.asUintN(64, BigInt(text))
