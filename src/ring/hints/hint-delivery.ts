@@ -1,7 +1,7 @@
 /**
- * Brings hints to their members, one batch after the other for each: the next goes when the one
- * before is acknowledged, no faster than the rate that is set, and at a fraction of that while
- * clients wait for other members.
+ * Delivers hints to their members, one batch at a time per member. The next batch is sent when the
+ * previous one is acknowledged. Delivery is limited to the configured rate, and slows down further
+ * while client requests are waiting for other members.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -12,36 +12,37 @@ export interface HintDeliveryParts {
   readonly runtime: Pick<Runtime, "monotonic" | "after">;
   readonly log: Logger;
   readonly hints: HintStore;
-  /** Whether a member can be sent hints now. */
+  /** Returns true if a member can accept hints now. */
   isFree(link: number): boolean;
-  /** Whether clients wait for other members. */
+  /** Returns true if client requests are waiting for other members. */
   isBusy(): boolean;
-  /** Bytes that one member is sent in a second, at most. */
+  /** Returns the maximum delivery rate for one member. */
   bytesPerSecond(): number;
   /**
-   * Resolves when the member has applied the frames, or holds newer ones; rejects with
-   * RingletError.
+   * Sends frames to a member. Resolves when the member has applied them or holds newer records.
+   * Rejects with a RingletError.
    */
   send(link: number, parts: readonly Uint8Array[]): Promise<unknown>;
-  /** All that there was for a member is delivered. */
+  /** Called when all hints for a member have been delivered. */
   delivered(link: number, hints: number): void;
 }
 
-/** Bytes of a batch, about: what is applied at a time, while clients of that member wait. */
+/** The approximate size of a batch. The member's clients wait while it applies a batch. */
 const BATCH_BYTES = 256 * 1024;
-/**
- * While clients wait for other members, so many times as long as a batch has taken none is sent.
- */
+/** While the node is busy, the pause after a batch is this multiple of the batch's duration. */
 const BUSY_REST = 3;
-/** How far a member may be ahead of its rate before it waits, in ms: timers are no finer. */
+/**
+ * How far delivery may run ahead of the rate limit before it pauses, in ms. Timers are not more
+ * precise than this.
+ */
 const RATE_SLACK_MS = 5;
-/** How long a member that has not taken its hints is left alone, in ms. */
+/** The delay before a failed delivery is retried, in ms. */
 const RETRY_MS = 1000;
 
 export class HintDelivery {
   readonly #parts: HintDeliveryParts;
   readonly #running = new Set<number>();
-  /** When a member may be tried again, in ms of Runtime.monotonic(). */
+  /** The earliest time of the next attempt for each link, in ms of Runtime.monotonic(). */
   readonly #retryAt = new Map<number, number>();
   #stopped = false;
 
@@ -49,7 +50,7 @@ export class HintDelivery {
     this.#parts = parts;
   }
 
-  /** Begins to bring a member its hints, where there are any and it can take them. */
+  /** Starts a delivery if a member has queued hints and can accept them. */
   consider(link: number): void {
     const { runtime, hints, isFree, log } = this.#parts;
     if (this.#stopped || this.#running.has(link) || !hints.isWaiting(link) || !isFree(link)) return;

@@ -1,19 +1,22 @@
-/** The hints of one member, as HintStore keeps them. */
+// The in-memory index of HintStore. The hints for each member (their owner) are grouped by range of
+// the ring, and stored in pages.
+
+/** A page of hints, which is persisted as one value. */
 
 export interface Page {
   readonly number: number;
   readonly writtenAt: number;
   hints: number;
   bytes: number;
-  /** Ms of the oldest stamp. */
+  /** The time in the page's oldest stamp, in ms. */
   oldestMs: number;
-  /** Its bytes while it is filled. */
+  /** The page's buffer while hints are still being added. */
   open: Uint8Array | undefined;
-  /** Whether the Persistence has all of it, or is about to. */
+  /** True if the page's whole content has been passed to the Persistence. */
   isSaved: boolean;
 }
 
-/** The hints of one member for one range of the ring, oldest page first. */
+/** The hints for one member and one range of the ring, oldest page first. */
 export interface Range {
   readonly end: bigint;
   readonly pages: Page[];
@@ -25,11 +28,14 @@ export interface Owner {
   ranges: Map<bigint, Range>;
   hints: number;
   bytes: number;
-  /** It has had to be refused hints for lack of room: it gets none before half of that is free. */
+  /**
+   * True if hints were refused because of a byte limit. No more hints are accepted until half of
+   * the limit is free.
+   */
   isFull: boolean;
 }
 
-/** A member for which nothing is kept yet. */
+/** Returns the entry for a member that has no hints yet. */
 export const newOwner = (name: string): Owner => ({
   name,
   ranges: new Map(),

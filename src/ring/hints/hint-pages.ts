@@ -1,34 +1,42 @@
 /**
- * How hints lie in a Persistence: pages of frames, in the order in which they were written, for
- * each member and each range of the ring.
+ * The storage format of hints. For each member and each range of the ring, a Persistence holds
+ * pages of frames in the order in which they were written.
  *
- *   key     0 u8 AREA.hints   1 the member, UTF-8, ended by 0   then 16 bytes: last position of the range, u64 number of the page
- *   value   0 u32 hints   4 u32 checksum of the key and all else, 0 for none   8 f64 when the first was written, ms since the epoch   16 u64 oldest stamp   24 frames
+ *   key     u8        AREA.hints
+ *           text      the member's name in UTF-8, terminated by 0
+ *           16 bytes  last position of the range
+ *           u64       page number
  *
- * Keys are big-endian, so that they lie in this order; values are little-endian, as frames are.
+ *   value    0  u32  number of hints
+ *            4  u32  checksum of the key and the rest of the value, or 0 for none
+ *            8  f64  time at which the first hint was written, in ms since the Unix epoch
+ *           16  u64  oldest stamp
+ *           24       frames
+ *
+ * Keys are big-endian so that they sort in this order. Values are little-endian, like frames.
  */
 import { crc32 } from "../../base/crc32.ts";
 import { AREA } from "../../store/persistence.ts";
 
-/** What a page says in front of its frames. */
+/** The header that precedes the frames of a page. */
 export interface HintPageHead {
   readonly hints: number;
-  /** When the first of them was written, in ms since the epoch. */
+  /** When the first hint was written, in ms since the Unix epoch. */
   readonly writtenAt: number;
-  /** The oldest of their stamps, or an older one. */
+  /** A lower bound for the stamps of the hints. */
   readonly oldest: bigint;
 }
 
-/** Whose hints they are, of which range, and which of its pages. */
+/** Identifies a page by member, range and page number. */
 export interface HintPageName {
-  /** The member, as placeName() calls it. */
+  /** The member's name, as returned by placeName(). */
   readonly owner: string;
   /** The last position of the range. */
   readonly rangeEnd: bigint;
   readonly page: number;
 }
 
-/** Bytes in front of the frames of a page. */
+/** The size of a page's header. */
 export const HINT_HEAD_BYTES = 24;
 
 const END_BYTES = 16;
@@ -45,7 +53,7 @@ export function encodeHintKey({ owner, rangeEnd, page }: HintPageName): Uint8Arr
   return key;
 }
 
-/** Undefined for a key that is none of a page of hints. */
+/** Decodes the key of a page. Returns undefined for any other key. */
 export function decodeHintKey(key: Uint8Array): HintPageName | undefined {
   const end = key.length - END_BYTES - PAGE_BYTES;
   if (end < 2 || key[0] !== AREA.hints || key[end - 1] !== 0) return undefined;
@@ -57,7 +65,7 @@ export function decodeHintKey(key: Uint8Array): HintPageName | undefined {
   };
 }
 
-/** From where to where the keys of a member's pages lie; without one, of all. */
+/** Returns the key range of a member's pages, or of all pages if `owner` is omitted. */
 export function hintsOf(owner?: string): readonly [from: Uint8Array, to: Uint8Array] {
   if (owner === undefined) return [Uint8Array.of(AREA.hints), Uint8Array.of(AREA.hints + 1)];
   const name = new TextEncoder().encode(owner);
@@ -65,7 +73,7 @@ export function hintsOf(owner?: string): readonly [from: Uint8Array, to: Uint8Ar
   return [from, Uint8Array.of(AREA.hints, ...name, 1)];
 }
 
-/** Writes the head into the first HINT_HEAD_BYTES of a page. */
+/** Writes the header into the first HINT_HEAD_BYTES of a page. */
 export function putHintHead(page: Uint8Array, { hints, writtenAt, oldest }: HintPageHead): void {
   const data = new DataView(page.buffer, page.byteOffset, page.length);
   data.setUint32(0, hints, true);
@@ -73,14 +81,14 @@ export function putHintHead(page: Uint8Array, { hints, writtenAt, oldest }: Hint
   data.setBigUint64(16, oldest, true);
 }
 
-/** Writes the checksum of a page that is kept under a key into its head. */
+/** Computes the checksum of a page and its key, and writes it into the page's header. */
 export function sealHints(key: Uint8Array, page: Uint8Array): void {
   viewOf(page).setUint32(SUM_AT, sumOf(key, page), true);
 }
 
 /**
- * Whether a page is as it was written, and where. A release that knew of no checksums has written
- * none.
+ * Returns true if a page is intact and stored under the right key. Pages from older releases have
+ * no checksum and are accepted.
  */
 export function areSound(key: Uint8Array, page: Uint8Array): boolean {
   if (page.length < HINT_HEAD_BYTES) return false;
@@ -90,7 +98,7 @@ export function areSound(key: Uint8Array, page: Uint8Array): boolean {
 
 const SUM_AT = 4;
 
-/** Never 0. */
+/** Returns the checksum of a page and its key. It is never 0, which means "no checksum". */
 function sumOf(key: Uint8Array, page: Uint8Array): number {
   const head = crc32(page.subarray(0, SUM_AT), crc32(key));
   return crc32(page.subarray(SUM_AT + 4), head) || 1;
@@ -99,7 +107,7 @@ function sumOf(key: Uint8Array, page: Uint8Array): number {
 const viewOf = ({ buffer, byteOffset, length }: Uint8Array): DataView =>
   new DataView(buffer, byteOffset, length);
 
-/** Undefined for what is no page. */
+/** Reads the header of a page. Returns undefined if the header is invalid. */
 export function readHintHead(page: Uint8Array): HintPageHead | undefined {
   if (page.length < HINT_HEAD_BYTES) return undefined;
   const data = new DataView(page.buffer, page.byteOffset, page.length);

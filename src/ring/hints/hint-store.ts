@@ -1,10 +1,11 @@
 /**
- * The hints that a node keeps for other members, in pages of its Persistence, within bounds of
- * bytes and age. What they do not admit, and what a disk does not take, is dropped: its member
- * copies that instead, and whoever asks is told how much it was and why.
+ * Stores the hints for other members in pages of the node's Persistence, subject to size and age
+ * limits. Hints that exceed a limit or cannot be written to disk are dropped and counted by reason.
+ * The member then copies those writes from the replicas instead.
  *
- * A hint lies in memory until its page is full or save() is called. So a process that is killed may
- * lose the last ones: whom it kept them for copies what it has written since it was last there.
+ * A hint stays in memory until its page is full or save() is called, so a killed process may lose
+ * its most recent hints. The members that they were for then copy the writes that this node made
+ * since they were last connected to it.
  */
 import type { Change, Persistence } from "../../store/persistence.ts";
 import { newOwner, type Owner, type Page, type Range } from "./hint-owner.ts";
@@ -21,49 +22,49 @@ import {
 import type { HintDrop, WaitingHints } from "./hints-view.ts";
 
 export interface HintLimits {
-  /** Bytes for one member, and for all. */
+  /** The byte limits for one member and for all members together. */
   readonly memberBytes: number;
   readonly totalBytes: number;
-  /** Age at which the hints for a member are dropped, in ms. */
+  /** The age at which the hints for a member are dropped, in ms. */
   readonly windowMs: number;
 }
 
 export interface HintStoreParts {
   readonly persistence: Persistence;
-  /** Ms since the epoch. */
+  /** Returns the time in ms since the Unix epoch. */
   now(): number;
   limits(): HintLimits;
-  /** Names of the members in keys, by link. */
+  /** The member names used in storage keys, indexed by link. */
   readonly owners: readonly string[];
-  /** A member is not given what has at least this stamp: it must copy that. */
+  /** Reports that a member has missed writes from stamp `oldest` onwards and must copy them. */
   lacks(link: number, oldest: bigint): void;
 }
 
-/** Hints to be delivered together. They stay until delivered() is called. */
+/** Hints that are delivered together. They remain stored until deliver() is called. */
 export interface HintBatch {
   readonly link: number;
   readonly hints: number;
-  /** Whole frames in each. */
+  /** The frames of the batch. Each part consists of whole frames. */
   readonly parts: readonly Uint8Array[];
   readonly bytes: number;
   readonly range: Range;
   readonly pages: readonly Page[];
 }
 
-/** Bytes at which a page is full; one longer hint may be a page by itself. */
+/** The size at which a page is full. A larger hint gets a page of its own. */
 export const HINT_PAGE_BYTES = 64 * 1024;
-/** Bytes that a page takes beside its frames, about. */
+/** The approximate number of bytes that a page needs in addition to its frames. */
 const PAGE_OVERHEAD_BYTES = 128;
-/** First size of a page in memory. */
+/** The initial size of a page's buffer. */
 const FIRST_PAGE_BYTES = 4096;
 
 export class HintStore {
   readonly #parts: HintStoreParts;
   readonly #owners: Owner[];
   #bytes = 0;
-  /** Resolves when all pages that were written so far have been taken or refused. */
+  /** Resolves when all page writes issued so far have succeeded or failed. */
   #written: Promise<unknown> = Promise.resolve();
-  /** Hints that were kept, that members have acknowledged, and that were dropped. */
+  /** Counters of the hints that were stored, acknowledged and dropped. */
   kept = 0;
   delivered = 0;
   readonly dropped: Record<HintDrop, number> = {
@@ -79,7 +80,7 @@ export class HintStore {
     this.#owners = parts.owners.map(newOwner);
   }
 
-  /** There are other members now: what was kept for those that have gone is dropped. */
+  /** Updates the list of members, and drops the hints for members that have left. */
   setOwners(owners: readonly string[]): void {
     for (let link = 0; link < Math.max(owners.length, this.#owners.length); link++) {
       const name = owners[link] ?? "";
@@ -89,12 +90,12 @@ export class HintStore {
     }
   }
 
-  /** Bytes of all hints. */
+  /** The total size of all hints. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Finds what an earlier process has kept, before anything is added. */
+  /** Loads the hints that an earlier process persisted. Call this before adding any hints. */
   async load(): Promise<void> {
     const { persistence } = this.#parts;
     const [first, to] = hintsOf();
@@ -137,8 +138,8 @@ export class HintStore {
   }
 
   /**
-   * Deletes a damaged page. Its member must copy what it said, of which nothing is known; where
-   * even that is damaged whose it was, all must.
+   * Deletes a damaged page. Its stamps are unknown, so its member must copy all writes. If the
+   * page's owner cannot be identified either, every member must.
    */
   async #discard(key: Uint8Array, owner: Owner | undefined): Promise<void> {
     this.dropped.disk++;
@@ -149,8 +150,9 @@ export class HintStore {
   }
 
   /**
-   * Keeps the frame in `length` bytes of `source` from `at` on, which are copied, for a member;
-   * `stampMs`: the time in its stamp. Where there is no room for it, the member is said to lack it.
+   * Stores a copy of the frame at [at, at + length) of `source` as a hint for a member. `stampMs`
+   * is the time in the frame's stamp. If a byte limit is reached, the hint is dropped and reported
+   * through lacks().
    */
   add(
     link: number,
@@ -183,7 +185,7 @@ export class HintStore {
     this.kept++;
   }
 
-  /** Hands what lies in memory alone to the Persistence. */
+  /** Writes all unsaved pages to the Persistence. */
   save(): void {
     for (const [link, owner] of this.#owners.entries()) {
       for (const range of owner.ranges.values()) {
@@ -193,19 +195,19 @@ export class HintStore {
     }
   }
 
-  /** What waits for a member. */
+  /** Returns statistics on the hints queued for a member. */
   waiting(link: number): WaitingHints {
     const { hints, bytes, ranges, isFull } = this.#owners[link]!;
     const oldest = [...ranges.values()].map(({ pages }) => pages[0]?.writtenAt ?? Infinity);
     return { hints, bytes, since: hints === 0 ? undefined : Math.min(...oldest), isFull };
   }
 
-  /** Whether anything waits for a member. */
+  /** Returns true if any hints are queued for a member. */
   isWaiting(link: number): boolean {
     return this.#owners[link]!.hints !== 0;
   }
 
-  /** A stamp that is not above any of what waits for a member; undefined for nothing. */
+  /** Returns a lower bound for the stamps of a member's hints, or undefined if it has none. */
   oldestOf(link: number): bigint | undefined {
     const pages = [...this.#owners[link]!.ranges.values()].flatMap((range) => range.pages);
     if (pages.length === 0) return undefined;
@@ -213,8 +215,8 @@ export class HintStore {
   }
 
   /**
-   * The next hints for a member, of one range, about `bytes`; undefined: there are none. Rejects
-   * with RingletError DISK_FAILED.
+   * Returns the next batch for a member, or undefined if it has no hints. A batch holds about
+   * `bytes` bytes from a single range. Rejects with DISK_FAILED.
    */
   async next(link: number, bytes: number): Promise<HintBatch | undefined> {
     const owner = this.#owners[link]!;
@@ -224,7 +226,7 @@ export class HintStore {
     let taken = 0;
     for (const page of range.pages) {
       if (pages.length !== 0 && taken + page.bytes > bytes) break;
-      // What is added from now on goes into another page.
+      // Close the page, so that new hints go into another page.
       if (page.open !== undefined) this.#save(link, range, page, true);
       pages.push(page);
       taken += page.bytes;
@@ -256,8 +258,8 @@ export class HintStore {
   }
 
   /**
-   * Its member has acknowledged a batch: it is deleted, and nobody waits for that. What a disk has
-   * not deleted when the process ends is delivered again by the next one.
+   * Deletes a batch that its member has acknowledged, without waiting for the disk. If the process
+   * exits before the deletion is persisted, the next process delivers the batch again.
    */
   deliver({ link, range, pages }: HintBatch): void {
     const owner = this.#owners[link]!;
@@ -268,7 +270,7 @@ export class HintStore {
     this.#remove(owner, range, pages);
   }
 
-  /** Drops all hints for a member. With `mustCopy` it is said to lack them. */
+  /** Drops all hints for a member. If `mustCopy` is true, reports them through lacks(). */
   drop(link: number, reason: HintDrop, mustCopy: boolean): void {
     const owner = this.#owners[link]!;
     const oldest = this.oldestOf(link);
@@ -281,7 +283,7 @@ export class HintStore {
     if (mustCopy) this.#parts.lacks(link, oldest);
   }
 
-  /** Drops what has waited for longer than the window; the members that it was for. */
+  /** Drops all hints of the members whose oldest hint has expired, and returns their links. */
   expire(): number[] {
     const earliest = this.#parts.now() - this.#parts.limits().windowMs;
     const expired = this.#owners.flatMap((_, link) =>
@@ -291,7 +293,7 @@ export class HintStore {
     return expired;
   }
 
-  /** Whether a member is refused hints for lack of room. */
+  /** Returns true if hints for a member are being refused because of a byte limit. */
   isFull(link: number): boolean {
     return this.#owners[link]!.isFull;
   }
@@ -319,7 +321,7 @@ export class HintStore {
     return page;
   }
 
-  /** Writes a page; `isWhole`: nothing is added to it any more. */
+  /** Persists a page. If `isWhole` is true, the page is also closed to further hints. */
   #save(link: number, range: Range, page: Page, isWhole: boolean): void {
     const { open, hints, writtenAt, oldestMs } = page;
     const owner = this.#owners[link]!;
@@ -336,7 +338,7 @@ export class HintStore {
     written.catch(() => this.#lose(link, range, [page]));
   }
 
-  /** The disk does not have pages that it should have: their member must copy what they said. */
+  /** Drops pages that the disk has lost or failed to write. Their member must copy those writes. */
   #lose(link: number, range: Range, pages: readonly Page[]): void {
     const lost = pages.filter((page) => range.pages.includes(page));
     this.#remove(this.#owners[link]!, range, lost);
@@ -373,7 +375,7 @@ export class HintStore {
   }
 }
 
-/** Bytes of pages that are read at a time while they are found. */
+/** The number of bytes that load() reads at a time. */
 const LOADED_BYTES = 1024 * 1024;
 
 function rangeOf(owner: Owner, end: bigint): Range {

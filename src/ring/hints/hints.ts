@@ -1,7 +1,8 @@
 /**
- * Hinted handoff: what cannot be sent to a member now is kept here, in the frames that it would
- * have got, and brought to it when it takes requests again. It is deleted when the member has
- * acknowledged it. A hint is never an acknowledgement of its write.
+ * Hinted handoff. A write that cannot be sent to a member is stored as a hint, which consists of
+ * the frames that the member would have received. Hints are delivered when the member accepts
+ * requests again, and deleted when it has acknowledged them. A hint never counts as an
+ * acknowledgement of its write.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -28,19 +29,22 @@ export interface HintsParts {
   readonly placement: Placement;
   readonly peers: Peers;
   readonly persistence: Persistence;
-  /** Whether the records are this node's own, and not those of a server behind it. */
+  /** True if this node stores the records itself, and false in proxy mode. */
   readonly isEmbedded: boolean;
-  /** Whether the link to a member takes any request. */
+  /** Returns true if the link to a member accepts all kinds of requests. */
   takesAll(link: number): boolean;
-  /** A member is not given what has at least this stamp: it must copy that. */
+  /** Reports that a member has missed writes from stamp `oldest` onwards and must copy them. */
   lacks(link: number, oldest: bigint): void;
-  /** Sends a member frames that it is to apply; resolves when it has. */
+  /** Sends frames to a member, and resolves when the member has applied them. */
   send(link: number, frames: Uint8Array): Promise<unknown>;
 }
 
-/** In front of each frame that the kernel keeps: assembly/kernel/ring/links/hints.ts. */
+/**
+ * The size of the header before each frame in the kernel's hint buffer. See
+ * assembly/kernel/ring/links/hints.ts.
+ */
 const KERNEL_HEADER_BYTES = 8;
-/** How often hints that lie in memory alone are written, and looked at for their age, in ms. */
+/** The interval at which unsaved hints are persisted and old hints expire, in ms. */
 const SAVE_MS = 1000;
 
 export class Hints implements HintsView {
@@ -50,7 +54,7 @@ export class Hints implements HintsView {
   readonly #isOn: boolean;
   #saveAt = 0;
   readonly #kept = new Map<number, HintsSince>();
-  /** Members of which it has been said that they are refused hints. */
+  /** The members for which the warning about the hint limit has been logged. */
   readonly #told = new Set<number>();
 
   constructor(parts: HintsParts) {
@@ -84,7 +88,7 @@ export class Hints implements HintsView {
     });
   }
 
-  /** Finds the hints of an earlier process, and begins to keep more. */
+  /** Loads the hints of an earlier process and starts collecting new hints. */
   async start(): Promise<void> {
     if (!this.#isOn) return;
     await this.#hints.load();
@@ -102,26 +106,27 @@ export class Hints implements HintsView {
   }
 
   /**
-   * A session with a member is over, and the kernel's link with it: what is written for the member
-   * from now on is kept.
+   * Called after a member's session and its link in the kernel have closed. From now on, writes for
+   * the member are stored as hints.
    */
   closed({ member, state }: Peer): void {
     const { store, placement } = this.#parts;
     const isNear = member.datacenter === placement.topology.self.datacenter;
-    // Of what goes to another datacenter, each member gets only its part.
+    // Hints are incomplete for members of other datacenters, because each of those members is sent
+    // only part of the writes.
     if (!this.#isOn || !isNear || state === undefined) return;
     this.#kept.set(member.index, { epoch: state.epoch, stamp: store.newestStamp });
   }
 
   /**
-   * Since when a member has lacked nothing of this node but what is kept for it; undefined: it must
-   * copy.
+   * Returns the point since which the hints cover all of this node's writes that a member has
+   * missed. Returns undefined if the member must copy the writes instead.
    */
   hintsSince(link: number): HintsSince | undefined {
     return this.#kept.get(link);
   }
 
-  /** A stamp that is not above any of what waits for a member; undefined for nothing. */
+  /** Returns a lower bound for the stamps of a member's hints, or undefined if it has none. */
   oldestOf(link: number): bigint | undefined {
     return this.#hints.oldestOf(link);
   }
@@ -130,7 +135,7 @@ export class Hints implements HintsView {
     return this.#hints.waiting(link);
   }
 
-  /** Takes what the kernel has kept since the last time. */
+  /** Moves the hints that the kernel has buffered into the hint store. */
   take(): void {
     const { kernel, memory } = this.#parts.store;
     const length = kernel.hintsLength() >>> 0;
@@ -152,14 +157,14 @@ export class Hints implements HintsView {
   }
 
   /**
-   * Keeps a WRITE or BATCH of the host for a member; false: it has a session, and must be told to
-   * copy what the frame is about.
+   * Stores a WRITE or BATCH frame from the host as a hint. Returns false if the frame was not
+   * stored and the caller must tell the member to copy the write.
    */
   keep(link: number, frame: Uint8Array): boolean {
     const { placement, peers } = this.#parts;
     const peer = peers.of(link);
     if (!this.#isOn || peer?.isDynomite === true) return peer?.session === undefined;
-    // It goes inside of a request: one that is as long as a frame may be has no room there.
+    // Hints are delivered inside a request, so the frame must leave space for the request's header.
     if (frame.length > this.#parts.settings.get("maxFrameBytes") - FRAME_BYTES.request)
       return false;
     const first = frame[4] === FRAME.batch ? decodeBatch(frame).writes[0] : frame;
@@ -170,18 +175,18 @@ export class Hints implements HintsView {
     return true;
   }
 
-  /** Members have joined or left: for those that are none any more nothing is kept. */
+  /** Updates the members after a membership change, and drops the hints of those that left. */
   setMembers(): void {
     const { placement } = this.#parts;
     this.#hints.setOwners(ownersIn(placement));
   }
 
-  /** A member has lost its memory: it copies everything. */
+  /** Drops the hints for a member that has lost its data, because it will copy everything. */
   forget(link: number): void {
     this.#hints.drop(link, "forgotten", false);
   }
 
-  /** The work of every tick. */
+  /** Collects, delivers, persists and expires hints. Called on every tick. */
   tick(): void {
     const { runtime, peers, log } = this.#parts;
     this.take();
@@ -218,14 +223,14 @@ export class Hints implements HintsView {
   }
 }
 
-/** Names of the members by their indexes; "" where there is none. */
+/** Returns the member names by index, with "" for unused indexes. */
 function ownersIn({ topology }: Placement): readonly string[] {
   const owners = Array.from({ length: indexesIn(topology) }, () => "");
   for (const member of topology.members) owners[member.index] = placeName(member);
   return owners;
 }
 
-/** The time in the stamp of a WRITE or BATCH, in ms. */
+/** Returns the time in the stamp of a WRITE or BATCH frame, in ms. */
 function stampMs(data: DataView, frame: number): number {
   return data.getUint32(frame + 12, true) * 0x1_0000 + data.getUint16(frame + 10, true);
 }

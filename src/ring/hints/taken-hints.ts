@@ -1,6 +1,6 @@
 /**
- * Applies the hints that another member has kept for this one: rows of WRITE and BATCH frames, by
- * stamp, as the kernel applies copies.
+ * Applies the hints that another member has stored for this node. Hints arrive as a sequence of
+ * WRITE and BATCH frames. As with copied records, the write with the highest stamp wins.
  */
 import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
@@ -12,9 +12,9 @@ const APPLIED = new Uint8Array(0);
 
 export interface TakenHintsParts {
   readonly store: EmbeddedStore;
-  /** Sends a frame that has come from another datacenter on to the other replicas of this one. */
+  /** Forwards a frame from another datacenter to the other replicas in this datacenter. */
   passOn(frame: Uint8Array): void;
-  /** This node may lack what it refused for its stamp. */
+  /** Reports that a write was refused because of its stamp, so this node may be missing it. */
   refused(stamp: bigint): void;
 }
 
@@ -28,10 +28,11 @@ export class TakenHints {
   }
 
   /**
-   * Applies whole frames: afterwards this node holds each record, or a newer one, or has noted that
-   * it refused it for its stamp. Throws RingletError BAD_HINTS for what is no row of frames,
-   * OutOfMemory where there is no room: what comes before is applied then. The answer to who sent
-   * them.
+   * Applies a sequence of whole frames and returns the response for the sender. Afterwards, this
+   * node holds each record or a newer one, or has reported the record through refused().
+   *
+   * Throws BAD_HINTS if the frames are malformed, and OutOfMemory if memory is full. The frames
+   * before the error remain applied.
    */
   apply(frames: Uint8Array): Uint8Array {
     const { writes, spread } = sortOut(frames);
@@ -44,9 +45,9 @@ export class TakenHints {
 }
 
 /**
- * `writes`: the frames with the writes of each BATCH in its place, since the kernel applies no
- * others without a link; what is no row of frames stays as it is. `spread`: those that are to be
- * sent on.
+ * Prepares hint frames for the kernel, which can apply only WRITE frames without a link. In
+ * `writes`, each BATCH is replaced by its writes. Malformed input is returned unchanged. `spread`
+ * lists the frames that must be forwarded to other replicas.
  */
 function sortOut(frames: Uint8Array): {
   readonly writes: Uint8Array;
