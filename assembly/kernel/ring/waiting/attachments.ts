@@ -1,38 +1,53 @@
-// Attachments: what a slot keeps beside its 32 bytes, in blocks, each linking the next. The last
-// link of a chain is 0, or the odd number that the slot held before (slots.ts).
+// Attachments hold the data that does not fit into the 32 bytes of a slot (a pending request). Each
+// attachment is a block (blocks.ts), and a slot's attachments form a linked list. The list ends
+// with 0, or with the odd-numbered mark that the slot held before (marks.ts).
 //
-//   0 u32 next   4 u32 kind   8 u32 bytes of the block   12 u32 length of the body   16–31 by kind   32 body
+//    0  u32  next attachment
+//    4  u32  kind
+//    8  u32  size of the block in bytes
+//   12  u32  length of the body
+//   16       fields that depend on the kind (16 bytes)
+//   32       body
 //
-// A REPLY that stands in the place of bytes of a stream: 16 u32 begin and 20 u32 end of that place,
-// 24 u32 bytes already sent. A REQUEST: 16 u32 next event (events.ts), 20 u32 database, 24 u32
-// ticket. A RECORD: 16 u32 link that it came from. A STALE: 16 u32 links (their numbers modulo 32)
-// that refused that key.
+//   REPLY    16  u32  start of the stream range that the reply replaces (a splice)
+//            20  u32  end of that range
+//            24  u32  bytes already sent
+//   REQUEST  16  u32  next event in the queue (events.ts)
+//            20  u32  database
+//            24  u32  ticket
+//   RECORD   16  u32  link on which the record arrived
+//   STALE    16  u32  bit mask of the links (numbers modulo 32) that refused the key
 
 import { blockFree, blockTake } from "./blocks";
 
-/** The request of the client, as RESP: for the host to run again. */
+/** The client's request in RESP, stored so that the host can retry it. */
 export const ATTACHMENT_REQUEST: u32 = 1;
-/** What to reply instead of what is in the stream. */
+/** A reply that replaces the reply already in the stream. */
 export const ATTACHMENT_REPLY: u32 = 2;
-/** A NEWER frame: the newest record of its key that a replica has answered. */
+/** A NEWER frame with the newest record that any replica has returned for its key. */
 export const ATTACHMENT_RECORD: u32 = 3;
-/** The keys of a command: u32 count, then each: u32 length (bit 31: it was alive), bytes. */
+/**
+ * The keys of a command: a u32 count, then a u32 length and the bytes of each key. Bit 31 of the
+ * length is set if the key existed.
+ */
 export const ATTACHMENT_KEYS: u32 = 4;
-/** u64 stamp, u32 node, u32 alive: what a DEL came upon. */
+/** The record that a DEL replaced: u64 stamp, u32 node, u32 alive. */
 export const ATTACHMENT_PRIOR: u32 = 5;
 /**
- * u32: links (their numbers modulo 32) on which a part of the request failed; u32: those on which
- * one was refused.
+ * Two u32 bit masks of links (numbers modulo 32): the links on which part of the request failed,
+ * and the links on which part of it was refused.
  */
 export const ATTACHMENT_SPOILED: u32 = 6;
-/** A STALE frame: what a replica refused, and for what. */
-export const ATTACHMENT_STALE: u32 = 7;
 /**
- * u32 each: the marks of the keys that a command of several keys has written (slotSetMark() of
- * slot.ts).
+ * A STALE frame, which identifies a write that a replica refused and the reason for the refusal.
  */
+export const ATTACHMENT_STALE: u32 = 7;
+/** The marks of the keys that a multi-key command has written, one u32 each (marks.ts). */
 export const ATTACHMENT_MARKS: u32 = 8;
-/** u32 handle of a slot that follows this one; u32 1: this one was decided well. */
+/**
+ * A slot that waits for this slot's outcome: its u32 handle, then a u32 that is 1 if this slot
+ * succeeded.
+ */
 export const ATTACHMENT_FOLLOWER: u32 = 9;
 
 const NEXT: u32 = 0;
@@ -49,7 +64,7 @@ const DATABASE: u32 = 20;
 const TICKET: u32 = 24;
 const HEADER_BYTES: u32 = 32;
 
-/** Makes an attachment with room for `length` bytes of body; 0 without memory. */
+/** Allocates an attachment with a body of `length` bytes. Returns 0 if out of memory. */
 export function attachmentTake(kind: u32, length: u32): u32 {
   const bytes = HEADER_BYTES + length;
   const attachment = blockTake(bytes);
@@ -65,7 +80,7 @@ export function attachmentFree(attachment: u32): void {
   blockFree(attachment, load<u32>(attachment, BLOCK));
 }
 
-/** Frees a chain; returns the number at its end. */
+/** Frees a list of attachments and returns its terminator (0 or a mark). */
 export function attachmentsFree(first: u32): u32 {
   let at = first;
   while (isAttachment(at)) {
@@ -76,14 +91,14 @@ export function attachmentsFree(first: u32): u32 {
   return at;
 }
 
-/** Whether a link of a chain is an attachment, and not its end. */
+/** Returns true if a list pointer refers to an attachment rather than ending the list. */
 // @ts-ignore: decorator
 @inline
 export function isAttachment(at: u32): bool {
   return at != 0 && (at & 1) == 0;
 }
 
-/** The first attachment of a kind in a chain, 0 for none. */
+/** Returns the first attachment of the given kind in a list, or 0 if there is none. */
 export function attachmentFind(first: u32, kind: u32): u32 {
   let at = first;
   while (isAttachment(at)) {
@@ -118,7 +133,7 @@ export function attachmentBody(attachment: u32): u32 {
 export function attachmentLength(attachment: u32): u32 {
   return load<u32>(attachment, LENGTH);
 }
-/** Makes the body shorter than what was taken for it. */
+/** Sets the length of the body, which must not exceed the allocated length. */
 // @ts-ignore: decorator
 @inline
 export function attachmentSetLength(attachment: u32, length: u32): void {
@@ -134,7 +149,7 @@ export function attachmentLink(attachment: u32): u32 {
 export function attachmentSetLink(attachment: u32, link: u32): void {
   store<u32>(attachment, link, LINK);
 }
-/** Links that refused the key of a STALE frame. */
+/** Returns the bit mask of the links that refused the key of a STALE frame. */
 // @ts-ignore: decorator
 @inline
 export function attachmentLinks(attachment: u32): u32 {
@@ -146,13 +161,13 @@ export function attachmentSetLinks(attachment: u32, links: u32): void {
   store<u32>(attachment, links, LINKS);
 }
 
-/** Where a REQUEST notes the next event. */
+/** Returns the address of the field in which a REQUEST stores the next event. */
 // @ts-ignore: decorator
 @inline
 export function requestEventLink(request: u32): u32 {
   return request + EVENT_LINK;
 }
-/** The database that a REQUEST is for. */
+/** Returns the database of a REQUEST. */
 // @ts-ignore: decorator
 @inline
 export function requestDatabase(request: u32): u32 {
@@ -163,7 +178,7 @@ export function requestDatabase(request: u32): u32 {
 export function requestSetDatabase(request: u32, database: u32): void {
   store<u32>(request, database, DATABASE);
 }
-/** The ticket under which the host runs a REQUEST; 0: it does not. */
+/** Returns the ticket under which the host is retrying a REQUEST, or 0 if it is not retrying it. */
 // @ts-ignore: decorator
 @inline
 export function requestTicket(request: u32): u32 {
@@ -175,7 +190,7 @@ export function requestSetTicket(request: u32, ticket: u32): void {
   store<u32>(request, ticket, TICKET);
 }
 
-/** Has a REPLY stand in the place of [begin, end) of a stream. */
+/** Turns a REPLY into a splice that replaces the range [begin, end) of a stream. */
 export function splicePlace(splice: u32, begin: u32, end: u32): void {
   store<u32>(splice, begin, BEGIN);
   store<u32>(splice, end, END);
@@ -192,7 +207,7 @@ export function spliceEnd(splice: u32): u32 {
   return load<u32>(splice, END);
 }
 
-/** Copies up to `room` bytes of a splice that have not been sent to `out`; how many. */
+/** Copies up to `room` unsent bytes of a splice to `out`, and returns the number copied. */
 export function spliceTake(splice: u32, out: u32, room: u32): u32 {
   const sent = load<u32>(splice, SENT);
   const bytes = min(room, attachmentLength(splice) - sent);
@@ -201,7 +216,7 @@ export function spliceTake(splice: u32, out: u32, room: u32): u32 {
   return bytes;
 }
 
-/** Whether all of a splice has been sent. */
+/** Returns true if the whole splice has been sent. */
 // @ts-ignore: decorator
 @inline
 export function spliceIsSent(splice: u32): bool {

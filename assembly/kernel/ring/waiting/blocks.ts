@@ -1,10 +1,15 @@
-// Blocks: memory for what waits on other nodes: replies in streams, and what slots keep. Three
-// sizes are cut from pages, larger ones are runs of pages. A page whose blocks are all free goes
-// back, but for the last one of its size.
+// The allocator for data that waits for other nodes: reply streams and slot attachments. Blocks of
+// three sizes are cut from pages, and larger blocks are runs of whole pages. A page is freed when
+// all its blocks are free, unless it is the last page with free blocks of its size.
 //
-//   page of blocks   0 u32 first free block (each links the next at offset 0)   4 u32 offset of what was never used
-//                    8 u32 blocks in use   12 u32 next and 16 u32 previous page with free blocks   then blocks, from the
-//                    first multiple of their size on
+// Layout of a page of blocks:
+//
+//    0  u32  first free block (each free block stores the next one at offset 0)
+//    4  u32  offset of the first block that has never been used
+//    8  u32  number of blocks in use
+//   12  u32  next page with free blocks
+//   16  u32  previous page with free blocks
+//            blocks, starting at the offset that equals their size
 
 import { freePages, PAGE_BYTES, takePages } from "../../memory/pages";
 
@@ -18,10 +23,10 @@ const USED: u32 = 8;
 const NEXT: u32 = 12;
 const PREVIOUS: u32 = 16;
 
-/** First page with free blocks of each size. */
+/** The head of the list of pages with free blocks, for each of the three sizes. */
 const partial: usize = memory.data(3 * 4, 4);
 
-/** Bytes of blocks in use, and pages that hold blocks. */
+/** The total size of the blocks in use, and the number of pages that hold blocks. */
 export let blockBytes: u64 = 0;
 export let blockPages: u32 = 0;
 
@@ -49,7 +54,10 @@ function pagesOf(bytes: u32): u32 {
   return (bytes + PAGE_BYTES - 1) >> 16;
 }
 
-/** A block of at least so many bytes, with anything in it; 0 at the ceiling. Moves no records. */
+/**
+ * Allocates an uninitialized block of at least `bytes` bytes. Returns 0 if out of memory. Never
+ * moves records.
+ */
 export function blockTake(bytes: u32): u32 {
   if (bytes > LARGE_BYTES) {
     const pages = pagesOf(bytes);
@@ -85,7 +93,7 @@ export function blockTake(bytes: u32): u32 {
   return block;
 }
 
-/** Gives a block back; `bytes`: as many as were asked for. */
+/** Frees a block. `bytes` must be the size that was passed to blockTake(). */
 export function blockFree(block: u32, bytes: u32): void {
   if (bytes > LARGE_BYTES) {
     const pages = pagesOf(bytes);

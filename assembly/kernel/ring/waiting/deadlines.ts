@@ -1,12 +1,16 @@
-// When the next slot may be due: at its deadline, or when its read has waited long enough for the
-// one replica that it was sent to.
+// Tracks the earliest time at which a slot (a pending request) can become due, so that expire.ts
+// does not scan all slots on every call. A slot is due at its deadline, or when it is a read that
+// has waited too long for the only replica that it was sent to.
 
 import { clock, patience, requestTimeoutMs } from "../limits";
 import { AT_OPENED } from "./slot";
 
-/** Before this nothing is due, by the clock of the ring. */
+/** No slot is due before this time on the ring's clock. */
 let quietUntil: u32 = 0;
-/** The deadline and the patience that `quietUntil` counts with, in 1/64 ms. */
+/**
+ * The request timeout and the single-replica timeout (`patience`) from which `quietUntil` was
+ * computed, in 1/64 ms.
+ */
 let quietTimeout: u32 = 0;
 let quietTimeoutFactor: u32 = 0;
 
@@ -16,7 +20,7 @@ export function deadlinesInit(): void {
   quietTimeoutFactor = 0;
 }
 
-/** A slot is opened for which one replica alone is asked. */
+/** Schedules the timeout check for a new slot whose read was sent to only one replica. */
 export function oneIsAsked(): void {
   dueAt(clock + patience);
 }
@@ -25,7 +29,7 @@ function dueAt(time: u32): void {
   if (<i32>(time - quietUntil) < 0) quietUntil = time;
 }
 
-/** Has a slot expire as one that was opened so many ms ago. */
+/** Backdates a slot so that it expires as if it had been opened `age` ms ago. */
 export function slotBackdate(slot: u32, age: u32): void {
   const timeout = requestTimeoutMs << 6;
   const opened = clock - min(age << 6, timeout);
@@ -34,8 +38,8 @@ export function slotBackdate(slot: u32, age: u32): void {
 }
 
 /**
- * Whether a slot may be due, when they fail at an age of `timeout`, in 1/64 ms. Then dueIn() says
- * when the next one is.
+ * Returns true if a slot may be due, given that slots fail at an age of `timeout` (in 1/64 ms). The
+ * caller must then scan the slots and call dueIn() with the time until the next one is due.
  */
 export function someMayBeDue(timeout: u32): bool {
   const isUnchanged = timeout == quietTimeout && patience == quietTimeoutFactor;
@@ -45,7 +49,7 @@ export function someMayBeDue(timeout: u32): bool {
   return true;
 }
 
-/** Nothing is due for so long, in 1/64 ms, unless a slot is opened. */
+/** Records that no existing slot is due for `time`, in 1/64 ms. */
 export function dueIn(time: u32): void {
   quietUntil = clock + time;
 }

@@ -1,12 +1,14 @@
-// Reads that wait for other nodes, and what the same client writes behind them. A replica answers
-// both in their order; but one that is late may have got the later write from elsewhere, and one
-// that is asked in the place of another has it already. That must not be the reply of the read:
+// Prevents a pending read from returning a write that the same client sent after the read.
 //
-// - The first replica that gets the later write has answered the read before. So where one answer
-//   decides it, of two or more, those of the others do not count that have the write already: the
-//   read notes which of this node's writes are later.
-// - Else the later write waits: it is the host's, which begins it when the replies before it have
-//   left.
+// A replica answers the two commands in order. However, a slow replica may receive the later write
+// from another node first, and a replica that is asked as a fallback already has the write. There
+// are two cases:
+//
+// - The read needs one response and was sent to two or more replicas. The first replica that
+//   receives the later write has already answered the read, so responses that contain the write can
+//   be ignored. The slot records this node's latest stamp to recognize them.
+// - Otherwise, the later write is delayed. It is passed to the host, which starts it after the
+//   earlier replies have been sent.
 
 import { lastStamp, nodeIndex, now } from "../../clock";
 import { database, hashOf } from "../../commands/command";
@@ -21,26 +23,29 @@ import { keyMark, slotHasKey, slotSetMark } from "./marks";
 import { AT_NEXT, INDEX_MASK, KIND_CLIENT, SLOT_SELF, SLOT_WRITE, slotAt, slotExtra, slotHas, slotKind, slotNeed, slotOf } from "./slot";
 
 /**
- * How old a write may be to be later than a read that waits, in ms: the mark of a stamp comes again
- * after twice that.
+ * The maximum age, in ms, of a write that can be considered later than a pending read. Stamp marks
+ * wrap around, so they can only be compared over a limited time.
  */
 const RECENT_MS: u64 = 10_000;
 
 /**
- * Notes what the client's slot reads, which has no attachments yet. `hasSpare`: one of the others
- * decides it, and there are more.
+ * Records what a client's slot reads. The slot must have no attachments yet. `hasSpare` is true if
+ * one remote response decides the read and more than one replica is asked.
  */
 export function slotReads(handle: u32, hash: u32, hasSpare: bool): void {
   slotSetMark(slotOf(handle), hasSpare ? stampMark(lastStamp) : keyMark(database, hash));
   if (!hasSpare) noteRead(hash);
 }
 
-/** Has what the client writes at a key wait for its replies: 64 bits say which keys that may be. */
+/**
+ * Records a pending read of a key, so that the client's writes to that key wait for earlier
+ * replies. The connection stores the keys in a 64-bit filter, which can give false positives.
+ */
 export function noteRead(hash: u32): void {
   store<u64>(client, load<u64>(client, CONNECTION_READS) | ((<u64>1) << hash), CONNECTION_READS);
 }
 
-/** Odd, as the end of a slot's attachments must be. */
+/** Returns the mark of a stamp. A mark is odd because it terminates a slot's attachment list. */
 // @ts-ignore: decorator
 @inline
 function stampMark(stamp: u64): u32 {
@@ -48,12 +53,12 @@ function stampMark(stamp: u64): u32 {
 }
 
 /**
- * Whether a record that a replica answers to a slot was written here after the slot's read, and
- * others can decide that.
+ * Returns true if a record in a response was written by this node after the slot's read, and the
+ * other responses can still decide the read.
  */
 export function isWrittenSince(slot: u32, frame: u32): bool {
   if (frameNode(frame) != nodeIndex || slotKind(slot) != KIND_CLIENT || slotHas(slot, SLOT_WRITE)) return false;
-  // Others have the mark of their key.
+  // All other slots store the mark of their key, not of a stamp.
   if (!slotHas(slot, SLOT_SELF) || slotNeed(slot) != 1) return false;
   let mark = slotExtra(slot);
   while (isAttachment(mark)) mark = attachmentNext(mark);
@@ -63,8 +68,8 @@ export function isWrittenSince(slot: u32, frame: u32): bool {
 }
 
 /**
- * Whether a read of a key waits that the client's command writes: argv[1] or, where it takes
- * `several`, all that follow.
+ * Returns true if the client's command writes a key for which the client has a pending read. The
+ * key is argv[1]. If `several` is true, all of the command's keys are checked.
  */
 // @ts-ignore: decorator
 @inline

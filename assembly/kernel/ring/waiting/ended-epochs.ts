@@ -1,5 +1,6 @@
-// A replica that has lost its memory since it acknowledged: it may have copied from the others what
-// they held before they got the write, so that its acknowledgement says nothing any more.
+// Revokes the acknowledgements of a replica that has lost its data. The replica may have copied its
+// data back from the other replicas before they received a write, so its earlier acknowledgement of
+// that write no longer counts.
 
 import { clock } from "../limits";
 import { linkPending, linkWaiting } from "../links/links";
@@ -7,14 +8,18 @@ import { AT_GOT, AT_OPENED, capacity, openSlotOf, PART, slotAt, slotGot, slotSta
 import { slotCheck } from "./slots";
 import { noteLost } from "./lost-answers";
 
-/** In the byte of acknowledgements, within slotsDoubt(): the link has not acknowledged. */
+/**
+ * A temporary flag that slotsDoubt() sets in a slot's acknowledgement count if the link has not yet
+ * acknowledged the slot.
+ */
 const SPARED: u8 = 0x80;
 
 /**
- * The member of a link has lost its memory: of every slot that was opened at least `age` ms ago one
- * acknowledgement counts no more, unless it waits for this very link. Which links a slot has heard
- * is not kept: one that waits for others for so long may lose what another has acknowledged, and
- * fail for that with an unknown outcome.
+ * Handles the loss of data on the member at `link`. Subtracts one acknowledgement from every slot
+ * that is at least `age` ms old, unless the slot is still waiting for that link.
+ *
+ * Slots do not record which links have acknowledged. An old slot may therefore lose another
+ * member's acknowledgement, and fail with an unknown outcome as a result.
  */
 export function slotsDoubt(link: u32, age: u32): void {
   const pending = linkPending(link);
@@ -34,7 +39,7 @@ export function slotsDoubt(link: u32, age: u32): void {
       noteLost(slot);
     }
   }
-  // Slots may move, and others may be decided with one.
+  // Check the slots in a separate pass, because deciding a slot can move slots and decide others.
   for (let index: u32 = 0; index < capacity; index++) {
     const slot = slotAt(index);
     if (slotState(slot) == STATE_OPEN && isOlder(slot, age)) slotCheck(slot);

@@ -1,12 +1,22 @@
-// Events for the host: slots of its own that are decided, and requests of clients that it must run
-// again. They wait in a queue that runs through the slots themselves.
+// The queue of events for the host. An event reports either that one of the host's own slots is
+// decided, or that the host must retry a client's request. The queue is a linked list of the slots.
 //
-//   event   u32 words: 0 kind   1 handle of the slot   2 tag; of a retry: database   3 acknowledgements got   4 needed
-//           5 connection   6 address and 7 length of the request (RESP)   8 1: a replica answered STALE   9 ticket of a retry
-//           10 1: the slot has failed, and a quorum may hold what it has sent all the same
+// An event consists of u32 words:
 //
-// The host may answer a retry when the slot is long gone, and another one has its handle: each has
-// a ticket, too, that comes again after 2^32 others.
+//    0  kind
+//    1  handle of the slot
+//    2  tag, or the database for a retry
+//    3  acknowledgements received
+//    4  acknowledgements needed
+//    5  connection
+//    6  address of the request (RESP)
+//    7  length of the request
+//    8  1 if a replica answered STALE
+//    9  ticket of a retry
+//   10  1 if the slot failed, but a quorum may still hold the write
+//
+// The host may finish a retry long after the slot was freed and its handle reused. Each retry
+// therefore also has a ticket, a sequence number that repeats only after 2^32 retries.
 
 import {
   ATTACHMENT_REQUEST,
@@ -41,18 +51,21 @@ import {
 } from "./slot";
 import { slotMayBeHeld } from "./lost-answers";
 
-/** A slot of the host has the acknowledgements that it needs; or will not get them. */
+/** A host slot has enough acknowledgements (EVENT_DECIDED) or cannot get them (EVENT_FAILED). */
 export const EVENT_DECIDED: u32 = 1;
 export const EVENT_FAILED: u32 = 2;
-/** The host must run the client's request again, and answer by slotFulfil(). */
+/** The host must retry the client's request and pass the reply to slotFulfil(). */
 export const EVENT_RETRY: u32 = 3;
 
 const event: usize = memory.data(11 * 4, 8);
 
-/** First and last slot in the queue, and what each links: number of the slot + 1, 0 for none. */
+/**
+ * The first and last slot in the queue. Like the links between queued slots, they hold the slot
+ * number plus 1, or 0 for none.
+ */
 let first: u32 = 0;
 let last: u32 = 0;
-/** The ticket of the last retry. */
+/** The ticket of the most recent retry. */
 let ticket: u32 = 0;
 
 export function eventsInit(): void {
@@ -61,7 +74,7 @@ export function eventsInit(): void {
   ticket = 0;
 }
 
-/** Puts a slot at the end of the queue. */
+/** Appends a slot to the queue, unless it is already queued. */
 export function queueEvent(slot: u32): void {
   if (slotHas(slot, SLOT_QUEUED)) return;
   slotSet(slot, SLOT_QUEUED);
@@ -72,7 +85,10 @@ export function queueEvent(slot: u32): void {
   last = number;
 }
 
-/** The next event for the host: its address, 0 when there is none. Valid until the next call. */
+/**
+ * Returns the address of the next event, or 0 if there is none. The event is valid until the next
+ * call.
+ */
 export function nextEvent(): u32 {
   while (first != 0) {
     const slot = slotAt(first - 1);

@@ -1,5 +1,5 @@
-// Slots whose time is over: they fail, and reads that wait for one replica alone go to the host,
-// which asks others.
+// Handles timeouts of slots (pending requests). An expired slot fails. A read that is waiting for a
+// single slow replica is passed to the host, which asks other replicas.
 
 import { incrementCounter, SLOTS_EXPIRED } from "../counters";
 import { clock, patience, requestTimeoutMs } from "../limits";
@@ -19,13 +19,14 @@ import {
 import { slotFail, slotFailClient, slotRetry } from "./slots";
 
 /**
- * Fails every slot that is too old, and hands reads to the host whose one replica keeps them
- * waiting; how many.
+ * Fails all expired slots, and passes reads whose only replica is slow to the host. Returns the
+ * number of slots affected.
  */
 export function expireSlots(): u32 {
   const timeout = requestTimeoutMs << 6;
   if (capacity == freeCount) {
-    // It must not stay behind the clock: half of its range later it would seem to be ahead.
+    // Keep the due time current. The clock wraps around, so after half of its range an old time
+    // would appear to be in the future.
     dueIn(0);
     return 0;
   }

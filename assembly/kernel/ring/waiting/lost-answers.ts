@@ -1,5 +1,5 @@
-// Answers of a slot that do not count, and what they leave open: who may hold what was sent all the
-// same.
+// Tracks the responses that do not count as acknowledgements for a slot (a pending request), and
+// determines how many replicas may nevertheless hold the write.
 
 import { ATTACHMENT_SPOILED, attachmentBody, attachmentFind, attachmentTake } from "./attachments";
 import {
@@ -15,46 +15,43 @@ import {
   slotNeed,
 } from "./slot";
 
-// Links in the body of ATTACHMENT_SPOILED.
+// Offsets of the two link masks in the body of ATTACHMENT_SPOILED.
 const FAILED: u32 = 0;
 const REFUSED: u32 = 4;
 
 /**
- * Notes that a replica may hold what it has not acknowledged: nobody knows, or it has lost its
- * memory and holds it for certain.
+ * Records that a replica may hold a write without a valid acknowledgement. Either the outcome is
+ * unknown, or the replica stored the write but has lost its earlier data.
  */
 export function noteLost(slot: u32): void {
   const open = <u32>load<u8>(slot, AT_OPEN);
   if (open >> LOST_SHIFT < MOST_LOST) store<u8>(slot, <u8>(open + (1 << LOST_SHIFT)), AT_OPEN);
 }
 
-/** Answers that may still come. */
+/** Returns the number of responses that are still outstanding. */
 // @ts-ignore: decorator
 @inline
 export function slotOpenAnswers(slot: u32): u32 {
   return <u32>load<u8>(slot, AT_OPEN) & OPEN_MASK;
 }
 
-/**
- * Whether so many replicas may hold, or come to hold, what a slot has sent, that a quorum of them
- * may.
- */
+/** Returns true if a quorum of replicas may hold the slot's write, now or in the future. */
 export function slotMayBeHeld(slot: u32): bool {
   const open = <u32>load<u8>(slot, AT_OPEN);
   return slotGot(slot) + (open & OPEN_MASK) + (open >> LOST_SHIFT) >= slotNeed(slot);
 }
 
 /**
- * Notes that a request, or a part of one, was refused on a link; false without memory: the slot
- * must fail.
+ * Records that a request, or part of it, was refused on a link. Returns false if out of memory, in
+ * which case the caller must fail the slot.
  */
 export function slotRefused(slot: u32, link: u32): bool {
   return !slotHas(slot, SLOT_MULTI) || spoil(slot, link, REFUSED);
 }
 
 /**
- * Notes that a part of a request failed on a link: what comes last there does not count either.
- * False as slotRefused().
+ * Records that part of a request failed on a link, so that the link's final response does not count
+ * either. Returns false if out of memory, in which case the caller must fail the slot.
  */
 export function notePartFailed(slot: u32, link: u32): bool {
   return spoil(slot, link, FAILED);
@@ -68,8 +65,8 @@ function spoil(slot: u32, link: u32, kind: u32): bool {
 }
 
 /**
- * Links on which a part of a request was refused and nothing failed, but for `refusers`: they hold
- * what those refused.
+ * Counts the links that hold the key that the links in the mask `refusers` refused. These are the
+ * other links on which some part of the request was refused and no part failed.
  */
 export function slotHolders(slot: u32, refusers: u32): u32 {
   const spoiled = attachmentFind(slotExtra(slot), ATTACHMENT_SPOILED);
@@ -79,8 +76,8 @@ export function slotHolders(slot: u32, refusers: u32): u32 {
 }
 
 /**
- * Links that may hold a part of a request though they have not said so: they were lost with their
- * answers, or failed another part.
+ * Counts the links that may hold part of a request without having acknowledged it, because their
+ * responses were lost or because another part failed.
  */
 export function slotLost(slot: u32): u32 {
   const spoiled = attachmentFind(slotExtra(slot), ATTACHMENT_SPOILED);
@@ -88,12 +85,15 @@ export function slotLost(slot: u32): u32 {
   return (<u32>load<u8>(slot, AT_OPEN) >> LOST_SHIFT) + failed;
 }
 
-/** Whether a slot cannot get what it needs if one more of the open answers does not count. */
+/** Returns true if the slot needs every outstanding response in order to succeed. */
 export function slotIsLost(slot: u32): bool {
   return slotGot(slot) + slotOpenAnswers(slot) <= slotNeed(slot);
 }
 
-/** The links of a slot that do not count, see ATTACHMENT_SPOILED; 0 without memory. */
+/**
+ * Returns the body of the slot's ATTACHMENT_SPOILED, and creates the attachment if necessary.
+ * Returns 0 if out of memory.
+ */
 function spoiledOf(slot: u32): u32 {
   let spoiled = attachmentFind(slotExtra(slot), ATTACHMENT_SPOILED);
   if (spoiled == 0) {

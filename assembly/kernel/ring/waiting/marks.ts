@@ -1,6 +1,6 @@
-// Marks: what tells the keys of a connection's commands apart. A slot keeps that of its one key in
-// the place of its last attachment, and those of several that it writes in an attachment; of
-// several that it reads, it has the keys.
+// Marks are 32-bit fingerprints that identify the keys of a connection's pending commands. A slot
+// for a single key stores the mark as the terminator of its attachment list. A multi-key write
+// stores its marks in an attachment, and a multi-key read stores the keys themselves.
 
 import { database } from "../../commands/command";
 import { keyHash } from "../../records/key-hash";
@@ -17,35 +17,35 @@ import {
 } from "./attachments";
 import { AT_EXTRA, slotExtra } from "./slot";
 
-/** The mark of a key by its hash: never 0, nor even. */
+/** Returns the mark for a key's hash. A mark is always odd, and therefore never 0. */
 // @ts-ignore: decorator
 @inline
 export function keyMark(database: u32, hash: u32): u32 {
   return (hash + database * 0x9e3779b1) | 1;
 }
 
-/** Notes the mark of the one key of a slot that has no attachments. */
+/** Stores the mark of a single-key slot. The slot must have no attachments. */
 // @ts-ignore: decorator
 @inline
 export function slotSetMark(slot: u32, mark: u32): void {
   store<u32>(slot, mark, AT_EXTRA);
 }
 
-/** An attachment with room for so many marks, none in it yet; 0 without memory. */
+/** Allocates an empty attachment with space for `count` marks. Returns 0 if out of memory. */
 export function marksOf(count: u32): u32 {
   const marks = attachmentTake(ATTACHMENT_MARKS, count << 2);
   if (marks != 0) attachmentSetLength(marks, 0);
   return marks;
 }
 
-/** Adds the mark of a key that was written. */
+/** Appends the mark of a written key to an attachment from marksOf(). */
 export function putMark(marks: u32, mark: u32): void {
   const length = attachmentLength(marks);
   store<u32>(attachmentBody(marks) + length, mark);
   attachmentSetLength(marks, length + 4);
 }
 
-/** Whether a slot has the key of a mark. */
+/** Returns true if one of the slot's keys has the given mark. */
 export function slotHasKey(slot: u32, mark: u32): bool {
   let at = slotExtra(slot);
   while (isAttachment(at)) {
@@ -63,7 +63,7 @@ function hasMark(marks: u32, mark: u32): bool {
   return false;
 }
 
-/** `keys`: as ATTACHMENT_KEYS has them. */
+/** Returns true if one of `keys`, the body of an ATTACHMENT_KEYS, has the given mark. */
 function readsKey(keys: u32, mark: u32): bool {
   let key = keys + 4;
   for (let left = load<u32>(keys); left != 0; left--) {

@@ -1,5 +1,5 @@
-// Releasing what is decided: the slots of a connection in the order of its commands, with the
-// replies that lie in its stream.
+// Releases a connection's decided slots (pending requests) in command order, which allows their
+// replies in the connection's stream to be sent.
 
 import {
   CONNECTION_END,
@@ -43,7 +43,10 @@ import {
   takeReady,
 } from "./streams";
 
-/** The histogram of a client's slot: of its level, by what it needs, and of reads or writes. */
+/**
+ * Returns the latency histogram for a client's slot. It depends on whether the command writes, and
+ * on the consistency level, which is derived from the number of acknowledgements needed.
+ */
 // @ts-ignore: decorator
 @inline
 function latencyKind(slot: u32): u32 {
@@ -54,11 +57,12 @@ function latencyKind(slot: u32): u32 {
   return (level << 1) | (word & SLOT_WRITE ? 1 : 0);
 }
 
-/** Releases what is decided of a connection, up to its first slot that is not. */
+/** Releases a connection's slots up to the first undecided slot. */
 function advance(connection: u32): void {
   let handle = load<u32>(connection, CONNECTION_FIRST_SLOT);
   let released = load<u32>(connection, CONNECTION_END);
-  // Requests of one kind that were opened together have waited for the same time.
+  // Consecutive requests of the same kind that were opened together have the same latency, so they
+  // are recorded as one run.
   let run: u32 = 0;
   let opened: u32 = 0;
   let kind: u32 = 0;
@@ -98,8 +102,8 @@ function advance(connection: u32): void {
 }
 
 /**
- * Appends reply bytes of the host to a connection's stream; false, with nothing appended, when
- * there is no memory.
+ * Appends reply bytes from the host to a connection's stream. Returns false and appends nothing if
+ * out of memory.
  */
 export function streamAppend(connection: u32, bytes: u32, length: u32): bool {
   if (!streamPut(connection, bytes, length)) return false;
@@ -108,8 +112,8 @@ export function streamAppend(connection: u32, bytes: u32, length: u32): bool {
 }
 
 /**
- * The next connection that has replies to send, 0 when there is none. Call it when the turn's
- * outboxes have been flushed, after turnFlushed().
+ * Returns the next connection that has replies to send, or 0 if there is none. Call this after the
+ * turn's outboxes have been flushed and turnFlushed() has been called.
  */
 export function nextReady(): u32 {
   while (true) {
@@ -121,7 +125,7 @@ export function nextReady(): u32 {
   }
 }
 
-/** The client of a connection leaves: nobody waits for its slots any more. */
+/** Frees all slots of a connection whose client is disconnecting. */
 export function slotsLeave(connection: u32): void {
   let handle = load<u32>(connection, CONNECTION_FIRST_SLOT);
   while (handle != NO_SLOT) {
@@ -133,7 +137,7 @@ export function slotsLeave(connection: u32): void {
   store<u32>(connection, NO_SLOT, CONNECTION_LAST_SLOT);
 }
 
-/** Forgets a connection; what waits for it has nobody to go to any more. */
+/** Closes a connection and discards its pending slots and replies. */
 export function connectionClose(connection: u32): void {
   slotsLeave(connection);
   streamClose(connection);

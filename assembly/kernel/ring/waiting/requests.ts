@@ -1,5 +1,5 @@
-// What a slot keeps of its request: all of it, for the host to run it again; or its keys, for its
-// reply to be made again.
+// Copies a client's request into an attachment of its slot: either the whole request, so that the
+// host can retry it, or only the keys, so that the reply can be rebuilt.
 
 import { argument, argumentLength, database } from "../../commands/command";
 import { writeInteger } from "../../number";
@@ -13,11 +13,11 @@ import {
   requestSetTicket,
 } from "./attachments";
 
-/** Most bytes around one argument of a RESP request. */
+/** The maximum number of framing bytes for one argument of a RESP request. */
 const ARGUMENT_OVERHEAD: u32 = 16;
 const KEY_ALIVE: u32 = 1 << 31;
 
-/** A request as RESP, in an attachment; 0 without memory. */
+/** Encodes a request as RESP in a new attachment. Returns 0 if out of memory. */
 export function requestOf(argv: u32, argc: u32): u32 {
   let bytes = ARGUMENT_OVERHEAD;
   for (let i: u32 = 0; i < argc; i++) bytes += argumentLength(argv, i) + ARGUMENT_OVERHEAD;
@@ -45,7 +45,10 @@ function header(at: u32, byte: u32, length: u32): u32 {
   return end + 2;
 }
 
-/** The keys argv[1…] in an attachment, none of them alive; 0 without memory. */
+/**
+ * Copies the keys from argv[1] onwards into a new attachment, with KEY_ALIVE cleared. Returns 0 if
+ * out of memory.
+ */
 export function keysOf(argv: u32, argc: u32): u32 {
   let bytes: u32 = 4;
   for (let i: u32 = 1; i < argc; i++) bytes += 4 + argumentLength(argv, i);
@@ -64,8 +67,8 @@ export function keysOf(argv: u32, argc: u32): u32 {
 }
 
 /**
- * Notes at a key of keysOf() that it is alive, if it is; returns the next key. The first is at the
- * attachment's body + 4.
+ * Sets KEY_ALIVE on a key in an attachment from keysOf() if `alive` is true, and returns the
+ * address of the next key. The first key is at offset 4 of the attachment's body.
  */
 export function keyIsAlive(key: u32, alive: bool): u32 {
   const length = load<u32>(key);

@@ -1,8 +1,10 @@
-// Slots: requests that wait for answers of other nodes. A slot counts the acknowledgements that are
-// still missing; when it has them, or cannot get them any more, it is decided. The slots of a
-// connection are released in the order of its commands, and with them their replies, which lie in
-// the connection's stream already. A slot is gone with its release: answers that come later find
-// another generation under its number, and are ignored.
+// Opens slots, counts their responses and decides their outcome. A slot is a request that is
+// waiting for responses from other nodes. It is decided when it has enough acknowledgements, or can
+// no longer get them.
+//
+// A connection's slots are released in command order, together with their replies, which are
+// already in the connection's stream. Releasing a slot frees it. A late response finds a different
+// generation under the slot's number and is ignored.
 
 import { CONNECTION_FIRST_SLOT, CONNECTION_LAST_SLOT } from "../../connection";
 import { repairEmpty } from "../replica/answers";
@@ -94,9 +96,10 @@ function take(word: u32, need: u32): u32 {
 }
 
 /**
- * Opens a slot for the command of a client whose reply is to lie at [begin, end) of its stream;
- * `need` acknowledgements of other nodes decide it. `replicas`, `command`: for its error and its
- * reply; `flags`: SLOT_. NO_SLOT when too many are open.
+ * Opens a slot for a client's command, whose reply occupies [begin, end) of the connection's
+ * stream. The slot succeeds after `need` acknowledgements from other nodes. `replicas` and
+ * `command` are used to build its error or reply, and `flags` are SLOT_ flags. Returns NO_SLOT if
+ * too many slots are open.
  */
 // @ts-ignore: decorator
 @inline
@@ -125,8 +128,8 @@ export function slotOpenFor(
 }
 
 /**
- * Whether a slot can be opened for a client. Those of the host and children may be more than the
- * bound.
+ * Returns true if a slot can be opened for a client. Host slots and child slots may exceed the
+ * limit.
  */
 // @ts-ignore: decorator
 @inline
@@ -134,23 +137,23 @@ export function slotsHaveRoom(): bool {
   return capacity - freeCount < maxPending && (freeCount > RESERVE || makeSlotRoom());
 }
 
-/** Notes how many links were asked for a slot. */
+/** Records the number of links on which the slot's request was sent. */
 // @ts-ignore: decorator
 @inline
 export function slotExpects(handle: u32, links: u32): void {
   store<u8>(slotAt(handle & INDEX_MASK), <u8>links, AT_OPEN);
 }
 
-/** One more link was asked for a slot. */
+/** Records that the slot's request was sent on one more link. */
 export function slotAsked(handle: u32): void {
   const slot = slotOf(handle);
   if (slot != 0) store<u8>(slot, load<u8>(slot, AT_OPEN) + 1, AT_OPEN);
 }
 
 /**
- * Opens a slot of the host's own: `tag` comes back with its decision; `need` acknowledgements
- * decide it. `age`: how long, in ms, its request has been waiting already; `holds`: SLOT_HOLDS.
- * NO_SLOT: too many.
+ * Opens a slot for a request of the host. The slot succeeds after `need` acknowledgements, and
+ * `tag` is returned in its event. `age` is the time that the request has already waited, in ms.
+ * `holds` sets SLOT_HOLDS. Returns NO_SLOT if too many slots are open.
  */
 export function slotOpen(tag: u32, need: u32, age: u32, holds: bool): u32 {
   const handle = take(STATE_OPEN | KIND_HOST | SLOT_UNSEALED | (holds ? SLOT_HOLDS : 0), need);
@@ -164,7 +167,8 @@ export function slotOpen(tag: u32, need: u32, age: u32, holds: bool): u32 {
 }
 
 /**
- * All requests of a slot of the host, or of a child, are out: it fails when they cannot decide it.
+ * Records that all requests of a host slot or child slot have been sent. From now on, the slot
+ * fails if the outstanding responses are not enough.
  */
 export function slotSeal(handle: u32): void {
   const slot = openSlotOf(handle);
@@ -174,8 +178,8 @@ export function slotSeal(handle: u32): void {
 }
 
 /**
- * Opens a child of a slot that is open: it is decided when the child is. Slots may move. NO_SLOT
- * when too many are open.
+ * Opens a child of an open slot. The parent is not decided until the child is. This call can move
+ * slots in memory. Returns NO_SLOT if too many slots are open.
  */
 export function slotOpenChild(parent: u32, need: u32): u32 {
   const handle = take(STATE_OPEN | KIND_CHILD | SLOT_WRITE | SLOT_UNSEALED, need);
@@ -189,8 +193,8 @@ export function slotOpenChild(parent: u32, need: u32): u32 {
 }
 
 /**
- * Opens a child without requests, for more children than its parent can count: what would be the
- * parent's is its.
+ * Opens a child that sends no requests and only holds further children on behalf of its parent.
+ * This is needed when a slot has more children than it can count.
  */
 export function slotOpenCarrier(parent: u32): u32 {
   const handle = slotOpenChild(parent, 0);
@@ -198,12 +202,12 @@ export function slotOpenCarrier(parent: u32): u32 {
   return handle;
 }
 
-// ---- Answers
-// --------------------------------------------------------------------------------------------------------
+// ---- Responses ----
 
 /**
- * Takes acknowledgements of a link: of the `count` handles in its FIFO from `head` on, as many as
- * need no closer look. Returns how many; the next one is for slotAcked().
+ * The fast path for acknowledgements on a link. Processes up to `count` handles in the link's FIFO,
+ * starting at `head`, and stops at the first one that needs slotAcked(). Returns the number
+ * processed.
  */
 export function slotsAcked(fifo: u32, mask: u32, head: u32, count: u32): u32 {
   for (let i: u32 = 0; i < count; i++) {
@@ -214,15 +218,15 @@ export function slotsAcked(fifo: u32, mask: u32, head: u32, count: u32): u32 {
     const expected = ((handle >> GENERATION_SHIFT) & GENERATION_MASK) | STATE_OPEN;
     const differs = (load<u32>(slot, AT_WORD) ^ expected) & PLAIN_MASK;
     if (differs != 0) {
-      // Decided long ago, or gone.
+      // Skip slots that are already decided or freed.
       if (differs & ~SLOT_CAREFUL) continue;
       return i;
     }
-    // One more got, one less open.
+    // Add one acknowledgement and subtract one outstanding response in a single update.
     const counts = load<u32>(slot, AT_NEED) - (1 << 16) + (1 << 8);
     store<u32>(slot, counts, AT_NEED);
     if (((counts >> 8) & 0xff) != (counts & 0xff)) continue;
-    // Nothing but its state changes where nobody had anything to add.
+    // A sealed client slot without attachments or children only needs its state changed.
     const isPlain = !isAttachment(load<u32>(slot, AT_EXTRA)) && counts >> 24 == 0 && (load<u32>(slot, AT_WORD) & (KIND_BITS | SLOT_UNSEALED)) == 0;
     if (isPlain) slotDecided(slot);
     else slotCheck(slot);
@@ -230,10 +234,10 @@ export function slotsAcked(fifo: u32, mask: u32, head: u32, count: u32): u32 {
   return count;
 }
 
-/** A request was acknowledged over a link. */
+/** Handles the acknowledgement of a request on a link. */
 export function slotAcked(handle: u32, link: u32): void {
   const slot = openSlotOf(handle);
-  // A part says nothing: what comes last on its link counts.
+  // Ignore acknowledgements of parts. Only the request's last frame on a link counts.
   if (slot == 0 || (handle & PART) != 0) return;
   const isRead = !slotHas(slot, SLOT_WRITE | SLOT_SELF) && slotKind(slot) == KIND_CLIENT;
   if (isRead) {
@@ -244,8 +248,8 @@ export function slotAcked(handle: u32, link: u32): void {
 }
 
 /**
- * Notes the answer of a link, the last one for this slot; `acknowledged`: whether it counts.
- * Decides the slot where it can.
+ * Records a link's final response to a slot, and decides the slot if possible. `acknowledged` is
+ * true if the response counts as an acknowledgement.
  */
 export function slotAnswered(slot: u32, link: u32, acknowledged: bool): void {
   store<u8>(slot, load<u8>(slot, AT_OPEN) - 1, AT_OPEN);
@@ -253,7 +257,7 @@ export function slotAnswered(slot: u32, link: u32, acknowledged: bool): void {
   slotCheck(slot);
 }
 
-/** A request failed on a link; `code`: FAIL_ of frames.ts. */
+/** Handles the failure of a request on a link. `code` is a FAIL_ constant from frames.ts. */
 export function slotFailed(handle: u32, link: u32, code: u32): void {
   const slot = openSlotOf(handle);
   if (slot == 0) return;
@@ -265,17 +269,16 @@ export function slotFailed(handle: u32, link: u32, code: u32): void {
   if (!notePartFailed(slot, link)) slotFail(slot);
 }
 
-// ---- Decisions
-// ------------------------------------------------------------------------------------------------------
+// ---- Decisions ----
 
-/** Decides an open slot that has what it needs, or can no longer get it. */
+/** Decides an open slot if it has enough acknowledgements or can no longer get them. */
 export function slotCheck(slot: u32): void {
   const word = load<u32>(slot, AT_WORD);
   const need = slotNeed(slot);
   const got = slotGot(slot);
   const kind = word & KIND_BITS;
   if ((word & STATE_BITS) != STATE_OPEN || word & SLOT_UNSEALED) return;
-  // What was sent again is decided by its children.
+  // If a write was resent, its children determine the outcome.
   if (!(word & SLOT_STALE) || kind == KIND_HOST) {
     if (got + slotOpenAnswers(slot) < need) {
       if (attachmentFind(slotExtra(slot), ATTACHMENT_STALE) != 0) slotSendAgain(slot);
@@ -285,7 +288,7 @@ export function slotCheck(slot: u32): void {
     if (got < need) return;
   }
   if (kind == KIND_CLIENT) {
-    // What stands in the place of the children of a read from elsewhere are links.
+    // Wait for the children. A remote read has none, and uses this field for a mask of links.
     if ((word & (SLOT_WRITE | SLOT_SELF)) != 0 && load<u8>(slot, AT_CHILDREN) != 0) return;
     decideReply(slot);
     slotDecided(slot);
@@ -303,13 +306,16 @@ export function slotCheck(slot: u32): void {
   if (parent != 0) slotChildDone(parent);
 }
 
-/** A child of an open slot, or what it follows, was decided well. */
+/** Handles the success of a child of an open slot, or of a later write that the slot follows. */
 export function slotChildDone(slot: u32): void {
   store<u8>(slot, load<u8>(slot, AT_CHILDREN) - 1, AT_CHILDREN);
   slotCheck(slot);
 }
 
-/** Fails an open slot: it will not get what it needs. */
+/**
+ * Fails an open slot that cannot get enough acknowledgements. A read that was sent to only one
+ * replica is retried by the host instead.
+ */
 export function slotFail(slot: u32): void {
   const kind = slotKind(slot);
   if (kind == KIND_CLIENT) {
@@ -331,10 +337,7 @@ export function slotFail(slot: u32): void {
   if (parent != 0) slotFail(parent);
 }
 
-/**
- * Fails a client's slot that is open, or that the host runs again: its client is answered the
- * error.
- */
+/** Fails a client's slot that is open or being retried, and replaces its reply with the error. */
 export function slotFailClient(slot: u32): void {
   incrementCounter(SLOTS_FAILED, 1);
   failReply(slot);
@@ -343,7 +346,7 @@ export function slotFailClient(slot: u32): void {
   tellFollowers(slot, false);
 }
 
-/** Hands the request of a slot to the host, which runs it again. */
+/** Passes a slot's request to the host for a retry. */
 export function slotRetry(slot: u32): void {
   incrementCounter(REQUESTS_RETRIED, 1);
   slotSetState(slot, STATE_RETRY);
@@ -351,9 +354,9 @@ export function slotRetry(slot: u32): void {
 }
 
 /**
- * Answers a slot that was handed to the host by an event, under its ticket: `bytes` are the reply,
- * with length 0 the first one stands. The host's reply is dropped when the client is gone, or the
- * slot's time was over.
+ * Completes the retry with the given ticket. `bytes` is the new reply. If `length` is 0, the
+ * original reply is used. The call has no effect if the client has disconnected or the slot has
+ * expired.
  */
 export function slotFulfil(handle: u32, ticket: u32, bytes: u32, length: u32): void {
   const slot = slotOf(handle);

@@ -1,11 +1,15 @@
-// Streams: the replies of a connection that must wait, in order, for acknowledgements of other
-// nodes or for the end of the turn. Positions count the bytes ever appended, modulo 2^32; what lies
-// below `released` may leave. Where other nodes disagreed with a reply, a splice (attachments.ts)
-// stands in its place.
+// A stream buffers, in order, the replies of a connection that must wait for acknowledgements from
+// other nodes or for the end of the turn. A position is the number of bytes ever appended, modulo
+// 2^32. Bytes before the `released` position may be sent. If responses from other nodes change a
+// reply, a splice (attachments.ts) replaces it.
 //
-//   block, 4 KiB   0 u32 next   4 u32 position of its first byte   8 bytes
+// A stream is a linked list of 4 KiB blocks:
 //
-// The fields of a stream lie in its connection: see ../connection.ts.
+//   0  u32  next block
+//   4  u32  position of the block's first byte
+//   8       bytes
+//
+// The stream's own fields are stored in its connection (../connection.ts).
 
 import {
   CONNECTION_END,
@@ -42,8 +46,8 @@ const HEADER_BYTES: u32 = 8;
 const BODY_BYTES: u32 = BLOCK_BYTES - HEADER_BYTES;
 
 /**
- * Connections with replies that may leave, and those that wait for the end of the turn: each links
- * the next.
+ * The heads of two linked lists: connections with replies that may be sent, and connections that
+ * are waiting for the end of the turn.
  */
 let firstReady: u32 = 0;
 let firstTurn: u32 = 0;
@@ -54,7 +58,7 @@ export function streamsInit(): void {
   firstTurn = 0;
 }
 
-/** Whether replies of a connection must go through its stream now. */
+/** Returns true if a connection's replies must currently go through its stream. */
 // @ts-ignore: decorator
 @inline
 export function isGated(connection: u32): bool {
@@ -65,19 +69,17 @@ export function isGated(connection: u32): bool {
   );
 }
 
-/** As isGated(), for the host. */
+/** Non-inlined version of isGated(), for the host. */
 export function connectionGated(connection: u32): bool {
   return isGated(connection);
 }
 
-/** Bytes that wait in a connection's stream. */
+/** Returns the number of bytes buffered in a connection's stream. */
 export function streamBytes(connection: u32): u32 {
   return load<u32>(connection, CONNECTION_END) - load<u32>(connection, CONNECTION_TAKEN);
 }
 
-/**
- * Appends bytes to a connection's stream; false, with nothing appended, when there is no memory.
- */
+/** Appends bytes to a connection's stream. Returns false and appends nothing if out of memory. */
 export function streamPut(connection: u32, bytes: u32, length: u32): bool {
   let end = load<u32>(connection, CONNECTION_END);
   let block = load<u32>(connection, CONNECTION_LAST_BLOCK);
@@ -100,8 +102,8 @@ export function streamPut(connection: u32, bytes: u32, length: u32): bool {
 }
 
 /**
- * Puts blocks for `bytes` from `position` on behind a connection's blocks; false, with none put,
- * without memory.
+ * Appends enough blocks for `bytes` bytes, starting at `position`. Returns false and appends
+ * nothing if out of memory.
  */
 function extend(connection: u32, position: u32, bytes: u32): bool {
   let first: u32 = 0;
@@ -134,14 +136,14 @@ function freeBlocks(first: u32): void {
   }
 }
 
-/** The block that holds the byte at `position`, which has not been taken. */
+/** Returns the block that holds the byte at `position`. The byte must still be buffered. */
 function blockAt(connection: u32, position: u32): u32 {
   let block = load<u32>(connection, CONNECTION_FIRST_BLOCK);
   while (position - load<u32>(block, 4) >= BODY_BYTES) block = load<u32>(block);
   return block;
 }
 
-/** Copies `length` bytes from `position` on, which have not been taken, to `out`. */
+/** Copies `length` buffered bytes at `position` to `out`, without consuming them. */
 export function streamPeek(connection: u32, position: u32, out: u32, length: u32): void {
   let block = blockAt(connection, position);
   while (length != 0) {
@@ -155,9 +157,7 @@ export function streamPeek(connection: u32, position: u32, out: u32, length: u32
   }
 }
 
-/**
- * Whether the `length` bytes from `position` on, which have not been taken, are those at `bytes`.
- */
+/** Returns true if the `length` buffered bytes at `position` equal those at `bytes`. */
 export function streamHolds(connection: u32, position: u32, bytes: u32, length: u32): bool {
   let block = blockAt(connection, position);
   while (length != 0) {
@@ -172,13 +172,13 @@ export function streamHolds(connection: u32, position: u32, bytes: u32, length: 
   return true;
 }
 
-/** Overwrites the byte at `position`, which has not been taken. */
+/** Overwrites the buffered byte at `position`. */
 export function streamPoke(connection: u32, position: u32, byte: u32): void {
   const block = blockAt(connection, position);
   store<u8>(block + HEADER_BYTES + (position - load<u32>(block, 4)), <u8>byte);
 }
 
-/** Has a REPLY stand in the place of [begin, end), behind every splice before. */
+/** Replaces [begin, end) with a REPLY attachment. The range must follow all earlier splices. */
 export function streamSplice(connection: u32, splice: u32, begin: u32, end: u32): void {
   splicePlace(splice, begin, end);
   attachmentSetNext(splice, 0);
@@ -188,21 +188,21 @@ export function streamSplice(connection: u32, splice: u32, begin: u32, end: u32)
   store<u32>(connection, splice, CONNECTION_LAST_SPLICE);
 }
 
-/** Lets everything up to `position` leave. */
+/** Allows all bytes before `position` to be sent. */
 // @ts-ignore: decorator
 @inline
 export function streamRelease(connection: u32, position: u32): void {
   store<u32>(connection, position, CONNECTION_RELEASED);
 }
 
-/** Whether there is something that may leave. */
+/** Returns true if the stream has released bytes that have not been taken yet. */
 // @ts-ignore: decorator
 @inline
 export function streamHasReleased(connection: u32): bool {
   return load<u32>(connection, CONNECTION_RELEASED) != load<u32>(connection, CONNECTION_TAKEN);
 }
 
-/** Moves up to `room` bytes that may leave to `out`; how many. */
+/** Moves up to `room` released bytes to `out`, and returns the number moved. */
 export function streamTake(connection: u32, out: u32, room: u32): u32 {
   const released = load<u32>(connection, CONNECTION_RELEASED);
   let taken = load<u32>(connection, CONNECTION_TAKEN);
@@ -234,7 +234,7 @@ export function streamTake(connection: u32, out: u32, room: u32): u32 {
   return room - left;
 }
 
-/** Gives the blocks in front of `position` back; all of them when nothing is left. */
+/** Frees the blocks before `position`, or all blocks if the stream is empty. */
 function dropBlocks(connection: u32, position: u32): void {
   let block = load<u32>(connection, CONNECTION_FIRST_BLOCK);
   if (block == 0) return;
@@ -252,7 +252,7 @@ function dropBlocks(connection: u32, position: u32): void {
   store<u32>(connection, block, CONNECTION_FIRST_BLOCK);
 }
 
-/** Gives all that a connection's stream holds back, and forgets the connection: it closes. */
+/** Frees the stream of a closing connection, and removes the connection from both lists. */
 export function streamClose(connection: u32): void {
   freeBlocks(load<u32>(connection, CONNECTION_FIRST_BLOCK));
   attachmentsFree(load<u32>(connection, CONNECTION_FIRST_SPLICE));
@@ -262,8 +262,8 @@ export function streamClose(connection: u32): void {
 }
 
 /**
- * Takes a connection out of a list; returns the list's first one. `field`: where each links the
- * next.
+ * Removes a connection from a linked list and returns the new head. `field` is the offset of the
+ * list's next pointer.
  */
 function without(connection: u32, first: u32, field: u32): u32 {
   const next = load<u32>(connection + field);
@@ -274,10 +274,9 @@ function without(connection: u32, first: u32, field: u32): u32 {
   return first;
 }
 
-// ---- Who may send
-// ---------------------------------------------------------------------------------------------------
+// ---- Ready connections ----
 
-/** Notes that something of a connection may leave: its first slot is decided, or it has none. */
+/** Marks a connection as ready to send, because its first slot is decided or it has no slots. */
 // @ts-ignore: decorator
 @inline
 export function markReady(connection: u32): void {
@@ -288,7 +287,7 @@ export function markReady(connection: u32): void {
   firstReady = connection;
 }
 
-/** Takes the next connection that markReady() noted, 0 when there is none. */
+/** Removes and returns the next connection marked by markReady(), or 0 if there is none. */
 // @ts-ignore: decorator
 @inline
 export function takeReady(): u32 {
@@ -299,7 +298,7 @@ export function takeReady(): u32 {
   return connection;
 }
 
-/** Holds a connection's replies until the turn's outboxes have been flushed. */
+/** Delays a connection's replies until the turn's outboxes have been flushed. */
 // @ts-ignore: decorator
 @inline
 export function holdForTurn(connection: u32): void {
@@ -310,17 +309,17 @@ export function holdForTurn(connection: u32): void {
   firstTurn = connection;
 }
 
-/** Whether a connection waits for the end of the turn. */
+/** Returns true if a connection is waiting for the end of the turn. */
 // @ts-ignore: decorator
 @inline
 export function isHeldForTurn(connection: u32): bool {
   return (load<u8>(connection, CONNECTION_GATE) & GATE_TURN) != 0;
 }
 
-/** Turns whose outboxes were flushed, modulo 2^32. */
+/** The number of turns whose outboxes have been flushed, modulo 2^32. */
 export let turns: u32 = 0;
 
-/** The turn's outboxes are flushed: what waited only for that may leave. */
+/** Marks the connections that were waiting for this turn's outboxes to be flushed as ready. */
 export function turnFlushed(): void {
   turns++;
   while (firstTurn != 0) {

@@ -1,6 +1,6 @@
-// Refused writes and the later ones of the same connection. A key that a later one writes too is
-// not sent again: a new stamp would put it behind that one. The slot waits for the later one as for
-// a child, and is decided with it.
+// Handles a refused write whose key the same connection has written again since. The refused write
+// is not resent, because a new stamp would order it after the later write. Instead, its slot
+// follows the later write's slot: it waits for that slot as for a child, and shares its outcome.
 
 import { CONNECTION_END, CONNECTION_WRITE_LEVEL } from "../../connection";
 import {
@@ -35,14 +35,14 @@ import {
 } from "./slot";
 import { slotChildDone, slotFail } from "./slots";
 
-// What slotFollow() has found.
-/** No later write of this connection has the key, or may hold it. */
+// Results of slotFollow().
+/** No later write on this connection has the same key, other than writes that failed. */
 export const FOLLOWS_NONE: u32 = 0;
-/** The slot has one child more, or nothing is left to do for the key. */
+/** The slot now waits for the later write, or that write has already succeeded. */
 export const FOLLOWS: u32 = 1;
 export const FOLLOWS_NO_MEMORY: u32 = 2;
 
-/** FOLLOWER attachments of slots that were decided, whose followers have not been told. */
+/** The FOLLOWER attachments of decided slots whose followers have not been notified yet. */
 let untold: u32 = 0;
 let isTelling: bool = false;
 
@@ -52,9 +52,9 @@ export function followInit(): void {
 }
 
 /**
- * Whether nothing that a client's slot has behind it on its connection can have written its keys,
- * when it follows nothing. The host runs nothing of a connection before its replies have left; a
- * write at DC_ONE has no slot.
+ * Returns true if no later command on the connection can have written the keys of a client's slot,
+ * given that the slot follows no other slot. The host runs none of a connection's commands until
+ * earlier replies have been sent, so only writes at DC_ONE, which have no slot, can go unnoticed.
  */
 export function slotIsLast(slot: u32): bool {
   const connection = slotConnection(slot);
@@ -64,8 +64,9 @@ export function slotIsLast(slot: u32): bool {
 }
 
 /**
- * Has the slot `waiting` wait for the last write of a key (by its mark) behind the client's slot
- * `root`, if there is any: `waiting` is that slot, or a child of it. Returns a FOLLOWS_.
+ * Makes the slot `waiting` wait for the last write to the key with `mark` that comes after the
+ * client's slot `root`, if there is such a write. `waiting` is `root` or a child of `root`. Returns
+ * a FOLLOWS constant.
  */
 export function slotFollow(root: u32, waiting: u32, mark: u32): u32 {
   let later: u32 = 0;
@@ -76,7 +77,7 @@ export function slotFollow(root: u32, waiting: u32, mark: u32): u32 {
     next = load<u32>(other, AT_NEXT);
   }
   if (later == 0) return FOLLOWS_NONE;
-  // It was decided, but not released: the key is held, and this one is before it.
+  // The later write is decided but not yet released, so it has already superseded this write.
   if (slotState(later) != STATE_OPEN) return FOLLOWS;
   const follower = attachmentTake(ATTACHMENT_FOLLOWER, 8);
   if (follower == 0) return FOLLOWS_NO_MEMORY;
@@ -87,9 +88,9 @@ export function slotFollow(root: u32, waiting: u32, mark: u32): u32 {
 }
 
 /**
- * Decides what follows a slot that was decided. Those may have followers of their own, and so on:
- * they are told one after the other and not within each other, because a client can make such a
- * chain as long as it likes.
+ * Passes the outcome of a decided slot to its followers. Followers can have followers of their own.
+ * They are notified in a loop rather than recursively, because a client can make the chain
+ * arbitrarily long.
  */
 export function tellFollowers(slot: u32, well: bool): void {
   while (true) {

@@ -1,13 +1,16 @@
-// Voids what holds a slot that is gone, before the generation of that slot comes again: entries of
-// the FIFOs of links whose members do not answer, children of slots that were decided without them,
-// and what followed slots that are still open.
+// Invalidates the handles of freed slots before the slots' generation numbers wrap around. Such
+// handles remain in the FIFOs of links to unresponsive members, in children whose parent was
+// decided without them, and in the FOLLOWER attachments of open slots.
 
 import { ATTACHMENT_FOLLOWER, attachmentBody, attachmentKind, attachmentNext, isAttachment } from "./attachments";
 import { NO_SLOT } from "../limits";
 import { linksForgetGone } from "../links/links";
 import { AT_BEGIN, capacity, KIND_CHILD, slotAt, slotExtra, slotKind, slotOf, slotParent, slotState, STATE_FREE } from "./slot";
 
-/** Comes whenever half as many slots were taken as it takes for a generation to come again. */
+/**
+ * Invalidates all stale handles. Runs each time half as many slots have been allocated as it takes
+ * for a generation to repeat.
+ */
 export function sweepHandles(): void {
   linksForgetGone();
   for (let number: u32 = 0; number < capacity; number++) {
@@ -18,7 +21,7 @@ export function sweepHandles(): void {
   }
 }
 
-/** Forgets followers of a slot that are gone, before their handles come again. */
+/** Invalidates the handles of a slot's freed followers before those handles are reused. */
 function forgetFollowers(slot: u32): void {
   let at = slotExtra(slot);
   while (isAttachment(at)) {
