@@ -1,10 +1,14 @@
-// Copying and comparing a few bytes, as keys and values mostly are.
+// Copies and compares byte strings. Optimized for short strings, because most keys and values are
+// short.
 
-/** Copies `length` bytes, up to 32 of them without a call; the two places do not overlap. */
+/**
+ * Copies `length` bytes between regions that must not overlap. Up to 32 bytes are copied without
+ * calling memory.copy().
+ */
 // @ts-ignore: decorator
 @inline
 export function copyBytes(to: u32, from: u32, length: u32): void {
-  // From both ends, which may meet.
+  // Copy one chunk from each end. The two chunks may overlap.
   if (length > 16) {
     if (length > 32) {
       memory.copy(to, from, length);
@@ -19,7 +23,7 @@ export function copyBytes(to: u32, from: u32, length: u32): void {
     store<u32>(to, load<u32>(from));
     store<u32>(to + length - 4, load<u32>(from + length - 4));
   } else if (length != 0) {
-    // One to three bytes: the first, the middle one, and the last.
+    // For one to three bytes, copy the first, middle and last byte.
     const middle = length >> 1;
     const last = length - 1;
     store<u8>(to, load<u8>(from));
@@ -28,12 +32,12 @@ export function copyBytes(to: u32, from: u32, length: u32): void {
   }
 }
 
-/** The same for those who do not need a copy of it. */
+/** Non-inlined version of copyBytes(), for callers outside hot paths. */
 export function copyCalled(to: u32, from: u32, length: u32): void {
   copyBytes(to, from, length);
 }
 
-/** Moves a few bytes up by one or two. */
+/** Moves `length` bytes at `at` up by `by` bytes (1 or 2). Intended for short strings. */
 export function moveUp(at: u32, length: u32, by: u32): void {
   let end = at + length;
   if (length < 8) {
@@ -51,7 +55,7 @@ export function moveUp(at: u32, length: u32, by: u32): void {
   store<u64>(at + by, first);
 }
 
-/** Moves a few bytes that are behind `at + by` down to `at`; `by`: one or two. */
+/** Moves `length` bytes from `at + by` down to `at`. `by` is 1 or 2. Intended for short strings. */
 export function moveDown(at: u32, length: u32, by: u32): void {
   const end = at + length;
   let to = at;
@@ -64,12 +68,12 @@ export function moveDown(at: u32, length: u32, by: u32): void {
   store<u64>(end - 8, last);
 }
 
-/** Whether two byte strings of one length are equal. */
+/** Returns true if two byte strings of the same length are equal. */
 export function sameBytes(a: u32, b: u32, length: u32): bool {
   return sameBytesOfEach(a, b, length);
 }
 
-/** The same for loops over many, which get a copy of it. */
+/** Inlined version of sameBytes(), for loops that compare many strings. */
 // @ts-ignore: decorator
 @inline
 export function sameBytesOfEach(a: u32, b: u32, length: u32): bool {
@@ -80,14 +84,15 @@ export function sameBytesOfEach(a: u32, b: u32, length: u32): bool {
     }
     return load<u64>(a + last) == load<u64>(b + last);
   }
-  // Fewer than eight bytes: reading over the end is harmless, comparing over it is not.
+  // With fewer than eight bytes, reading past the end is harmless, but the extra bytes must be
+  // shifted out before the comparison.
   const shift = (8 - length) << 3;
   return length == 0 || load<u64>(a) << shift == load<u64>(b) << shift;
 }
 
 /**
- * Less than 0 if the first byte string comes before the second, 0 if they are equal, else more.
- * Reads up to 7 bytes behind them.
+ * Compares two byte strings lexicographically. Returns a negative number if `a` sorts first, 0 if
+ * they are equal, and a positive number otherwise. Reads up to 7 bytes past their ends.
  */
 export function compareBytes(a: u32, aLength: u32, b: u32, bLength: u32): i32 {
   const shared = min(aLength, bLength);
@@ -100,10 +105,13 @@ export function compareBytes(a: u32, aLength: u32, b: u32, bLength: u32): i32 {
   return <i32>aLength - <i32>bLength;
 }
 
-/** Keeps the loads from being optimised away. */
+/** Stores the result of loadBytes() so that the compiler does not remove the loads. */
 let loaded: u32 = 0;
 
-/** Brings bytes into the cache, all at once, and up to 192 behind them. */
+/**
+ * Prefetches [from, end) into the CPU cache with independent loads. May read up to 192 bytes past
+ * the end.
+ */
 export function loadBytes(from: u32, end: u32): void {
   let seen: u32 = 0;
   for (let at = from; at < end; at += 256) seen ^= load<u32>(at) ^ load<u32>(at, 64) ^ load<u32>(at, 128) ^ load<u32>(at, 192);

@@ -1,56 +1,57 @@
-// Pages of linear memory: the only place that grows it. A page is 64 KiB; runs of pages are handed
-// out first-fit, lowest first, so that freed runs are used again before the memory grows.
+// The page allocator, which is the only code that grows linear memory. A page is 64 KiB. Runs of
+// pages are allocated first-fit from the lowest address, so that freed runs are reused before the
+// memory grows.
 //
-//   0 ............ __heap_base .................................................. limit
-//   static tables  | pages (first whole page behind the heap base)                | one spare page, never handed out
+//   0 ........... __heap_base ............................... limit
+//   static tables | pages, from the first whole page onwards  | one spare page, never allocated
 //
-// pageMap holds one byte per page: 0 free, 1 taken. Code may read up to 64 KiB behind a region; it
-// never traps.
+// pageMap holds one byte per page: 0 for free, 1 for allocated. Because of the spare page, code can
+// read up to 64 KiB past the end of a region without a trap.
 //
-// Writes stop at the ceiling, less the reserve of a node with a disk. Persistence uses that
-// reserve. Where the reserve is too small, persistence lifts the ceiling (liftCeiling()), because
-// the alternative is to lose data that was acknowledged.
+// Writes are refused at the ceiling (the memory limit). On a node with a disk, they are refused
+// earlier, which leaves a reserve for persistence. If the reserve is too small, persistence lifts
+// the ceiling (liftCeiling()), because the alternative is to lose acknowledged data.
 
 export const PAGE_BYTES: u32 = 65536;
-/** Pages that wasm32 can address, less a margin so that no address computation wraps. */
+/** The number of pages that wasm32 can address, minus a margin so that addresses never overflow. */
 export const MAX_PAGES: u32 = 65520;
 /**
- * Fewest pages by which the memory grows: growing detaches the host's views and may start its
- * garbage collector. A small one doubles, since V8 collects garbage for 32 MB at once, which a node
- * at its start need not wait for.
+ * The minimum number of pages by which the memory grows. Growing is expensive because it detaches
+ * the host's views and may trigger garbage collection. A small memory doubles instead, because
+ * growing by 32 MB at once makes V8 collect garbage, which would delay the start of a node.
  */
 const GROW_PAGES: u32 = 512;
 const FIRST_GROW_PAGES: u32 = 64;
 
-/** The reserve for a disk: an eighth of the ceiling, and at most 256 MiB. */
+/** The reserve for persistence is an eighth of the ceiling, and at most 256 MiB. */
 const RESERVE_SHIFT: u32 = 3;
 const MAX_RESERVE_PAGES: u32 = 4096;
 /**
- * Pages that a node needs beside its data to start and to serve clients: contexts, links and
- * buffers.
+ * The pages that a node needs in addition to its data to start and to serve clients. They hold
+ * contexts, links and buffers.
  */
 const WORKING_PAGES: u32 = 128;
 
 const pageMap: usize = memory.data(65536, 16);
 
 let ceilingPages: u32 = MAX_PAGES;
-/** The end of data that was loaded beyond the ceiling, plus WORKING_PAGES; otherwise 0. */
+/** If loaded data reaches the ceiling, the end of that data plus WORKING_PAGES. Otherwise 0. */
 let loadedPages: u32 = 0;
 let hasReserve: bool = false;
 let isLifted: bool = false;
 /**
- * Derived by updateLimits(): takePages() stays below the first, and writes are refused at the
- * second.
+ * Limits computed by updateLimits(). takePages() allocates only below `limitPages`, and writes are
+ * refused at `writeLimitPages`.
  */
 let limitPages: u32 = MAX_PAGES;
 let writeLimitPages: u32 = MAX_PAGES;
 let firstPage: u32 = 0;
-/** No page below is free. */
+/** The page at which searches start. All lower pages are allocated. */
 let hint: u32 = 0;
-/** Pages handed out. */
+/** The number of allocated pages. */
 export let takenPages: u32 = 0;
 
-/** Takes over all memory behind the static data; at most `ceilingBytes` of memory are used. */
+/** Initializes the allocator with all memory after the static data, up to `ceilingBytes`. */
 export function pagesInit(ceilingBytes: u32): void {
   firstPage = (<u32>__heap_base + PAGE_BYTES - 1) >> 16;
   hint = firstPage;
@@ -62,25 +63,25 @@ export function pagesInit(ceilingBytes: u32): void {
   setLimitBytes(ceilingBytes);
 }
 
-/** At most so many bytes of memory are used from now on; what is taken already stays. */
+/** Sets the ceiling in bytes. Pages that are already allocated stay allocated. */
 export function setLimitBytes(bytes: u32): void {
   const pages = bytes >> 16;
   ceilingPages = pages < firstPage + 64 ? firstPage + 64 : pages > MAX_PAGES ? MAX_PAGES : pages;
   updateLimits();
 }
 
-/** Keeps a part of the memory below the ceiling free for persistence from now on. */
+/** Reserves part of the memory below the ceiling for persistence. */
 export function reserveForDisk(): void {
   hasReserve = true;
   updateLimits();
 }
 
-/** Pages of that reserve, whether or not it is kept. */
+/** Returns the size of the persistence reserve in pages, whether or not the reserve is enabled. */
 export function reservePages(): u32 {
   return min(ceilingPages >> RESERVE_SHIFT, MAX_RESERVE_PAGES);
 }
 
-/** With 1, ignores the ceiling until the next call with 0. Returns the previous value. */
+/** Disables the ceiling if `lifted` is 1, and restores it if 0. Returns the previous value. */
 export function liftCeiling(lifted: u32): u32 {
   const previous = isLifted;
   isLifted = lifted != 0;
@@ -89,8 +90,8 @@ export function liftCeiling(lifted: u32): u32 {
 }
 
 /**
- * After loading data with the ceiling lifted: leaves room to work in, however much the data takes.
- * Writes still stop at the ceiling.
+ * Makes WORKING_PAGES available after the loaded data, however large the data is. Call this after
+ * loading with the ceiling lifted. Writes are still refused at the ceiling.
  */
 export function keepWorkingRoom(): void {
   let end = min(<u32>memory.size(), MAX_PAGES);
@@ -104,41 +105,40 @@ function updateLimits(): void {
   writeLimitPages = isLifted ? MAX_PAGES : ceilingPages - (hasReserve ? reservePages() : 0);
 }
 
-/** Pages that writes may still take. */
+/** Returns the number of pages that writes can still allocate. */
 export function pagesLeft(): u32 {
   const taken = firstPage + takenPages;
   return taken >= writeLimitPages ? 0 : writeLimitPages - taken;
 }
 
-/** Pages that writes may use, taken or not. */
+/** Returns the total number of pages available to writes, including allocated pages. */
 export function pagesOverall(): u32 {
   return writeLimitPages - firstPage;
 }
 
 /**
- * Takes `count` pages in a row, the first at a multiple of `align` pages, and returns their
- * address, 0 at the ceiling. The content is not cleared.
+ * Allocates `count` contiguous pages, aligned to a multiple of `align` pages. Returns their
+ * address, or 0 if out of memory. The pages are not zeroed.
  */
 export function takePages(count: u32, align: u32): u32 {
   const page = findPages(count, align);
   return page == 0 ? 0 : take(page, count);
 }
 
-/** Whether takePages() would find them. */
+/** Returns true if takePages() would find a free run for the same arguments. */
 export function hasPages(count: u32, align: u32): bool {
   return findPages(count, align) != 0;
 }
 
-/** Eight pages that are taken, as the map has them. */
+/** Eight consecutive allocated pages in pageMap, read as one word. */
 const EIGHT_TAKEN: u64 = 0x0101010101010101;
 
 /**
- * The first of `count` free pages in a row below the ceiling, at a multiple of `align`; 0 when
- * there are none.
+ * Returns the first page of a run of `count` free pages below the ceiling, aligned to a multiple of
+ * `align` pages. Returns 0 if there is no such run.
  */
 function findPages(count: u32, align: u32): u32 {
-  // Without this, each search would pass all that is taken behind the page that was once the first
-  // free one.
+  // Advance the hint. Otherwise every search would scan all the allocated pages that follow it.
   while (load<u64>(pageMap + hint) == EIGHT_TAKEN) hint += 8;
   let page = (hint + align - 1) / align * align;
   while (page + count <= limitPages) {
@@ -156,14 +156,15 @@ function findPages(count: u32, align: u32): u32 {
 }
 
 function take(page: u32, count: u32): u32 {
-  // One page more than is taken: reads may run over the end of a region.
+  // Add one spare page, because reads may run past the end of a region.
   const needed = page + count + 1;
   const have = <u32>memory.size();
   if (needed > have) {
     const grow = needed - have;
-    // An eighth of what there is: pages that nothing has touched take no resident memory.
+    // Grow by an eighth of the current size, and by at least `least`. Untouched pages use no
+    // resident memory.
     const least = min(max(have, FIRST_GROW_PAGES), GROW_PAGES);
-    // The memory grows beyond the ceiling only when it has to, and in small steps.
+    // The memory grows beyond the ceiling only when it has to, and then in small steps.
     const most = needed <= ceilingPages + 1 ? ceilingPages + 1 - have : min(have >> 5, MAX_PAGES + 1 - have);
     const step = max(min(max(have >> 3, least), most), grow);
     if (memory.grow(step) < 0 && memory.grow(grow) < 0) return 0;
@@ -174,7 +175,7 @@ function take(page: u32, count: u32): u32 {
   return page << 16;
 }
 
-/** Gives `count` pages at `address` back. */
+/** Frees `count` pages at `address`. */
 export function freePages(address: u32, count: u32): void {
   const page = address >> 16;
   memory.fill(pageMap + page, 0, count);
