@@ -3,6 +3,7 @@
  * and which of two duplicate connections is kept.
  */
 import type { Runtime } from "../base/runtime.ts";
+import type { AgreedCapabilities } from "./capability.ts";
 import { nameOf } from "./failure.ts";
 import type { Refusal } from "./handshake.ts";
 import { type Boot, type Hello, isSameBoot } from "./hello.ts";
@@ -29,11 +30,15 @@ export class Admission {
   /**
    * Checks a peer's hello. Returns the peer's link number, or the reason for refusing the session.
    */
-  admit(hello: Hello, pending: PendingConnection): { readonly link: number } | Refusal {
+  admit(
+    hello: Hello,
+    agreed: AgreedCapabilities,
+    pending: PendingConnection,
+  ): { readonly link: number } | Refusal {
     const { self, events, runtime } = this.#parts;
     const { dialled, attempt } = pending;
     pending.helloOffsetMs = hello.facts.now - runtime.now();
-    const verdict = events.admit(hello.facts);
+    const verdict = events.admit(hello.facts, agreed);
     if ("refusal" in verdict) return { code: "NOT_ADMITTED", text: verdict.refusal };
     const { link } = verdict;
     if (link === self) {

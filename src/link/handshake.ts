@@ -78,7 +78,7 @@ export interface HandshakeOptions {
    * Returns the peer's link number, or the reason for refusing it. The dialler calls this before
    * the peer has proven the secret, and the acceptor calls it afterwards.
    */
-  admit(hello: Hello): { readonly link: number } | Refusal;
+  admit(hello: Hello, agreed: AgreedCapabilities): { readonly link: number } | Refusal;
 }
 
 /** The outcome of a handshake. */
@@ -292,7 +292,7 @@ export class Handshake {
       return;
     }
     if (role === "acceptor") return;
-    if (!this.#admitted(admit(hello))) return;
+    if (!this.#admitted(admit(hello, this.#agreed!))) return;
     this.#sendHello();
     this.#send.push(bodyFrame(CONTROL.proof, this.#keys().proofs.dialler));
   }
@@ -311,7 +311,7 @@ export class Handshake {
       return;
     }
     if (role === "acceptor") {
-      if (!this.#admitted(admit(hello))) return;
+      if (!this.#admitted(admit(hello, this.#agreed!))) return;
       this.#send.push(bodyFrame(CONTROL.proof, keys.proofs.acceptor));
     }
     this.#end = {

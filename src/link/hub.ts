@@ -272,7 +272,7 @@ export class LinkHub {
         attempt,
         facts: this.#options.events.facts(),
       }),
-      admit: (hello) => this.#admission.admit(hello, pending),
+      admit: (hello, agreed) => this.#admission.admit(hello, agreed, pending),
     });
     const connection = new Connection({
       stream,

@@ -111,7 +111,10 @@ export interface LinkEvents {
    * log. This method must have no side effects: it is called before the session opens, possibly
    * more than once, and possibly before the peer has proven the secret.
    */
-  admit(facts: HelloFacts): { readonly link: number } | { readonly refusal: string };
+  admit(
+    facts: HelloFacts,
+    agreed: AgreedCapabilities,
+  ): { readonly link: number } | { readonly refusal: string };
   opened(session: LinkSession): void;
   /**
    * Called with received frame data, which may be split at any byte. `bytes` is valid only during

@@ -1,4 +1,5 @@
 /** The built-in capabilities. A node advertises only the values that it can actually use. */
+import { LATEST_RING_FORMAT, RING_FORMAT } from "../base/ring-format.ts";
 import type { Capability } from "./capability.ts";
 
 /** The framing version between nodes. A link opens in version 1 and carries data in version 2. */
@@ -22,13 +23,14 @@ export const VALUE_STAMPS: Capability<boolean> = {
 export const COMPRESSION_NAMES = ["none"] as const;
 
 /** The lowest ANTI_ENTROPY value at which replicas compare digests of their ranges. */
-export const COMPARES_RANGES = 2;
+export const COMPARES_RANGES = 3;
 
 /**
- * Support for comparing and copying data between replicas. 0: none. 1: copying a range in pages of
- * records. 2: also comparing digests.
+ * Support for comparing and copying data between replicas. 1: copying a range in pages of records.
+ * 3: also comparing digests. 2 is not supported: it stands for digests that cover hashes
+ * differently, so equal replicas would never match.
  */
-export const ANTI_ENTROPY = numbers("ringlet_anti_entropy", [0, 1, COMPARES_RANGES]);
+export const ANTI_ENTROPY = numbers("ringlet_anti_entropy", [1, COMPARES_RANGES]);
 
 /**
  * The lowest MEMBERS value at which members can join and leave a running cluster
@@ -75,6 +77,19 @@ export const MESSAGES_FOLLOW = 2;
  */
 export const MESSAGES = numbers("ringlet_messages", [0, 1, MESSAGES_FOLLOW]);
 
+/**
+ * The newest ring format that both members can read and write (ring/peers/format-switch.ts). A node
+ * supports every format up to its newest. It advertises only the floor and the newest, in one byte
+ * each, because the built-in capabilities fill the advertisement (opening.ts).
+ */
+export const FORMAT: Capability<number> = {
+  name: "ringlet_data",
+  supportedValues: [RING_FORMAT.initial, LATEST_RING_FORMAT],
+  merge: (peer) => Math.min(LATEST_RING_FORMAT, Math.max(...peer)),
+  encode: (value) => Uint8Array.of(value),
+  decode: ([value = 0, ...rest]) => (rest.length === 0 && value !== 0 ? value : undefined),
+};
+
 /** Returns all built-in capabilities that a node advertises. */
 export function ringletCapabilities(canEncrypt: boolean): Capability<unknown>[] {
   return [
@@ -87,6 +102,7 @@ export function ringletCapabilities(canEncrypt: boolean): Capability<unknown>[] 
     MORE_CAPABILITIES,
     PART_READS,
     MESSAGES,
+    FORMAT,
   ];
 }
 

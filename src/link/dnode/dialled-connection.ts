@@ -43,6 +43,7 @@ export interface DnodeSession {
    * encrypted connection.
    */
   tell(type: number, payload: Uint8Array): void;
+  close(reason: string): void;
   readonly isEncrypted: boolean;
   /** Number of bytes waiting to be sent. */
   readonly bufferedBytes: number;

@@ -281,6 +281,7 @@ test("the dialler's first bytes are a frame that version 1 passes over, of at mo
     "ringlet_aead",
     "ringlet_anti_entropy",
     "ringlet_compression",
+    "ringlet_data",
     "ringlet_framing",
     "ringlet_members",
     "ringlet_messages",
@@ -418,7 +419,7 @@ test("builds with different capabilities agree on the best they share, or on the
     numbers(FRAMING.name, [1, 2, 3]),
     names("ringlet_aead", ["none", "aes-256-gcm", "ascon"], ["none", "ascon"]),
     names("ringlet_compression", ["none", "zstd"], ["none", "zstd"]),
-    numbers(ANTI_ENTROPY.name, [3, 4]),
+    numbers(ANTI_ENTROPY.name, [4, 5]),
     numbers("ringlet_tomorrow", [4]),
   ]);
   for (const [mine, theirs] of [
@@ -437,8 +438,8 @@ test("builds with different capabilities agree on the best they share, or on the
     expect(others!.agreed.value("ringlet_aead")).toBe("none");
     expect(ours!.agreed.get(COMPRESSION)).toBe("none");
     // Nothing in common, and not advertised at all: each its floor.
-    expect(ours!.agreed.get(ANTI_ENTROPY)).toBe(0);
-    expect(others!.agreed.value("ringlet_anti_entropy")).toBe(3);
+    expect(ours!.agreed.get(ANTI_ENTROPY)).toBe(1);
+    expect(others!.agreed.value("ringlet_anti_entropy")).toBe(4);
     expect(ours!.agreed.get(VALUE_STAMPS)).toBe(false);
     expect(ours!.agreed.value("ringlet_tomorrow")).toBeUndefined();
     expect(others!.agreed.value("ringlet_tomorrow")).toBe(4);
