@@ -1,13 +1,17 @@
-// The checksum of Redis's format: CRC-64 with the polynomial of Jones, lowest bit first, begun with
-// 0. JavaScript has no fast numbers of 64 bits, so both halves of a sum are apart.
+// The checksum of the RDB format: CRC-64 with the Jones polynomial, reflected, with an initial
+// value of 0. JavaScript has no fast 64-bit integers, so the two halves of the checksum are stored
+// separately.
 
 const LOW = 0xac4bc9b5 | 0;
 const HIGH = 0x95ac9329 | 0;
 const BYTES = 256;
-/** Bytes that are added at a time. */
+/** The number of bytes that are processed in one step. */
 const STEP = 8;
 
-/** What each byte does to the sum when 0 to 7 more stand behind it: both halves. */
+/**
+ * Slicing-by-8 tables, one for each half: the effect of a byte that is followed by 0 to 7 more
+ * bytes.
+ */
 const SUMS = makeSums();
 
 function makeSums(): { readonly lows: Int32Array; readonly highs: Int32Array } {
@@ -33,11 +37,12 @@ function makeSums(): { readonly lows: Int32Array; readonly highs: Int32Array } {
 }
 
 /**
- * What a sum becomes when so many zero bytes follow. The sum of two beginnings of equal length, one
- * XOR the other, tells both ends apart by it.
+ * Returns the checksum that results if `bytes` zero bytes are appended. The CRC is linear: if a
+ * prefix of the data is replaced by another of equal length, the checksum changes by the result of
+ * this function for the XOR of the two prefixes' checksums.
  */
 export function behindZeros(sum: bigint, bytes: number): bigint {
-  // What each bit of a sum becomes, by powers of two.
+  // The effect of 1, 2, 4 and so on zero bytes on each bit of the checksum.
   let bits = Array.from({ length: 64 }, (_, bit) => behindZero(1n << BigInt(bit)));
   let result = sum;
   for (let left = bytes; left > 0; left = Math.floor(left / 2)) {
@@ -52,7 +57,7 @@ export function behindZeros(sum: bigint, bytes: number): bigint {
 const behindZero = (sum: bigint): bigint =>
   new Crc64().add(Uint8Array.of(Number(sum & 0xffn))).value ^ (sum >> 8n);
 
-/** The checksum of bytes that come in pieces. */
+/** Computes a checksum incrementally. */
 export class Crc64 {
   #low = 0;
   #high = 0;

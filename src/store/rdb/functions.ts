@@ -1,5 +1,5 @@
-// Libraries of functions in Redis's own format: the code of each behind a byte, with the foot that
-// payloads have.
+// The payload of FUNCTION DUMP and FUNCTION RESTORE: an opcode and the source code for each
+// library, followed by the footer of a DUMP payload.
 
 import { openPayload, sealPayload } from "./payload.ts";
 import { broken } from "./rdb-error.ts";
@@ -16,7 +16,10 @@ export function dumpFunctions(codes: Iterable<Uint8Array>): Uint8Array {
   return sealPayload(output, FUNCTIONS_VERSION);
 }
 
-/** Undefined: it is no payload. Throws RdbError RDB_BROKEN for one with something else in it. */
+/**
+ * Returns the source code of each library, or undefined if the version or checksum is wrong. Throws
+ * RdbError RDB_BROKEN if the payload contains anything other than libraries.
+ */
 export function readFunctions(payload: Uint8Array): Uint8Array[] | undefined {
   const open = openPayload(payload);
   if (open === undefined) return undefined;

@@ -1,4 +1,4 @@
-// Writes a listpack: see packed.ts.
+// Writes a listpack. The format is described in packed.ts.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { lengthBytes } from "./packed.ts";
@@ -20,7 +20,7 @@ export class ListpackWriter {
     this.#out.take(HEAD);
   }
 
-  /** Adds an integer of 64 bits. */
+  /** Adds a 64-bit integer. */
   number(value: number | bigint): this {
     if (value >= 0 && value < 0x80) return this.#add(1, (at) => this.#set(at, Number(value)));
     const whole = BigInt.asIntN(64, BigInt(value));
@@ -59,8 +59,9 @@ export class ListpackWriter {
   }
 
   /**
-   * An element of so many bytes, and behind it its length, to be read backwards: 7 bits a byte, the
-   * lowest last, all but the first marked.
+   * Adds an element of `bytes` bytes, followed by its length for reading backwards. The length has
+   * 7 bits per byte, with the lowest bits last. All of its bytes except the first have the top bit
+   * set.
    */
   #add(bytes: number, write: (at: number) => void): this {
     const behind = lengthBytes(bytes);

@@ -1,13 +1,13 @@
-// LZF, as Redis compresses strings: a byte below 32 stands in front of so many bytes and one more;
-// any other begins a piece that was there before.
+// LZF, the compression that Redis uses for strings. A control byte n below 32 is followed by n + 1
+// literal bytes. Any other control byte starts a reference to earlier output.
 
 import { broken } from "./rdb-error.ts";
 
-/** Bytes of a whole string for each packed one, at most. */
+/** The maximum length of a back reference, which also bounds the output for each input byte. */
 const MOST = 264;
 const LONG = 7;
 
-/** `length`: of the whole string, as it was told. Throws RdbError RDB_BROKEN. */
+/** Decompresses a string whose declared size is `length`. Throws RdbError RDB_BROKEN. */
 export function unpackLzf(packed: Uint8Array, length: number): Uint8Array<ArrayBuffer> {
   if (length > packed.length * MOST) throw notPacked();
   const whole = new Uint8Array(length);
@@ -31,27 +31,30 @@ export function unpackLzf(packed: Uint8Array, length: number): Uint8Array<ArrayB
   return whole;
 }
 
-/** Shorter strings are not worth it. */
+/** Shorter strings are not worth compressing. */
 const LEAST_BYTES = 21;
-/** Longer ones would hold up other clients. */
+/** Compressing longer strings would delay other clients. */
 const MOST_BYTES = 4 * 1024 * 1024;
-/** After so many bytes a string is given up that has hardly become shorter. */
+/** Compression is abandoned if it has saved almost nothing after this many bytes. */
 const PROBE_BYTES = 16 * 1024;
 const LONGEST_RUN = 32;
 const FARTHEST = 8192;
 const MAX_PLACE = 2 ** 31 - 1;
 
-/** Compresses strings, one after the other. */
+/** Compresses strings one at a time, and reuses its buffers. */
 export class LzfPacker {
   /**
-   * Where three bytes stood last, by a hash of them, counted over all strings: so none needs a new
-   * table.
+   * The last position of each three-byte sequence, by hash. Positions continue from one string to
+   * the next, so that the table need not be cleared.
    */
   #places = new Int32Array(0);
   #before = 1;
   #packed = new Uint8Array(0);
 
-  /** The packed string, until the next one; undefined: it would hardly be shorter. */
+  /**
+   * Returns the compressed string, which is valid until the next call. Returns undefined if
+   * compression would save almost nothing.
+   */
   pack(bytes: Uint8Array): Uint8Array | undefined {
     const { length } = bytes;
     if (length < LEAST_BYTES || length > MOST_BYTES) return undefined;
@@ -67,7 +70,7 @@ export class LzfPacker {
     const room = length - (length >> 4) - 4;
     const end = length - 2;
     this.#before += length;
-    // The byte in front of a run says how long it is.
+    // `run` is the position of the control byte that holds the length of the current literal run.
     let run = 0;
     let to = 1;
     let probe = PROBE_BYTES;
@@ -98,7 +101,7 @@ export class LzfPacker {
         }
         continue;
       }
-      // An empty run leaves no byte.
+      // An empty literal run needs no control byte.
       if (to - run > 1) out[run] = to - run - 2;
       else to--;
       const long = count - 2 - LONG;

@@ -1,17 +1,20 @@
-// Collections that Redis keeps as one string: listpacks, and what older releases had, ziplists,
-// zipmaps and sets of integers.
+// Reads the encodings in which Redis stores a collection as one string: listpacks and intsets, and
+// the ziplists and zipmaps of older releases.
 //
-//   listpack   u32 bytes of all, u16 elements, elements: their encoding, themselves, and a length to read them backwards; 0xff
-//   ziplist    u32 bytes of all, u32 where the last one begins, u16 elements, elements: the length of the one before, encoding, themselves; 0xff
-//   zipmap     u8 fields, by turns field and value: u8 length, or 0xfe and a u32, behind that of a value u8 bytes that are free; 0xff
-//   integers   u32 bytes of each, u32 how many, themselves
+//   listpack   u32 total bytes, u16 count, elements, 0xff
+//              element: encoding, data, length for reading backwards
+//   ziplist    u32 total bytes, u32 offset of the last element, u16 count, elements, 0xff
+//              element: length of the previous element, encoding, data
+//   zipmap     u8 count, alternating fields and values, 0xff
+//              length: u8, or 0xfe and a u32; a value's length is followed by u8 unused bytes
+//   intset     u32 bytes per integer, u32 count, integers
 //
-// All integers are little-endian, but for the lengths within a ziplist.
+// All integers are little-endian, except for the string lengths in a ziplist.
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import { broken } from "./rdb-error.ts";
 
-/** An element as it was kept: a number stands for its text. */
+/** An element as it is stored. A number represents its decimal text. */
 export type PackedItem = Uint8Array | number | bigint;
 
 export const bytesOf = (item: PackedItem): Uint8Array =>
@@ -21,10 +24,7 @@ const END = 0xff;
 const LISTPACK_HEAD = 6;
 const ZIPLIST_HEAD = 10;
 
-/**
- * Reads a string from its beginning. Throws RdbError RDB_BROKEN where there is less than is asked
- * for.
- */
+/** Reads a packed string sequentially. Throws RdbError RDB_BROKEN if it is truncated. */
 class PackReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -47,7 +47,7 @@ class PackReader {
     return this.#view.getUint32(this.#pass(4), !isBigEndian);
   }
 
-  /** A signed integer of so many bytes, the lowest first. */
+  /** Reads a little-endian signed integer of `bytes` bytes. */
   integer(bytes: number): number | bigint {
     const at = this.#pass(bytes);
     switch (bytes) {
@@ -105,7 +105,7 @@ function listpackItem(reader: PackReader, first: number): PackedItem {
   return reader.integer(bytes);
 }
 
-/** Bytes of the length that stands behind an element of so many bytes, to read it backwards. */
+/** Returns the size of the backward length that follows a listpack element of `bytes` bytes. */
 export function lengthBytes(bytes: number): number {
   if (bytes <= 127) return 1;
   if (bytes < 16383) return 2;
@@ -140,7 +140,7 @@ function ziplistItem(reader: PackReader, first: number): PackedItem {
   if (first < 0xc0) return reader.take(reader.u32(true));
   const bytes = ZIPLIST_INTEGERS[first];
   if (bytes !== undefined) return reader.integer(bytes);
-  // Small ones stand in the byte itself.
+  // The integers 0 to 12 are stored in the encoding byte itself.
   if (first <= 0xf0 || first > 0xfd) throw notPacked();
   return (first & 0x0f) - 1;
 }

@@ -1,27 +1,31 @@
-// What DUMP replies: a value, the version of its format, u16, and the checksum of both, u64.
+// The payload of DUMP and RESTORE: a value, followed by a footer with the u16 RDB version and the
+// u64 checksum of everything before it.
 
 import { Crc64 } from "./crc64.ts";
 import { RdbInput } from "./rdb-input.ts";
 import type { RdbOutput } from "./rdb-output.ts";
 
-/** The newest that is known: that of Valkey 9. */
+/** The newest supported RDB version, which is that of Valkey 9. */
 export const NEWEST_VERSION = 80;
 
 const FOOT_BYTES = 10;
 
 export interface OpenPayload {
   readonly version: number;
-  /** Without the foot. */
+  /** The payload without its footer. */
   readonly body: Uint8Array;
 }
 
-/** Ends a payload. */
+/** Appends the footer, and returns the complete payload. */
 export function sealPayload(output: RdbOutput, version: number): Uint8Array<ArrayBuffer> {
   output.u16(version);
   return output.u64(new Crc64().add(output.done()).value).done();
 }
 
-/** Undefined: it is none, it was changed, or a newer release has written it. */
+/**
+ * Checks the footer. Returns undefined if the payload is too short or corrupt, or if its version is
+ * too new.
+ */
 export function openPayload(payload: Uint8Array): OpenPayload | undefined {
   const end = payload.length - FOOT_BYTES;
   if (end < 0) return undefined;

@@ -1,11 +1,13 @@
+// The error type for data in the RDB format.
+
 import { RingletError } from "../../base/errors.ts";
 
 /**
- * What is wrong with values, or a file, in Redis's own format. `code`:
+ * An error in an RDB file or a DUMP payload. The codes are:
  *
- *   RDB_BROKEN    they are cut off, or were changed
- *   RDB_UNKNOWN   a newer release has written them
- *   RDB_MODULE    they belong to a module of Redis
+ * - RDB_BROKEN: the data is truncated or corrupt.
+ * - RDB_UNKNOWN: a newer release of Redis or Valkey wrote the data.
+ * - RDB_MODULE: the data belongs to a Redis module.
  *
  * The import and export commands add codes of their own, which docs/snapshots.md lists.
  */

@@ -1,15 +1,17 @@
-// Bytes in Redis's own format, from the beginning to the end: lengths, strings and numbers. They
-// may come in pieces, as of a long file.
+// Reads the lengths, strings and numbers of the RDB format sequentially. The input can arrive in
+// chunks, as it does from a large file.
 //
-//   length   00xxxxxx, 01xxxxxx and a byte, 0x80 and a u32, 0x81 and a u64: the highest byte first
-//   string   a length, and so many bytes; 0xc0, 0xc1, 0xc2: an integer of 1, 2 or 4 bytes, the lowest first; 0xc3: two lengths, packed and whole, LZF
+//   length   00xxxxxx, or 01xxxxxx and a byte, or 0x80 and a u32, or 0x81 and a u64 (big-endian)
+//   string   a length, followed by that many bytes
+//            0xc0, 0xc1 or 0xc2, followed by a little-endian integer of 1, 2 or 4 bytes
+//            0xc3, the compressed length, the original length, and LZF data
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import { Crc64 } from "./crc64.ts";
 import { unpackLzf } from "./lzf.ts";
 import { broken, type RdbError } from "./rdb-error.ts";
 
-/** The first byte of what is no plain length. */
+/** The first bytes of long lengths and of specially encoded strings. */
 const SPECIAL = {
   integer32: 0x80,
   integer64: 0x81,
@@ -25,14 +27,14 @@ export class RdbInput {
   readonly #sum: Crc64 | undefined;
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
-  /** Where the piece begins that is read now. */
+  /** The position of the current chunk in the input. */
   #begin = 0;
-  /** Up to where in it the sum goes. */
+  /** The number of bytes of the current chunk that the checksum includes. */
   #summed = 0;
 
   /**
-   * `total`: how many bytes there are; `more`: the next piece, which stays as it is. `sums`:
-   * whether the checksum is wanted.
+   * `total` is the size of the input. `more` returns the next chunk, which must not be modified
+   * later. `sums` enables the checksum.
    */
   constructor(total: number, more: () => Uint8Array | undefined, sums = false) {
     this.#total = total;
@@ -49,7 +51,7 @@ export class RdbInput {
     });
   }
 
-  /** Bytes that were read. */
+  /** The number of bytes read so far. */
   get position(): number {
     return this.#begin + this.#at;
   }
@@ -58,7 +60,7 @@ export class RdbInput {
     return this.#total - this.position;
   }
 
-  /** The checksum of all that was read. */
+  /** The checksum of all bytes read so far. */
   get checksum(): bigint {
     this.#sumUp();
     return this.#sum!.value;
@@ -69,7 +71,7 @@ export class RdbInput {
     return this.#bytes[this.#at++]!;
   }
 
-  /** So many bytes, which stay as they are and must not be changed. */
+  /** Reads `length` bytes. The result stays valid, and the caller must not modify it. */
   take(length: number): Uint8Array {
     const end = this.#at + length;
     if (end > this.#bytes.length) return this.#gather(length);
@@ -83,7 +85,7 @@ export class RdbInput {
     return new DataView(buffer, byteOffset, length);
   }
 
-  /** A length, as a number. */
+  /** Reads a length. */
   length(): number {
     const first = this.u8();
     if (first < 0x40) return first;
@@ -93,14 +95,14 @@ export class RdbInput {
     throw this.#broken("there is no length");
   }
 
-  /** How many things follow, each of at least a byte. */
+  /** Reads the number of items that follow, each of which takes at least one byte. */
   count(): number {
     const count = this.length();
     if (count > this.left) throw this.#broken("it is cut off");
     return count;
   }
 
-  /** A number that may need all of its 64 bits. */
+  /** Reads a length that may need all 64 bits. */
   integer(): bigint {
     const first = this.u8();
     if (first === SPECIAL.integer64) return this.view(8).getBigUint64(0);
@@ -124,7 +126,8 @@ export class RdbInput {
         return unpackLzf(this.take(packed), whole);
       }
       default:
-        // A piece begins before its first byte only when nothing of it was read.
+        // Put the first byte back. It is always in the current chunk, because it has just been
+        // read.
         this.#at--;
         return this.take(this.length());
     }

@@ -1,4 +1,4 @@
-// Writes Redis's own format into one growing buffer: see rdb-input.ts.
+// Writes the RDB format into a growing buffer. The encodings are described in rdb-input.ts.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { LzfPacker } from "./lzf.ts";
@@ -12,7 +12,7 @@ const SPECIAL = {
   packed: 0xc3,
 } as const;
 const MAX_U32 = 2 ** 32 - 1;
-/** Characters of the longest integer of 32 bits. */
+/** The maximum length of a 32-bit integer as decimal text. */
 const LONGEST = 11;
 const [MINUS, ZERO, NINE] = [45, 48, 57];
 
@@ -24,7 +24,7 @@ export class RdbOutput {
     return this.#out.length;
   }
 
-  /** What was written: it is the caller's when nothing more is. */
+  /** Returns a view of the bytes written. The caller owns it if nothing more is written. */
   done(): Uint8Array<ArrayBuffer> {
     return this.#out.taken;
   }
@@ -76,9 +76,7 @@ export class RdbOutput {
     return this;
   }
 
-  /**
-   * A string; one that is the text of an integer takes less, and so does one that repeats itself.
-   */
+  /** Writes a string, as an integer or with LZF compression if that is shorter. */
   string(bytes: Uint8Array): this {
     const value = integerIn(bytes);
     if (value === undefined) {
@@ -96,7 +94,10 @@ export class RdbOutput {
   }
 }
 
-/** The integer of 32 bits whose shortest text these bytes are; undefined: they are none. */
+/**
+ * Returns the 32-bit integer whose canonical decimal text is `bytes`, or undefined if there is
+ * none.
+ */
 function integerIn(bytes: Uint8Array): number | undefined {
   const { length } = bytes;
   if (length === 0 || length > LONGEST) return undefined;

@@ -1,7 +1,9 @@
-// RDB files of Redis and Valkey: what they hold, one thing after the other.
+// Reads the parts of a Redis or Valkey RDB file in order.
 //
-//   "REDIS" and 4 digits, or "VALKEY" and 3: the version; then parts, each behind a byte that says what it is: one of PART, or the type of a value
-//   (value-types.ts), behind which come key and value; in the end, from version 5 on, the checksum of all before it, u64, or 0
+// A file starts with "REDIS" and a four-digit version, or with "VALKEY" and a three-digit version.
+// Each part then starts with a byte that is either one of PART or a value type (value-types.ts). A
+// value type is followed by the key and the value. From version 5 on, the file ends with the u64
+// checksum of everything before it, or with 0.
 
 import { latin1 } from "../../base/latin1.ts";
 import { MAX_KEY_EXPIRY } from "../far-expiry.ts";
@@ -10,9 +12,9 @@ import type { RdbInput } from "./rdb-input.ts";
 import { FIRST_OF_VALKEY, kindOf, TYPE, type ValueKind } from "./value-types.ts";
 
 const PART = {
-  /** Of Valkey. */
+  /** Valkey only: slots that are being imported. */
   slotsOfImport: 243,
-  /** Of Redis: what modules have attached to the next key. */
+  /** Redis only: metadata that modules have attached to the next key. */
   keyMetadata: 243,
   slot: 244,
   functions: 245,
@@ -28,44 +30,49 @@ const PART = {
   end: 255,
 } as const;
 
-/** Releases from version 5 on write a checksum. */
+/** The first RDB version with a checksum. */
 const FIRST_WITH_SUM = 5;
 
 /** The auxiliary fields that mark the RDB part of an append-only file, before and since Redis 7. */
 const AOF_MARKS: ReadonlySet<string> = new Set(["aof-preamble", "aof-base"]);
 
 export type FilePart =
-  /** A key, whose value must be read before the next part is asked for, from behind its type. */
+  /**
+   * A key. The input is positioned at its value, which the caller must read before it requests the
+   * next part.
+   */
   | {
       readonly is: "key";
       readonly database: number;
       readonly key: Uint8Array;
-      /** In ms since the epoch, 0 for never. */
+      /** In ms since the epoch, or 0 for no expiry. */
       readonly expiry: bigint;
       readonly type: number;
       readonly kind: ValueKind;
     }
-  /** The value of a module, which was passed over. */
+  /** A key with a module's type. Its value has been skipped. */
   | { readonly is: "key of a module"; readonly key: Uint8Array; readonly module: string }
-  /** What a module keeps beside its keys. */
+  /** Auxiliary data of a module, which has been skipped. */
   | { readonly is: "facts of a module"; readonly module: string }
-  /** The code of a library of functions. */
+  /** The source code of a function library. */
   | { readonly is: "functions"; readonly code: Uint8Array };
 
 export interface FileEnd {
   readonly version: number;
-  /** Whether the server wrote it as the preamble or the base of an append-only file. */
+  /** True if the server wrote the file as the preamble or the base of an append-only file. */
   readonly isOfAof: boolean;
 }
 
-/** The version that a file begins with; undefined: it is none. `head`: at least 9 bytes of it. */
+/**
+ * Returns the RDB version from the first 9 bytes of a file, or undefined if it is not an RDB file.
+ */
 export function versionIn(head: Uint8Array): number | undefined {
   const [, redis, valkey] = /^(?:REDIS(\d{4})|VALKEY(\d{3}))/.exec(latin1(head)) ?? [];
   const digits = redis ?? valkey;
   return digits === undefined ? undefined : Number(digits);
 }
 
-/** `input`: with sums. Throws RdbError. */
+/** Yields the parts of a file. `input` must have its checksum enabled. Throws RdbError. */
 export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
   const version = versionIn(input.take(Math.min(9, input.left)));
   if (version === undefined) throw broken("it does not start with an RDB header");
@@ -170,7 +177,7 @@ function kindOfKey(type: number, version: number, key: Uint8Array): ValueKind {
   }
 }
 
-/** Characters of a key that a message repeats. */
+/** The maximum number of bytes of a key that an error message quotes. */
 const SHOWN = 60;
 
 export function shownKey(key: Uint8Array): string {
@@ -182,7 +189,7 @@ function pass(input: RdbInput, lengths: number): void {
   for (let left = lengths; left > 0; left--) input.length();
 }
 
-/** What a module has written says of itself where it ends. */
+/** Skips the data of a module, in which each item is preceded by its type, and 0 marks the end. */
 function passModule(input: RdbInput): void {
   for (;;) {
     switch (input.length()) {
@@ -209,7 +216,9 @@ function passModule(input: RdbInput): void {
 
 const LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-/** The name of a module's type: nine letters of 6 bits, in front of its version. */
+/**
+ * Returns the name in a module type's ID: nine characters of 6 bits each, followed by the version.
+ */
 function moduleName(id: bigint): string {
   return Array.from(
     { length: 9 },

@@ -1,5 +1,5 @@
-// Streams in Redis's own format: entries in listpacks, each behind the ID that those of its entries
-// are told from, then what the stream knows of itself, and its groups.
+// Reads streams in the RDB format. The entries are in listpacks, each preceded by the ID that its
+// entries' IDs are relative to. The stream's metadata and its consumer groups follow.
 
 import { latin1 } from "../../base/latin1.ts";
 import { bytesOf, listpackItems, type PackedItem } from "./packed.ts";
@@ -7,19 +7,19 @@ import { broken } from "./rdb-error.ts";
 import type { RdbInput } from "./rdb-input.ts";
 import { TYPE } from "./value-types.ts";
 
-/** Two numbers of 64 bits, the highest byte first: 16 bytes. */
+/** A stream ID as two big-endian 64-bit integers. */
 export type EntryId = Uint8Array;
 
 export interface StreamEntry {
   readonly id: EntryId;
-  /** Fields and values by turns. */
+  /** Alternating fields and values. */
   readonly items: readonly Uint8Array[];
 }
 
 export interface StreamGroup {
   readonly name: Uint8Array;
   readonly lastId: EntryId;
-  /** -1: not known. */
+  /** The number of entries that the group has read, or -1 if it is unknown. */
   readonly entriesRead: number;
   readonly consumers: readonly StreamConsumer[];
   /** Pending entries that a consumer has given back with XNACK, and that have no owner. */
@@ -29,7 +29,7 @@ export interface StreamGroup {
 export interface StreamConsumer {
   readonly name: Uint8Array;
   readonly seenMs: number;
-  /** -1: never. */
+  /** The time of the last successful read or claim, or -1 if there was none. */
   readonly activeMs: number;
   readonly pending: readonly PendingOfConsumer[];
 }
@@ -40,13 +40,13 @@ export interface PendingOfConsumer {
   readonly deliveries: number;
 }
 
-/** What a stream has beside its entries. */
+/** The metadata and consumer groups of a stream. */
 export interface StreamRest {
   readonly length: number;
   readonly firstId: EntryId;
   readonly lastId: EntryId;
   readonly maxDeletedId: EntryId;
-  /** Entries that were ever added; undefined: the release did not count them. */
+  /** The number of entries ever added. Undefined if the encoding does not record it. */
   readonly added: number | undefined;
   readonly groups: readonly StreamGroup[];
 }
@@ -56,7 +56,7 @@ const FLAG = { deleted: 1, sameFields: 2 } as const;
 const UNKNOWN = 2n ** 64n - 1n;
 
 /**
- * Gives the entries in their order, those of a listpack at a time, and returns the rest. Throws
+ * Yields the entries in order, one listpack at a time, and returns the metadata and groups. Throws
  * RdbError RDB_BROKEN.
  */
 export function* readStream(
@@ -170,10 +170,7 @@ function readGroup(input: RdbInput, type: number): StreamGroup {
   return { name, lastId, entriesRead: read === UNKNOWN ? -1 : Number(read), consumers, released };
 }
 
-/**
- * What Redis 8.6 remembers of who has added entries, so that none is added twice: there is nothing
- * like it here.
- */
+/** Skips the IDs that Redis 8.6 stores for idempotent producers, which Ringlet does not support. */
 function passProducers(input: RdbInput): void {
   input.length();
   input.length();

@@ -1,5 +1,4 @@
-// The elements of a value in Redis's own format, some at a time, in whatever of its encodings they
-// are.
+// Reads the elements of a collection in the RDB format, in batches, from any of its encodings.
 
 import { latin1 } from "../../base/latin1.ts";
 import { readDouble } from "../commands/strtod.ts";
@@ -15,23 +14,25 @@ import { broken } from "./rdb-error.ts";
 import type { RdbInput } from "./rdb-input.ts";
 import { TYPE } from "./value-types.ts";
 
-/** Some elements: of a hash fields and values by turns. */
+/** A batch of elements. For a hash, `items` has alternating fields and values. */
 export interface SomeElements {
   readonly items: readonly Uint8Array[];
-  /** Of the members of a sorted set, one each. */
+  /** For a sorted set, the score of each member. */
   readonly scores?: readonly number[];
-  /** Of the fields of a hash some of which expire, one each: in ms since the epoch, 0 for never. */
+  /**
+   * For a hash with expiring fields, the expiry of each field in ms since the epoch, or 0 for none.
+   */
   readonly expiries?: readonly number[];
 }
 
-/** Elements that are given at a time where each stands by itself. */
+/** The number of items per batch, for encodings that store each element separately. */
 const AT_ONCE = 256;
-/** What stands for a score in the place of its length, from 253 on. */
+/** The scores that the lengths 253, 254 and 255 represent in the text encoding. */
 const SCORES = [Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY] as const;
 
 /**
- * The elements of a list, a set, a sorted set or a hash of a type (TYPE). Throws RdbError
- * RDB_BROKEN.
+ * Yields the elements of a list, set, sorted set or hash whose encoding is `type` (see TYPE).
+ * Throws RdbError RDB_BROKEN.
  */
 export function* readElements(input: RdbInput, type: number): Generator<SomeElements, void, void> {
   switch (type) {
@@ -49,7 +50,7 @@ export function* readElements(input: RdbInput, type: number): Generator<SomeElem
       yield* expiringFieldsOfRedis(input);
       return;
     case TYPE.hashListpackExpiring:
-      // The earliest of the times.
+      // Skip the earliest expiry.
       input.take(8);
       yield fieldsWithTimes(listpackItems(input.string()));
       return;
@@ -98,7 +99,7 @@ function* expiringFields(input: RdbInput): Generator<SomeElements, void, void> {
   }
 }
 
-/** Times are told from the earliest one on, and 1 is that. */
+/** Redis stores each expiry as its distance from the earliest expiry plus 1, or as 0 for none. */
 function* expiringFieldsOfRedis(input: RdbInput): Generator<SomeElements, void, void> {
   const earliest = Number(input.view(8).getBigInt64(0, true));
   for (let left = input.count(); left > 0; ) {
@@ -114,7 +115,7 @@ function* expiringFieldsOfRedis(input: RdbInput): Generator<SomeElements, void, 
   }
 }
 
-/** Field, value and time by turns. */
+/** Splits a listpack that has a field, a value and an expiry for each element. */
 function fieldsWithTimes(packed: readonly PackedItem[]): SomeElements {
   if (packed.length % 3 !== 0) throw broken("a packed collection has half an element");
   return {

@@ -1,4 +1,4 @@
-/** The values of a table in Redis's own format. */
+/** Implements ValueFormat with the RDB format of Redis. */
 import { dumpValue } from "./dump-value.ts";
 import { dumpFunctions, readFunctions } from "./functions.ts";
 import { restoreValue } from "./restore-value.ts";

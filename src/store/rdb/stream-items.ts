@@ -1,5 +1,6 @@
-// Fields and values of an entry, as the kernel keeps them (assembly/kernel/types/streams.ts): how
-// many, then each behind its length. A length is a byte, or 0xfd and a u32, the lowest byte first.
+// Converts the fields and values of a stream entry to and from the kernel's encoding
+// (assembly/kernel/types/streams.ts): their count, and then each item preceded by its length. A
+// count or length is one byte, or 0xfd followed by a little-endian u32.
 
 const LONG = 0xfd;
 

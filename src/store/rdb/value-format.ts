@@ -1,22 +1,22 @@
 /**
- * Values in Redis's own format, as DUMP and RESTORE need them. Nodes in Workers do without its
- * code.
+ * The interface through which DUMP, RESTORE and FUNCTION use the RDB format. It lets nodes in
+ * Workers leave the implementation out of their bundle.
  */
 import type { Call } from "../commands/command.ts";
 
 export interface ValueFormat {
-  /** Replies what is at a key (argument 1), or null. */
+  /** Runs DUMP: replies with the value of the key in argument 1, or with null. */
   dump(call: Call): void;
   /**
-   * RESTORE: gives a key (argument 1) the value that argument 3 is. Throws CommandError, with
-   * nothing changed.
+   * Runs RESTORE: writes the value in argument 3 to the key in argument 1. Throws CommandError,
+   * with nothing changed.
    */
   restore(call: Call): void;
-  /** What FUNCTION DUMP replies. */
+  /** Returns the payload of FUNCTION DUMP. */
   dumpFunctions(codes: Iterable<Uint8Array>): Uint8Array;
   /**
-   * The codes in that; undefined: it is none. Throws RdbError for a payload with something else in
-   * it.
+   * Returns the source code of each library in such a payload, or undefined if the version or
+   * checksum is wrong. Throws RdbError if the payload contains anything other than libraries.
    */
   readFunctions(payload: Uint8Array): Uint8Array[] | undefined;
 }

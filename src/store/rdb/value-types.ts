@@ -1,5 +1,4 @@
-// The types of values that Redis's format has, by their numbers, and which of them can be read
-// here.
+// The value types of the RDB format, and which of them Ringlet can read.
 
 import { RdbError } from "./rdb-error.ts";
 
@@ -27,9 +26,9 @@ export const TYPE = {
   stream2: 19,
   setListpack: 20,
   stream3: 21,
-  /** Of Valkey: fields, some of which expire. */
+  /** Valkey: a hash with expiring fields. */
   hashExpiring: 22,
-  /** Of Redis, the same: one by one, and in a listpack. */
+  /** Redis: a hash with expiring fields, stored field by field or (next type) as a listpack. */
   hashExpiringOfRedis: 24,
   hashListpackExpiring: 25,
   /** Redis 8.6: streams that remember their idempotent producers. */
@@ -66,7 +65,9 @@ const KINDS: Readonly<Record<number, ValueKind>> = {
   [TYPE.stream5]: "stream",
 };
 
-/** Versions from this one on are Valkey's: types from 22 on mean something else there. */
+/**
+ * The first RDB version of Valkey. From this version on, types 22 and above differ from Redis's.
+ */
 export const FIRST_OF_VALKEY = 80;
 
 /** The RDB version that introduced each type that Redis 5 cannot load. */
@@ -90,8 +91,8 @@ export const OLDEST_VERSION = 9;
 export const versionOf = (type: number): number => FIRST_VERSIONS[type] ?? OLDEST_VERSION;
 
 /**
- * What a value of a type is. `version`: of the format that it is written in. Throws RdbError
- * RDB_MODULE, RDB_UNKNOWN.
+ * Returns the data type that an RDB type represents in an RDB version. Throws RdbError RDB_MODULE
+ * or RDB_UNKNOWN.
  */
 export function kindOf(type: number, version: number): ValueKind {
   const isValkey = version >= FIRST_OF_VALKEY;

@@ -1,4 +1,4 @@
-// Streams of the kernel in Redis's own format: see read-stream.ts.
+// Writes the kernel's streams in the RDB format, which read-stream.ts describes.
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
@@ -12,15 +12,14 @@ import { readItems } from "./stream-items.ts";
 import { TYPE } from "./value-types.ts";
 
 /**
- * Entries of a listpack, as many as Redis has by default, and bytes from which on the next one
- * begins.
+ * The number of entries, and of bytes, at which a new listpack starts. These are Redis's defaults.
  */
 const PACK_ENTRIES = 100;
 const PACK_BYTES = 4096;
-/** Entries that are read at a time. */
+/** The number of entries that are read from the kernel at a time. */
 const AT_ONCE = 1000;
 const SAME_FIELDS = 2;
-/** The defaults of Redis for the seconds and the number of IDs that it remembers of a producer. */
+/** Redis's defaults for how long, and how many, IDs of an idempotent producer are stored. */
 const PRODUCER_SECONDS = 100;
 const PRODUCER_IDS = 100;
 
@@ -29,7 +28,7 @@ interface Entry {
   readonly items: readonly Uint8Array[];
 }
 
-/** Writes an open stream, without its type byte. `type`: TYPE.stream2 or a later encoding. */
+/** Writes an open stream, without its type byte. `type` is TYPE.stream2 or a later encoding. */
 export function writeStream(output: RdbOutput, type: number, stream: StreamValue): void {
   const { facts, length, edges } = stream;
   const packs = [...packsOf(stream)];
@@ -45,7 +44,7 @@ export function writeStream(output: RdbOutput, type: number, stream: StreamValue
   });
 }
 
-/** Writes what follows the listpacks of a stream. `type`: TYPE.stream2 or a later encoding. */
+/** Writes the metadata and groups that follow the listpacks. `type` is TYPE.stream2 or later. */
 export function writeRest(output: RdbOutput, type: number, rest: StreamRest): void {
   output.length(rest.length);
   for (const id of [rest.lastId, rest.firstId, rest.maxDeletedId]) writeId(output, id);
@@ -94,7 +93,7 @@ function packOf(entries: readonly Entry[]): { id: StreamId; pack: Uint8Array } {
     if (!isSame) writer.number(entry.items.length / 2);
     for (const [at, item] of entry.items.entries())
       if (!isSame || at % 2 === 1) writer.string(item);
-    // How many elements of the listpack it has, to be read backwards.
+    // The number of listpack elements in this entry, for reading backwards.
     writer.number(isSame ? fields.length + 3 : entry.items.length + 4);
   }
   return { id, pack: writer.done() };
