@@ -16,6 +16,7 @@ import {
   describeRun,
   drawShortPlan,
   EXPECTED_SITUATIONS,
+  ROLES,
   runSimulation,
   SABOTAGES,
   Sometimes,
@@ -51,6 +52,9 @@ const HELP = `npm run sim -- [options]
   --focus NAME      run the scenarios that expose a sabotage, without breaking the rule
   --changes         make members join, leave, die and be replaced during the run
   --short           use short runs: one membership change in a small cluster, with a fault during it
+  --types           use short runs of the workload on all types
+  --role NAME       like --types, but only with keys of this role; can be repeated:
+                    ${Object.keys(ROLES).join(", ")}
   --trace FILE      write every event of the runs to FILE
   --shrink N        the maximum number of runs for shrinking a failure (default 60; 0 disables it)
   --keep-going      continue with the remaining seeds after a failure
@@ -70,6 +74,8 @@ const { values } = parseArgs({
     focus: { type: "string" },
     changes: { type: "boolean", default: false },
     short: { type: "boolean", default: false },
+    types: { type: "boolean", default: false },
+    role: { type: "string", multiple: true },
     trace: { type: "string" },
     shrink: { type: "string", default: "60" },
     "keep-going": { type: "boolean", default: false },
@@ -83,6 +89,11 @@ const { values } = parseArgs({
 if (values.help) {
   console.log(HELP);
   process.exit(0);
+}
+for (const role of values.role ?? []) {
+  if (role in ROLES) continue;
+  console.error(`sim: unknown role ${role}\n${HELP}`);
+  process.exit(2);
 }
 
 const kernels = [];
@@ -154,7 +165,7 @@ function* starts() {
     yield* SITUATION_RUNS;
     return;
   }
-  const isFocused = ["sabotage", "focus", "duration", "changes", "short"].some(
+  const isFocused = ["sabotage", "focus", "duration", "changes", "short", "types", "role"].some(
     (name) => values[name],
   );
   const count = Number(values.runs ?? (values.ms === undefined ? 100 : Number.POSITIVE_INFINITY));
@@ -183,6 +194,7 @@ async function run({ seed, plan: saved, focus }, faults) {
   const options = { seed, plan, platform, settle, faults, focus };
   if (values.sabotage !== undefined) options.sabotage = sabotage(values.sabotage);
   if (values.focus !== undefined) options.focus = sabotage(values.focus).focus;
+  if (values.types || values.role) options.focus = { roles: values.role ?? [] };
   if (values.changes) options.focus = { ...options.focus, changes: true };
   if (values.duration !== undefined) options.durationMs = Number(values.duration);
   const trace =
@@ -231,7 +243,10 @@ async function tell(start, report) {
   }
   const options = ["sabotage", "focus", "duration"].filter((name) => values[name] !== undefined);
   const others = options.map((name) => ` --${name} ${JSON.stringify(values[name])}`).join("");
-  const flags = ["changes", "short"].filter((name) => values[name]).map((name) => ` --${name}`);
+  const flags = ["changes", "short", "types"]
+    .filter((name) => values[name])
+    .map((name) => ` --${name}`);
+  flags.push(...(values.role ?? []).map((role) => ` --role ${role}`));
   console.log(
     `to reproduce: npm run sim -- ${start.again}${others}${flags.join("")}   (commit ${commit()})`,
   );

@@ -23,6 +23,8 @@ export class SimCluster {
   readonly departed = new Map<SimNode, number>();
   /** Log lines of all nodes, except debug messages. */
   readonly log: LogLine[] = [];
+  /** The last time at which a member lost data that it had stored, in ms. */
+  lastLossMs = Number.NEGATIVE_INFINITY;
   /** Called just before a node's process stops. */
   beforeEnd: (node: SimNode) => void = () => {};
 
@@ -62,6 +64,7 @@ export class SimCluster {
   /** Removes a node from the cluster's list but leaves its process running. */
   depart(node: SimNode): void {
     this.nodes.splice(this.nodes.indexOf(node), 1);
+    this.lastLossMs = this.world.nowMs;
     this.departed.set(node, this.world.nowMs);
   }
 

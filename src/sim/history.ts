@@ -90,8 +90,26 @@ export class History {
 /** Classifies an error reply. The outcome is "fail" only if the text rules out any effect. */
 export function outcomeOfError(text: string): Outcome {
   if (PARTLY.some((part) => text.includes(part))) return "unknown";
-  return SURE_FAILURES.some((part) => text.includes(part)) ? "fail" : "unknown";
+  return isAboutData(text) || SURE_FAILURES.some((part) => text.includes(part))
+    ? "fail"
+    : "unknown";
 }
+
+/** Returns true for an error that a healthy cluster returns because of what a key contains. */
+export function isAboutData(text: string): boolean {
+  return DATA_ERRORS.some((part) => text.includes(part));
+}
+
+const DATA_ERRORS = [
+  "WRONGTYPE",
+  "NOGROUP",
+  "BUSYGROUP",
+  "not an integer",
+  "not a valid float",
+  "no such key",
+  "index out of range",
+  "requires the key to exist",
+];
 
 /** Fragments of errors that mean the operation did or may have taken effect, fully or partly. */
 const PARTLY = ["unknown", "have been written"];
@@ -100,8 +118,7 @@ const SURE_FAILURES = [
   "Failed to achieve Quorum",
   "Peer Node is not connected",
   "Peer Node refused connection",
-  "WRONGTYPE",
-  "not an integer",
+  "EXECABORT",
   "nothing was",
 ];
 

@@ -44,6 +44,7 @@ interface NodeCluster {
   readonly nodes: readonly SimNode[];
   readonly log: LogLine[];
   readonly document: TopologyDocument | undefined;
+  lastLossMs: number;
   beforeEnd(node: SimNode): void;
 }
 
@@ -174,6 +175,7 @@ export class SimNode {
   /** Stops the node and erases its disk, which a former member must do before it can rejoin. */
   empty(): void {
     this.end();
+    this.#cluster.lastLossMs = this.#cluster.world.nowMs;
     this.disk?.empty();
     if (this.#records !== undefined) this.#records = new MemoryPersistence();
   }
@@ -181,6 +183,7 @@ export class SimNode {
   /** Powers off the node's machine permanently. */
   die(): void {
     if (this.isRunning) this.crash("power");
+    if (!this.isDead) this.#cluster.lastLossMs = this.#cluster.world.nowMs;
     this.isDead = true;
   }
 
@@ -269,6 +272,7 @@ export class SimNode {
    */
   crash(how: "process" | "power"): void {
     this.#hasForgotten = this.forgets(how);
+    if (this.#hasForgotten) this.#cluster.lastLossMs = this.#cluster.world.nowMs;
     if (this.isRunning) this.#cluster.beforeEnd(this);
     if (how === "power") this.#cluster.network.powerDown(this.host);
     this.resume();

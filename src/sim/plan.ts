@@ -11,6 +11,8 @@ import type { Fault, FaultKind } from "./faults/fault.ts";
 import type { PathModel } from "./network/pipe.ts";
 import { Random } from "./random.ts";
 import { type CommandKind, drawWorkload, type Workload } from "./workload/commands.ts";
+import type { TypedWorkload } from "./workload/typed-commands.ts";
+import type { Role } from "./workload/typed-keys.ts";
 
 export interface ClientPlan {
   readonly host: string;
@@ -38,7 +40,7 @@ export interface RunPlan {
   /** The network models within a datacenter, between datacenters, and between clients and nodes. */
   readonly paths: { readonly near: PathModel; readonly far: PathModel; readonly client: PathModel };
   readonly clients: readonly ClientPlan[];
-  readonly workload: Workload;
+  readonly workload: Workload | TypedWorkload;
   /** Length of the period in which clients send requests and faults occur, in ms. */
   readonly durationMs: number;
   readonly faults: readonly Fault[];
@@ -74,6 +76,11 @@ export interface Focus {
   readonly workload?: Partial<Omit<Workload, "weights">>;
   /** Restricts the workload to these commands. */
   readonly commands?: readonly CommandKind[];
+  /**
+   * Selects the workload on all types (typed-plan.ts), with keys of these roles. An empty list allows
+   * every role.
+   */
+  readonly roles?: readonly Role[];
   /** The number of racks in each datacenter. */
   readonly shape?: Readonly<Record<string, number>>;
   /** If true, each rack has two nodes that split its keys. */

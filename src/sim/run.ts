@@ -7,6 +7,7 @@ import { fromLatin1 } from "../base/latin1.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import { beatOf } from "../link/beat.ts";
 import { RING_COUNTER } from "../store/kernel/kernel-ring.ts";
+import type { Transport } from "../transport/transport.ts";
 import { askNode } from "./audit.ts";
 import { checkDeadlines } from "./checkers/deadlines.ts";
 import { checkDeparted, HEARING_MS } from "./checkers/departed.ts";
@@ -18,13 +19,14 @@ import type { Problem } from "./checkers/problem.ts";
 import { checkRegisters } from "./checkers/registers.ts";
 import { checkReplicas } from "./checkers/replicas.ts";
 import { checkReplyOrder } from "./checkers/reply-order.ts";
+import { stepsOf } from "./checkers/types/steps.ts";
 import { SimClient } from "./client/client.ts";
 import { isError, type Reply } from "./client/replies.ts";
 import { type NodePlace, SimCluster, type SimPlatform, targetAt } from "./cluster.ts";
 import { MemberChanges } from "./faults/changes.ts";
 import type { Fault } from "./faults/fault.ts";
 import { FaultInjector } from "./faults/injector.ts";
-import { countErrors, countFlushes, History, type Operation } from "./history.ts";
+import { countErrors, countFlushes, History, isAboutData, type Operation } from "./history.ts";
 import type { PathModel } from "./network/pipe.ts";
 import { CALM_PATH, Network } from "./network.ts";
 import { countSituations } from "./node-situations.ts";
@@ -32,8 +34,12 @@ import { drawPlan, type PlanOptions, type RunPlan } from "./plan.ts";
 import { replicaState } from "./replica-state.ts";
 import type { Sabotage } from "./sabotage.ts";
 import type { Sometimes } from "./sometimes.ts";
+import { drawTypedPlan, skewOf } from "./typed-plan.ts";
+import { auditTypes, countConflicts } from "./typed-run.ts";
 import { nextCommand } from "./workload/commands.ts";
 import { registerEvents } from "./workload/register-events.ts";
+import { TypedCommands } from "./workload/typed-commands.ts";
+import { LONGEST_TTL_MS } from "./workload/typed-keys.ts";
 import { World } from "./world.ts";
 
 export interface RunOptions extends PlanOptions {
@@ -73,8 +79,12 @@ const COME_UP_MS = 30_000;
 const HEAL_MS = 60_000;
 /** Polling interval for those conditions, in ms. */
 const LOOK_MS = 250;
-/** Time for which clients keep sending to the healed cluster, in ms. */
-const AFTER_MS = 500;
+/**
+ * The polling interval of a run, the time for which clients keep sending to the healed cluster, and
+ * the time that replicas then have to converge, in ms. Runs on all types are kept short.
+ */
+const PACE = { lookMs: LOOK_MS, afterMs: 500, convergeMs: HEAL_MS };
+const TYPED_PACE = { lookMs: 50, afterMs: 100, convergeMs: 15_000 };
 /**
  * Time that a request may take beyond its deadline, to allow for one tick and the latency to the
  * client.
@@ -92,6 +102,12 @@ export async function runSimulation(options: RunOptions): Promise<RunReport> {
   }
 }
 
+function planOf(options: RunOptions): RunPlan {
+  const { plan, seed, focus } = options;
+  if (plan !== undefined) return plan;
+  return focus?.roles === undefined ? drawPlan(seed, options) : drawTypedPlan(seed, focus);
+}
+
 class Run {
   readonly #options: RunOptions;
   readonly #plan: RunPlan;
@@ -104,12 +120,15 @@ class Run {
   readonly #cluster: SimCluster;
   readonly #history: History;
   readonly #problems: Problem[] = [];
+  /** The command generator of a run on all types. */
+  readonly #typed: TypedCommands | undefined;
+  readonly #pace: typeof PACE;
   #clients: SimClient[] = [];
 
   constructor(options: RunOptions) {
     const { seed, settle, record, platform, sabotage } = options;
     this.#options = options;
-    this.#plan = options.plan ?? drawPlan(seed, { focus: sabotage?.focus, ...options });
+    this.#plan = planOf({ focus: sabotage?.focus, ...options });
     const { near, far, client } = this.#plan.paths;
     this.#calm = { near: calmed(near), far: calmed(far), client };
     this.#world = new World({ seed, settle, record });
@@ -122,6 +141,11 @@ class Run {
     this.#cluster = new SimCluster(this.#world, this.#network, platform, facts);
     this.#cluster.beforeEnd = (node) => countSituations(node, this.#world.sometimes);
     this.#history = new History(() => this.#world.nowMs);
+    const { workload } = this.#plan;
+    const random = this.#world.random.fork("commands");
+    if ("keys" in workload)
+      this.#typed = new TypedCommands(workload, this.#history.operations, random);
+    this.#pace = this.#typed === undefined ? PACE : TYPED_PACE;
   }
 
   async perform(): Promise<RunReport> {
@@ -139,6 +163,7 @@ class Run {
     this.#clients = this.#plan.clients.map((_, index) => this.#client(index));
     const { mayLoseMajority, durationMs } = this.#plan;
     const injector = new FaultInjector(cluster, this.#clients, { mayLoseMajority });
+    const beginMs = world.nowMs;
     injector.begin(this.#faults);
     const changes = new MemberChanges(cluster, this.#plan.changes ?? []);
     changes.begin();
@@ -153,25 +178,37 @@ class Run {
     if (!isWhole)
       this.#report("liveness", `the cluster was not healthy ${HEAL_MS} ms after healing`);
     const healedMs = world.nowMs;
-    await world.advance(AFTER_MS + (cluster.departed.size > 0 ? HEARING_MS : 0));
+    await world.advance(this.#pace.afterMs + (cluster.departed.size > 0 ? HEARING_MS : 0));
     for (const client of this.#clients) client.stop();
     const isQuiet = () => this.#clients.every((client) => client.pending.length === 0);
     const waitLimitMs = this.#waitLimitMs;
     await this.#eventually(isQuiet, waitLimitMs + LOOK_MS);
     if (isWhole) {
       const mostPending = this.#plan.settings.maxPendingRequests ?? Number.POSITIVE_INFINITY;
-      const atMembers = this.#history.operations.filter(({ node }) => !this.#departed.has(node));
+      const isExpected = (reply: Reply | undefined) =>
+        this.#typed !== undefined && isError(reply) && isAboutData(reply.error);
+      const atMembers = stepsOf(this.#history.operations).filter(
+        ({ node, reply }) => !this.#departed.has(node) && !isExpected(reply),
+      );
       this.#problems.push(...checkLiveness(atMembers, { healedMs, mostPending }));
     }
+    if (this.#typed !== undefined) await this.#awaitExpiries();
     let differences: Problem[] = [];
     await this.#eventually(() => {
       differences = this.#compareReplicas();
       return differences.length === 0;
-    }, HEAL_MS);
+    }, this.#pace.convergeMs);
     this.#problems.push(...differences);
     if (isWhole) {
       await this.#checkMembers();
       await this.#checkMemory();
+    }
+    if (this.#typed !== undefined) {
+      const steps = stepsOf(this.#history.operations);
+      countConflicts(steps, this.#faults, beginMs, world.sometimes);
+      const skewMs = skewOf(this.#plan, this.#faults);
+      if (isWhole)
+        this.#problems.push(...(await auditTypes(cluster, this.#auditor(), steps, skewMs)));
     }
     const final = isWhole && differences.length === 0 ? await this.#audit() : undefined;
     return this.#finish(final, injector);
@@ -203,7 +240,7 @@ class Run {
     if (!this.#cluster.isWhole) this.#notWholeMs = nowMs;
     const { pingIntervalMs = 1000, linkTimeoutMs = 3000 } = this.#plan.settings;
     const { ms, perTimeout } = beatOf({ pingIntervalMs, linkTimeoutMs });
-    return nowMs - this.#notWholeMs > (perTimeout + 1) * ms + LOOK_MS;
+    return nowMs - this.#notWholeMs > (perTimeout + 1) * ms + this.#pace.lookMs;
   }
 
   #notWholeMs = 0;
@@ -245,6 +282,7 @@ class Run {
 
   #client(index: number): SimClient {
     const { host, targets, ...behaviour } = this.#plan.clients[index]!;
+    const { workload } = this.#plan;
     const name = `client${index}`;
     const process = this.#world.process(name);
     return new SimClient({
@@ -259,14 +297,16 @@ class Run {
         targets: targets.map((host) => targetAt(this.#places.get(host)!)),
         waitLimitMs: this.#waitLimitMs,
       },
-      nextCommand: (random, id) => nextCommand(this.#plan.workload, random, id),
+      nextCommands: (random, id) =>
+        "keys" in workload ? this.#typed!.next(name) : [nextCommand(workload, random, id)],
     });
   }
 
   async #eventually(condition: () => boolean, ms: number): Promise<boolean> {
-    for (let passed = 0; passed < ms; passed += LOOK_MS) {
+    const { lookMs } = this.#pace;
+    for (let passed = 0; passed < ms; passed += lookMs) {
       if (condition()) return true;
-      await this.#world.advance(LOOK_MS);
+      await this.#world.advance(lookMs);
     }
     return condition();
   }
@@ -316,6 +356,19 @@ class Run {
     }
   }
 
+  /** Waits until every short time to live has passed on every clock. */
+  async #awaitExpiries(): Promise<void> {
+    const last = this.#history.operations.findLast(({ command }) =>
+      command[0]!.endsWith("PEXPIRE"),
+    );
+    if (last !== undefined)
+      await this.#world.advance(LONGEST_TTL_MS + skewOf(this.#plan, this.#faults));
+  }
+
+  #auditor(): Transport {
+    return this.#network.transport(this.#world.process("auditor"), AUDITOR_HOST);
+  }
+
   /** Reads every register from every node and returns the values that they agree on. */
   async #audit(): Promise<ReadonlyMap<string, string> | undefined> {
     const registers = [...registerEvents(this.#history.operations).keys()].sort();
@@ -324,8 +377,7 @@ class Run {
       return field === undefined ? ["GET", key!] : ["HGET", key!, field];
     });
     if (commands.length === 0) return new Map();
-    const process = this.#world.process("auditor");
-    const transport = this.#network.transport(process, AUDITOR_HOST);
+    const transport = this.#auditor();
     const answers = new Map<string, readonly Reply[]>();
     for (const { target } of this.#cluster.nodes) {
       askNode(transport, target, commands).then(
@@ -370,7 +422,7 @@ class Run {
           // Healing corrects skewed clocks, which is itself a clock jump.
           Object.values(this.#plan.clocks).some((offMs) => offMs !== 0),
       }),
-      ...checkReplyOrder(operations),
+      ...checkReplyOrder(stepsOf(operations)),
       ...checkPipelines(operations),
       ...checkDeadlines(operations, {
         requestTimeoutMs: this.#requestTimeoutMs,

@@ -78,7 +78,12 @@ export function drawShortPlan(seed: string): RunPlan {
   };
 }
 
-function drawChanges(random: Random, at: readonly NodePlace[], isShared: boolean): MemberChange[] {
+/** Generates one or two changes. `isShared` is true if the first two members share a rack. */
+export function drawChanges(
+  random: Random,
+  at: readonly NodePlace[],
+  isShared: boolean,
+): MemberChange[] {
   const [first, mate] = at as [NodePlace, NodePlace];
   const kinds = isShared
     ? (["join", "leave", "remove", "replace"] as const)

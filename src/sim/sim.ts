@@ -33,4 +33,5 @@ export { drawShortPlan } from "./short-plan.ts";
 export { shrinkFaults } from "./shrink.ts";
 export { EXPECTED_SITUATIONS } from "./situations.ts";
 export { Sometimes } from "./sometimes.ts";
+export { ROLES, type Role } from "./workload/typed-keys.ts";
 export { World } from "./world.ts";

@@ -50,8 +50,8 @@ export interface ClientParts {
   readonly random: Random;
   readonly history: History;
   readonly behaviour: ClientBehaviour;
-  /** Generates the next command. `id` is unique to that command. */
-  readonly nextCommand: (random: Random, id: string) => readonly string[];
+  /** Generates the next command, or several that belong in one pipeline. `id` is unique to the call. */
+  readonly nextCommands: (random: Random, id: string) => readonly (readonly string[])[];
 }
 
 const DIAL_TIMEOUT_MS = 500;
@@ -154,12 +154,12 @@ export class SimClient {
   }
 
   #send(session: ClientSession): void {
-    const { random, behaviour, nextCommand, name } = this.#parts;
+    const { random, behaviour, nextCommands, name } = this.#parts;
     const count = 1 + random.below(behaviour.pipeline);
     const commands = Array.from({ length: count }, () =>
-      nextCommand(random, `${name}.${this.#commands++}`),
+      nextCommands(random, `${name}.${this.#commands++}`),
     );
-    session.send(commands);
+    session.send(commands.flat());
   }
 }
 

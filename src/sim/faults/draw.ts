@@ -120,7 +120,8 @@ export function drawSilences(random: Random, around: FaultSurroundings): Fault[]
   return faults;
 }
 
-function drawFault(
+/** Generates one fault of the given kind. Returns undefined if the cluster is too small for it. */
+export function drawFault(
   kind: FaultKind,
   atMs: number,
   random: Random,

@@ -46,7 +46,7 @@ async function run(seed: string) {
         waitLimitMs: 500,
         roamChance: 0.01,
       },
-      nextCommand: (random, id) => nextCommand(workload, random, id),
+      nextCommands: (random, id) => [nextCommand(workload, random, id)],
     });
   }
   for (const kind of KINDS) {
