@@ -57,6 +57,8 @@ export interface ClusterOptions {
   readonly secretOf?: (index: number) => string | undefined;
   /** Rewrites the seed entries that a member is given for the other members. */
   readonly seedOf?: (seed: string) => string;
+  /** Starts a proxy to the peer port of the member at an index, and returns the port to advertise. */
+  readonly proxyOf?: (index: number, peerPort: number) => Promise<number>;
   /**
    * Keeps the members running after the test that started them. Use this in `beforeAll`, and call
    * stop() in `afterAll`.
@@ -71,9 +73,12 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     const [clients, peers, stats] = ports.slice(i * 3, i * 3 + 3) as [number, number, number];
     return { place, clients, peers, stats };
   });
+  const advertised = await Promise.all(
+    seats.map(({ peers }, i) => options.proxyOf?.(i, peers) ?? peers),
+  );
   const seeds = seats.map(
-    ({ place: { datacenter, rack, tokens }, peers }) =>
-      `${HOST}:${peers}:${rack}:${datacenter}:${tokens}`,
+    ({ place: { datacenter, rack, tokens } }, i) =>
+      `${HOST}:${advertised[i]}:${rack}:${datacenter}:${tokens}`,
   );
   const seedOf = options.seedOf ?? ((seed: string) => seed);
   const seedsFor = (index: number) =>
@@ -84,6 +89,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       ...["--cluster-name", "tested", "--datacenter", place.datacenter, "--rack", place.rack],
       ...["--tokens", place.tokens, "--dyn-listen", `${HOST}:${peers}`],
       ...["--dyn-seeds", seedsFor(i)],
+      ...(advertised[i] === peers ? [] : ["--dyn-advertise", `${HOST}:${advertised[i]}`]),
       ...(options.flags ?? []),
       ...(options.flagsOf?.(i) ?? []),
     ];
