@@ -1,18 +1,29 @@
 // Entry point of kernel.wasm, the kernel of a ring member: the key table, feed(), and replication.
 
+import { readersInit } from "./kernel/collections/readers";
+import { releaseInit } from "./kernel/collections/release";
+import { removedElements, removedInit } from "./kernel/collections/removed";
+import { trackingInit } from "./kernel/disk/tracking";
+import { NO_LOG, setLogVersion } from "./kernel/log-version";
+import { encodedInit } from "./kernel/merge/frame-writer";
 import { arenaInit, liveBytes, movedRecords, segments } from "./kernel/records/arena";
+import { blockBytes, blocksInit as collectionBlocksInit } from "./kernel/collections/blocks";
+import { journalInit } from "./kernel/records/journal";
+import { setAllTypes as enableAllTypes } from "./kernel/ring-format";
 import { callsInit, outOfMemoryErrors, plainErrors, wrongTypeErrors } from "./kernel/calls";
 import { changes, resetClock, setNow } from "./kernel/clock";
 import { maxValueBytes, setMaxValueBytes } from "./kernel/commands/command";
 import { connectionsInit } from "./kernel/connection";
+import { awaitedInit } from "./kernel/table/awaited";
 import { detachedInit } from "./kernel/table/detached";
 import { changesInit } from "./kernel/disk/changes";
 import { digestsInit } from "./kernel/table/digests";
 import { entriesInit, evictedEntries, expiredEntries } from "./kernel/table/entries";
+import { expiredFields, expiredFieldsInit } from "./kernel/table/expired-fields";
+import { fieldEventsInit } from "./kernel/table/field-events";
 import { hits, misses } from "./kernel/table/lookups";
-import { floorsInit } from "./kernel/table/floors";
+import { floorsInit } from "./kernel/records/floors";
 import { gravesInit } from "./kernel/table/graves";
-import { objectsInit } from "./kernel/types/objects";
 import { pagesInit } from "./kernel/memory/pages";
 import { randomInit } from "./kernel/random";
 import { countersInit } from "./kernel/ring/coordinate/counters";
@@ -22,6 +33,7 @@ import { linksInit } from "./kernel/ring/links/links";
 import { ringInit } from "./kernel/ring/ring";
 import { roomInit, usedBytes } from "./kernel/table/room";
 import { siphashSeed } from "./kernel/records/key-hash";
+import { statesInit } from "./kernel/table/states";
 import { sweepInit } from "./kernel/table/sweep";
 import { chargedTableBytes, tableInit, tablePages, tableTombstones, tableVolatile } from "./kernel/table/table";
 import { walkInit } from "./kernel/table/table-walk";
@@ -30,9 +42,10 @@ import { observersInit } from "./kernel/table/observers";
 import { watchedInit } from "./kernel/table/watched";
 import { tombstonesInit } from "./kernel/records/tombstones";
 import { setMaxBulkBytes } from "./codec/resp-request";
+import { goneInit } from "./kernel/types/gone-members";
 
+export * from "./kernel/type-exports";
 export { holdExpiry } from "./kernel/table/entries";
-export { takeReleased } from "./kernel/table/host-objects";
 export {
   collectedTombstones,
   collectTombstones,
@@ -57,7 +70,7 @@ export {
   changesFilled,
   changesForget,
   changesFrames,
-  changesGather,
+
   changesLeftOut,
   changesLost,
   changesRoom,
@@ -67,7 +80,6 @@ export {
 } from "./kernel/disk/changes";
 export { entryLength, entrySeal } from "./kernel/disk/entry";
 export { restoredRecords, restoreFrames, restoreStatus } from "./kernel/disk/restore";
-export { floorNodeOf, floorOf, setFloor } from "./kernel/table/floors";
 export {
   hostChanged,
   hostCount,
@@ -75,7 +87,6 @@ export {
   hostFlush,
   hostFree,
   hostMaintain,
-  hostObjectBytes,
   hostRandom,
   hostRemove,
   hostRename,
@@ -86,8 +97,11 @@ export {
   tick,
   walkedCount,
 } from "./kernel/host";
-export { hostInstall, hostNode, hostObjectDigest, hostObserve, hostPeek, hostUntrimmed } from "./kernel/types/objects";
 export { listingBegin, listingNext } from "./kernel/table/listing";
+export { effectsBegin, effectsEnd, gatherChanges as changesGather } from "./kernel/merge/effects";
+export { encodedClear, encodedLength, encodedStart, encodingFailed } from "./kernel/merge/frame-writer";
+export { encodeNamed, encodeStamped, encodeState, keyVersion, retireString } from "./kernel/merge/host";
+export { setAllTypes } from "./kernel/ring-format";
 export { hostWatch } from "./kernel/table/watched";
 export { assertIntact } from "./kernel/intact";
 export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, takePages } from "./kernel/memory/pages";
@@ -160,7 +174,20 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   gravesInit();
   tombstonesInit(tombstones != 0);
   entriesInit();
-  objectsInit();
+  awaitedInit();
+  expiredFieldsInit();
+  fieldEventsInit();
+  setLogVersion(NO_LOG);
+  collectionBlocksInit();
+  releaseInit();
+  readersInit();
+  goneInit();
+  statesInit();
+  removedInit();
+  journalInit();
+  trackingInit();
+  encodedInit();
+  enableAllTypes(0);
   sweepInit();
   floorsInit();
   connectionsInit();
@@ -189,7 +216,7 @@ export function counter(index: u32): f64 {
     case 0:
       return <f64>usedBytes();
     case 1:
-      return <f64>liveBytes;
+      return <f64>(liveBytes + blockBytes);
     case 2:
       return <f64>segments;
     case 3:
@@ -216,6 +243,10 @@ export function counter(index: u32): f64 {
       return <f64>changes;
     case 14:
       return <f64>chargedTableBytes();
+    case 15:
+      return expiredFields;
+    case 16:
+      return removedElements;
   }
   return NaN;
 }

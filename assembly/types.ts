@@ -14,7 +14,7 @@ import { changesInit } from "./kernel/disk/changes";
 import { digestsInit } from "./kernel/table/digests";
 import { entriesInit, evictedEntries, expiredEntries } from "./kernel/table/entries";
 import { hits, misses } from "./kernel/table/lookups";
-import { floorsInit } from "./kernel/table/floors";
+import { floorsInit } from "./kernel/records/floors";
 import { gravesInit } from "./kernel/table/graves";
 import { pagesInit } from "./kernel/memory/pages";
 import { randomInit } from "./kernel/random";
@@ -22,7 +22,7 @@ import { limitsInit } from "./kernel/ring/limits";
 import { roomInit, usedBytes } from "./kernel/table/room";
 import { siphashSeed } from "./kernel/records/key-hash";
 import { sweepInit } from "./kernel/table/sweep";
-import { chargedTableBytes, tableInit, tablePages, tableVolatile, tableWithFields } from "./kernel/table/table";
+import { chargedTableBytes, tableInit, tablePages, tableVolatile } from "./kernel/table/table";
 import { walkInit } from "./kernel/table/table-walk";
 import { listingInit } from "./kernel/table/listing";
 import { awaitedInit } from "./kernel/table/awaited";
@@ -34,42 +34,14 @@ import { NO_LOG, setLogVersion } from "./kernel/log-version";
 import { goneInit } from "./kernel/types/gone-members";
 import { setMaxBulkBytes } from "./codec/resp-request";
 
-export {
-  collectionBelow,
-  collectionFind,
-  collectionHold,
-  collectionLosses,
-  collectionNeeds,
-  collectionOpen,
-  collectionRead,
-  collectionReopen,
-  collectionRootBytes,
-  collectionSize,
-  collectionStep,
-  collectionStepped,
-} from "./kernel/types/host";
-export { endReading as collectionRelease } from "./kernel/collections/readers";
-export { tell as collectionTell, tellingOf, toldEnd } from "./kernel/commands/elements";
-export { bytesOf as collectionBytes, collectionCopy, copyDrop, copyEnd, copyLeaves, copyNodes } from "./kernel/types/copy";
-export { forgetOpen as collectionForget } from "./kernel/types/gone-members";
-export { findFrom as listSearch } from "./kernel/commands/list-search";
-export { insertElement as listInsert, removeElement as listRemove } from "./kernel/types/lists";
+export * from "./kernel/type-exports";
 export { collectionTakeOut } from "./kernel/types/ranges";
 export { collectionTake } from "./kernel/disk/restore-elements";
-export { putWhole as collectionFrame, wholeBytes as collectionFrameBytes } from "./kernel/disk/elements";
-export { settle as collectionSettle } from "./kernel/types/collection";
-export { fieldExpire, fieldExpiry } from "./kernel/types/fields";
+
 export { contentDigest, contentPlan, contentWorkLeft } from "./kernel/types/content-digest";
-export { createStream as streamMake, putEntry as streamPut, rankOfName as streamRank, removeFrom as streamRemove } from "./kernel/types/streams";
-export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./kernel/table/field-events";
-export { setLogVersion } from "./kernel/log-version";
-export { setPacked } from "./kernel/types/encoding";
-export { nestedGet, nestedPut, nestedRun, ranLarge, ranLargeLength, ranLength, runFor, unreadKind, unreadNumber } from "./kernel/run";
-export { randomSeed, randomState, replicatedRandomBelow } from "./kernel/random";
 export { leastLikedRecord } from "./kernel/table/policies";
 export { holdExpiry, setEvicting } from "./kernel/table/entries";
 export { tableDeepen } from "./kernel/table/table-grow";
-export { takeReleased } from "./kernel/table/host-objects";
 export { refusedBy, trustRecords } from "./kernel/table/graves";
 export { connectionGive as connectionClose, connectionOpen } from "./kernel/connection";
 export { contextClose, contextOpen, inputReserve } from "./kernel/context";
@@ -79,14 +51,10 @@ export { feed, resume, scan } from "./kernel/feed";
 export { changesBegin, changesEnd, changesFilled, changesForget, changesFrames, changesGather, changesLeftOut, changesLost, changesRoom, changesSeal, changesTaken, changesWait } from "./kernel/disk/changes";
 export { entryLength, entrySeal } from "./kernel/disk/entry";
 export { restoredRecords, restoreFrames, restoreStatus } from "./kernel/disk/restore";
-export { floorNodeOf, floorOf, setFloor } from "./kernel/table/floors";
-export { hostChanged, hostCount, hostFind, hostFlush, hostFree, hostMaintain, hostObjectBytes, hostRandom, hostRemove, hostRename, hostSetExpiry, hostWalk, hostWrite, randomBelow, tick, walkedCount } from "./kernel/host";
+export { hostChanged, hostCount, hostFind, hostFlush, hostFree, hostMaintain, hostRandom, hostRemove, hostRename, hostSetExpiry, hostWalk, hostWrite, randomBelow, tick, walkedCount } from "./kernel/host";
 export { hostExchange } from "./kernel/table/exchange";
 export { listingBegin, listingNext } from "./kernel/table/listing";
 export { hostWatch } from "./kernel/table/watched";
-export { awaitHash, readyKeys, takeReady } from "./kernel/table/awaited";
-export { hashOfKey } from "./kernel/host";
-export { hostNode, hostObserve, hostPeek } from "./kernel/types/objects";
 export { assertIntact } from "./kernel/intact";
 export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, takePages } from "./kernel/memory/pages";
 export { copiedBytes, copyCollections, copyChoose, copyNeeds, copyOnlyBy, copyWalk } from "./kernel/ring/replica/copy";
@@ -198,11 +166,6 @@ export function counter(index: u32): f64 {
 /** Returns the number of tombstones in a database, which is always 0 in this kernel. */
 export function tombstoneCount(_: u32): u32 {
   return 0;
-}
-
-/** Returns the number of hashes in a database that have expiring fields. */
-export function withFieldsCount(database: u32): u32 {
-  return tableWithFields(database);
 }
 
 /** Returns the number of keys in a database that have an expiry time. */

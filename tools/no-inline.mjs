@@ -74,7 +74,7 @@ const RARELY_CALLED = {
     "kernel/table/digests/noteEmpty",
     "kernel/table/digests/noteStamp",
     "kernel/table/digests/setCounted",
-    "kernel/table/entries/forgetStamp",
+
     "kernel/table/graves/noteDeath",
     "kernel/table/graves/refusedBy",
     "kernel/table/listing/begin",
@@ -90,7 +90,6 @@ const RARELY_CALLED = {
     "kernel/table/table/freeTablePages",
     "kernel/table/table/slotSet",
     "kernel/table/table/takeTablePages",
-    "kernel/types/objects/nextDatabase",
   ],
   "assembly/types.ts": [
     "codec/inline-arguments/hexValue",

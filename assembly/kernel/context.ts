@@ -36,8 +36,7 @@ export const CTX_COMMAND: u32 = 24;
 /** The value to reply with STATUS_LARGE: address and length. */
 export const CTX_LARGE: u32 = 28;
 export const CTX_LARGE_LENGTH: u32 = 32;
-/** 1 while objects wait for takeReleased(). */
-export const CTX_RELEASED: u32 = 36;
+
 /** Addresses and lengths of the regions. */
 export const CTX_INPUT: u32 = 40;
 export const CTX_INPUT_BYTES: u32 = 44;

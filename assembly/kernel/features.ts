@@ -1,8 +1,8 @@
-// What the module that is compiled has: its entry file says so. What it lacks is not compiled at
-// all.
+// Compile-time features of the module. The entry file selects them, and the compiler leaves out the
+// code of the others.
 
 /**
- * It can be a member of a ring: it coordinates requests, and speaks with other members. Else it has
- * every type of value.
+ * True in the kernel of ring members, which coordinates requests, exchanges frames with other
+ * members, and stores the stamps that merging needs.
  */
 export const RING: bool = isDefined(KERNEL_OF_RING);

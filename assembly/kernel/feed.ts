@@ -7,7 +7,6 @@ import { batchHash, batchLookUp, batchNote, batchSlot } from "./batch";
 import { batchForget, batchKnow } from "./batch-elements";
 import { countCall, countLarge } from "./calls";
 import { RING } from "./features";
-import { hasReleased } from "./table/host-objects";
 import {
   connectionDatabase,
   connectionFlags,
@@ -48,7 +47,6 @@ import {
   CTX_OUTPUT,
   CTX_PARSE_STATUS,
   CTX_PARSED,
-  CTX_RELEASED,
   CTX_STATUS,
   CTX_TAKEN,
   CTX_WANTED,
@@ -201,7 +199,6 @@ function runAll(context: u32, connection: u32, flags: u32, ofRing: bool): i32 {
 function finish(context: u32, status: i32): i32 {
   store<u32>(context, outNext - load<u32>(context, CTX_OUTPUT), CTX_OUT_LENGTH);
   store<i32>(context, status, CTX_STATUS);
-  store<u32>(context, hasReleased() ? 1 : 0, CTX_RELEASED);
   if (!RING) batchForget();
   return status;
 }
@@ -323,7 +320,7 @@ function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
     if (outcome == DONE) {
       if (RING || !(flags & CONNECTION_UNHEARD)) countCall(command, reply);
       arenaMaintain();
-      if (RING || readyCount == 0) continue;
+      if (readyCount == 0) continue;
       store<u32>(context, next, CTX_BATCH_NEXT);
       return STATUS_READY;
     }

@@ -1,9 +1,10 @@
 // What the host's own commands use: one entry at a time, by the key's bytes in linear memory.
 // Addresses of records hold until the next hostWrite, hostRemove, hostRename or resume().
 
+import { isTooFarAhead } from "./ring/limits";
 import { arenaMaintain, compact } from "./table/compaction";
 import { keepsTombstones } from "./records/tombstones";
-import { accessClock, expiredUpTo, lastStamp } from "./clock";
+import { accessClock, expiredUpTo, lastStamp, nodeIndex, observeStamp } from "./clock";
 import { detach, freeDetached, hasDetached } from "./table/detached";
 import { noteFloor } from "./disk/changes";
 import {
@@ -17,13 +18,13 @@ import {
   entryWrite,
   foundSlot,
 } from "./table/entries";
-import { entryObjectBytes } from "./table/host-objects";
 import { entryRename } from "./table/rename";
 import { RING } from "./features";
 import { random } from "./random";
 import { FLAG_TOMBSTONE, recordExpiry, recordFlags, recordTouch } from "./records/record";
 import { keyHash } from "./records/key-hash";
-import { MARK_TOMBSTONE, slotMarks, slotRecord } from "./table/table";
+import { completeWrite } from "./table/states";
+import { MARK_TOMBSTONE, slotMarks, slotRecord, tableFind } from "./table/table";
 import { noteAllReady } from "./table/awaited";
 import { observers, WAITS } from "./table/observers";
 import { expireSome } from "./table/sweep";
@@ -101,9 +102,22 @@ export function hostChanged(record: u32): void {
   entryChanged(record);
 }
 
-/** Notes how many bytes the object of a record takes now. */
-export function hostObjectBytes(record: u32, bytes: f64): void {
-  entryObjectBytes(record, bytes);
+/** Returns the record of a key, even if it is a tombstone or has expired. Returns 0 if there is none. */
+export function hostPeek(database: u32, key: u32, length: u32): u32 {
+  const slot = tableFind(database, keyHash(key, length), key, length);
+  return slot == 0 ? 0 : slotRecord(slot);
+}
+
+/** Advances the clock past another node's stamp. Returns false if the stamp is too far ahead. */
+export function hostObserve(stamp: u64): bool {
+  if (isTooFarAhead(stamp)) return false;
+  observeStamp(stamp);
+  return true;
+}
+
+/** Returns the index of this node in stamps. */
+export function hostNode(): u32 {
+  return nodeIndex;
 }
 
 /**
@@ -118,7 +132,7 @@ export function hostWalk(database: u32, cursor: u32, out: u32): u32 {
     const record = load<u32>(out + (i << 2));
     if (recordFlags(record) & FLAG_TOMBSTONE) continue;
     const expiry = recordExpiry(record);
-    if ((expiry != 0 && expiry <= expiredUpTo) || (!RING && isOver(record, expiredUpTo))) continue;
+    if ((expiry != 0 && expiry <= expiredUpTo) || isOver(record, expiredUpTo)) continue;
     store<u32>(out + (live << 2), record);
     live++;
   }
@@ -159,7 +173,8 @@ export function hostFlush(database: u32): void {
   // Nothing in the table is above the newest stamp. Where there are tombstones, setFloor() comes
   // behind this.
   if (!keepsTombstones()) noteFloor(database, lastStamp, 0xffff);
-  if (!RING && observers & WAITS) noteAllReady();
+  if (RING) completeWrite();
+  if (observers & WAITS) noteAllReady();
   detach(database);
 }
 

@@ -16,7 +16,7 @@ let replicated: u64 = 0;
 /** Seeds both generators. */
 export function randomInit(seed: u64): void {
   local = seed;
-  if (!RING) replicated = ~seed;
+  replicated = ~seed;
 }
 
 /** Seeds the replicated generator. */

@@ -177,7 +177,6 @@ export class KernelDriver {
     this.#ring?.touch();
     let status = kernel.feed(this.#context, client.kernelConnection, input, total);
     for (;;) {
-      if (this.#field(CONTEXT.released) !== 0) this.#store.releaseObjects();
       switch (status) {
         case STATUS.host:
           if (client.mustWait && this.#holdsBack(client)) return this.#finish(client, input);

@@ -45,8 +45,7 @@ function followPackedLimits(settings: Settings, store: EmbeddedStore): void {
   const set = () => {
     const entries = settings.get("hashListpackEntries");
     const valueBytes = settings.get("hashListpackValueBytes");
-    store.hashLimits.entries = entries;
-    store.hashLimits.valueBytes = valueBytes;
+
     store.listListpackSize = settings.get("listListpackSize");
     store.setPacked(KIND.stream, settings.get("streamNodeEntries"), 0);
     store.setPacked(KIND.hash, entries, valueBytes);

@@ -77,7 +77,7 @@ export class TableSnapshot implements StreamSource, StreamSink {
 
   #check(frame: Uint8Array): void {
     checkRecord(frame);
-    if (this.#parts.store.types !== undefined || !hasElements(frame)) return;
+    if (!this.#parts.store.hasRingKernel || !hasElements(frame)) return;
     if (!this.#covers(frame)) return;
     throw badRecord(
       "it is another type, or a hash with fields that expire, and a ring has strings and plain hashes",
@@ -108,7 +108,7 @@ export class TableSnapshot implements StreamSource, StreamSink {
         const outcome = applyFrame(store, frame);
         if (outcome === "noMemory") throw store.outOfMemory();
         if (outcome === "refused") taken.refused++;
-        if (outcome !== "applied" && outcome !== "merged") continue;
+        if (outcome !== "applied") continue;
         taken.applied++;
         const stamp = stampOf(frame);
         if (oldest === undefined || stamp < oldest) oldest = stamp;

@@ -147,7 +147,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
   const limits: RequestLimits = limitsOf(settings, backend !== undefined);
   const ask = backend && ((command: readonly string[]) => askServer(backend, command));
   const isRing = ring !== undefined && backend === undefined;
-  const lacked = isRing ? commands.filter((command) => command.ring?.lacks) : [];
+  const lacked = isRing ? commands.filter((command) => command.ring?.needsAllTypes) : [];
   const refused = new Set(lacked.map(({ name }) => name));
   const replay = {
     runtime,

@@ -32,8 +32,6 @@ export interface QuorumOptions {
   readonly deadline?: number | undefined;
   /** The fields that it is about, where there is a hash; left out: all that is at the key. */
   readonly elements?: ReadonlySet<string> | undefined;
-  /** Awaited before a long hash is compared with that of a member, which may have it then. */
-  readonly before?: ((member: Member) => Promise<unknown>) | undefined;
 }
 
 /** Kinds of host requests between nodes (REQUEST frames). */
@@ -105,6 +103,10 @@ export const REQUEST_KIND = {
   holds: 23,
   /** Has the receiver forget its scripts (server/commands/script/ring-flush.ts). */
   flushScripts: 24,
+  /** Exchanges function libraries. */
+  libraries: 58,
+  /** Stores a script that a client has loaded on another member. */
+  loadScript: 59,
 } as const;
 
 /**

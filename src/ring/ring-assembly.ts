@@ -35,7 +35,6 @@ import type { Member } from "./placement/topology.ts";
 import { HeldBack } from "./quorum/backpressure.ts";
 import { HostFrames } from "./quorum/host-frames.ts";
 import { HostRequests } from "./quorum/host-requests.ts";
-import { LongHashes } from "./quorum/long-hashes.ts";
 import { Outboxes } from "./quorum/outboxes.ts";
 import { QuorumRequests } from "./quorum/quorum-requests.ts";
 import { ReplyGates } from "./quorum/reply-gate.ts";
@@ -131,17 +130,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   });
   const knowsParts = ({ index }: Member) =>
     peers.of(index)?.session?.capability(PART_READS.name) === 1;
-  const longHashes = new LongHashes({
-    ring,
-    store,
-    outboxes,
-    knowsParts,
-    apply: (frame) => frames.apply(frame),
-    leftMs: (deadline) =>
-      deadline === undefined
-        ? settings.get("requestTimeoutMs")
-        : Math.max(0, deadline - runtime.monotonic()),
-  });
+  // Older members compare long hashes with this request. On the answer "not a long hash" they fall
+  // back to a READ frame.
+  requests.onRequest(REQUEST_KIND.hash, () => Uint8Array.of(3));
   const frames: HostFrames = new HostFrames({
     ring,
     store,
@@ -150,7 +141,6 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     quorums,
     refused,
     knowsParts,
-    longHashes,
   });
   const taken = new TakenHints({ store, refused, passOn: (frame) => frames.passOn(frame) });
   requests.onRequest(REQUEST_KIND.hints, ({ body }) => {
@@ -254,6 +244,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   });
   parts.server?.onTrouble(() => status.sayToAll());
   setUpKernel(store, settings, placement);
+  if (parts.server === undefined) store.enableAllTypes();
   writeTables(store, placement, peers);
   const compared = {
     ring,

@@ -117,7 +117,12 @@ export class RingCommands {
     if (found === undefined) return undefined;
     const server = this.#server;
     // It refuses itself, whoever has its keys.
-    if (found.command.ring?.lacks && server === undefined) return undefined;
+    if (
+      found.command.ring?.needsAllTypes &&
+      server === undefined &&
+      !this.#context.store.hasAllTypes
+    )
+      return undefined;
     if (found.command.ring?.overAll) {
       return this.#answer(found, (deadline) => this.#overAll(found, command, deadline));
     }
@@ -165,8 +170,9 @@ export class RingCommands {
    * What a command answers whose type the members of a ring do not have, whoever holds its keys.
    */
   #refusalOf(found: KeyspaceCommand, args: readonly Uint8Array[]): Uint8Array | undefined {
-    const { commands, local } = this.#context;
-    if (commands !== local || found.command.ring?.lacks !== true) return undefined;
+    const { commands, local, store } = this.#context;
+    if (commands !== local || store.hasAllTypes || found.command.ring?.needsAllTypes !== true)
+      return undefined;
     return local.run(found, args, NO_CLIENT);
   }
 

@@ -85,7 +85,7 @@ export class NestedCommands {
   ) {
     this.#scriptBytes = scriptBytes;
     this.#store = store;
-    this.#types = store.types;
+    this.#types = store.hasRingKernel ? undefined : store.types;
     this.#host = host;
     this.#lua = lua;
     this.rights = rights;
@@ -174,7 +174,6 @@ export class NestedCommands {
     const { kernel } = this.#store;
     for (let part = 0; part < FREED_PARTS && kernel.hostFree() !== 0; part++);
     kernel.hostMaintain();
-    this.#store.releaseObjects();
   }
 
   /** Cleans up after a script and restores maxmemory. */

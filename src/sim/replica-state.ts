@@ -4,7 +4,7 @@ import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
-import { recordStamp } from "../store/replication/apply.ts";
+import { recordStamp } from "../store/replication/record-frames.ts";
 import { hashBytes } from "./random.ts";
 
 /** Size of the buffer through which records are read, in pages. */

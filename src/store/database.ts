@@ -1,11 +1,6 @@
-import { latin1 } from "../base/latin1.ts";
 import { EntryReader } from "./entry-reader.ts";
 import { RECORD } from "./kernel/kernel.ts";
-import type { HashObject } from "./objects/hash.ts";
-import { hashAt, installHash, isUntrimmed, newHash } from "./objects/hash-records.ts";
-import type { HostObject } from "./objects/objects.ts";
-import { StampedHashObject } from "./objects/stamped-hash.ts";
-import { flagsOf, mintStamp, peekRecord, stampOfRecord } from "./records.ts";
+import { flagsOf, mintStamp } from "./records.ts";
 import { before, nodeOf, timeOf } from "./replication/stamp.ts";
 import type { Entry, Key, Table } from "./table.ts";
 
@@ -31,7 +26,7 @@ export class Database extends EntryReader {
 
   /** Hashes with fields that expire. */
   get withFieldsSize(): number {
-    return this.#store.types?.withFieldsCount(this.index) ?? 0;
+    return this.#store.types.withFieldsCount(this.index);
   }
 
   /** Entries that expire. */
@@ -99,10 +94,7 @@ export class Database extends EntryReader {
     const old = this.find(key);
     const before = old === 0 ? 0 : this.length(old);
     const entry = old !== 0 && before >= length ? old : this.#grow(key, old, before, length);
-    if (entry === old) {
-      this.#store.kernel.hostChanged(entry);
-      this.#note(key);
-    }
+    if (entry === old) this.changed(entry);
     this.#store.memory.bytes[entry + this.#store.records.access]! |= RECORD.raw;
     return this.value(entry);
   }
@@ -122,71 +114,11 @@ export class Database extends EntryReader {
 
   /** Notes a change that was made in value(): mints a stamp. */
   changed(entry: Entry): void {
-    const { journal, kernel } = this.#store;
-    kernel.hostChanged(entry);
-    if (journal.isActive) journal.record(this.index, this.keyText(entry));
-  }
-
-  /** A hash for a key that has no entry, to be filled and given to addHash(). */
-  newHash(key: Key): HashObject {
-    const store = this.#store;
-    const record = peekRecord(store, this.index, key);
-    const hidden = record === 0 ? undefined : hashAt(store, record);
-    return hidden ?? newHash(store, this.index, record);
-  }
-
-  /** Writes the hash that newHash() gave for a key. */
-  addHash(key: Key, hash: HashObject): void {
-    if (hash instanceof StampedHashObject) this.#sealHash(key, hash);
-    else this.setObject(key, hash);
-  }
-
-  /**
-   * Writes a host object under a key; overwrites any type. `expiry`: ms since the epoch, 0 for
-   * none.
-   */
-  setObject(key: Key, object: HostObject, expiry = 0): void {
-    const store = this.#store;
-    if (object instanceof StampedHashObject) {
-      object.overwrite(mintStamp(store), expiry);
-      if (installHash(store, this.index, key, object) === 0) throw store.outOfMemory();
-      this.#note(key);
-      return;
-    }
-    if (store.replicated) throw new Error(`a ${object.type} without stamps cannot be replicated`);
-    const handle = this.#store.objects.add(object);
-    try {
-      const entry = this.#write(key, handle, RECORD.object, expiry, 0);
-      this.#store.kernel.hostObjectBytes(entry, object.bytes);
-    } catch (error) {
-      this.#store.objects.remove(handle);
-      throw error;
-    }
-  }
-
-  /**
-   * Notes that a command has changed the host object of a key: mints a stamp, counts its bytes, and
-   * removes the key when the object has become empty.
-   */
-  objectChanged(key: Key): void {
-    const entry = this.peek(key);
-    if (entry === 0) return;
-    const object = this.object(entry);
-    if (object instanceof StampedHashObject) {
-      this.#sealHash(key, object);
-      return;
-    }
-    if (object.size === 0) {
-      this.remove(key);
-      return;
-    }
-    this.#store.kernel.hostObjectBytes(entry, object.bytes);
     this.#store.kernel.hostChanged(entry);
   }
 
   /** Removes a key; whether it was there. */
   remove(key: Key): boolean {
-    this.#note(key);
     return this.#store.kernel.hostRemove(this.index, key.pointer, key.length) !== 0;
   }
 
@@ -205,10 +137,7 @@ export class Database extends EntryReader {
       to.length,
     );
     if (outcome < 0) throw this.#store.outOfMemory();
-    if (outcome === 0) return false;
-    this.#note(from);
-    target.#noteMoved(to);
-    return true;
+    return outcome !== 0;
   }
 
   /**
@@ -218,28 +147,9 @@ export class Database extends EntryReader {
   setExpiry(key: Key, expiry: number): boolean {
     const store = this.#store;
     if (expiry !== 0 && expiry <= store.expiredUpTo) return this.remove(key);
-    const hash = store.replicated ? this.#hash(key) : undefined;
-    const was = hash?.expiry ?? 0;
-    const { kernel } = store;
-    const set = kernel.hostSetExpiry(this.index, key.pointer, key.length, expiry);
+    const set = store.kernel.hostSetExpiry(this.index, key.pointer, key.length, expiry);
     if (set < 0) throw store.outOfMemory();
-    if (set === 0) return false;
-    if (hash === undefined) {
-      this.#note(key);
-      return true;
-    }
-    const stamp = stampOfRecord(store, peekRecord(store, this.index, key));
-    hash.setExpiry(expiry, stamp, store.now);
-    // It may not expire before the stamp, which may be ahead of the clock.
-    if (hash.expiry !== expiry) installHash(store, this.index, key, hash);
-    else kernel.hostObjectDigest(peekRecord(store, this.index, key), hash.sum);
-    const { journal } = store;
-    if (!journal.isActive) return true;
-    // A replica where the hash expires before it hears of this lets go of all fields: it needs them
-    // again.
-    if (was !== 0 && was - store.now < LATE_MS) journal.expiry(this.index, this.#text(key));
-    else journal.elements(this.index, this.#text(key), []);
-    return true;
+    return set !== 0;
   }
 
   /**
@@ -264,43 +174,18 @@ export class Database extends EntryReader {
    * replicas later.
    */
   flush(): void {
-    const { journal, kernel, replicated } = this.#store;
+    const { kernel, replicated } = this.#store;
     kernel.hostFlush(this.index);
     if (!replicated) return;
-    const stamp = mintStamp(this.#store);
-    const floor = before(stamp);
+    // Later writes of the same transaction have the same stamp, and must stay above the floor.
+    const floor = before(mintStamp(this.#store));
     kernel.setFloor(this.index, timeOf(floor), nodeOf(floor));
-    if (journal.isActive) journal.flushed(this.index, stamp);
-  }
-
-  /** Has the records of hashes say what a new floor has left of them. */
-  lowerHashes(): void {
-    const store = this.#store;
-    let cursor = 0;
-    do {
-      const { entries, next } = this.walk(cursor);
-      for (const entry of entries) {
-        const hash = this.isObject(entry) ? hashAt(store, entry) : undefined;
-        if (hash !== undefined) installHash(store, this.index, store.place(this.key(entry)), hash);
-      }
-      cursor = next;
-    } while (cursor !== 0);
-  }
-
-  /** Lets go of the object at a key that has expired; the entry of what is left, 0 for nothing. */
-  trim(key: Key): Entry {
-    const store = this.#store;
-    const record = peekRecord(store, this.index, key);
-    if (record === 0 || !isUntrimmed(store, record)) return 0;
-    const hash = hashAt(store, record)!;
-    const entry = installHash(store, this.index, key, hash);
-    return hash.size === 0 ? 0 : entry;
   }
 
   #look(key: Key, touch: 0 | 1): Entry {
     const store = this.#store;
-    let entry = store.kernel.hostFind(this.index, key.pointer, key.length, touch) >>> 0;
-    if (entry === 0 && store.replicated) entry = this.trim(key);
+    const entry = store.kernel.hostFind(this.index, key.pointer, key.length, touch) >>> 0;
+
     if (store.countsHits) {
       if (entry === 0) store.hostMisses++;
       else store.hostHits++;
@@ -313,55 +198,10 @@ export class Database extends EntryReader {
     const entry =
       kernel.hostWrite(this.index, key.pointer, key.length, length, flags, expiry, slack) >>> 0;
     if (entry === 0) throw this.#store.outOfMemory();
-    this.#note(key);
     return entry;
-  }
-
-  /** The hash at a key, undefined where there is none. */
-  #hash(key: Key): StampedHashObject | undefined {
-    const entry = this.peek(key);
-    return entry === 0 ? undefined : hashAt(this.#store, entry);
-  }
-
-  /** Writes a hash that a command has changed. */
-  #sealHash(key: Key, hash: StampedHashObject): void {
-    const store = this.#store;
-    const fields = hash.seal(mintStamp(store), store.now);
-    if (installHash(store, this.index, key, hash) === 0) throw store.outOfMemory();
-    const { journal } = store;
-    if (journal.isActive) journal.elements(this.index, this.#text(key), fields);
-  }
-
-  /** Notes that an entry has come here from another key. */
-  #noteMoved(key: Key): void {
-    const store = this.#store;
-    this.#note(key);
-    const entry = peekRecord(store, this.index, key);
-    const object =
-      store.types === undefined && this.isObject(entry)
-        ? store.objects.get(this.length(entry))
-        : undefined;
-    if (!(object instanceof StampedHashObject)) return;
-    object.changeAll();
-    object.overwrite(stampOfRecord(store, entry), this.expiry(entry));
-    installHash(store, this.index, key, object);
-  }
-
-  #note(key: Key): void {
-    const { journal } = this.#store;
-    if (journal.isActive) journal.record(this.index, this.#text(key));
-  }
-
-  #text(key: Key): string {
-    return latin1(this.#store.memory.bytes, key.pointer, key.length);
   }
 }
 
-/**
- * A change of an expiry that is nearer than this may be heard of after it: one hour, longer than
- * clocks and links are late.
- */
-const LATE_MS = 3_600_000;
 /** Empty slots that random() meets before it takes the next entry instead. */
 const RANDOM_TRIES = 1000;
 /** Bytes that extend() keeps free behind a value that grows. */

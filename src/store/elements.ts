@@ -34,7 +34,7 @@ export class OpenElements {
 
   constructor(store: Table, kind: number, size: number) {
     this.#store = store;
-    this.#kernel = store.types!;
+    this.#kernel = store.types;
     this.kind = kind;
     this.size = size;
   }
@@ -177,7 +177,7 @@ export class OpenElements {
 export class Elements extends OpenElements {
   /** Opens what is at a key; the kind is 0 where there is nothing. */
   constructor(store: Table, database: number, key: Key) {
-    const kernel = store.types!;
+    const kernel = store.types;
     const kind = kernel.collectionOpen(database, key.pointer, key.length);
     const isCollection = kind !== 0 && kind !== KIND.string;
     super(store, kind, isCollection ? kernel.collectionSize() >>> 0 : 0);

@@ -1,5 +1,6 @@
 import { RingletError } from "../base/errors.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
+import { UNKNOWN } from "../base/outcome-texts.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";
 import { ChangeFeed } from "./changes/feed.ts";
 import type { CommandWatch } from "./command-watch.ts";
@@ -12,17 +13,14 @@ import {
   type KernelExports,
   type MaxMemoryPolicy,
   POLICIES,
-  RECORD,
   STAGING,
 } from "./kernel/kernel.ts";
 import { KIND, type TypesKernelExports } from "./kernel/kernel-types.ts";
 import { KernelMemory } from "./kernel/memory.ts";
 import { LONE_RECORDS, type RecordLayout, RING_RECORDS } from "./kernel/record-layout.ts";
-import { DEFAULT_HASH_LIMITS, type HashLimits } from "./objects/hash.ts";
-import { ObjectRegistry } from "./objects/objects.ts";
-import { flagsOf } from "./records.ts";
-import { type Compares, type Effect, effectsOf } from "./replication/effect.ts";
-import { Journal } from "./replication/journal.ts";
+import type { Effect } from "./replication/effect.ts";
+import { effectOf } from "./replication/effect.ts";
+import { splitFrames, takeEncoded } from "./replication/state-frames.ts";
 import { MAX_REPLY_BYTES } from "./reply.ts";
 import type { Unfinished } from "./slices/steps.ts";
 import { KeyWaits } from "./waits/key-waits.ts";
@@ -44,6 +42,12 @@ export interface EmbeddedStoreOptions {
   readonly tombstones?: boolean;
 }
 
+/** The largest collection for which OBJECT ENCODING reports a packed encoding. */
+export interface PackedLimits {
+  readonly entries: number;
+  readonly valueBytes: number;
+}
+
 /** Most bytes of linear memory by default: nearly all that wasm32 can address. */
 export const DEFAULT_CEILING_BYTES = 4_293_918_720;
 /** Longest argument and string value by default, in bytes. */
@@ -60,13 +64,9 @@ export class EmbeddedStore implements Table {
   readonly kernel: KernelExports;
   readonly memory: KernelMemory;
   readonly records: RecordLayout;
-  readonly types: TypesKernelExports | undefined;
-  readonly objects = new ObjectRegistry();
-  /**
-   * Whether it is one of several replicas: removals leave tombstones, fields of hashes have stamps.
-   */
+  readonly types: TypesKernelExports;
+  readonly hasRingKernel: boolean;
   readonly replicated: boolean;
-  readonly journal = new Journal();
   /** What changes in the table, for its disk and for those who follow it. */
   readonly changes: ChangeFeed;
   readonly fieldEvents = new FieldEvents(this);
@@ -83,11 +83,10 @@ export class EmbeddedStore implements Table {
    */
   valueFormat: unknown;
   /** See packedLimits(). */
-  readonly #packed = new Map<number, HashLimits>();
+  readonly #packed = new Map<number, PackedLimits>();
   /** Who wants to know what commands do to keys; undefined: nobody. */
   watch: CommandWatch<EmbeddedStore> | undefined;
-  /** Up to which size hashes are "listpack"; may be changed. */
-  readonly hashLimits: HashLimits = { ...DEFAULT_HASH_LIMITS };
+
   /** Up to which size lists are "listpack": list-max-listpack-size of Redis. */
   listListpackSize = -2;
   /** Up to how many bytes a HyperLogLog is sparse. */
@@ -124,6 +123,8 @@ export class EmbeddedStore implements Table {
   #logVersion = LATEST_LOG_VERSION;
   #isLoading = false;
   #isHeld = false;
+  #hasAllTypes: boolean;
+  readonly #onAllTypes: (() => void)[] = [];
   #maxMemoryBytes = 0;
   #maxMemoryPolicy: MaxMemoryPolicy = "noeviction";
   #maxBulkBytes = 0;
@@ -135,8 +136,10 @@ export class EmbeddedStore implements Table {
   /** `secret`: 16 random bytes for the hash of the table. */
   constructor(kernel: KernelExports, secret: Uint8Array, options: EmbeddedStoreOptions = {}) {
     this.kernel = kernel;
-    this.types = "runFor" in kernel ? (kernel as unknown as TypesKernelExports) : undefined;
-    this.records = this.types === undefined ? RING_RECORDS : LONE_RECORDS;
+    this.types = kernel as unknown as TypesKernelExports;
+    this.hasRingKernel = "ringInstall" in kernel;
+    this.#hasAllTypes = !this.hasRingKernel;
+    this.records = this.hasRingKernel ? RING_RECORDS : LONE_RECORDS;
     this.#ceilingBytes = options.ceilingBytes ?? DEFAULT_CEILING_BYTES;
     this.#share = options.share;
     this.replicated = options.tombstones === true;
@@ -151,7 +154,7 @@ export class EmbeddedStore implements Table {
     if (this.#share !== undefined) this.#takeShare(this.#share);
     this.memory = new KernelMemory(kernel.memory);
     this.changes = new ChangeFeed(this);
-    this.setPacked(KIND.hash, this.hashLimits.entries, this.hashLimits.valueBytes);
+    this.setPacked(KIND.hash, 512, 64);
     this.setPacked(KIND.set, 128, 64);
     this.setPacked(KIND.zset, 128, 64);
     this.setPacked(0, 512, 0);
@@ -169,7 +172,7 @@ export class EmbeddedStore implements Table {
 
   set logVersion(version: number) {
     this.#logVersion = version;
-    this.types?.setLogVersion(version);
+    this.types.setLogVersion(version);
   }
 
   /** Who leads clients through this store; of a member of a ring, see joinRing(). */
@@ -184,6 +187,24 @@ export class EmbeddedStore implements Table {
    */
   joinRing(member: number, members: number, isNameless?: () => boolean): void {
     this.#walker = new Walker(this.randomBelow(RUNS), member, members, isNameless);
+  }
+
+  /** False for a ring until all of its members understand every type. */
+  get hasAllTypes(): boolean {
+    return this.#hasAllTypes;
+  }
+
+  /** Switches a ring member to all types. This cannot be undone. */
+  enableAllTypes(): void {
+    if (this.#hasAllTypes) return;
+    this.#hasAllTypes = true;
+    this.kernel.setAllTypes(1);
+    for (const listener of this.#onAllTypes) listener();
+  }
+
+  /** Calls `listener` when enableAllTypes() makes the switch. */
+  onAllTypes(listener: () => void): void {
+    this.#onAllTypes.push(listener);
   }
 
   /** The time the kernel works with, in ms since the epoch. */
@@ -214,7 +235,7 @@ export class EmbeddedStore implements Table {
    */
   setLoading(isLoading: boolean): void {
     this.#isLoading = isLoading;
-    this.types!.setLoading(isLoading ? 1 : 0);
+    this.types.setLoading(isLoading ? 1 : 0);
   }
 
   /** Takes no more than the others leave. */
@@ -263,19 +284,18 @@ export class EmbeddedStore implements Table {
    * Up to which size a kind of collection (KIND) calls itself "listpack"; 0: how many elements an
    * "intset" has.
    */
-  packedLimits(kind: number): HashLimits {
+  packedLimits(kind: number): PackedLimits {
     return this.#packed.get(kind)!;
   }
 
   /** Sets that, on a node that has them in the kernel. */
   setPacked(kind: number, entries: number, valueBytes: number): void {
     this.#packed.set(kind, { entries, valueBytes });
-    this.types?.setPacked(kind, entries, valueBytes);
+    this.types.setPacked(kind, entries, valueBytes);
   }
 
   /** One figure of the kernel; hits and misses are those of the host too. */
   counter(name: keyof typeof COUNTER): number {
-    if (name === "expiredFields" && this.types === undefined) return 0;
     const counter = this.kernel.counter(COUNTER[name]);
     if (name === "hits") return counter + this.hostHits;
     return name === "misses" ? counter + this.hostMisses : counter;
@@ -361,41 +381,40 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * From here to endEffects() all writes have one stamp, and what they change is noted. Only for
-   * commands that the host runs, all of them before anything else is written.
+   * Starts to record what commands write, so that it can be sent to other replicas. With
+   * `oneStamp`, all writes get the same stamp. Nothing else may run until endFrames() or
+   * endEffects(), one of which must be called even if a command fails.
    */
-  beginEffects(): void {
-    this.journal.begin();
-    this.kernel.holdStamp(1);
+  beginEffects(oneStamp = true): void {
+    this.kernel.effectsBegin();
+    if (oneStamp) this.kernel.holdStamp(1);
   }
 
   /**
-   * What has changed since beginEffects(), to be sent to other replicas. Call it in any case, also
-   * when a command has failed.
+   * Returns the final state of everything written since beginEffects(), as consecutive FLOOR and
+   * WRITE frames. Throws RingletError OUTCOME_UNKNOWN if there was no memory for them.
    */
-  endEffects(compares?: Compares): Effect[] {
-    const stamp = BigInt.asUintN(64, this.kernel.holdStamp(0));
-    return effectsOf(this, this.journal.end(), stamp, compares);
+  endFrames(): Uint8Array {
+    const isComplete = this.kernel.effectsEnd() !== 0;
+    this.kernel.holdStamp(0);
+    const frames = takeEncoded(this);
+    if (isComplete) return frames;
+    throw new RingletError(
+      "OUTCOME_UNKNOWN",
+      `there is no memory left to replicate the write${UNKNOWN}`,
+    );
+  }
+
+  /** Like endFrames(), but returns one effect per frame. */
+  endEffects(): Effect[] {
+    return splitFrames(this.endFrames()).map(effectOf);
   }
 
   /**
-   * Lets go of the objects whose entries are gone. Call it whenever the kernel says that some wait,
-   * and after each command.
-   */
-  releaseObjects(): void {
-    for (;;) {
-      const handle = this.kernel.takeReleased();
-      if (handle < 0) return;
-      this.objects.remove(handle);
-    }
-  }
-
-  /**
-   * After a command of the host: releases objects, lets the arena compact what the command's writes
-   * have earned, and serves those who wait for what it has written.
+   * Runs after each command of the host. Compacts in proportion to the command's writes, and serves
+   * the blocked clients whose keys it has written.
    */
   afterCommand(): void {
-    this.releaseObjects();
     this.kernel.hostMaintain();
     this.fieldEvents.deliver();
     if (!this.waits.isEmpty) this.waits.serve();
@@ -407,8 +426,7 @@ export class EmbeddedStore implements Table {
    */
   tick(expiring = true): void {
     this.kernel.tick(expiring ? TICK_SLOTS : 0, TICK_COMPACT_BYTES);
-    if (this.replicated && expiring) this.#trimObjects();
-    this.releaseObjects();
+
     this.fieldEvents.deliver();
     if (!this.waits.isEmpty) this.waits.serve();
   }
@@ -419,19 +437,7 @@ export class EmbeddedStore implements Table {
    */
   free(): boolean {
     const { kernel } = this;
-    const isMore = kernel.hostFree() !== 0 || (!this.#isHeld && kernel.evictSome(FREE_KEYS) !== 0);
-    this.releaseObjects();
-    return isMore;
-  }
-
-  /** Has objects that have expired let go of what they hold. */
-  #trimObjects(): void {
-    for (let trimmed = 0; trimmed < TICK_OBJECTS; trimmed++) {
-      const entry = this.kernel.hostUntrimmed(TICK_SLOTS) >>> 0;
-      if (entry === 0) return;
-      const database = this.databases[flagsOf(this, entry) & RECORD.database]!;
-      database.trim(this.place(database.key(entry)));
-    }
+    return kernel.hostFree() !== 0 || (!this.#isHeld && kernel.evictSome(FREE_KEYS) !== 0);
   }
 
   /**
@@ -440,14 +446,11 @@ export class EmbeddedStore implements Table {
    */
   setFloor(database: number, stamp: bigint, node: number): void {
     this.kernel.setFloor(database, stamp, node);
-    this.releaseObjects();
-    if (this.objects.count !== 0) this.databases[database]!.lowerHashes();
   }
 
   /** Removes every entry of every database. */
   flushAll(): void {
     for (const database of this.databases) database.flush();
-    this.releaseObjects();
   }
 }
 
@@ -463,5 +466,3 @@ const TICK_SLOTS = 65536;
 const TICK_COMPACT_BYTES = 256 * 1024;
 /** Keys that one free() evicts at most: about a millisecond. */
 const FREE_KEYS = 1000;
-/** Objects that one tick() trims at most. */
-const TICK_OBJECTS = 1000;

@@ -2,8 +2,6 @@
 import { latin1 } from "../base/latin1.ts";
 import { RECORD } from "./kernel/kernel.ts";
 import { COLLECTION, encodingOf, KIND, listEncoding, TYPE_NAMES } from "./kernel/kernel-types.ts";
-import { hashAt } from "./objects/hash-records.ts";
-import type { HostObject } from "./objects/objects.ts";
 import { flagsOf, isTagged, stampTime } from "./records.ts";
 import type { Entry, Table } from "./table.ts";
 
@@ -21,17 +19,23 @@ export class EntryReader {
     return (this.#flags(entry) & RECORD.object) !== 0;
   }
 
+  /** Returns true if replicas merge the entry part by part (assembly/kernel/records/state.ts). */
+  isMerged(entry: Entry): boolean {
+    const { hasRingKernel, memory } = this.#store;
+    return hasRingKernel && (memory.words[(entry + 4) >>> 2]! & MERGED) !== 0;
+  }
+
   /** Redis's name of the entry's type. */
-  type(entry: Entry): "string" | "stream" | HostObject["type"] {
+  type(entry: Entry): (typeof TYPE_NAMES)[number] {
     if (!this.isObject(entry)) return "string";
-    if (this.#store.types === undefined) return this.object(entry).type;
+
     return TYPE_NAMES[this.#store.memory.bytes[this.valuePointer(entry)]! & COLLECTION.kindMask]!;
   }
 
   /** Redis's name of how the collection of an entry is represented. */
   encoding(entry: Entry): string {
     const { listListpackSize, memory, types } = this.#store;
-    if (types === undefined) return this.object(entry).encoding();
+
     if (this.type(entry) !== "list") return encodingOf(memory.bytes, this.valuePointer(entry));
     types.collectionOpen(this.index, this.#key(entry), this.#keyLength(entry));
     const bytes = this.length(entry) + types.collectionBytes(entry);
@@ -41,14 +45,7 @@ export class EntryReader {
   /** Bytes that the value of an entry takes beside its record. */
   objectBytes(entry: Entry): number {
     if (!this.isObject(entry)) return 0;
-    return this.#store.types?.collectionBytes(entry) ?? this.object(entry).bytes;
-  }
-
-  /** The host object of an entry. */
-  object(entry: Entry): HostObject {
-    const store = this.#store;
-    const hash = store.replicated ? hashAt(store, entry) : undefined;
-    return hash ?? store.objects.get(this.length(entry));
+    return this.#store.types.collectionBytes(entry);
   }
 
   /** Length of a string value in bytes. */
@@ -104,8 +101,8 @@ export class EntryReader {
 
   /** Whether it is a hash with fields that expire. */
   hasExpiringFields(entry: Entry): boolean {
-    const { memory, types } = this.#store;
-    if (types === undefined || !this.isObject(entry)) return false;
+    const { memory } = this.#store;
+    if (!this.isObject(entry)) return false;
     const value = this.valuePointer(entry);
     const what = memory.bytes[value]! & (COLLECTION.kindMask | COLLECTION.large);
     if (what !== (KIND.hash | COLLECTION.large)) return false;
@@ -162,3 +159,6 @@ export class EntryReader {
     return this.#store.records.keyLength(this.#store.memory.words, entry);
   }
 }
+
+/** A bit in the size of a ring's record. */
+const MERGED = 2;

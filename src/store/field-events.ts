@@ -23,7 +23,7 @@ export class FieldEvents {
   listen(listener: ((event: FieldEvent) => void) | undefined): void {
     this.deliver();
     this.#listener = listener;
-    this.#table.types?.fieldEventsEnable(listener === undefined ? 0 : 1);
+    this.#table.types.fieldEventsEnable(listener === undefined ? 0 : 1);
   }
 
   /** Passes all queued events to the listener. */
@@ -33,7 +33,7 @@ export class FieldEvents {
     const { types, memory } = this.#table;
     const length = types?.fieldEventsLength() ?? 0;
     if (length === 0) return;
-    const start = types!.fieldEventsTake() >>> 0;
+    const start = types.fieldEventsTake() >>> 0;
     const events = memory.bytes.slice(start, start + length);
     const view = new DataView(events.buffer);
     for (let at = 0; at < length; ) {

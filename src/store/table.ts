@@ -5,8 +5,6 @@ import type { KernelExports } from "./kernel/kernel.ts";
 import type { TypesKernelExports } from "./kernel/kernel-types.ts";
 import type { KernelMemory } from "./kernel/memory.ts";
 import type { RecordLayout } from "./kernel/record-layout.ts";
-import type { ObjectRegistry } from "./objects/objects.ts";
-import type { Journal } from "./replication/journal.ts";
 
 /**
  * Address of a live entry's record in linear memory; 0 for none. Valid until the next write of any
@@ -28,19 +26,13 @@ export interface Table {
   readonly kernel: KernelExports;
   readonly memory: KernelMemory;
   readonly records: RecordLayout;
-  readonly objects: ObjectRegistry;
-  /**
-   * The kernel's collections, of a node that is alone; undefined: hashes are objects of the host,
-   * and there are no others.
-   */
-  readonly types: TypesKernelExports | undefined;
-  /**
-   * Whether it is one of several replicas: removals leave tombstones, and hashes are
-   * StampedHashObjects.
-   */
+
+  /** The kernel's functions on collections. */
+  readonly types: TypesKernelExports;
+  /** True for kernel.wasm, whose collections have a merge state. False for types.wasm. */
+  readonly hasRingKernel: boolean;
+  /** True if the table is one of several replicas, so that removals leave tombstones. */
   readonly replicated: boolean;
-  /** Notes what is changed while it is active. */
-  readonly journal: Journal;
   /** The time the kernel works with, in ms since the epoch. */
   readonly now: number;
   readonly expiredUpTo: number;

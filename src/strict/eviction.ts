@@ -92,7 +92,7 @@ export class Eviction {
     let left = store.counter("usedBytes");
     for (let count = 0, more = 0; left > limit && count < MAX_KEYS && more < MORE_KEYS; count++) {
       if (left <= this.#leftBytes) more++;
-      const entry = store.types!.leastLikedRecord(POLICIES[policy]) >>> 0;
+      const entry = store.types.leastLikedRecord(POLICIES[policy]) >>> 0;
       if (chosen.has(entry)) continue;
       chosen.add(entry);
       const database = store.databases[flagsOf(store, entry) & RECORD.database]!;

@@ -427,7 +427,7 @@ export class StrictMachine {
         return change !== undefined;
       },
       finish: (index) => {
-        live?.store.types?.followStamp(stamp);
+        live?.store.types.followStamp(stamp);
         // Restore watches last, so that loading the keys does not count as creating them.
         if (watches.length !== 0) live?.runner.watches.restore(watches);
         this.#live = live;
@@ -447,9 +447,9 @@ export class StrictMachine {
     const store = new EmbeddedStore(makeKernel(), secret, { ceilingBytes, maxBulkBytes });
     store.logVersion = LOG_VERSION.initial;
     // The proposing member has already checked argument lengths against its own limit.
-    store.types!.readAnyLength();
+    store.types.readAnyLength();
     // A fixed seed makes SCAN cursors valid on every member.
-    store.types!.randomSeed(0n);
+    store.types.randomSeed(0n);
     void store.walker;
     makeRoomFor(store, counts);
     addScripts?.(store);
@@ -479,7 +479,7 @@ export class StrictMachine {
     if (live === undefined) return;
     const { runner, store } = live;
     const { timeLimit } = this;
-    store.types!.randomSeed(BigInt(index));
+    store.types.randomSeed(BigInt(index));
     const replies = wanted.repliesTo(batch);
     runner.setScripts(replies === undefined ? scripts : scripts && { ...scripts, told: undefined });
     if (replies !== undefined) this.waiting?.forgetWrites();
@@ -488,12 +488,12 @@ export class StrictMachine {
     const form = replies === undefined ? "writes" : store.waits.isEmpty ? "joined" : "each";
     for (const proposal of batch.proposals(form)) {
       // Other members skip reads, so a read must not change the random state for later commands.
-      const drawn = proposal.isRead ? store.types!.randomState() : undefined;
+      const drawn = proposal.isRead ? store.types.randomState() : undefined;
       timeLimit.begin(proposal.isRead ? "read" : "entry");
       const waitRequest = yield* runner.steps(proposal, replies?.take);
       if (timeLimit.isExceeded && !proposal.isRead) throw timeLimit.error;
       replies?.end(waitRequest, this.waiting?.whenServed(), proposal.ends);
-      if (drawn !== undefined) store.types!.randomSeed(drawn);
+      if (drawn !== undefined) store.types.randomSeed(drawn);
     }
     runner.setScripts(undefined);
     // Stamps count writes, so a member whose writes have differed generates different stamps.

@@ -174,11 +174,11 @@ export class ProposalRunner {
     const store = this.#store;
     const { watch } = store;
     store.watch = undefined;
-    store.types!.setEvicting(1);
+    store.types.setEvicting(1);
     try {
       yield* this.#feedAll(proposal, proposal.database, proposal.bytes, take);
     } finally {
-      store.types!.setEvicting(0);
+      store.types.setEvicting(0);
       store.watch = watch;
     }
   }

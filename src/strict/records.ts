@@ -28,7 +28,7 @@ export const takeRecords: Command = {
         at += length;
         if (outcome === "noMemory") throw store.outOfMemory();
         if (outcome === "refused") refused++;
-        if (outcome === "applied" || outcome === "merged") applied++;
+        if (outcome === "applied") applied++;
       }
     } finally {
       store.kernel.trustRecords(0);

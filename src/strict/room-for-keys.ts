@@ -14,7 +14,7 @@ export function makeRoomFor({ types }: EmbeddedStore, counts: readonly number[])
   for (const [database, count] of counts.entries()) {
     for (let parts = 1; parts * PART_KEYS < count; parts *= 2) {
       for (let part = 0; part < parts; part++) {
-        if (types!.tableDeepen(database, Math.floor((part / parts) * 2 ** 32)) === 0) return;
+        if (types.tableDeepen(database, Math.floor((part / parts) * 2 ** 32)) === 0) return;
       }
     }
   }

@@ -194,7 +194,7 @@ export class ScriptRun implements ScriptRecorder {
   #endScript(reply: Uint8Array): Uint8Array | RunSteps<Uint8Array> {
     // Reseed, because the runner has drawn random numbers that the other members have not.
     this.#seed = BigInt.asUintN(64, this.#seed + SEED_STEP);
-    this.#store.types!.randomSeed(this.#seed);
+    this.#store.types.randomSeed(this.#seed);
     return this.now() - this.#sliceAt < SLICE_MS ? reply : this.#restBefore(reply);
   }
 

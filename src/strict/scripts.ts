@@ -162,7 +162,7 @@ export class LogScripts extends Scripts {
   applyEffect(args: Arguments, connection: Pick<ScriptConnection, "database">): boolean {
     const name = args.word(0);
     if (name === "select") connection.database = selectedBy(args);
-    else if (name === "seed") this.#store.types!.randomSeed(BigInt(args.text(1)));
+    else if (name === "seed") this.#store.types.randomSeed(BigInt(args.text(1)));
     else if (name === "publish" || name === "spublish") publishWith(this.#publish, name, args);
     else if (name === "libraries") {
       this.libraries.flush();
@@ -274,7 +274,7 @@ class LogCommands implements ScriptHost {
     if (!isSmallHash && !isRepeatable(fullName, facts)) supervisor.unrepeatable();
     // Record the random state, so that the other members pop the same elements as the script.
     if (fullName === DRAWING_WRITE) {
-      supervisor.note("seed", fromLatin1(String(this.#store.types!.randomState())));
+      supervisor.note("seed", fromLatin1(String(this.#store.types.randomState())));
     }
     try {
       requireLogVersion({ fullName, facts }, this.#store.logVersion);

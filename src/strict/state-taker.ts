@@ -37,6 +37,5 @@ function loadFrames(store: EmbeddedStore, frames: Uint8Array): void {
     if (!isTaken) throw new Error("the state of the strict databases cannot be read");
   } finally {
     kernel.freePages(address, pages);
-    store.releaseObjects();
   }
 }

@@ -11,6 +11,7 @@ export const KERNEL_ORDER: FolderOrder = {
     // Feature flags, memory, time and random numbers.
     "features.ts",
     "log-version.ts",
+    "ring-format.ts",
     "intact.ts",
     "memory",
     "clock.ts",
@@ -28,6 +29,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "disk/region.ts",
     "disk/elements.ts",
     "disk/changes.ts",
+    "disk/tracking.ts",
     // The table, whose digests are computed per ring range.
     "ring/coordinate/route.ts",
     "table",
@@ -45,11 +47,14 @@ export const KERNEL_ORDER: FolderOrder = {
     "batch-elements.ts",
     "batch.ts",
     "run.ts",
+    // Merging the writes of other members, and encoding this node's own.
+    "merge",
     // The ring, and the entry points that receive all input.
     "ring",
     "disk",
     "host.ts",
     "feed.ts",
+    "type-exports.ts",
   ],
 };
 

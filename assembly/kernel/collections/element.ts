@@ -7,9 +7,16 @@
 // EXPIRING for the first, there or here: an u48 at 2 says when the element goes by itself, in ms
 // since the epoch, and what is drawn above follows at 8.
 
+import { RING } from "../features";
 import { copyBytes, copyCalled, sameBytes } from "../memory/bytes";
 import { elementHash } from "../records/key-hash";
 import { giveBlock, takeBlock } from "./blocks";
+
+// In a ring, a trailer follows the value:
+//
+//   0 u64 stamp   8 u16 node   10 u8 length of the extra bytes << 1 | NOTED   (11 u32 length, if LONG_EXTRA)   extra bytes
+//
+// The extra bytes of a list's element are its place (types/list-places.ts).
 
 const LONG: u32 = 0xfd;
 const ELSEWHERE: u32 = 0xfe;
@@ -19,6 +26,10 @@ const ELEMENT_IN_BLOCK: u32 = 8;
 /** Longer elements have a block of their own: at least two fit into a leaf. */
 const MAX_INSIDE: u32 = 480;
 const REFERENCE_BYTES: u32 = 8;
+const TRAILER_BYTES: u32 = 11;
+const LONG_EXTRA: u32 = 127;
+/** The element is in the journal, and has not been encoded yet. */
+const NOTED: u32 = 1;
 
 /** What openElement() has read. */
 export let nameAt: u32 = 0;
@@ -93,8 +104,56 @@ export function isOther(element: u32, pairs: bool, length: u32, last: u32): bool
   return first < LONG && (first != length || (first != 0 && <u32>load<u8>(element + first + <u32>pairs) != last));
 }
 
+// ---- The trailer of the element that openElement() has read
+
+// @ts-ignore: decorator
+@inline
+function trailer(): u32 {
+  return valueAt + valueLength;
+}
+
+export function elementStamp(): u64 {
+  return load<u64>(trailer());
+}
+
+export function elementNode(): u32 {
+  return load<u16>(trailer(), 8);
+}
+
+export function setElementStamp(stamp: u64, node: u32): void {
+  store<u64>(trailer(), stamp);
+  store<u16>(trailer(), <u16>node, 8);
+}
+
+/** Sets the NOTED flag and returns its previous value. */
+export function setNoted(noted: bool): bool {
+  const flags = <u32>load<u8>(trailer(), 10);
+  store<u8>(trailer(), <u8>((flags & ~NOTED) | (noted ? NOTED : 0)), 10);
+  return (flags & NOTED) != 0;
+}
+
+export function extraAt(): u32 {
+  return trailer() + trailerBytes(trailer()) - extraLength();
+}
+
+export function extraLength(): u32 {
+  const short = <u32>load<u8>(trailer(), 10) >> 1;
+  return short < LONG_EXTRA ? short : load<u32>(trailer(), TRAILER_BYTES);
+}
+
+// @ts-ignore: decorator
+@inline
+function trailerBytes(at: u32): u32 {
+  if (!RING) return 0;
+  const short = <u32>load<u8>(at, 10) >> 1;
+  return TRAILER_BYTES + (short < LONG_EXTRA ? short : 4 + load<u32>(at, TRAILER_BYTES));
+}
+
+// ---- Sizes
+
 function wholeBytes(first: u32, second: u32, pairs: bool): u32 {
-  return ((pairs ? 5 : 4) + (first >= LONG ? 4 : 0) + (second >= LONG ? 4 : 0) + first + second) & ~3;
+  const last = RING ? TRAILER_BYTES + newExtraLength + (newExtraLength >= LONG_EXTRA ? 4 : 0) : 0;
+  return ((pairs ? 5 : 4) + (first >= LONG ? 4 : 0) + (second >= LONG ? 4 : 0) + first + second + last) & ~3;
 }
 
 /** Bytes that an element takes where it lies. */
@@ -108,13 +167,15 @@ export function bytesInPlace(element: u32, pairs: bool): u32 {
 export function bytesOfEach(element: u32, pairs: bool): u32 {
   const first = <u32>load<u8>(element);
   const second = pairs ? <u32>load<u8>(element, 1) : 0;
-  return first < LONG && second < LONG ? (4 + <u32>pairs + first + second) & ~3 : bytesOfLong(element, pairs);
+  if (first >= LONG || second >= LONG) return bytesOfLong(element, pairs);
+  const content = <u32>pairs + first + second;
+  return (4 + content + trailerBytes(element + 1 + content)) & ~3;
 }
 
 function bytesOfLong(element: u32, pairs: bool): u32 {
   if (load<u8>(element) == ELSEWHERE) return REFERENCE_BYTES;
   openElement(element, pairs);
-  return (valueAt + valueLength - element + 3) & ~3;
+  return (trailer() + trailerBytes(trailer()) - element + 3) & ~3;
 }
 
 /** Bytes that one would take in a leaf. */
@@ -142,6 +203,15 @@ export function setNewExpiry(expiry: u64): void {
   newExpiry = expiry;
 }
 
+let newExtra: u32 = 0;
+export let newExtraLength: u32 = 0;
+
+/** Sets the extra bytes of the next new element. putPrepared() and unprepare() clear them. */
+export function setNewExtra(at: u32, length: u32): void {
+  newExtra = at;
+  newExtraLength = length;
+}
+
 /** Gets an element ready for putPrepared(), which must follow. False: there is no memory for it. */
 export function prepare(name: u32, length: u32, value: u32, second: u32, pairs: bool): bool {
   newName = name;
@@ -153,7 +223,10 @@ export function prepare(name: u32, length: u32, value: u32, second: u32, pairs: 
   newBlock = 0;
   if (newBytes <= MAX_INSIDE) return true;
   newBlock = takeBlock(ELEMENT_IN_BLOCK + newBytes);
-  if (newBlock == 0) return false;
+  if (newBlock == 0) {
+    if (RING) newExtraLength = 0;
+    return false;
+  }
   write(newBlock + ELEMENT_IN_BLOCK);
   newBytes = REFERENCE_BYTES;
   return true;
@@ -163,6 +236,7 @@ export function prepare(name: u32, length: u32, value: u32, second: u32, pairs: 
 export function unprepare(): void {
   if (newBlock != 0) giveBlock(newBlock);
   newBlock = 0;
+  if (RING) newExtraLength = 0;
 }
 
 /** Writes the element where there is room for `newBytes`; whether it has a block of its own. */
@@ -196,6 +270,15 @@ function write(to: u32): void {
   }
   copyBytes(at, newName, newLength);
   if (newPairs) copyCalled(at + newLength, newValue, newSecond);
+  if (RING) writeTrailer(at + newLength + newSecond);
+}
+
+/** Writes a trailer without a stamp. trackAdded() stamps the element once it is in place. */
+function writeTrailer(at: u32): void {
+  store<u8>(at, <u8>(min(newExtraLength, LONG_EXTRA) << 1), 10);
+  if (newExtraLength >= LONG_EXTRA) store<u32>(at, newExtraLength, TRAILER_BYTES);
+  copyCalled(at + trailerBytes(at) - newExtraLength, newExtra, newExtraLength);
+  newExtraLength = 0;
 }
 
 /** The hash of the name of the element of prepare(). */

@@ -5,7 +5,8 @@
 //   scores (nodes.ts)   32 of a sorted set: tree of members that are gone, and whose scores are still there (types/gone-members.ts)
 
 import { FLAG_OBJECT, recordFlags, recordValue, recordValueLength } from "../records/record";
-import { leafFree } from "./leaf";
+import { HASH } from "./kinds";
+import { leafCount, leafFree } from "./leaf";
 import { TREE_COUNT, TREE_HEIGHT } from "./nodes";
 import { keepTree } from "./readers";
 import { releaseTree } from "./release";
@@ -39,6 +40,17 @@ export function kindOf(record: u32): u32 {
 /** Whether a record holds a large collection. */
 export function isLargeAt(record: u32): bool {
   return (recordFlags(record) & FLAG_OBJECT) != 0 && (load<u8>(recordValue(record)) & LARGE) != 0;
+}
+
+/** Returns the number of elements in a record's collection. */
+export function sizeAt(record: u32): u32 {
+  const value = recordValue(record);
+  return load<u8>(value) & LARGE ? load<u32>(value, TREE_AT + TREE_COUNT) : leafCount(value);
+}
+
+/** Returns true if a record holds a hash with fields that expire. */
+export function hasExpiringFields(record: u32): bool {
+  return isLargeAt(record) && kindOf(record) == HASH && load<u32>(recordValue(record), SCORES_AT) != 0;
 }
 
 /** Frees what the collection of a record that goes has beside it. */

@@ -2,7 +2,7 @@
 // Its layout is in nodes.ts.
 
 import { blockTurns, giveBlock } from "./blocks";
-import { isPreparedElsewhere, nameAt, nameLength, newBytes, openElement } from "./element";
+import { isPreparedElsewhere, nameAt, nameLength, newBytes, openElement, putPrepared, unprepare } from "./element";
 import { hasValues, isHashed, LIST } from "./kinds";
 import { joinLeaf } from "./join";
 import { eachAt, elementAt, LEAF_HEADER, leafCount, leafFree, leafInsert, leafLive, leafMove, leafRemove, leafTakes, noteLong } from "./leaf";
@@ -203,6 +203,24 @@ export function placeIn(tree: u32, kind: u32, index: u32, tag: u32): u32 {
   else if (kind == LIST && index == 0 && isFirstLeaf()) isWell = addEmpty(tree, 0);
   else isWell = divide(tree, kind);
   return isWell ? 0 : NO_MEMORY;
+}
+
+/**
+ * Inserts the element of prepare() into a tree that is ordered by hash, and returns its address.
+ * Returns 0 if there is no memory.
+ */
+export function insertHashed(tree: u32, kind: u32, hash: u64): u32 {
+  while (true) {
+    seekHash(tree, hash);
+    const at = placeIn(tree, kind, leafCount(leaf), <u32>hash & 0xff);
+    if (at == NO_MEMORY) {
+      unprepare();
+      return 0;
+    }
+    if (at == 0) continue;
+    putPrepared(at);
+    return at;
+  }
 }
 
 /** Numbers that are left free between the leaves at the ends of a list. */

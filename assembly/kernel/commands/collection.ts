@@ -3,6 +3,7 @@
 
 import { bytesInLeaf } from "../collections/element";
 import { hasValues } from "../collections/kinds";
+import { RING } from "../features";
 import { hasPages, PAGE_BYTES } from "../memory/pages";
 import {
   BULK_OVERHEAD,
@@ -44,7 +45,7 @@ export const THERE: i32 = 1;
 export const OTHER: i32 = 2;
 
 /** Bytes that an element takes beside its content at most, with its share of what is around it. */
-const ELEMENT_BYTES: u32 = 32;
+const ELEMENT_BYTES: u32 = RING ? 56 : 32;
 /** Longer elements need pages in a row. */
 const LONG_BYTES: u32 = 32 * 1024;
 

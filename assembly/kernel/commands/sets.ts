@@ -2,6 +2,7 @@
 
 import { nameAt, nameLength, openEach, openElement } from "../collections/element";
 import { SET } from "../collections/kinds";
+import { RING } from "../features";
 import { INITIAL_LOG, logVersion } from "../log-version";
 import { parsedInteger, parseInteger } from "../number";
 import { randomSeed, randomState, replicatedRandom } from "../random";
@@ -16,7 +17,7 @@ import { answer, argument, argumentLength, DONE, HOST, readInteger, refuse } fro
 import { NAMES, replyElements } from "./elements";
 
 /** The encoding of a set that begins with a member and may get `members`. */
-function firstFlags(member: u32, length: u32, members: u32): u32 {
+export function firstFlags(member: u32, length: u32, members: u32): u32 {
   if (parseInteger(member, length)) return members <= mostPacked(0) ? NUMBERS : SPREAD;
   return members <= mostPacked(SET) ? PACKED : SPREAD;
 }
@@ -51,7 +52,7 @@ export function commandSadd(argv: u32, argc: u32, hash: u32): i32 {
     added++;
     noteMember(argument(argv, i), argumentLength(argv, i));
   }
-  if (added != 0) settle();
+  if (RING || added != 0) settle();
   return answer(added);
 }
 
@@ -122,7 +123,7 @@ export function commandSpop(argv: u32, argc: u32, hash: u32): i32 {
     if (outcome == DONE) removeKey();
     return outcome;
   }
-  if (wanted > <i64>MOST_POPPED) return HOST;
+  if (!RING && wanted > <i64>MOST_POPPED) return HOST;
   if (argc == 3) replySet(<u32>wanted);
   const first = outNext;
   const seed = randomState();
@@ -130,6 +131,7 @@ export function commandSpop(argv: u32, argc: u32, hash: u32): i32 {
     openElement(drawElement(replicatedRandom()), false);
     if (!replyItem(nameAt, nameLength)) {
       takeBack(first);
+      if (RING) settle();
       // The retry must draw the same members, because other replicas may need no retry.
       if (logVersion != INITIAL_LOG) randomSeed(seed);
       return tooLong(start);

@@ -3,8 +3,9 @@
 
 import { nameAt, nameLength, openElement, valueAt, valueLength } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
-import { BEFORE, BEHIND, openedKey, readScore, scoreKey, sought } from "../collections/order";
+import { BEFORE, BEHIND, readScore, scoreKey, sought } from "../collections/order";
 import { NO_DECIMAL, parsedDecimal, parseDecimal, READ_AS_BOUND, UNREAD } from "../decimal";
+import { RING } from "../features";
 import { INITIAL_LOG, logVersion } from "../log-version";
 import { compareBytes } from "../memory/bytes";
 import { parsedInteger } from "../number";
@@ -307,7 +308,7 @@ function popMembers(argv: u32, argc: u32, hash: u32, highest: bool): i32 {
   const count = <u64>wanted < all ? <u32>wanted : all;
   // The host generates other stamps than the code below. In a strict database, the choice must not
   // depend on the size of the reply: a script may use RESP3, but its writes are replayed in RESP2.
-  if (count > MOST_POPPED && logVersion > INITIAL_LOG) return HOST;
+  if (!RING && count > MOST_POPPED && logVersion > INITIAL_LOG) return HOST;
   const start = outNext;
   const isNested = argc == 3 && resp3;
   replyArray(isNested ? count : count << 1);

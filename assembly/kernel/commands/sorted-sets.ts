@@ -3,10 +3,11 @@
 import { bytesInLeaf } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
 import { NO_DECIMAL, parsedDecimal, parseDecimal, READ_AS_VALUE, UNREAD } from "../decimal";
+import { RING } from "../features";
 import { noRoom, outNext, replyArray, replyDouble, replyInteger, replyNull, replyNullArray, SYNTAX_ERROR } from "../reply";
-import { create, flags, setFlags, settle, size } from "../types/collection";
+import { create, flags, restamp, setFlags, settle, size } from "../types/collection";
 import { longestPacked, mostPacked, PACKED, SPREAD } from "../types/encoding";
-import { addMember, findMember, foundScore, moveMember, rankOf, removeMember } from "../types/sorted";
+import { addMember, findMember, foundScore, moveMember, openMember, rankOf, removeMember } from "../types/sorted";
 import { hasRoomFor, NOTHING, openKey, openToRead, OTHER, outOfMemory, refuseArity, replySize, roomToAdd, THERE, tooLong } from "./collection";
 import { answer, argument, argumentLength, DONE, HOST, refuse, word, WORD_NX, WORD_XX, wordAt } from "./command";
 
@@ -96,7 +97,11 @@ function add(argv: u32, argc: u32, hash: u32, first: u32, options: u32): i32 {
       if (isNaN(score)) return refuse("ERR resulting score is not a number (NaN)");
       if ((above && score <= before) || (below && score >= before)) continue;
       isDone = true;
-      if (score == before) continue;
+      if (score == before) {
+        // In a ring, the member must still win over an earlier removal elsewhere.
+        if (RING && openMember(member, length)) restamp();
+        continue;
+      }
       if (!moveMember(member, length, before, kept(score))) return outOfMemory();
       changed++;
     } else if (!(options & OPTION_XX)) {
@@ -106,7 +111,7 @@ function add(argv: u32, argc: u32, hash: u32, first: u32, options: u32): i32 {
       added++;
     }
   }
-  if (added + changed != 0 || size() == 0) settle();
+  if (added + changed != 0 || size() == 0 || (RING && isDone)) settle();
   if (!increments) replyInteger(options & OPTION_CH ? added + changed : added);
   else if (isDone) replyDouble(score);
   else replyNull();

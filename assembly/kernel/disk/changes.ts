@@ -11,12 +11,22 @@
 // where that was for room, and AUX_FORGOTTEN where it was a tombstone. What is removed has the flag
 // of tombstones, and an expiry only if that is why.
 
+import { journalLength } from "../records/journal";
 import { FRAME_FLOOR, FRAME_TOMBSTONE, FRAME_WRITE, FLOOR_BYTES, putHeader } from "../ring/links/frames";
 import { frameBytes, putHeld, putWrite, writeBytes } from "../ring/links/record-frames";
 import { now } from "../clock";
 import { RING } from "../features";
-import { FLAG_OBJECT, FLAG_TOMBSTONE, recordDatabase, recordExpiry, recordFlags, recordKeyLength, recordNode } from "../records/record";
-import { close, elementsInit, isStaging, markWhole, tellCollection } from "./elements";
+import {
+  FLAG_OBJECT,
+  FLAG_TOMBSTONE,
+  isStaging,
+  recordDatabase,
+  recordExpiry,
+  recordFlags,
+  recordKeyLength,
+  recordNode,
+} from "../records/record";
+import { close, elementsInit, markWhole, tellCollection } from "./elements";
 import { forgetFrames, frames, framesLength, hasGap, regionClose, regionInit, regionOpen, takeFrame, takeLost } from "./region";
 import { ceilingInit, ceilingWritten, ENTRY_HEADER_BYTES, entrySeal, needsCeiling } from "./entry";
 
@@ -125,7 +135,7 @@ export function noteFloor(database: u32, stamp: u64, node: u32): void {
   store<u64>(at, <u64>node, 16);
 }
 
-function tellPending(): void {
+export function tellPending(): void {
   if (pending == 0) return;
   const record = pending;
   pending = 0;
@@ -134,7 +144,7 @@ function tellPending(): void {
 
 function tell(record: u32): void {
   if (isStaging(record)) {
-    elementsInit();
+    if (!RING) elementsInit();
     return;
   }
   if (!RING && recordFlags(record) & FLAG_OBJECT) {
@@ -146,8 +156,6 @@ function tell(record: u32): void {
   if (at == 0) return;
   putWrite(at, record, bytes, recordDatabase(record));
   if (load<u16>(at, 6) == 0) return;
-  // An object without anything that a reader sees.
-  if (recordFlags(record) & FLAG_TOMBSTONE) store<u8>(at, load<u8>(at, 5) | <u8>FRAME_TOMBSTONE, 5);
   if (leftOut == NONE) leftOut = at - frames();
 }
 
@@ -159,7 +167,7 @@ function tell(record: u32): void {
  * above the ceiling that is kept.
  */
 export function changesWait(): bool {
-  return pending != 0 || framesLength != 0 || hasGap || needsCeiling();
+  return pending != 0 || (RING && journalLength() != 0) || framesLength != 0 || hasGap || needsCeiling();
 }
 
 /**

@@ -14,13 +14,20 @@
 import { FRAME_OBJECT, FRAME_WRITE, KEY_HEADER_BYTES } from "../ring/links/frames";
 import { putHeld, writeBytes } from "../ring/links/record-frames";
 import { flagsAt, isLargeAt, kindOf } from "../collections/shape";
-import { RING } from "../features";
 import { expiryOf, nameAt, nameLength, openElement, valueAt, valueLength } from "../collections/element";
 import { hasValues, LIST, SORTED_SET } from "../collections/kinds";
 import { elementAt, leafCount } from "../collections/leaf";
 import { childAt, childCount, LEAF_AT, TREE_HEIGHT } from "../collections/nodes";
 import { readScore } from "../collections/order";
-import { FLAG_TOMBSTONE, recordDatabase, recordExpiryAndNode, recordFlags, recordKeyLength, recordStamp, recordValue, recordValueLength } from "../records/record";
+import {
+  isStaging,
+  recordDatabase,
+  recordExpiryAndNode,
+  recordKeyLength,
+  recordStamp,
+  recordValue,
+  recordValueLength,
+} from "../records/record";
 import { frames, framesLength, takeFrame, untakeFrame } from "./region";
 
 /** In `aux` of a WRITE: see above. */
@@ -52,11 +59,6 @@ export function elementsInit(): void {
   isWhole = false;
   openAt = NONE;
   isBroken = false;
-}
-
-/** Whether a record is nobody's business yet: see STAGING in table.ts. */
-export function isStaging(record: u32): bool {
-  return !RING && (recordFlags(record) & FLAG_TOMBSTONE) != 0;
 }
 
 /** Has the record that is told next, a large collection, be told whole. */

@@ -8,7 +8,7 @@ import { RING } from "../features";
 import { detachOlder } from "../table/detached";
 import { drop } from "../table/entries";
 import { keepsTombstones } from "../records/tombstones";
-import { setFloor } from "../table/floors";
+import { setFloor } from "../merge/flush";
 import { recordNode, recordStamp } from "../records/record";
 import { APPLY_NO_MEMORY, APPLY_OBJECT, entryApply } from "../ring/replica/apply";
 import { AUX_LEFT_OUT } from "../ring/links/record-frames";
@@ -128,14 +128,15 @@ function restoreWrite(frame: u32): u32 {
     if (taken == TAKEN_BROKEN) return RESTORE_BROKEN;
     return taken == TAKEN_NO_MEMORY ? RESTORE_NO_MEMORY : RESTORE_DONE;
   }
-  if (flags & FRAME_OBJECT) return RESTORE_HOST;
+  const isState = (flags & FRAME_OBJECT) != 0;
+  if (isState && (!RING || (aux != 0 && aux != AUX_FORGOTTEN))) return RESTORE_HOST;
   const database = frameDatabase(frame);
   const key = frameKey(frame);
   const keyLength = frameKeyLength(frame);
   const hash = keyHash(key, keyLength);
   const expiry = frameExpiryAndNode(frame) >> 16;
   const isOver = (flags & FRAME_TOMBSTONE) != 0 || (expiry != 0 && expiry <= now);
-  if (aux == AUX_GONE || aux == AUX_EVICTED || aux == AUX_FORGOTTEN || (isOver && !keepsTombstones())) {
+  if (!isState && (aux == AUX_GONE || aux == AUX_EVICTED || aux == AUX_FORGOTTEN || (isOver && !keepsTombstones()))) {
     const slot = tableFind(database, hash, key, keyLength);
     if (slot == 0) return RESTORE_DONE;
     const record = slotRecord(slot);

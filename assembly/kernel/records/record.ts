@@ -2,14 +2,13 @@
 // rings:
 //
 //    0 u32 hash            of the key
-//    4 u32 size            bytes this record takes (a multiple of 8); bit 0: the record is dead
+//    4 u32 size            bytes this record takes (a multiple of 8); bits 0 to 2: DEAD, MERGED, JOURNALED
 //    8 u64 stamp           of the write that made the value
 //   16 u64 expiry          milliseconds since the epoch in the upper 48 bits (0: none), node index of the stamp in the lower 16
 //   24 u32 key length
-//   28 u32 value length    of a host object: its handle
+//   28 u32 value length
 //   32 u32 access          seconds (24 bits) of the last access in the upper bits, flags in the lower 8
-//   36 key, then value, then the tag of a value that has one (FLAG_TAGGED); of a host object: f64, the bytes it takes on the host,
-//      and u64, the digest of its state (digests.ts)
+//   36 key, then value, then the tag (FLAG_TAGGED) or the merge state (MERGED, see state.ts)
 //
 // On a node that is alone, lone-record.ts says what they look like. Here is what all others ask of
 // either.
@@ -33,11 +32,8 @@ import { keyHash } from "./key-hash";
 
 /** Where the word with access and flags lies. */
 const ACCESS: usize = RING ? 32 : 0;
-const RECORD_HEADER_BYTES: u32 = 36;
-/** What stands in the place of the value for a host object. */
-export const OBJECT_BODY_BYTES: u32 = 16;
-
-/** The value is an object of the host; its handle stands where the length would. */
+export const RECORD_HEADER_BYTES: u32 = 36;
+/** The value is a collection. */
 export const FLAG_OBJECT: u32 = 0x10;
 /**
  * The entry is a tombstone: a deleted key with the stamp of the deletion. On a node that is alone:
@@ -46,8 +42,6 @@ export const FLAG_OBJECT: u32 = 0x10;
 export const FLAG_TOMBSTONE: u32 = 0x20;
 /** The value has been changed in place (OBJECT ENCODING answers "raw"). */
 export const FLAG_RAW: u32 = 0x40;
-/** Of an object: the entry is gone and waits for the host to let go of it. */
-export const FLAG_RELEASED: u32 = 0x80;
 /**
  * Of a string: TAG_BYTES behind the value are the client's flags of the memcached protocol. They
  * are no part of what commands read, and go with the value wherever it is copied to; whoever writes
@@ -59,6 +53,10 @@ export const TAG_BYTES: u32 = 4;
 export const FLAG_DATABASE: u32 = 0x0f;
 
 const DEAD: u32 = 1;
+/** The record has a merge state. */
+const MERGED: u32 = 2;
+/** The record is in the journal, and its frame has not been encoded yet. */
+const JOURNALED: u32 = 4;
 
 // @ts-ignore: decorator
 @inline
@@ -74,7 +72,34 @@ export function recordHash(record: u32): u32 {
 // @ts-ignore: decorator
 @inline
 export function recordSize(record: u32): u32 {
-  return RING ? load<u32>(record, 4) & ~DEAD : loneSize(record);
+  return RING ? load<u32>(record, 4) & ~7 : loneSize(record);
+}
+
+/** Returns true if replicas merge the record part by part, rather than keeping the newer one. */
+// @ts-ignore: decorator
+@inline
+export function isMerged(record: u32): bool {
+  return RING && (load<u32>(record, 4) & MERGED) != 0;
+}
+
+export function recordSetMerged(record: u32, merged: bool): void {
+  store<u32>(record, (load<u32>(record, 4) & ~MERGED) | (merged ? MERGED : 0), 4);
+}
+
+export function recordIsJournaled(record: u32): bool {
+  return (load<u32>(record, 4) & JOURNALED) != 0;
+}
+
+export function recordSetJournaled(record: u32, journaled: bool): void {
+  store<u32>(record, (load<u32>(record, 4) & ~JOURNALED) | (journaled ? JOURNALED : 0), 4);
+}
+
+/** Returns true if a record is in the staging index (STAGING in table/table.ts). */
+// @ts-ignore: decorator
+@inline
+export function isStaging(record: u32): bool {
+  const marks = RING ? FLAG_TOMBSTONE | FLAG_RAW : FLAG_TOMBSTONE;
+  return (recordFlags(record) & marks) == marks;
 }
 // @ts-ignore: decorator
 @inline
@@ -198,17 +223,6 @@ export function recordValue(record: u32): u32 {
 /** Bytes that a value may take where the present one is. */
 export function recordRoom(record: u32): u32 {
   return record + recordSize(record) - recordValue(record);
-}
-/** Of a host object: the digest of its state. */
-// @ts-ignore: decorator
-@inline
-export function recordObjectDigest(record: u32): u64 {
-  return load<u64>(recordValue(record), 8);
-}
-// @ts-ignore: decorator
-@inline
-export function recordSetObjectDigest(record: u32, digest: u64): void {
-  store<u64>(recordValue(record), digest, 8);
 }
 // @ts-ignore: decorator
 @inline

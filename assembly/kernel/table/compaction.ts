@@ -18,9 +18,8 @@ import {
 } from "../records/arena";
 import { RING } from "../features";
 import { recordMoved } from "./detached";
-import { releasedMoved } from "./host-objects";
 import { settlePlaces } from "../records/places";
-import { FLAG_OBJECT, FLAG_RELEASED, recordFlags, recordIsDead, recordSize } from "../records/record";
+import { recordIsDead, recordSize } from "../records/record";
 
 /**
  * Compaction begins when the segments exceed the live bytes by a quarter and by this many bytes.
@@ -51,7 +50,7 @@ export function arenaMaintain(): void {
   if (victim != 0 || compactionIsDue()) compact(budget);
 }
 
-const RELEASED_OBJECT: u32 = FLAG_OBJECT | FLAG_RELEASED;
+
 
 /** Compacts up to `budget` bytes of dead or live records; returns whether there is more to do. */
 export function compact(budget: u32): bool {
@@ -66,8 +65,7 @@ export function compact(budget: u32): bool {
       if (!recordIsDead(record)) {
         const moved = moveFromVictim(record, size);
         if (moved == 0) return false;
-        if (RING && (recordFlags(record) & RELEASED_OBJECT) == RELEASED_OBJECT) releasedMoved(moved);
-        else recordMoved(record, moved);
+        recordMoved(record, moved);
       }
       victimNext = record + size;
     }

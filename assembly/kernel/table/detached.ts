@@ -4,7 +4,6 @@
 // still looks records up in them, since it moves those too.
 
 import { hasReleasedTrees, releaseSome } from "../collections/release";
-import { RING } from "../features";
 import { countCome, noteEmpty, noteUnknown } from "./digests";
 import { noteMovedRecord } from "../disk/changes";
 import { drop } from "./entries";
@@ -134,7 +133,7 @@ function dropOlder(database: u32, stamp: u64, node: u32): void {
 
 /** Frees some of what flushes have taken away; whether there was anything. */
 export function freeDetached(): bool {
-  if (!RING && releaseSome()) return true;
+  if (releaseSome()) return true;
   if (count == 0) return false;
   freeSlice(indexAt(0));
   return true;
@@ -142,7 +141,7 @@ export function freeDetached(): bool {
 
 /** Whether freeDetached() has something to do. */
 export function hasDetached(): bool {
-  return count != 0 || (!RING && hasReleasedTrees());
+  return count != 0 || hasReleasedTrees();
 }
 
 /** Frees a slice of the oldest index or of the newest, and forgets it when it is empty. */
@@ -178,5 +177,5 @@ export function recordMoved(from: u32, to: u32): void {
     const index = indexAt(i);
     if (load<u32>(entryOf(index)) == database && tableReplace(index, from, to)) return;
   }
-  if (!tableReplace(WATCHED + database, from, to) && !RING) tableReplace(STAGING, from, to);
+  if (!tableReplace(WATCHED + database, from, to)) tableReplace(STAGING, from, to);
 }

@@ -25,17 +25,16 @@ import { LEAF_BITS } from "../records/key-hash";
 import { loneStampWith } from "../records/lone-record";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
 import {
-  FLAG_OBJECT,
+  isMerged,
+  isStaging,
   recordDatabase,
-  recordFlags,
   recordHash,
   recordKey,
   recordKeyLength,
   recordNode,
-  recordObjectDigest,
-  recordSetObjectDigest,
   recordStamp,
 } from "../records/record";
+import { DIGEST_AT, stateOf } from "../records/state";
 import { NO_RANGE, rangeOf } from "../ring/coordinate/route";
 import { DATABASES, tableEntries } from "./table";
 import { tableWalk, walkArea, walkCount, walkLeaves } from "./table-walk";
@@ -124,8 +123,8 @@ function stampWord(stamp: u64, node: u32): u64 {
 
 // @ts-ignore: decorator
 @inline
-function recordWord(record: u32): u64 {
-  if (recordFlags(record) & FLAG_OBJECT) return recordObjectDigest(record);
+export function recordWord(record: u32): u64 {
+  if (isMerged(record)) return load<u64>(stateOf(record), DIGEST_AT);
   return stampWord(recordStamp(record), recordNode(record));
 }
 
@@ -147,7 +146,7 @@ export function elementOf(record: u32): u64 {
 
 /** Adds the difference of two words to the leaf of a record. */
 function count(record: u32, difference: u64): void {
-  if (!RING) return;
+  if (!RING || isStaging(record)) return;
   const database = recordDatabase(record);
   const hash = recordHash(record);
   if (<u64>hash >= countedOf(database)) return;
@@ -181,8 +180,7 @@ export function recordStampWith(record: u32, stamp: u64, expiryAndNode: u64): vo
 
 /** Counts a record with the stamp that it is about to get instead of the one that it has. */
 export function noteStamp(record: u32, stamp: u64, node: u32): void {
-  // An object counts for its state.
-  if (recordFlags(record) & FLAG_OBJECT) return;
+
   count(record, stampWord(stamp, node) - stampWord(recordStamp(record), recordNode(record)));
 }
 
@@ -191,8 +189,9 @@ export function noteStamp(record: u32, stamp: u64, node: u32): void {
  * does not count.
  */
 export function recordDigestWith(record: u32, digest: u64): void {
-  if (RING && digestsOn) count(record, digest - recordObjectDigest(record));
-  recordSetObjectDigest(record, digest);
+  const state = stateOf(record);
+  if (digestsOn) count(record, digest - load<u64>(state, DIGEST_AT));
+  store<u64>(state, digest, DIGEST_AT);
 }
 
 /** Counts a record no more that is about to go. */

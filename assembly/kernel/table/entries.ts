@@ -4,17 +4,19 @@
 // Addresses of records and slots hold until the next call of entryWrite(), entryRemove() or a
 // look-up that may expire.
 
-import { accessClock, expiredUpTo, mintStamp, nodeIndex, noteChange } from "../clock";
-import { noteGone } from "../disk/changes";
+import { expiredUpTo, mintStamp, nodeIndex, noteChange } from "../clock";
+import { hasExpiringFields } from "../collections/shape";
+import { noteFreed, noteGone } from "../disk/changes";
 import { RING } from "../features";
 import { copyBytes } from "../memory/bytes";
-import { arenaTake } from "../records/arena";
+import { arenaFree, arenaTake } from "../records/arena";
+import { KEY_VISIBLE } from "../records/journal";
 import { loneWaste } from "../records/lone-record";
 import {
   FLAG_OBJECT,
   FLAG_TAGGED,
   FLAG_TOMBSTONE,
-  OBJECT_BODY_BYTES,
+  isMerged,
   recordBytes,
   recordDatabase,
   recordExpiry,
@@ -24,23 +26,23 @@ import {
   recordKey,
   recordKeyLength,
   recordRoom,
-  recordSetAccess,
   recordSetExpiry,
+  recordSetMerged,
   recordSetStamp,
-  recordSetValueLength,
   recordSize,
   recordStamp,
   TAG_BYTES,
 } from "../records/record";
+import { stateHasPassed, stateOf } from "../records/state";
 import { keepsTombstones } from "../records/tombstones";
 import { noteReady } from "./awaited";
 import { countGone, digestsOn, noteStamp, recordStampWith } from "./digests";
 import { expireFields } from "./expired-fields";
-import { hideObject } from "./hidden-objects";
-import { hostObjectsInit } from "./host-objects";
+
 import { GONE, listingChanges } from "./listing";
 import { lookupsInit } from "./lookups";
-import { discard, fill, MAX_WASTE_BYTES, noteBuried, written } from "./written";
+import { stateChanged, stateEmpty, stateExpire, stateWriteExpiry } from "./states";
+import { discard, fill, freeValue, MAX_WASTE_BYTES, written } from "./written";
 import { entryPutAlone, expiryPlace } from "./lone-entries";
 import { LISTS, observers, WAITS } from "./observers";
 import {
@@ -67,7 +69,7 @@ export let expiredEntries: u64 = 0;
 export let foundSlot: u32 = 0;
 
 export function entriesInit(): void {
-  hostObjectsInit();
+
   expiryHeld = false;
   expiredEntries = 0;
   isEvicting = false;
@@ -140,12 +142,11 @@ export function entryPut(
   expires: bool,
 ): u32 {
   if (!RING) return entryPutAlone(database, slot, hash, key, keyLength, valueLength, flags, marks, slack, expires);
-  const bodyLength = flags & FLAG_OBJECT ? OBJECT_BODY_BYTES : valueLength + (flags & FLAG_TAGGED ? TAG_BYTES : 0);
+  const bodyLength = valueLength + (flags & FLAG_TAGGED ? TAG_BYTES : 0);
   const needed = recordBytes(keyLength, bodyLength);
   const old = slot == 0 ? 0 : slotRecord(slot);
   if (observers & LISTS && old != 0) listingChanges(database, slot, marks);
   if (old != 0 && fitsInPlace(old, needed, slack)) {
-    if (flags & FLAG_OBJECT) forgetStamp(old);
     fill(old, database, valueLength, flags);
     if (slotMarks(slot) != marks) slotSet(database, slot, old, marks);
     return old;
@@ -162,7 +163,7 @@ export function entryPut(
     store<u64>(record, 0, 16);
     tableInsert(database, hash, record, marks);
   } else {
-    if ((flags | recordFlags(old)) & FLAG_OBJECT) forgetStamp(old);
+    if (isMerged(old)) forgetStamp(old);
     store<u64>(record, load<u64>(old, 8), 8);
     store<u64>(record, load<u64>(old, 16), 16);
     slotSet(database, slot, record, marks);
@@ -219,12 +220,12 @@ export function entryOverwrite(
 @inline
 function fitsInPlace(record: u32, needed: u32, slack: u32): bool {
   const size = recordSize(record);
-  if (size < needed || recordFlags(record) & FLAG_OBJECT) return false;
+  if (size < needed || isMerged(record)) return false;
   return slack != 0 || size - needed <= MAX_WASTE_BYTES;
 }
 
 /** Has a record count for nothing, as if it had not been there before what takes its place. */
-export function forgetStamp(record: u32): void {
+function forgetStamp(record: u32): void {
   countGone(record);
   store<u64>(record, 0, 8);
   store<u64>(record, 0, 16);
@@ -244,6 +245,10 @@ export function entryChanged(record: u32): void {
  * there is no memory for it.
  */
 export function entrySetExpiry(database: u32, slot: u32, expiry: u64): bool {
+  if (isMerged(slotRecord(slot))) {
+    stateWriteExpiry(database, slotRecord(slot), expiry);
+    return true;
+  }
   const record = RING || expiry == 0 ? slotRecord(slot) : expiryPlace(database, slot);
   if (!RING && record == 0) return false;
   recordSetExpiry(record, expiry);
@@ -256,7 +261,7 @@ export function entrySetExpiry(database: u32, slot: u32, expiry: u64): bool {
  * Removes the live entry in a slot, leaving a tombstone with a new stamp where tombstones are kept.
  */
 export function entryRemove(database: u32, slot: u32): void {
-  if (keepsTombstones()) {
+  if (keepsTombstones() && database < DATABASES) {
     entryBury(database, slot, mintStamp(), <u64>nodeIndex);
     return;
   }
@@ -268,7 +273,7 @@ export function entryRemove(database: u32, slot: u32): void {
  * Writes a tombstone for a key that has no entry, where tombstones are kept. False at the ceiling.
  */
 export function entryBuryMissing(database: u32, hash: u32, key: u32, length: u32): bool {
-  if (!keepsTombstones()) return true;
+  if (!keepsTombstones() || database >= DATABASES) return true;
   const slot = tableFind(database, hash, key, length);
   if (slot != 0) {
     // A tombstone, or an entry that has expired and is held.
@@ -310,13 +315,27 @@ export function drop(database: u32, slot: u32): void {
  * stays, unseen. Of a hash that stays, the fields go whose time has come.
  */
 export function entryExpire(database: u32, slot: u32): bool {
-  if (!(slotMarks(slot) & MARK_VOLATILE) || recordExpiry(slotRecord(slot)) > expiredUpTo) {
-    if (RING || !(slotMarks(slot) & MARK_FIELDS) || !expireFields(database, slot, slotRecord(slot))) return false;
-    drop(database, slot);
+  const record = slotRecord(slot);
+  const isVolatile = (slotMarks(slot) & MARK_VOLATILE) != 0;
+  if (!isVolatile || recordExpiry(record) - 1 >= expiredUpTo) {
+    const hasFields = RING ? isVolatile && hasExpiringFields(record) : (slotMarks(slot) & MARK_FIELDS) != 0;
+    if (!hasFields || !expireFields(database, slot, record)) return false;
+    if (keepsTombstones() && database < DATABASES) stateChanged(database, stateEmpty(database, record), KEY_VISIBLE);
+    else drop(database, slot);
     return true;
   }
   if (!expiryHeld) expire(database, slot);
   return true;
+}
+
+/**
+ * Applies the expiry of the entry in a slot, also if it is a hidden collection, which no look-up or
+ * sweep visits. The slot's record may change.
+ */
+export function entryRefresh(database: u32, slot: u32): void {
+  const record = slotRecord(slot);
+  if (!(slotMarks(slot) & MARK_TOMBSTONE)) entryExpire(database, slot);
+  else if (isMerged(record) && recordExpiry(record) - 1 < expiredUpTo && !stateHasPassed(stateOf(record))) stateExpire(database, record);
 }
 
 /** Whether what has expired is left in the table, unseen (CLIENT PAUSE). */
@@ -332,8 +351,8 @@ function expire(database: u32, slot: u32): void {
   // The tombstone of an expiry has the stamp of the write that set it: every replica comes to the
   // same one.
   const record = slotRecord(slot);
-  if (!keepsTombstones()) drop(database, slot);
-  else if (recordFlags(record) & FLAG_OBJECT) hideObject(database, slot);
+  if (!keepsTombstones() || database >= DATABASES) drop(database, slot);
+  else if (isMerged(record)) stateExpire(database, record);
   else entryBury(database, slot, recordStamp(record), recordExpiryAndNode(record));
 }
 
@@ -348,30 +367,23 @@ export function entryBury(database: u32, slot: u32, stamp: u64, expiryAndNode: u
   }
   if (observers & LISTS) listingChanges(database, slot, GONE);
   let record = slotRecord(slot);
+  if (isMerged(record)) {
+    forgetStamp(record);
+    if (recordFlags(record) & FLAG_OBJECT) freeValue(record);
+    recordSetMerged(record, false);
+  }
   const keyLength = recordKeyLength(record);
   const small = recordBytes(keyLength, 0);
-  if (recordFlags(record) & FLAG_OBJECT || recordSize(record) - small > MAX_WASTE_BYTES) {
-    const next = arenaTake(small);
-    if (next != 0) {
-      store<u32>(next, load<u32>(record));
-      store<u32>(next, keyLength, 24);
-      memory.copy(recordKey(next), recordKey(record), keyLength);
-      if (recordFlags(record) & FLAG_OBJECT) forgetStamp(record);
-      store<u64>(next, load<u64>(record, 8), 8);
-      store<u64>(next, load<u64>(record, 16), 16);
-      discard(record);
-      record = next;
-    } else if (recordFlags(record) & FLAG_OBJECT) {
-      // At the ceiling an object's record cannot become a tombstone: its handle has still to reach
-      // the host.
-      drop(database, slot);
-      noteBuried();
-      return;
-    }
+  const next = recordSize(record) - small > MAX_WASTE_BYTES ? arenaTake(small) : 0;
+  if (next != 0) {
+    store<u32>(next, load<u32>(record));
+    memory.copy(next + 8, record + 8, 20);
+    memory.copy(recordKey(next), recordKey(record), keyLength);
+    noteFreed(record);
+    arenaFree(record);
+    record = next;
   }
-  written(record);
-  recordSetValueLength(record, 0);
-  recordSetAccess(record, accessClock, FLAG_TOMBSTONE | database);
+  fill(record, database, 0, FLAG_TOMBSTONE);
   recordStampWith(record, stamp, expiryAndNode);
   slotSet(database, slot, record, MARK_TOMBSTONE);
 }

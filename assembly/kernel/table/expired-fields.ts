@@ -5,20 +5,36 @@
 // them. That mints no stamp: members of strict databases come to it at different moments.
 
 import { giveBlock } from "../collections/blocks";
-import { nameAt, nameLength, openElement, valueAt, valueLength } from "../collections/element";
+import {
+  elementNode,
+  elementStamp,
+  expiryOf,
+  nameAt,
+  nameLength,
+  openElement,
+  valueAt,
+  valueLength,
+} from "../collections/element";
 import { HASH, SORTED_SET } from "../collections/kinds";
 import { elementAt, leafFind } from "../collections/leaf";
 import { leaf, leafEnd, TREE_COUNT } from "../collections/nodes";
 import { readScore } from "../collections/order";
 import { mark, openMark } from "../collections/readers";
-import { isLargeAt, kindOf, MARK_AT, SCORES_AT, TREE_AT } from "../collections/shape";
+import { addRemoved, elementWord } from "../collections/removed";
+import { hasExpiringFields, MARK_AT, SCORES_AT, TREE_AT } from "../collections/shape";
 import { place, removeAt, seekEnd, seekHash } from "../collections/tree";
 import { expiredUpTo } from "../clock";
 import { changesOn, noteWritten } from "../disk/changes";
 import { tellGone } from "../disk/elements";
+import { addToSum } from "../disk/tracking";
+import { RING } from "../features";
+import { KEY_VISIBLE } from "../records/journal";
 import { elementHash } from "../records/key-hash";
-import { FLAG_OBJECT, recordDatabase, recordFlags, recordHash, recordKey, recordKeyLength, recordValue } from "../records/record";
+import { recordDatabase, recordHash, recordKey, recordKeyLength, recordValue } from "../records/record";
+import { stateOf } from "../records/state";
+import { keepsTombstones } from "../records/tombstones";
 import { queueFieldEvent } from "./field-events";
+import { stateChanged } from "./states";
 import { MARK_FIELDS, slotMarks, slotSet, tableFind } from "./table";
 
 /** Fields that have gone by themselves. */
@@ -28,15 +44,9 @@ export function expiredFieldsInit(): void {
   expiredFields = 0;
 }
 
-/** Whether a record has a hash with fields that expire. */
-function hasOrder(record: u32): bool {
-  const isHash = (recordFlags(record) & FLAG_OBJECT) != 0 && isLargeAt(record) && kindOf(record) == HASH;
-  return isHash && load<u32>(recordValue(record), SCORES_AT) != 0;
-}
-
 /** Marks the slot of a record if its hash has fields that expire. */
 export function markFields(record: u32): void {
-  if (!hasOrder(record)) return;
+  if (RING || !hasExpiringFields(record)) return;
   const database = recordDatabase(record);
   const slot = tableFind(database, recordHash(record), recordKey(record), recordKeyLength(record));
   slotSet(database, slot, record, slotMarks(slot) | MARK_FIELDS);
@@ -47,7 +57,7 @@ export function markFields(record: u32): void {
  * up since.
  */
 export function isOver(record: u32, time: u64): bool {
-  if (!hasOrder(record)) return false;
+  if (!hasExpiringFields(record)) return false;
   const root = recordValue(record);
   if (load<u32>(root, SCORES_AT + TREE_COUNT) != load<u32>(root, TREE_AT + TREE_COUNT)) return false;
   seekEnd(root + SCORES_AT, true);
@@ -72,11 +82,11 @@ export function expireFields(database: u32, slot: u32, record: u32): bool {
     // Another collection may be told first, whose elements are opened then.
     const name = nameAt;
     const length = nameLength;
-    if (changesOn) {
+    if (!RING && changesOn) {
       noteWritten(record);
       tellGone(record, name, length);
     }
-    removeField(root + TREE_AT, name, length);
+    removeField(record, name, length);
     seekEnd(order, false);
     removeAt(order, SORTED_SET, 0);
     expiredFields++;
@@ -88,12 +98,26 @@ export function expireFields(database: u32, slot: u32, record: u32): bool {
   }
   openMark(before);
   const isEmpty = load<u32>(root + TREE_AT, TREE_COUNT) == 0;
-  if (expiredFields != expiredBefore) queueFieldEvent(database, record, isEmpty);
+  if (expiredFields == expiredBefore) return isEmpty;
+  queueFieldEvent(database, record, isEmpty);
+  if (RING && !isEmpty) stateChanged(database, record, KEY_VISIBLE);
   return isEmpty;
 }
 
-function removeField(tree: u32, name: u32, length: u32): void {
+function removeField(record: u32, name: u32, length: u32): void {
+  const tree = recordValue(record) + TREE_AT;
   const hash = elementHash(name, length);
   seekHash(tree, hash);
-  removeAt(tree, HASH, leafFind(leaf, leafEnd, <u32>hash & 0xff, name, length, true));
+  const index = leafFind(leaf, leafEnd, <u32>hash & 0xff, name, length, true);
+  if (!RING) {
+    removeAt(tree, HASH, index);
+    return;
+  }
+  // The tombstone gets the field's own stamp, so that every replica arrives at the same one.
+  const stamp = elementStamp();
+  const node = elementNode();
+  const expiry = expiryOf(elementAt(leaf, leafEnd, index));
+  addToSum(record, 0 - elementWord());
+  removeAt(tree, HASH, index);
+  if (keepsTombstones()) addRemoved(stateOf(record), name, length, stamp, node, expiry);
 }

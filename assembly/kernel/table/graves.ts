@@ -15,7 +15,7 @@ import { now } from "../clock";
 import { RING } from "../features";
 import { drop, entryExpire } from "./entries";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
-import { FLAG_OBJECT, recordExpiry, recordFlags, recordKey, recordKeyLength, recordStamp } from "../records/record";
+import { recordExpiry, recordKey, recordKeyLength, recordStamp } from "../records/record";
 import { NO_RANGE, rangeOf } from "../ring/coordinate/route";
 import {
   MARK_TOMBSTONE,
@@ -151,8 +151,6 @@ function mayGo(database: u32, slot: u32): bool {
   if (!(slotMarks(slot) & MARK_TOMBSTONE)) return false;
   const record = slotRecord(slot);
   const expiry = recordExpiry(record);
-  // An object that has expired may hold something newer: the host looks first.
-  if (expiry != 0 && recordFlags(record) & FLAG_OBJECT) return false;
   const horizon = horizonOf(rangeOf(recordKey(record), recordKeyLength(record)));
   return recordStamp(record) <= horizon && expiry <= horizon >> 16;
 }

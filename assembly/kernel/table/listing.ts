@@ -9,7 +9,6 @@
 import { copyCalled } from "../memory/bytes";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
 import { expiredUpTo } from "../clock";
-import { RING } from "../features";
 import { writeInteger } from "../number";
 import { recordExpiry, recordKey, recordKeyLength } from "../records/record";
 import { LISTS, observe } from "./observers";
@@ -213,7 +212,7 @@ function nextGroup(): u32 {
 @inline
 function wasAlive(record: u32): bool {
   const expiry = recordExpiry(record);
-  return (expiry == 0 || expiry > began) && (RING || !isOver(record, began));
+  return (expiry == 0 || expiry > began) && !isOver(record, began);
 }
 
 /** Writes the key of a record as a bulk string; where it ends. */

@@ -32,6 +32,8 @@ export function leastLiked(policy: u32): u32 {
     const database = pickDatabase(onlyVolatile);
     if (database == DATABASES) return 0;
     const slot = tableNext(database, RING ? <u32>random() : uneven(<u32>random()), mask, marks);
+    // In a ring, a hash has the mark even if only its fields expire.
+    if (RING && onlyVolatile && recordExpiry(slotRecord(slot)) == 0) continue;
     const score = scoreOf(slotRecord(slot), policy);
     if (bestSlot == 0 || score > bestScore) {
       bestSlot = slot;

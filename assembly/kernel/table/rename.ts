@@ -1,5 +1,6 @@
 // Moves an entry to another key.
 
+import { clearRemoved } from "../collections/removed";
 import { isLargeAt } from "../collections/shape";
 import { noteWhole } from "../disk/changes";
 import { RING } from "../features";
@@ -13,18 +14,16 @@ import {
   recordHash,
   recordKey,
   recordKeyLength,
-  recordObjectDigest,
   recordSetFlags,
-  recordSetValueLength,
   recordValue,
   recordValueLength,
 } from "../records/record";
-import { keepsTombstones } from "../records/tombstones";
+import { stateOf } from "../records/state";
 import { noteReady } from "./awaited";
-import { recordDigestWith } from "./digests";
-import { entryRemove, entryWrite, forgetStamp } from "./entries";
+import { entryRemove, entryWrite } from "./entries";
 import { markFields } from "./expired-fields";
 import { observers, WAITS } from "./observers";
+import { stateAdopt, stateWrite } from "./states";
 import { slotRecord, tableFind } from "./table";
 
 /**
@@ -34,25 +33,26 @@ import { slotRecord, tableFind } from "./table";
 export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32, key: u32, length: u32): bool {
   const from = slotRecord(slot);
   const flags = recordFlags(from) & (FLAG_OBJECT | FLAG_RAW | FLAG_TAGGED);
+  const isCollection = (flags & FLAG_OBJECT) != 0;
   const valueLength = recordValueLength(from);
-  const to = entryWrite(toDatabase, hash, key, length, valueLength, flags, recordExpiry(from), 0);
+  const to =
+    RING && isCollection
+      ? stateWrite(toDatabase, hash, key, length, valueLength)
+      : entryWrite(toDatabase, hash, key, length, valueLength, flags, recordExpiry(from), 0);
   if (to == 0) return false;
-  if (RING && flags & FLAG_OBJECT) {
-    store<f64>(recordValue(to), load<f64>(recordValue(from)));
-    recordDigestWith(to, recordObjectDigest(from));
-    if (keepsTombstones()) forgetStamp(from);
-  } else {
-    memory.copy(recordValue(to), recordValue(from), recordBodyLength(from));
-    if (!RING && isLargeAt(to)) {
-      noteWhole(to);
-      markFields(to);
+  memory.copy(recordValue(to), recordValue(from), recordBodyLength(from));
+  if (RING) {
+    if (isCollection) {
+      stateAdopt(toDatabase, to, recordExpiry(from));
+      clearRemoved(stateOf(from));
     }
+  } else if (isLargeAt(to)) {
+    noteWhole(to);
+    markFields(to);
   }
-  if (!RING && observers & WAITS) noteReady(database, recordHash(from));
-  // The object has moved: the entry that is removed has none, so that the host does not let go of
-  // it.
+  if (observers & WAITS) noteReady(database, recordHash(from));
+  // The collection belongs to the new record now, so removing the old one must not free it.
   recordSetFlags(from, recordFlags(from) & ~FLAG_OBJECT);
-  if (RING) recordSetValueLength(from, 0);
   entryRemove(database, tableFind(database, recordHash(from), recordKey(from), recordKeyLength(from)));
   return true;
 }

@@ -5,11 +5,9 @@
 import { arenaHasRoom, freeEmptyHead, largePages, liveBytes, SEGMENT_BYTES, segments } from "../records/arena";
 import { blockBytes, blockPages } from "../collections/blocks";
 import { freeKept } from "../collections/readers";
-import { RING } from "../features";
 import { compactNow } from "./compaction";
 import { freeDetached, hasDetached } from "./detached";
 import { drop, expiryHeld, setEvicting } from "./entries";
-import { hostBytes } from "./host-objects";
 import { pagesLeft, pagesOverall, setLimitBytes, takenPages, takePages } from "../memory/pages";
 import { recordDatabase } from "../records/record";
 import { leastLiked, POLICY_REFUSE } from "./policies";
@@ -75,12 +73,12 @@ export function refuseWrites(refused: u32): void {
 // @ts-ignore: decorator
 @inline
 export function usedBytes(): u64 {
-  return (RING ? liveBytes : liveBytes + blockBytes) + chargedTableBytes() + <u64>hostBytes;
+  return liveBytes + blockBytes + chargedTableBytes();
 }
 
 /** Bytes of linear memory that hold data, dead records included. */
 export function heldBytes(): f64 {
-  return <f64>(((<u64>segments) << 20) + ((<u64>(largePages + tablePages + (RING ? 0 : blockPages))) << 16));
+  return <f64>(((<u64>segments) << 20) + ((<u64>(largePages + tablePages + blockPages)) << 16));
 }
 
 /**
@@ -139,7 +137,7 @@ function makeRoomSlowly(bytes: u32): bool {
   if (MARGIN_PAGES + (bytes >> 16) >= pagesOverall()) return false;
   isOfLimit = true;
   while (!isBelowLimit(bytes)) {
-    if (freeDetached() || (!RING && freeKept())) continue;
+    if (freeDetached() || freeKept()) continue;
     if (policy == POLICY_REFUSE || !evict()) return false;
   }
   isOfLimit = false;
@@ -162,7 +160,7 @@ function clear(bytes: u32): bool {
 
 /** Frees some memory that holds no live data; false if there is none. */
 function reclaim(): bool {
-  return freeDetached() || compactNow() || (!RING && freeKept()) || freeEmptyHead();
+  return freeDetached() || compactNow() || freeKept() || freeEmptyHead();
 }
 
 /**

@@ -2,6 +2,7 @@
 // knows the mean.
 
 import { now } from "../clock";
+import { RING } from "../features";
 import { entryExpire, expiryHeld } from "./entries";
 import { recordExpiry } from "../records/record";
 import { DATABASES, MARK_VOLATILE, slotMarks, slotRecord, tableVolatile, tableWithFields } from "./table";
@@ -49,7 +50,7 @@ export function expireSome(slots: u32): u32 {
         expired++;
         continue;
       }
-      if (slotMarks(slot) & MARK_VOLATILE) {
+      if (slotMarks(slot) & MARK_VOLATILE && (!RING || recordExpiry(slotRecord(slot)) != 0)) {
         sum += <f64>(recordExpiry(slotRecord(slot)) - now);
         count++;
       }

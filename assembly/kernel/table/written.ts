@@ -1,28 +1,29 @@
 // What is done with each record that is written, and with each whose key has another one, or none.
 
 import { accessClock } from "../clock";
+import { clearRemoved } from "../collections/removed";
 import { freeCollection } from "../collections/shape";
 import { noteFreed, noteWritten } from "../disk/changes";
 import { RING } from "../features";
 import { arenaFree } from "../records/arena";
+import { effectsOn, journalKey, KEY_VISIBLE } from "../records/journal";
 import {
   FLAG_OBJECT,
+  isStaging,
   recordDatabase,
   recordFlags,
   recordHash,
   recordSetAccess,
-  recordSetObjectDigest,
   recordSetValueLength,
-  recordValue,
 } from "../records/record";
+import { stateOf } from "../records/state";
 import { noteReady } from "./awaited";
-import { releaseObject } from "./host-objects";
 import { observers, WAITS } from "./observers";
 
 /** Most bytes that a value may leave unused in its place before it is written anew. */
 export const MAX_WASTE_BYTES: u32 = 64;
 
-/** The record that was written, changed or buried last; 0 where no tombstone could be left. */
+/** The record that was last written, changed or turned into a tombstone. */
 export let writtenRecord: u32 = 0;
 
 /** Notes which record was written. */
@@ -30,40 +31,36 @@ export let writtenRecord: u32 = 0;
 @inline
 export function written(record: u32): void {
   writtenRecord = record;
-  noteWritten(record);
+  if (RING && effectsOn) journalWritten(record);
+  else noteWritten(record);
 }
 
-/** An entry was buried, and no tombstone is left of it. */
-export function noteBuried(): void {
-  writtenRecord = 0;
+function journalWritten(record: u32): void {
+  if (!isStaging(record) && !journalKey(record, KEY_VISIBLE)) noteWritten(record);
 }
 
-/** Gives a record a value of another length, which the caller fills in, and other flags. */
+/** Sets a record's value length and flags. The caller writes the value. */
 // @ts-ignore: decorator
 @inline
 export function fill(record: u32, database: u32, valueLength: u32, flags: u32): void {
-  written(record);
+  if (!RING) written(record);
   recordSetValueLength(record, valueLength);
   recordSetAccess(record, accessClock, flags | database);
+  // The journal needs the record's database, which is part of the flags.
+  if (RING) written(record);
   if (!RING && flags & FLAG_OBJECT && observers & WAITS) noteReady(database, recordHash(record));
-  if (RING && flags & FLAG_OBJECT) {
-    store<f64>(recordValue(record), 0);
-    recordSetObjectDigest(record, 0);
-  }
 }
 
-/** Frees a record that no slot holds any more; one with an object waits for the host. */
+/** Frees a record that is no longer in any slot, with its collection. */
 export function discard(record: u32): void {
   noteFreed(record);
-  const flags = recordFlags(record);
-  if (!RING && flags & FLAG_OBJECT) {
-    if (observers & WAITS) noteReady(recordDatabase(record), recordHash(record));
-    freeCollection(record);
-  }
-  if (RING && flags & FLAG_OBJECT) {
-    releaseObject(record);
-    return;
-  }
+  if (recordFlags(record) & FLAG_OBJECT) freeValue(record);
   arenaFree(record);
 }
 
+/** Frees the collection of a record, and its element tombstones. */
+export function freeValue(record: u32): void {
+  if (observers & WAITS) noteReady(recordDatabase(record), recordHash(record));
+  freeCollection(record);
+  if (RING) clearRemoved(stateOf(record));
+}

@@ -1,19 +1,62 @@
 // The collection that a command works with: one is open at a time. Its record moves when it grows,
 // which is noted here.
 
-import { isNamed, isOther, newBytes, preparedHash, putPrepared } from "../collections/element";
+import { isNamed, isOther, newBytes, openElement, preparedHash, putPrepared } from "../collections/element";
 import { hasValues, LIST } from "../collections/kinds";
-import { deadBytes, HAS_LONG, LEAF_HEADER, leafCount, leafFind, leafInsert, leafLive, leafMove, leafRemove, leafTakes, noteLong, slotShift, WIDE } from "../collections/leaf";
-import { LEAF_AT, MAX_LEAF, newLeaf, TREE_COUNT } from "../collections/nodes";
+import {
+  deadBytes,
+  elementAt,
+  HAS_LONG,
+  LEAF_HEADER,
+  leafCount,
+  leafFind,
+  leafInsert,
+  leafLive,
+  leafMove,
+  leafRemove,
+  leafTakes,
+  noteLong,
+  slotShift,
+  WIDE,
+} from "../collections/leaf";
+import { leaf, LEAF_AT, leafEnd, MAX_LEAF, newLeaf, TREE_COUNT } from "../collections/nodes";
 import { openMark } from "../collections/readers";
 import { releaseTree } from "../collections/release";
-import { flagsAt, KIND_MASK, LARGE, MARK_AT, ROOT_BYTES, SCORES_AT, setFlagsAt, TREE_AT } from "../collections/shape";
-import { lastStamp } from "../clock";
+import {
+  flagsAt,
+  KIND_MASK,
+  kindOf,
+  LARGE,
+  MARK_AT,
+  ROOT_BYTES,
+  SCORES_AT,
+  setFlagsAt,
+  TREE_AT,
+} from "../collections/shape";
+import { lastStamp, nodeIndex } from "../clock";
 import { noteFreed, noteWhole } from "../disk/changes";
+import { beginWrite, isMerging, trackAdded, trackAllGone, trackGone } from "../disk/tracking";
+import { RING } from "../features";
 import { elementHash } from "../records/key-hash";
-import { formOf, headerOf, loneValueLength, loneValueOfEach } from "../records/lone-record";
-import { FLAG_OBJECT, recordExpiry, recordValue } from "../records/record";
-import { entryChanged, entryFind, entryRemove, entryWrite, foundSlot } from "../table/entries";
+import { formOf, headerOf, loneValueOfEach } from "../records/lone-record";
+import {
+  FLAG_OBJECT,
+  FLAG_TOMBSTONE,
+  isMerged,
+  RECORD_HEADER_BYTES,
+  recordExpiry,
+  recordFlags,
+  recordKey,
+  recordNode,
+  recordStamp,
+  recordValue,
+  recordValueLength,
+} from "../records/record";
+import { stateExpiry, stateOf, stateSetExpiry } from "../records/state";
+import { keepsTombstones } from "../records/tombstones";
+import { entryChanged, entryFind, entryRefresh, entryRemove, entryWrite, foundSlot } from "../table/entries";
+import { completeWrite, stateEmpty, statePublish, stateReset, stateWrite, stateWrittenAt } from "../table/states";
+import { DATABASES, slotRecord, tableFind } from "../table/table";
 
 /** The number of the first element when a list becomes large: others come on both sides. */
 const MIDDLE: u64 = 1 << 63;
@@ -43,6 +86,7 @@ let keyHash: u32 = 0;
 
 /** Opens what is in a record, which is a collection or 0, of a key. */
 export function openRecord(at: u32, ofDatabase: u32, hash: u32, keyAt: u32, length: u32): void {
+  if (RING) completeWrite();
   database = ofDatabase;
   key = keyAt;
   keyLength = length;
@@ -53,7 +97,7 @@ export function openRecord(at: u32, ofDatabase: u32, hash: u32, keyAt: u32, leng
 }
 
 function attach(at: u32): void {
-  setRoot(loneValueOfEach(at), loneValueLength(at));
+  setRoot(RING ? recordValue(at) : loneValueOfEach(at), recordValueLength(at));
   record = at;
   if (isLarge) openMark(load<u32>(root, MARK_AT));
 }
@@ -97,13 +141,44 @@ export function setFlags(value: u32): void {
  * bytes in all. False: there is no memory.
  */
 export function create(ofKind: u32, count: u32, bytes: u32): bool {
-  const live = LEAF_HEADER + count + bytes;
+  const live = LEAF_HEADER + count + bytes + (RING && ofKind == LIST ? count * PLACE_BYTES : 0);
   const isWide = live > MOST_NARROW;
+  const old = RING ? replacedRecord() : 0;
+  const wasVisible = old != 0 && !(recordFlags(old) & FLAG_TOMBSTONE);
+  const wasOtherKind = old != 0 && isMerged(old) && (!(recordFlags(old) & FLAG_OBJECT) || kindOf(old) != ofKind);
   if (!write(isWide ? live + count : live, 0, true)) return false;
   store<u32>(root, ofKind | (isWide ? WIDE : 0));
   kind = ofKind;
   isLarge = false;
+  if (RING) beginState(wasVisible, wasOtherKind);
   return true;
+}
+
+/** The room that a new list reserves for the place of each element. */
+const PLACE_BYTES: u32 = 16;
+
+/** Returns the record that create() will replace in a ring, or 0. It may be hidden. */
+function replacedRecord(): u32 {
+  let slot = tableFind(database, keyHash, key, keyLength);
+  if (slot != 0 && !isMerging) {
+    entryRefresh(database, slot);
+    slot = tableFind(database, keyHash, key, keyLength);
+  }
+  return slot == 0 ? 0 : slotRecord(slot);
+}
+
+/** Prepares the merge state that a new collection has inherited from the key's previous record. */
+function beginState(wasVisible: bool, wasOtherKind: bool): void {
+  const state = stateOf(record);
+  // The newest stamp of the type that is replaced becomes the floor.
+  if (wasOtherKind) stateReset(state, recordStamp(record), recordNode(record));
+  if (isMerging) return;
+  const stamp = beginWrite(record);
+  if (wasVisible) stateReset(state, stamp, nodeIndex);
+  stateWrittenAt(state, stamp);
+  // A collection that was emptied has lost its expiry, as a deleted key would have.
+  if (stateExpiry(state) != 0) stateSetExpiry(state, 0, stamp, nodeIndex);
+  statePublish(database, record, true);
 }
 
 /**
@@ -112,13 +187,17 @@ export function create(ofKind: u32, count: u32, bytes: u32): bool {
  */
 function write(wanted: u32, expiry: u64, isNew: bool): bool {
   const bytes = min(wanted, MAX_LEAF);
-  const head = headerOf(formOf(keyLength, bytes, expiry != 0, 0, false)) + keyLength;
+  const head = (RING ? RECORD_HEADER_BYTES : headerOf(formOf(keyLength, bytes, expiry != 0, 0, false))) + keyLength;
   // What a record is rounded up by is used, too, up to what a leaf of a tree can take over.
   const whole = min(((head + bytes + 7) & ~7) - head, MAX_LEAF);
   // Who follows changes hears of the collection once, not of each size that it had on the way.
   noteFreed(record);
-  const at = entryWrite(database, keyHash, key, keyLength, whole, FLAG_OBJECT, expiry, 0, isNew ? 0 : lastStamp);
+  const at = RING
+    ? stateWrite(database, keyHash, key, keyLength, whole)
+    : entryWrite(database, keyHash, key, keyLength, whole, FLAG_OBJECT, expiry, 0, isNew ? 0 : lastStamp);
   if (at == 0) return false;
+  // The key may lie in the record that was just freed.
+  if (RING) key = recordKey(at);
   record = at;
   root = recordValue(at);
   rootEnd = root + whole;
@@ -192,7 +271,7 @@ export function enlarge(): bool {
   store<u32>(tree, first);
   store<u32>(tree, count, TREE_COUNT);
   if (kind == LIST) store<u64>(first, MIDDLE, 8);
-  noteWhole(record);
+  if (!RING) noteWhole(record);
   return true;
 }
 
@@ -213,6 +292,7 @@ export function putSmall(index: u32): bool {
     const at = leafInsert(root, rootEnd, index, newBytes, tag, hasValues(kind));
     if (at != 0) {
       if (putPrepared(at)) noteLong(root);
+      elementAdded(at);
       return true;
     }
     if (!grow()) return false;
@@ -237,23 +317,76 @@ export function findSmall(name: u32, length: u32): i32 {
 
 /** Removes the element at a place of a small collection. */
 export function removeSmall(index: u32): void {
+  if (RING) elementGoes(elementAt(root, rootEnd, index));
   leafRemove(root, rootEnd, index, hasValues(kind));
 }
 
-/** Ends a write: the key gets a new stamp, or goes with the last element. */
+/** In a ring, stamps an element that has just been added to the open collection. */
+// @ts-ignore: decorator
+@inline
+export function elementAdded(element: u32): void {
+  if (!RING) return;
+  openElement(element, hasValues(kind));
+  trackAdded(record);
+}
+
+/** In a ring, records that an element is about to be removed from the open collection. */
+// @ts-ignore: decorator
+@inline
+export function elementGoes(element: u32): void {
+  if (!RING) return;
+  openElement(element, hasValues(kind));
+  trackGone(record);
+}
+
+/** The same for elements of the leaf that was sought. */
+// @ts-ignore: decorator
+@inline
+export function elementsGo(first: u32, count: u32): void {
+  if (RING) for (let index = first; index < first + count; index++) elementGoes(elementAt(leaf, leafEnd, index));
+}
+
+/** In a ring, gives the element that openElement() has read a new stamp. */
+export function restamp(): void {
+  if (!RING) return;
+  trackGone(record);
+  trackAdded(record);
+}
+
+/** Ends a write. The key gets a new stamp, or disappears if its collection is empty. */
 export function settle(): void {
   if (size() == 0) {
     removeKey();
     return;
   }
-  // Without memory it stays as it is.
-  const live: u32 = isLarge ? 0 : leafLive(root);
-  if (live * 3 < rootEnd - root && live != 0) resize(live + (live >> 2));
-  entryChanged(record);
+  shrink();
+  if (!RING) {
+    entryChanged(record);
+  } else if (database < DATABASES) {
+    beginWrite(record);
+    completeWrite();
+  } else {
+    statePublish(database, record, true);
+  }
 }
 
+/** Moves a small collection that has lost most of its elements to a smaller record, if possible. */
+export function shrink(): void {
+  const live: u32 = isLarge ? 0 : leafLive(root);
+  if (live * 3 < rootEnd - root && live != 0) resize(live + (live >> 2));
+}
+
+/** Removes all elements of the open collection, and ends the write. */
 export function removeKey(): void {
-  // A hash some of whose fields expire goes as soon as it is looked up without any.
-  if (entryFind(database, keyHash, key, keyLength) != 0) entryRemove(database, foundSlot);
+  if (keepsTombstones() && database < DATABASES) {
+    // Deleting the key would also delete elements that other members have added concurrently.
+    beginWrite(record);
+    trackAllGone(record);
+    stateEmpty(database, record);
+    completeWrite();
+  } else if (entryFind(database, keyHash, key, keyLength) != 0) {
+    // The look-up itself removes a hash with expiring fields if it has none left.
+    entryRemove(database, foundSlot);
+  }
   record = 0;
 }

@@ -1,6 +1,7 @@
 // Copying a whole collection, and what one takes.
 
 import { noteWhole } from "../disk/changes";
+import { RING } from "../features";
 import { FLAG_OBJECT, recordExpiry, recordSize, recordValue, recordValueLength } from "../records/record";
 import { keyHash } from "../records/key-hash";
 import { entryFind, entryWrite } from "../table/entries";
@@ -12,6 +13,7 @@ import { HASH } from "../collections/kinds";
 import { block, childAt, childCount, leaf, LEAF_AT, nextLeaf, nodeInCopy, setChildAt, setChildCount, TREE_HEIGHT } from "../collections/nodes";
 import { releaseTree } from "../collections/release";
 import { seekRank } from "../collections/tree";
+import { stateAdopt, stateWrite } from "../table/states";
 import { kind as openKind, openRecord, scores as openScores, tree as openTree } from "./collection";
 import { forgetOpen } from "./gone-members";
 import { markFields } from "../table/expired-fields";
@@ -66,16 +68,24 @@ export function collectionCopy(database: u32, key: u32, length: u32, toDatabase:
 /** Gives a key what the record of another one has, with copies of its trees. */
 function place(from: u32, toDatabase: u32, toKey: u32, toLength: u32, tree: u32, scores: u32): i32 {
   const bytes = recordValueLength(from);
-  const to = entryWrite(toDatabase, keyHash(toKey, toLength), toKey, toLength, bytes, FLAG_OBJECT, recordExpiry(from), 0);
+  const hash = keyHash(toKey, toLength);
+  const to = RING
+    ? stateWrite(toDatabase, hash, toKey, toLength, bytes)
+    : entryWrite(toDatabase, hash, toKey, toLength, bytes, FLAG_OBJECT, recordExpiry(from), 0);
   if (to == 0) return -1;
   const value = recordValue(to);
   memory.copy(value, recordValue(from), bytes);
-  if (!isLargeAt(from)) return leafOwn(value, value + bytes) ? 1 : -1;
-  store<u32>(value, tree, TREE_AT);
-  store<u32>(value, scores, SCORES_AT);
-  noteWhole(to);
-  markFields(to);
-  return 1;
+  let isCopied = true;
+  if (isLargeAt(from)) {
+    store<u32>(value, tree, TREE_AT);
+    store<u32>(value, scores, SCORES_AT);
+    if (!RING) noteWhole(to);
+    markFields(to);
+  } else {
+    isCopied = leafOwn(value, value + bytes);
+  }
+  if (RING) stateAdopt(toDatabase, to, recordExpiry(from));
+  return isCopied ? 1 : -1;
 }
 
 export function copyTree(tree: u32): u32 {

@@ -3,13 +3,39 @@
 // leaf stands in its block, and those behind it follow without a gap. Between leaves some are left
 // free. Where the middle of a list changes, the numbers of a leaf change, and all of it is told.
 
-import { nameAt, nameLength, openElement, prepare, putPrepared, unprepare } from "../collections/element";
+import { giveBlock, takeBlock } from "../collections/blocks";
+import {
+  extraAt,
+  extraLength,
+  nameAt,
+  nameLength,
+  newExtraLength,
+  openElement,
+  prepare,
+  putPrepared,
+  unprepare,
+} from "../collections/element";
 import { LIST } from "../collections/kinds";
 import { elementAt, leafCount } from "../collections/leaf";
 import { block, leaf, leafEnd, nextLeaf, ownWay } from "../collections/nodes";
 import { mark } from "../collections/readers";
 import { NO_MEMORY, place, placeIn, removeAt, removeSeveral, seekEnd, seekRank, takeOut } from "../collections/tree";
-import { isLarge, putSmall, removeSmall, root, rootEnd, size, tree } from "./collection";
+import { trackAdded, trackGone } from "../disk/tracking";
+import { RING } from "../features";
+import { compareBytes } from "../memory/bytes";
+import {
+  elementAdded,
+  elementsGo,
+  isLarge,
+  putSmall,
+  record,
+  removeSmall,
+  root,
+  rootEnd,
+  size,
+  tree,
+} from "./collection";
+import { keepPlace, placeAtEnd, placeBetween } from "./list-places";
 import { noteRun } from "./notes";
 import { FEW, removeMany } from "./ranges";
 
@@ -36,6 +62,7 @@ export function elementOf(rank: u32): u32 {
 
 /** Puts an element in front of all (`front`) or behind them. False: there is no memory. */
 export function push(front: bool, at: u32, length: u32): bool {
+  if (RING && newExtraLength == 0) placeAtEnd(front);
   if (!prepare(at, length, 0, 0, false)) return false;
   if (putSmall(front ? 0 : leafCount(root))) return true;
   while (isLarge) {
@@ -44,6 +71,7 @@ export function push(front: bool, at: u32, length: u32): bool {
     if (element == NO_MEMORY) break;
     if (element == 0) continue;
     putPrepared(element);
+    elementAdded(element);
     if (front) store<u64>(block, firstNumber() - 1, 8);
     noteOne(front ? 0 : leafCount(leaf) - 1);
     return true;
@@ -74,6 +102,7 @@ export function pop(front: bool, count: u32): void {
     noteRun(from, from + taken, 0, 0, 0, 0);
     left -= taken;
     if (front) store<u64>(block, from + taken, 8);
+    elementsGo(front ? 0 : elements - taken, taken);
     removeSeveral(tree, LIST, front ? 0 : elements - taken, taken);
   }
 }
@@ -85,6 +114,7 @@ export function removeElement(rank: u32): void {
     return;
   }
   seekRank(tree, rank);
+  elementsGo(place, 1);
   const from = firstNumber();
   const to = from + leafCount(leaf);
   if (leafCount(leaf) == 1) {
@@ -100,12 +130,20 @@ export function removeElement(rank: u32): void {
 export function setElement(rank: u32, at: u32, length: u32): bool {
   openElement(elementOf(rank), false);
   if (nameLength == length && mark == 0) {
+    if (RING) trackGone(record);
     memory.copy(nameAt, at, length);
-    if (isLarge) {
+    if (RING) trackAdded(record);
+    if (!RING && isLarge) {
       seekRank(tree, rank);
       noteOne(place);
     }
     return true;
+  }
+  if (RING) {
+    // Two elements must not have the same place.
+    keepPlace();
+    removeElement(rank);
+    return insertElement(rank, at, length);
   }
   // First the new one, so that the list is never empty.
   if (!insertElement(rank, at, length)) return false;
@@ -116,6 +154,9 @@ export function setElement(rank: u32, at: u32, length: u32): bool {
 /** Puts an element in front of the one with a rank, or behind all. False: there is no memory. */
 export function insertElement(rank: u32, at: u32, length: u32): bool {
   if (rank == 0 || rank == size()) return push(rank == 0, at, length);
+  if (RING && newExtraLength == 0) {
+    while (!placeBetween(elementOf(rank - 1), elementOf(rank))) if (!renewPlaces()) return false;
+  }
   if (!prepare(at, length, 0, 0, false)) return false;
   if (putSmall(rank)) return true;
   while (isLarge) {
@@ -124,10 +165,47 @@ export function insertElement(rank: u32, at: u32, length: u32): bool {
     if (element == NO_MEMORY) break;
     if (element == 0) continue;
     putPrepared(element);
+    elementAdded(element);
     makeWay(rank);
     return true;
   }
   unprepare();
+  return false;
+}
+
+/** Gives every element a short place by moving each from the front to the back. */
+function renewPlaces(): bool {
+  for (let left = size(); left != 0; left--) {
+    openElement(elementOf(0), false);
+    const length = nameLength;
+    const copy = takeBlock(length + 8);
+    if (copy == 0) return false;
+    memory.copy(copy + 8, nameAt, length);
+    const isPushed = push(false, copy + 8, length);
+    giveBlock(copy);
+    if (!isPushed) return false;
+    pop(true, 1);
+  }
+  return true;
+}
+
+/** The rank at which findPlace() has found its place, or at which the place belongs. */
+export let foundRank: u32 = 0;
+
+/** Opens the element of a ring's list that has a place and returns true, if there is one. */
+export function findPlace(wanted: u32, length: u32): bool {
+  let low: u32 = 0;
+  let high = size();
+  for (let probes: u32 = 0; low < high; probes++) {
+    // Most writes are at an end.
+    foundRank = probes == 0 ? high - 1 : probes == 1 ? low : (low + high) >> 1;
+    openElement(elementOf(foundRank), false);
+    const order = compareBytes(extraAt(), extraLength(), wanted, length);
+    if (order == 0) return true;
+    if (order < 0) low = foundRank + 1;
+    else high = foundRank;
+  }
+  foundRank = low;
   return false;
 }
 

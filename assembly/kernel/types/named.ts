@@ -1,15 +1,40 @@
 // Hashes, sets, and the tree of scores: elements that are found by their names.
 
-import { expiryOf, newExpiry, prepare, putPrepared, setNewExpiry, unprepare, valueAt, valueLength } from "../collections/element";
-import { hasValues } from "../collections/kinds";
+import {
+  expiryOf,
+  extraLength,
+  newExpiry,
+  newExtraLength,
+  prepare,
+  setNewExpiry,
+  unprepare,
+  valueAt,
+  valueLength,
+} from "../collections/element";
+import { hasValues, SCORES } from "../collections/kinds";
 import { eachAt, elementAt, leafCount, leafFind } from "../collections/leaf";
 import { nameHash } from "../collections/name-hash";
 import { leaf, leafEnd } from "../collections/nodes";
 import { mark } from "../collections/readers";
-import { NO_MEMORY, placeIn, removeAt, seekHash, seekToLook, takeOut } from "../collections/tree";
+import { insertHashed, removeAt, seekHash, seekToLook, takeOut } from "../collections/tree";
+import { RING } from "../features";
 import { copyBytes } from "../memory/bytes";
 import { elementHash } from "../records/key-hash";
-import { findSmall, isLarge, kind, putSmall, removeSmall, root, rootEnd, scores, tree } from "./collection";
+import {
+  elementAdded,
+  elementGoes,
+  elementsGo,
+  findSmall,
+  isLarge,
+  kind,
+  putSmall,
+  removeSmall,
+  restamp,
+  root,
+  rootEnd,
+  scores,
+  tree,
+} from "./collection";
 import { forgetExpiry, noteExpiry } from "./expiring";
 import { noteElement, noteGoneElement } from "./notes";
 
@@ -49,6 +74,7 @@ export function remove(name: u32, length: u32): bool {
     if (element == 0) return false;
     const expiry = expiryOf(element);
     noteGoneElement(name, length);
+    elementGoes(element);
     removeFound(tree, kind);
     if (expiry != 0) forgetExpiry(expiry, name, length);
     return true;
@@ -71,12 +97,17 @@ function removeFound(tree: u32, kind: u32): void {
 }
 
 /**
- * Writes a value of the same length over the one that was found; false where it has another one, or
- * where somebody may read it.
+ * Overwrites the value of the element that was found, in place. Returns false if the length differs
+ * or a reader holds the collection. `kind` is that of the element's tree.
  */
-export function overwrite(value: u32, length: u32): bool {
-  if (valueLength != length || mark != 0) return false;
-  copyBytes(valueAt, value, length);
+export function overwrite(kind: u32, value: u32, length: u32): bool {
+  if (RING && (extraLength() != 0 || newExtraLength != 0)) return false;
+  if (hasValues(kind)) {
+    if (valueLength != length || mark != 0) return false;
+    copyBytes(valueAt, value, length);
+  }
+  // A set's member is stamped again too, so that it wins over an earlier removal elsewhere.
+  if (kind != SCORES) restamp();
   return true;
 }
 
@@ -111,7 +142,7 @@ export function put(name: u32, length: u32, value: u32, second: u32): i32 {
   }
   const pairs = hasValues(kind);
   const element = find(name, length);
-  if (element != 0 && (!pairs || overwrite(value, second))) return PUT_OVER;
+  if (element != 0 && overwrite(kind, value, second)) return PUT_OVER;
   if (!prepare(name, length, value, second, pairs)) return PUT_NOTHING;
   let index = leafCount(root);
   if (element != 0) {
@@ -132,10 +163,11 @@ export function putIn(tree: u32, kind: u32, name: u32, length: u32, value: u32, 
   const hash = nameHash(kind, name, length);
   seekToLook(tree, hash);
   const index = leafFind(leaf, leafEnd, <u32>hash & 0xff, name, length, pairs);
-  if (index >= 0 && !isOther && (!pairs || overwrite(value, second))) return PUT_OVER;
+  if (index >= 0 && !isOther && overwrite(kind, value, second)) return PUT_OVER;
   if (!prepare(name, length, value, second, pairs)) return PUT_NOTHING;
   if (index >= 0) {
     seekHash(tree, hash);
+    if (kind != SCORES) elementsGo(index, 1);
     takeOut(tree, kind, index);
   }
   if (!insert(tree, kind, hash)) return PUT_NOTHING;
@@ -149,15 +181,7 @@ export function addIn(tree: u32, kind: u32, name: u32, length: u32, value: u32, 
 
 /** The same with the element of prepare(). */
 function insert(tree: u32, kind: u32, hash: u64): bool {
-  while (true) {
-    seekHash(tree, hash);
-    const at = placeIn(tree, kind, leafCount(leaf), <u32>hash & 0xff);
-    if (at == NO_MEMORY) {
-      unprepare();
-      return false;
-    }
-    if (at == 0) continue;
-    putPrepared(at);
-    return true;
-  }
+  const element = insertHashed(tree, kind, hash);
+  if (element != 0 && kind != SCORES) elementAdded(element);
+  return element != 0;
 }

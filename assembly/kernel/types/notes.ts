@@ -3,20 +3,21 @@
 
 import { changesOn, noteWritten } from "../disk/changes";
 import { tellElement, tellGone, tellRun } from "../disk/elements";
+import { RING } from "../features";
 import { isLarge, kind, record } from "./collection";
 
 /** `expiry`: of a field that expires. */
 export function noteElement(name: u32, length: u32, value: u32, bytes: u32, expiry: u64 = 0): void {
-  if (isNoted()) tellElement(record, kind, name, length, value, bytes, expiry);
+  if (!RING && isNoted()) tellElement(record, kind, name, length, value, bytes, expiry);
 }
 
 export function noteGoneElement(name: u32, length: u32): void {
-  if (isNoted()) tellGone(record, name, length);
+  if (!RING && isNoted()) tellGone(record, name, length);
 }
 
 /** Of a list: see tellRun(). */
 export function noteRun(from: u64, to: u64, leaf: u32, end: u32, index: u32, count: u32): void {
-  if (isNoted()) tellRun(record, from, to, leaf, end, index, count);
+  if (!RING && isNoted()) tellRun(record, from, to, leaf, end, index, count);
 }
 
 function isNoted(): bool {

@@ -3,8 +3,10 @@
 
 import { preparedHash, putPrepared, unprepare } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
+import { TREE_AT } from "../collections/shape";
 import { leafPlace, NO_MEMORY, place, placeIn, seek, seekEnd } from "../collections/tree";
-import { isLarge, kind, putSmall, root, rootEnd, tree } from "./collection";
+import { RING } from "../features";
+import { elementAdded, isLarge, kind, putSmall, root, rootEnd, tree } from "./collection";
 
 /**
  * Puts the element of prepare() into the open collection, where sought() says; `atEnd`: that is
@@ -35,6 +37,7 @@ export function putOrderedIn(tree: u32, kind: u32, atEnd: bool): bool {
       return false;
     }
     putPrepared(at);
+    if (RING && tree == root + TREE_AT) elementAdded(at);
     return true;
   }
 }

@@ -9,6 +9,7 @@ import { mark } from "../collections/readers";
 import { freeTree, ROOT_BYTES, TREE_AT } from "../collections/shape";
 import { orderLeaf, placeOfHash, seekEnd, seekHash, seekRank } from "../collections/tree";
 import { changesOn } from "../disk/changes";
+import { RING } from "../features";
 import { replicatedRandom } from "../random";
 import { keyHash } from "../records/key-hash";
 import { FLAG_OBJECT, recordValue } from "../records/record";
@@ -28,6 +29,8 @@ const taken: u32 = <u32>memory.data(12, 8);
  * nothing was done.
  */
 export function removeMany(rank: u32, count: u32): bool {
+  // A ring needs a tombstone for each element.
+  if (RING) return false;
   if (!isLarge || count < FEW || count == size() || !takeRange(tree, kind, rank, rank + count, taken)) return false;
   noteTaken(taken);
   if (kind == SORTED_SET) forgetLater(taken);

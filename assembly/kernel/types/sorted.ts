@@ -10,7 +10,7 @@ import { mark } from "../collections/readers";
 import { GONE_AT } from "../collections/shape";
 import { leafPlace, place, removeAt, seek, seekLeaf, seekRank } from "../collections/tree";
 import { elementHash } from "../records/key-hash";
-import { findSmall, isLarge, removeSmall, root, rootEnd, tree } from "./collection";
+import { elementsGo, findSmall, isLarge, removeSmall, root, rootEnd, tree } from "./collection";
 import { noteElement, noteGoneElement } from "./notes";
 import { putOrdered } from "./ordered";
 import { addScore, findScore, forgetScore, noteScore, plantScores } from "./scores";
@@ -56,6 +56,11 @@ function seekMember(member: u32, length: u32, score: f64): i32 {
   return leafFind(leaf, leafEnd, <u32>elementHash(member, length) & 0xff, member, length, true);
 }
 
+/** Like findMember(), but opens the member's element rather than its entry in the score tree. */
+export function openMember(member: u32, length: u32): bool {
+  return findMember(member, length) && (!isLarge || seekMember(member, length, foundScore) >= 0);
+}
+
 /** Elements in front of a place in the order: see sought(). */
 export function rankOfSought(): u32 {
   if (!isLarge) return leafPlace(root, rootEnd, SORTED_SET);
@@ -96,7 +101,9 @@ export function removeMember(member: u32, length: u32, score: f64): void {
 }
 
 function removeFromTree(member: u32, length: u32, score: f64): void {
-  removeAt(tree, SORTED_SET, seekMember(member, length, score));
+  const index = seekMember(member, length, score);
+  elementsGo(index, 1);
+  removeAt(tree, SORTED_SET, index);
 }
 
 /** Gives the member that findMember() has just found another score. False: there is no memory. */
@@ -125,5 +132,6 @@ export function removeRank(rank: u32): void {
   noteGoneElement(name, length);
   forgetScore(name, length);
   seekRank(tree, rank);
+  elementsGo(place, 1);
   removeAt(tree, SORTED_SET, place);
 }

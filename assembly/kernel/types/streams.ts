@@ -17,7 +17,7 @@ import { elementAt, leafCount } from "../collections/leaf";
 import { elementsBefore, leaf, leafEnd, nextLeaf } from "../collections/nodes";
 import { orderOf, sought } from "../collections/order";
 import { leafPlace, place, removeSeveral, seek } from "../collections/tree";
-import { create, isLarge, removeSmall, root, rootEnd, size, tree } from "./collection";
+import { create, elementsGo, isLarge, removeSmall, root, rootEnd, size, tree } from "./collection";
 import { elementOf } from "./lists";
 import { overwrite } from "./named";
 import { noteElement, noteGoneElement } from "./notes";
@@ -35,7 +35,12 @@ const none: u32 = <u32>memory.data(ID_BYTES + FACT_BYTES, 8);
 
 /** Makes an empty stream with room for `live` bytes of entries. */
 export function createStream(live: u32): bool {
-  return create(STREAM, 2, live + FACT_BYTES + ID_BYTES + 4) && putEntry(none, ID_BYTES, none + ID_BYTES, FACT_BYTES);
+  return create(STREAM, 2, live + FACT_BYTES + ID_BYTES + 4) && ensureFacts();
+}
+
+/** Adds the element with the ID 0-0 if it is missing. Returns false if there is no memory. */
+export function ensureFacts(): bool {
+  return findEntry(none, ID_BYTES) || putEntry(none, ID_BYTES, none + ID_BYTES, FACT_BYTES);
 }
 
 /**
@@ -116,7 +121,7 @@ export function findEntry(name: u32, length: u32): bool {
 /** Gives a name its value, whatever it had. False: there is no memory. */
 export function putEntry(name: u32, length: u32, value: u32, bytes: u32): bool {
   if (findEntry(name, length)) {
-    if (overwrite(value, bytes)) {
+    if (overwrite(STREAM, value, bytes)) {
       noteElement(name, length, value, bytes);
       return true;
     }
@@ -169,5 +174,6 @@ function removeFound(count: u32): void {
     openElement(elementAt(at, end, i), true);
     noteGoneElement(nameAt, nameLength);
   }
+  elementsGo(index, count);
   removeSeveral(tree, STREAM, index, count);
 }

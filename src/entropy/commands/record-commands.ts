@@ -6,8 +6,8 @@ import { sameBytes } from "../../base/same-bytes.ts";
 import { decodeWrite, FRAME, FRAME_FLAG, frameHead, type WriteFrame } from "../../link/frame.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
 import { TAG_BYTES } from "../../store/kernel/kernel.ts";
-import { decodeHashState } from "../../store/objects/hash-state.ts";
 import { hasElements } from "../../store/replication/element-frames.ts";
+import { decodeHashState } from "../../store/replication/hash-state.ts";
 import { isNewer, stampFrom } from "../../store/replication/stamp.ts";
 import { readElements } from "../collection-elements.ts";
 import { expiring, word, words } from "./command-words.ts";
@@ -82,7 +82,7 @@ export class RecordTranslator {
       if (held === undefined || isNewer(deleted, written)) continue;
       if (hasExpired && written.ms < expiry) continue;
       if (bytes === 0) hset.push([HSET, key]);
-      hset.at(-1)!.push(fromLatin1(field), typeof held === "string" ? fromLatin1(held) : held);
+      hset.at(-1)!.push(fromLatin1(field), held);
       bytes += field.length + held.length;
       if (bytes >= HSET_BYTES || hset.at(-1)!.length >= HSET_ARGUMENTS) bytes = 0;
     }

@@ -1,21 +1,15 @@
 // The keys of a node that keeps them in its own table, as the executor works with them.
 
-import { fromLatin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Effect } from "../../store/replication/effect.ts";
-import type { HashMove } from "../../store/replication/hash-copy.ts";
-import type { Change } from "../../store/replication/journal.ts";
-import { knownFields, LONG_FIELDS } from "../../store/replication/parts.ts";
 import { hasChanged, versionOf, versionToWatch } from "../../store/replication/versions.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { QuorumOptions, QuorumOutcome, RingPort } from "../ring-api.ts";
 import type { LocalCommands } from "./local-commands.ts";
-import { LongMoves } from "./long-moves.ts";
 import type {
-  LongMove,
   OwnCopy,
   PlacedKey,
   ReplicaCommand,
@@ -41,11 +35,9 @@ type OwnCommand = Pick<ReplicaCommand, "found" | "args" | "keys" | "options"> & 
 
 export class EmbeddedCopy implements OwnCopy {
   readonly #parts: EmbeddedCopyParts;
-  readonly #moves: LongMoves;
 
   constructor(parts: EmbeddedCopyParts) {
     this.#parts = parts;
-    this.#moves = new LongMoves(parts);
   }
 
   read(command: ReplicaCommand): Uint8Array | Promise<Uint8Array> {
@@ -66,22 +58,6 @@ export class EmbeddedCopy implements OwnCopy {
     if (!found.isScript) return undefined;
     const route = (key: Uint8Array) => this.#parts.port.replicasOf(key);
     return new ScriptReach({ route, set, keys, database, level });
-  }
-
-  moveLong(command: ReplicaCommand): Promise<LongMove | undefined> | undefined {
-    const move = this.#moves.find(command);
-    return move && this.#move(move);
-  }
-
-  async #move(move: HashMove): Promise<LongMove | undefined> {
-    const copy = await this.#moves.run(move);
-    if (copy === undefined) return undefined;
-    return {
-      result: fromLatin1(move.removes ? "+OK\r\n" : ":1\r\n"),
-      changed: move.removes ? [move.to, move.from] : [move.to],
-      timeoutMs: this.#moves.timeoutMs(copy.fields),
-      tell: (member) => this.#moves.tell(member, copy),
-    };
   }
 
   transaction({
@@ -127,7 +103,7 @@ export class EmbeddedCopy implements OwnCopy {
     try {
       result = work();
     } finally {
-      effects = store.endEffects((change) => this.#compares(change));
+      effects = store.endEffects();
     }
     return { result, effects };
   }
@@ -157,21 +133,6 @@ export class EmbeddedCopy implements OwnCopy {
     quorumOptions: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome> {
     return this.#parts.port.send(members, frame, need, quorumOptions);
-  }
-
-  /** Whether comparing a hash with all of its replicas takes less than telling them all of it. */
-  #compares({ database, key }: Change): boolean {
-    const { port, store } = this.#parts;
-    const bytes = fromLatin1(key);
-    if (port.hasOlderMembers === true || knownFields(store, database, bytes) <= LONG_FIELDS) {
-      return false;
-    }
-    const { local, remote, beside } = port.replicasOf(bytes);
-    // Who only begins to take writes of it has nothing that could be compared.
-    if (beside !== undefined) return false;
-    return [local, ...remote].every((members) =>
-      members.every((member) => port.isUp(member) && port.dnode(member) === undefined),
-    );
   }
 
   #updateClock(): void {

@@ -27,7 +27,7 @@ import {
   requireTakers,
 } from "../quorum/quorum.ts";
 import { framesOf } from "../quorum/replication-frames.ts";
-import type { QuorumOptions, QuorumOutcome } from "../ring-api.ts";
+import type { QuorumOutcome } from "../ring-api.ts";
 import { isBlind } from "./blind-writes.ts";
 import { elementsOf } from "./command-keys.ts";
 import type { DynomiteReplicas } from "./dynomite-replicas.ts";
@@ -115,15 +115,6 @@ export class Executor {
         level: readLevelOfWrite(options.level),
       });
     }
-    const moving = this.#own.moveLong?.(command);
-    const moved = moving && (await moving);
-    if (moved !== undefined) {
-      // The others begin when it is done here.
-      const later = { ...reach, deadline: this.#context.runtime.monotonic() + moved.timeoutMs };
-      const before = (member: Member) => moved.tell(member);
-      for (const key of moved.changed) requireAll(await this.#compare([key], later, before), true);
-      return moved.result;
-    }
     const run = this.#own.write(command);
     const { result, effects } = run instanceof Promise ? await run : run;
     if (effects.length === 0) this.#requireDone(result);
@@ -179,24 +170,6 @@ export class Executor {
           : await this.#replicateAgain(again(), reach);
     }
     requireAll(heard, true);
-    const compared = effects.filter(({ isCompared }) => isCompared);
-    if (compared.length === 0) return;
-    const keys = compared.map(({ database, key }) => ({ database, key }));
-    requireAll(await this.#compare(keys, reach), true);
-  }
-
-  /** Has replicas that lack some of an object get it, and hears who holds all. */
-  #compare(
-    keys: readonly PlacedKey[],
-    reach: Reach,
-    before?: QuorumOptions["before"],
-  ): Promise<readonly QuorumReport[]> {
-    const { level, set, deadline } = reach;
-    const others = countsEveryDatacenter(level) ? [] : receiversOf(set);
-    for (const among of others) {
-      for (const key of keys) void this.#own.replicate(key, 0, { deadline, among, before });
-    }
-    return this.#hold(keys, reach, before);
   }
 
   async #replicateAgain(
@@ -262,17 +235,13 @@ export class Executor {
    * Sends what this node holds now: resolves when those that the level needs hold it, or something
    * newer.
    */
-  #hold(
-    keys: readonly PlacedKey[],
-    reach: Reach,
-    before?: QuorumOptions["before"],
-  ): Promise<readonly QuorumReport[]> {
+  #hold(keys: readonly PlacedKey[], reach: Reach): Promise<readonly QuorumReport[]> {
     const { deadline } = reach;
     return this.#ask(
       this.#now(reach, keys),
       (members, need, isOwn) =>
         keys.map((key) => {
-          const quorumOptions = isOwn ? { deadline, before } : { deadline, before, among: members };
+          const quorumOptions = isOwn ? { deadline } : { deadline, among: members };
           return this.#own.replicate(key, need, quorumOptions);
         }),
       { writes: true },

@@ -56,28 +56,12 @@ export interface Run<T> {
   readonly effects: readonly Effect[];
 }
 
-/** A long hash that has come to another key, and the reply. */
-export interface LongMove {
-  readonly result: Uint8Array;
-  /** The keys that others are to hold, one after the other. */
-  readonly changed: readonly PlacedKey[];
-  /** How long the other replicas may take, in ms. */
-  readonly timeoutMs: number;
-  /** Has a replica do the same, so that it need not be sent. */
-  tell(member: Member): Promise<void>;
-}
-
 /** A store in this process answers at once, a server behind the node with promises. */
 export interface OwnCopy {
   /** Runs a command that only reads. */
   read(command: ReplicaCommand): Uint8Array | Promise<Uint8Array>;
   /** Runs a command, nothing of another client in between: all that it changes has one stamp. */
   write(command: ReplicaCommand): Run<Uint8Array> | Promise<Run<Uint8Array>>;
-  /**
-   * Runs one that copies very much, while others come in between; undefined: it is no such command.
-   * Left out: there are none.
-   */
-  moveLong?(command: ReplicaCommand): Promise<LongMove | undefined> | undefined;
   /** All that a transaction changes has one stamp. */
   transaction(
     transaction: ReplicaTransaction,

@@ -71,7 +71,6 @@ export class DnodeKernel {
       const at = this.#place(rest);
       if (at === 0) break;
       const answered = kernel.dnodeRequests(this.#context, at, rest.length) >>> 0;
-      if (this.#field(CONTEXT.released) !== 0) store.releaseObjects();
       if (answered === 0) break;
       count += answered;
       end += this.#field(CONTEXT.consumed) - at;

@@ -113,7 +113,6 @@ export class PeerDriver {
     this.#memory.bytes.set(bytes, input);
     let status = this.#kernel.peerFeed(this.#context, link, input, total);
     for (;;) {
-      if (this.#field(CONTEXT.released) !== 0) this.#store.releaseObjects();
       if (status === PEER_STATUS.host) this.#handOn(link);
       else if (status === PEER_STATUS.outboxFull) this.#frames.flushLink(this.#field(CONTEXT.argc));
       else break;

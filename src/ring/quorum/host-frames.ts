@@ -2,6 +2,7 @@
 // under one stamp, floors, and frames longer than an outbox.
 
 import { RingletError } from "../../base/errors.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
   decodeBatch,
@@ -15,20 +16,14 @@ import {
 import type { Key } from "../../store/database.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { NOT_TOLD } from "../../store/kernel/kernel-ring.ts";
-import {
-  type Applied,
-  applyFrame,
-  recordFrames,
-  recordStamp,
-} from "../../store/replication/apply.ts";
-import { partFrame, partOf } from "../../store/replication/parts.ts";
+import { type Applied, applyFrame } from "../../store/replication/apply.ts";
+import { recordFrames, recordStamp } from "../../store/replication/record-frames.ts";
+import { stateFrames } from "../../store/replication/state-frames.ts";
 import { type Member, receiversOf, takersOf } from "../placement/topology.ts";
 import type { QuorumOptions, QuorumOutcome, RingPort } from "../ring-api.ts";
 import { floorIn } from "../stamps/floors.ts";
 import { FAIL_INTERNAL, FrameAnswers } from "./frame-answers.ts";
-import type { LongHashes } from "./long-hashes.ts";
 import type { Outboxes } from "./outboxes.ts";
-import type { Said } from "./quorum-of.ts";
 import type { QuorumRequests } from "./quorum-requests.ts";
 import { goneBy, NOTHING_HELD, ReadFrames } from "./read-frames.ts";
 
@@ -42,8 +37,6 @@ export interface HostFramesParts {
   refused(stamp: bigint): void;
   /** Whether a member can be asked about some elements of an object alone. */
   knowsParts(member: Member): boolean;
-  /** Compares long hashes as a whole. */
-  readonly longHashes: Pick<LongHashes, "has" | "readAround" | "hold">;
 }
 
 /** What became of a frame that a peer sent. */
@@ -110,22 +103,13 @@ export class HostFrames {
     database: number,
     key: Key,
     need: number,
-    { among, deadline, elements: wanted, before }: QuorumOptions = {},
+    { among, deadline, elements: wanted }: QuorumOptions = {},
   ): Promise<QuorumOutcome> {
     const bytes = this.#bytesOf(key);
     const set = this.#ring.replicasOf(bytes);
     // A member of an older release takes hashes with one stamp for equal.
     const elements = this.#ring.hasOlderMembers === true ? undefined : wanted;
     const receivers = among ?? this.#others(takersOf(set));
-    const { longHashes } = this.#parts;
-    if (elements === undefined && longHashes.has(database, bytes)) {
-      const place = { database, key: bytes, deadline };
-      return longHashes.hold(place, this.#reached(receivers), need, {
-        before,
-        send: (member, frame) => this.#tell(member, [frame], deadline),
-        ask: (member) => this.#tell(member, recordFrames(this.#store, database, bytes), deadline),
-      });
-    }
     const parts = this.#framesOf(database, bytes, elements).map((frame) => {
       if (among === undefined) for (const members of receiversOf(set)) this.#spread(members, frame);
       return this.#parts.quorums.send(receivers, frame, need, { deadline, holds: true });
@@ -142,9 +126,10 @@ export class HostFrames {
     key: Uint8Array,
     elements: ReadonlySet<string> | undefined,
   ): Uint8Array[] {
-    const part = elements && partOf(this.#store, database, key, elements);
-    if (part !== undefined) return [partFrame(database, key, part)];
-    const frames = recordFrames(this.#store, database, key);
+    const names = elements && [...elements].map(fromLatin1);
+    const frames =
+      stateFrames(this.#store, database, key, { names }) ??
+      recordFrames(this.#store, database, key);
     const floor = frames.length === 0 ? floorIn(this.#store, database) : undefined;
     return floor === undefined ? frames : [goneBy(floor, key)];
   }
@@ -158,36 +143,9 @@ export class HostFrames {
   ): Promise<QuorumOutcome> {
     const bytes = this.#bytesOf(key);
     const asked = this.#reached(among ?? this.#others(this.#ring.replicasOf(bytes).local));
-    const { longHashes, quorums } = this.#parts;
     const knowsParts = (member: Member) => this.#parts.knowsParts(member);
-    const frame = () => this.#reads.ask(database, bytes, elements, knowsParts);
-    if (elements !== undefined || !longHashes.has(database, bytes)) {
-      return quorums.send(asked, frame(), need, { deadline });
-    }
-    return longHashes.readAround(
-      { database, key: bytes, deadline },
-      asked,
-      need,
-      async (member) => {
-        const { ok } = await quorums.send([member], frame(), 1, { deadline });
-        return ok ? "held" : "failed";
-      },
-    );
-  }
-
-  /** Sends frames to one replica, and hears what it says of them together. */
-  async #tell(
-    member: Member,
-    frames: readonly Uint8Array[],
-    deadline: number | undefined,
-  ): Promise<Said> {
-    const { quorums } = this.#parts;
-    const quorumOptions = { deadline, holds: true };
-    const told = await Promise.all(
-      frames.map((frame) => quorums.send([member], frame, 1, quorumOptions)),
-    );
-    if (!told.every(({ ok }) => ok)) return "failed";
-    return told.some(({ stale }) => stale) ? "stale" : "held";
+    const frame = this.#reads.ask(database, bytes, elements, knowsParts);
+    return this.#parts.quorums.send(asked, frame, need, { deadline });
   }
 
   #reached(members: readonly Member[]): Member[] {
@@ -196,7 +154,6 @@ export class HostFrames {
 
   #write(link: number, frame: Uint8Array): void {
     const outcome = this.apply(frame);
-    this.#store.releaseObjects();
     if ((frameHead(frame).flags & FRAME_FLAG.spread) !== 0) this.passOn(frame);
     this.#answerWrite(link, frame, outcome);
   }
@@ -204,7 +161,7 @@ export class HostFrames {
   #answerWrite(link: number, frame: Uint8Array, outcome: Outcome): void {
     switch (outcome) {
       case "applied":
-      case "merged":
+
       case "equal":
         this.#held(link, frame);
         return;
@@ -255,13 +212,12 @@ export class HostFrames {
     try {
       for (const write of [...removals, ...writes.filter((one) => !isRemoval(one))]) {
         const outcome = this.apply(write);
-        const isHeld = outcome === "applied" || outcome === "merged" || outcome === "equal";
+        const isHeld = outcome === "applied" || outcome === "equal";
         if (!isHeld) refusal ??= { write, outcome };
       }
     } finally {
       kernel.holdRoom(-1);
     }
-    this.#store.releaseObjects();
     if ((frameHead(frame).flags & FRAME_FLAG.spread) !== 0) this.passOn(frame);
     if (refusal === undefined) this.#held(link, writes[0] ?? frame);
     else this.#answerWrite(link, refusal.write, refusal.outcome);
@@ -315,9 +271,8 @@ export class HostFrames {
     write[4] = FRAME.write;
     if (!this.#holds(this.#ring.topology.self, decodeWrite(write).key)) return;
     const outcome = this.apply(write);
-    this.#store.releaseObjects();
     if (outcome === "refused") this.#parts.refused(decodeWrite(write).stamp);
-    this.#reads.repairTeller(link, write);
+    if (outcome !== "malformed") this.#reads.repairTeller(link, write);
   }
 
   #stale(frame: Uint8Array): Uint8Array {

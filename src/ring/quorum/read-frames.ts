@@ -7,7 +7,7 @@
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { RingletError } from "../../base/errors.ts";
-import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
 import {
   decodeRead,
   decodeWrite,
@@ -18,14 +18,12 @@ import {
   FRAME,
   FRAME_FLAG,
   type ReadFrame,
-  type WriteFrame,
 } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { digestOfState } from "../../store/objects/hash-digest.ts";
-import { decodeHashState } from "../../store/objects/hash-state.ts";
-import { recordFrames, recordStamp } from "../../store/replication/apply.ts";
-import { factsOf, knownFields, partFrame, partOf } from "../../store/replication/parts.ts";
+import type { HeldRecord } from "../../store/replication/record-frames.ts";
+import { recordFrames, recordStamp } from "../../store/replication/record-frames.ts";
 import { compareStamps, stampFrom } from "../../store/replication/stamp.ts";
+import { knownElements, namesIn, stateFrames } from "../../store/replication/state-frames.ts";
 import type { Member } from "../placement/topology.ts";
 import { floorIn } from "../stamps/floors.ts";
 import { FAIL_INTERNAL, type FrameAnswers } from "./frame-answers.ts";
@@ -74,11 +72,10 @@ export class ReadFrames {
     // Of what is not here only what is above the floor is newer.
     const { stamp, node } = held ?? floorIn(this.#store, database) ?? NOTHING_HELD;
     const about = { database, flags: 0, key, stamp, node };
-    const whole = encodeRead({ ...about, digest: held?.digest ?? 0n });
-    const part = elements && partOf(this.#store, database, key, elements);
-    if (part === undefined) return () => whole;
-    const asked = { elements: [...elements!].map(fromLatin1), digest: digestOfState(part) };
-    const ofPart = encodeRead({ ...about, ...asked });
+    const digest = held?.digest ?? 0n;
+    const whole = encodeRead({ ...about, digest });
+    if (elements === undefined || digest === 0n) return () => whole;
+    const ofPart = encodeRead({ ...about, digest, elements: [...elements].map(fromLatin1) });
     return (member) => (knowsParts(member) ? ofPart : whole);
   }
 
@@ -90,22 +87,13 @@ export class ReadFrames {
       return;
     }
     const { database, key, elements } = asked;
-    const part = elements && partOf(this.#store, database, key, elements.map(textOf));
-    if (part !== undefined) {
-      if (digestOfState(part) === asked.digest) this.#answers.acknowledge(link);
-      else this.#answers.answer(link, asNewer(partFrame(database, key, part)));
-      return;
-    }
     const held = recordStamp(this.#store, database, key);
     if (held === undefined) {
       this.#readMissing(link, asked);
       return;
     }
-    const isKernels = asked.digest === undefined;
-    const facts =
-      isKernels && this.#needsFacts(link, key) ? factsOf(this.#store, database, key) : undefined;
-    if (facts !== undefined) {
-      this.#answers.answer(link, asNewer(facts));
+    if (asked.digest === undefined && held.digest !== 0n && this.#needsFacts(link, key)) {
+      this.#answers.answer(link, asNewer(this.#factsOf(database, key, held)));
       return;
     }
     const isSame = held.stamp === asked.stamp && held.node === asked.node;
@@ -117,7 +105,7 @@ export class ReadFrames {
       held.stamp < asked.stamp || (held.stamp === asked.stamp && held.node < asked.node);
     // An older object may still have elements that the asker lacks.
     const [first, ...others] =
-      isOlder && held.digest === 0n ? [] : recordFrames(this.#store, database, key);
+      isOlder && held.digest === 0n ? [] : this.#framesOf(database, key, elements);
     if (first === undefined) {
       this.#answers.answer(link, encodeOlder({ ...asked, stamp: held.stamp, node: held.node }));
       return;
@@ -146,9 +134,13 @@ export class ReadFrames {
 
   /** Sends a replica what it lacks of what it has told, a WRITE that is merged here. */
   repairTeller(link: number, frame: Uint8Array): void {
-    const write = decodeWrite(frame);
-    const { database, key } = write;
-    const parts = this.#untold(write) ?? recordFrames(this.#store, database, key);
+    const { database, key, flags } = decodeWrite(frame);
+    const told = (flags & FRAME_FLAG.object) === 0 ? undefined : namesIn(frame);
+    // A replica that has sent a few elements of many probably holds the others too.
+    const isPart =
+      told !== undefined &&
+      knownElements(this.#store, database, key) > 2 * told.length + UNTOLD_FIELDS;
+    const parts = this.#framesOf(database, key, isPart ? told : undefined);
     if (parts.length === 1 && areEqualBytes(parts[0]!, frame)) return;
     for (const part of parts) this.#outboxes.repair(link, part);
   }
@@ -159,26 +151,21 @@ export class ReadFrames {
     for (const part of recordFrames(this.#store, database, key)) this.#outboxes.repair(link, part);
   }
 
+  #framesOf(database: number, key: Uint8Array, names?: readonly Uint8Array[]): Uint8Array[] {
+    const store = this.#store;
+    return stateFrames(store, database, key, { names }) ?? recordFrames(store, database, key);
+  }
+
   /**
-   * What is held here of the fields that a replica has told, where it may well hold the many
-   * others; undefined: all is to be sent.
+   * Returns a frame that says only whether a collection is visible and when it expires. The frame
+   * has no state, so the receiver cannot merge it.
    */
-  #untold({
-    database,
-    key,
-    flags,
-    stamp,
-    node,
-    expiry,
-    value,
-  }: WriteFrame): Uint8Array[] | undefined {
-    if ((flags & FRAME_FLAG.object) === 0) return undefined;
-    const told = decodeHashState(value, stampFrom(stamp, node), Number(expiry)).fields;
-    const known = knownFields(this.#store, database, key);
-    if (known <= 2 * told.length + UNTOLD_FIELDS) return undefined;
-    const names = told.map(({ field }) => field);
-    const part = partOf(this.#store, database, key, names);
-    return part === undefined ? undefined : [partFrame(database, key, part)];
+  #factsOf(database: number, key: Uint8Array, { stamp, node }: HeldRecord): Uint8Array {
+    const table = this.#store.databases[database]!;
+    const entry = table.peek(this.#store.place(key));
+    const flags = FRAME_FLAG.object | (entry === 0 ? FRAME_FLAG.tombstone : 0);
+    const expiry = entry === 0 ? 0n : BigInt(table.expiry(entry));
+    return encodeWrite({ database, key, stamp, node, flags, expiry, value: NO_VALUE });
   }
 }
 
@@ -201,5 +188,3 @@ function asNewer(write: Uint8Array): Uint8Array {
   write[4] = FRAME.newer;
   return write;
 }
-
-const textOf = (element: Uint8Array): string => latin1(element);

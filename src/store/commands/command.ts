@@ -91,8 +91,8 @@ export interface KernelPath {
    * The file in assembly/kernel/commands/ with its function: `command` and the name, as commandGet.
    */
   readonly file: string;
-  /** Only the kernel of a node that is alone has it. */
-  readonly alone?: true;
+  /** In a ring, it has no quorum path of its own: it runs at the executor, or locally at DC_ONE. */
+  readonly atExecutor?: true;
   /** With more arguments than this, its name included, the host runs it. */
   readonly most?: number;
 }
@@ -114,8 +114,8 @@ export interface RingFacts {
    * up, lined up, or any of them.
    */
   readonly merge?: "sum" | "items" | "ok";
-  /** A ring does not have the type that it is for: src/store/commands/standalone-only.ts. */
-  readonly lacks?: true;
+  /** A ring has the command only after it has switched to all types (kernel-command.ts). */
+  readonly needsAllTypes?: true;
   /** It has no keys and works on those of all owners. */
   readonly overAll?: true;
 }

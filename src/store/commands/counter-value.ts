@@ -1,13 +1,16 @@
 // Keys that are declared counters: a hash with what each node has added, read as the sum of that.
 
-import { HashObject } from "../objects/hash.ts";
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { Elements } from "../elements.ts";
+import { KIND } from "../kernel/kernel-types.ts";
 import { type Call, CommandError, notAnInteger } from "./command.ts";
-import { textOf } from "./hash-value.ts";
+import { openElements } from "./hash-value.ts";
+import { runWords } from "./kernel-words.ts";
 import { MAX_INTEGER_CHARACTERS, parseInteger } from "./parse.ts";
 import { shortText } from "./string-value.ts";
 
 /** The field with what was there as a string before a node first added to it. */
-const START = "";
+const START = new Uint8Array(0);
 
 /** Whether a key among the arguments is declared a counter. */
 export function isCounter({ store, args }: Call, index: number): boolean {
@@ -20,43 +23,46 @@ export function counterText(call: Call, index: number): string | undefined {
   const { database } = call;
   const entry = database.find(call.key(index));
   if (entry === 0 || !database.isObject(entry)) return undefined;
-  const object = database.object(entry);
-  return object instanceof HashObject ? String(sumOf(object)) : undefined;
+  const counter = new Elements(call.store, database.index, call.key(index));
+  return counter.kind === KIND.hash ? String(sumOf(counter)) : undefined;
 }
 
 /**
- * Adds to what this node has added to the counter that argument 1 is, which keeps its expiry; the
- * sum of all.
+ * Adds to this node's field of the counter at argument 1, and returns the sum of all fields. The
+ * counter keeps its expiry.
  */
 export function addToCounter(call: Call, by: bigint): bigint {
-  const { database, store } = call;
-  const entry = database.find(call.key(1));
-  const found = entry !== 0 && database.isObject(entry) ? database.object(entry) : undefined;
-  const counter = found instanceof HashObject ? found : database.newHash(call.key(1));
-  const text =
-    entry === 0 || found !== undefined ? "0" : shortText(database, entry, MAX_INTEGER_CHARACTERS);
-  const start = integerOf(text);
-  const { node } = store.counters!;
-  const held = counter.get(node);
-  const own = (held === undefined ? 0n : integerOf(textOf(held))) + by;
-  const sum = (found === undefined ? start : sumOf(counter)) + by;
+  const { args, database, store } = call;
+  const key = call.key(1);
+  const entry = database.find(key);
+  const isString = entry !== 0 && !database.isObject(entry);
+  const start = isString ? integerOf(shortText(database, entry, MAX_INTEGER_CHARACTERS)) : 0n;
+  const expiry = isString ? database.expiry(entry) : 0;
+  const counter = isString ? undefined : openElements(store, database, key, KIND.hash);
+  const node = fromLatin1(store.counters!.node);
+  const held = counter?.find(store.place(node));
+  const own = (held === undefined ? 0n : integerOf(latin1(held.value))) + by;
+  const sum = (counter === undefined ? start : sumOf(counter)) + by;
   if (BigInt.asIntN(64, sum) !== sum || BigInt.asIntN(64, own) !== own) {
     throw new CommandError("ERR increment or decrement would overflow");
   }
-  const expiry = entry === 0 || found !== undefined ? 0 : database.expiry(entry);
-  if (start !== 0n) counter.set(START, String(start), store.hashLimits);
-  counter.set(node, String(own), store.hashLimits);
-  if (found === undefined) database.addHash(call.key(1), counter);
-  else database.objectChanged(call.key(1));
-  if (expiry !== 0) database.setExpiry(call.key(1), expiry);
+  const fields = start === 0n ? [] : [START, fromLatin1(String(start))];
+  if (isString) {
+    if (!store.makeRoom(key.length + node.length + COUNTER_BYTES)) throw store.outOfMemory();
+    store.kernel.retireString(database.index, key.pointer, key.length);
+  }
+  runWords(call, [HSET, args.bytes(1), ...fields, node, fromLatin1(String(own))]);
+  if (expiry !== 0) database.setExpiry(key, expiry);
   return sum;
 }
 
-function sumOf(counter: HashObject): bigint {
-  let sum = 0n;
-  for (let place = 0; place < counter.size; place++)
-    sum += integerOf(textOf(counter.valueAt(place)));
-  return sum;
+const HSET = fromLatin1("hset");
+/** An upper bound for the memory of a new counter, without its key and the node's name. */
+const COUNTER_BYTES = 512;
+
+function sumOf(counter: Elements): bigint {
+  const fields = counter.read(0, counter.size);
+  return fields.reduce((sum, { value }) => sum + integerOf(latin1(value)), 0n);
 }
 
 function integerOf(text: string | undefined): bigint {

@@ -62,9 +62,9 @@ export function runPart(
   if (area === 0) throw store.outOfMemory();
   try {
     const room = REPLY_PAGES * PAGE_BYTES;
-    const ran = types!.runFor(database.index, flags, args.address, args.length, area, room);
+    const ran = types.runFor(database.index, flags, args.address, args.length, area, room);
     if (ran !== RAN.done) throw new Error(`${args.text(0)} cannot be part of a command`);
-    const reply = memory.bytes.slice(area, area + types!.ranLength());
+    const reply = memory.bytes.slice(area, area + types.ranLength());
     throwError(reply);
     return reply;
   } finally {

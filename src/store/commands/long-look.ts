@@ -29,7 +29,7 @@ export function lookThrough<Result>(
 ): void {
   const { args, database, reply, store } = call;
   // Members of a ring answer each other in one go.
-  if (!isLong || store.types === undefined) {
+  if (!isLong || store.hasRingKernel) {
     const steps = look.tell(resultOf(look.compute(call)), reply, call);
     if (steps !== undefined) runNow(steps);
     return;

@@ -10,10 +10,14 @@ import { StagingKey } from "../slices/staging-key.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
 import type { Call, Command } from "./command.ts";
 import { openElements } from "./hash-value.ts";
-import { runInKernel, standaloneOnly } from "./standalone-only.ts";
+import { needsAllTypes, runInKernel } from "./kernel-command.ts";
 
 /** Fewer elements are removed and told in one go. */
-export const FEW_POPPED = 1000;
+const FEW_POPPED = 1000;
+
+/** Returns true if popMany() should remove the elements. A ring needs a tombstone for each one. */
+export const isLongPop = (store: EmbeddedStore, count: number): boolean =>
+  count > FEW_POPPED && !store.hasRingKernel;
 
 /** What is taken from a key, and how it is told. */
 export interface Popped {
@@ -48,12 +52,12 @@ const TYPES = {
 /** LPOP and its like: the kernel runs them, but where the count, argument 2, means very many. */
 export const popping = (kind: keyof typeof TYPES, isLast = false): Command["run"] => {
   const { types, what, head } = TYPES[kind];
-  return standaloneOnly(types, (call) =>
+  return needsAllTypes(types, (call) =>
     runInKernel(call, () => {
       const { args, database, store } = call;
       const { size } = openElements(store, database, call.key(1), kind);
       const count = args.length === 2 ? 1 : Math.min(Number(args.text(2)), size);
-      if (count <= FEW_POPPED) return false;
+      if (!isLongPop(store, count)) return false;
       popMany(call, 1, { count, isLast, what, head: (reply) => head(reply, count) });
       return true;
     }),

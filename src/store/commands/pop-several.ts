@@ -5,7 +5,7 @@ import { type Element, Elements } from "../elements.ts";
 import type { Reply } from "../reply.ts";
 import { type Call, syntaxError, wrongType } from "./command.ts";
 import { runWords } from "./kernel-words.ts";
-import { FEW_POPPED, popMany } from "./long-pop.ts";
+import { isLongPop, popMany } from "./long-pop.ts";
 import { readCount, readKeys } from "./numbered-keys.ts";
 
 /** What LMPOP and ZMPOP do with their type. */
@@ -36,7 +36,7 @@ export function popSeveral(call: Call, popping: Popping): void {
     if (elements.kind !== popping.kind) throw wrongType();
     const length = Math.min(count, elements.size);
     const isLast = end === 1;
-    if (length > FEW_POPPED) {
+    if (isLongPop(store, length)) {
       const name = args.bytes(index);
       popMany(call, index, {
         count: length,
@@ -50,7 +50,9 @@ export function popSeveral(call: Call, popping: Popping): void {
     if (isLast) taken.reverse();
     beginReply(reply, args.view(index), length);
     for (const element of taken) popping.tell(element, reply);
-    remove(call, database, index, length === elements.size, popping.removal(length, isLast));
+    // In a ring, deleting the key would also delete what other members have added concurrently.
+    const isAll = length === elements.size && !store.hasRingKernel;
+    remove(call, database, index, isAll, popping.removal(length, isLast));
     return;
   }
   reply.nullArray();

@@ -7,8 +7,8 @@ import { BufferedReplies } from "../slices/buffered-replies.ts";
 import { HeldElements, TELL, tellSome } from "../slices/held-elements.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
 import type { Call } from "./command.ts";
+import { runInKernel } from "./kernel-command.ts";
 import { withWords } from "./kernel-words.ts";
-import { runInKernel } from "./standalone-only.ts";
 
 /**
  * Has the kernel run the command. What its reply has no room for is told in steps, as it is now.
@@ -20,7 +20,7 @@ export function tellElements(call: Call): void {
     const held = HeldElements.hold(store);
     if (held === undefined) return false;
     const head = memory.bytes.slice(area, memory.bytes.indexOf(LF, area) + 1);
-    const [rank, count, what] = [0, 1, 2].map((index) => types!.tellingOf(index) >>> 0);
+    const [rank, count, what] = [0, 1, 2].map((index) => types.tellingOf(index) >>> 0);
     const words = Array.from({ length: call.args.length }, (_, index) => call.args.bytes(index));
     // It counts as an access.
     database.find(call.key(1));

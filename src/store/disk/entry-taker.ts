@@ -73,7 +73,6 @@ export class EntryTaker {
     this.#uncheckedBytes = 0;
     const { kernel } = this.#store;
     const { usualBytes, maxBytes } = this.#limits;
-    this.#store.releaseObjects();
     if (kernel.shrinkTo(usualBytes) !== 0 || kernel.heldBytes() <= maxBytes) return;
     throw new OutOfMemory(
       "OOM",

@@ -7,13 +7,10 @@
 import { latin1 } from "../../base/latin1.ts";
 import { decodeWrite, frameHead, type WriteFrame } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { RECORD } from "../kernel/kernel.ts";
 import { AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
-import { HashObject } from "../objects/hash.ts";
-import { decodeHashState } from "../objects/hash-state.ts";
-import { peekRecord } from "../records.ts";
-import { effectFrame, recordEffects } from "../replication/effect.ts";
 import { applyElements, changedHashFrame } from "../replication/element-frames.ts";
+import { decodeHashState } from "../replication/hash-state.ts";
+import { recordFrames } from "../replication/record-frames.ts";
 import { stampFrom } from "../replication/stamp.ts";
 
 /** Puts them in. */
@@ -30,7 +27,7 @@ export function putValuesIn(store: EmbeddedStore): void {
       const name = `${database}:${latin1(key)}`;
       if (!told.has(name)) {
         told.add(name);
-        for (const frame of changedFrames(store, database, key)) store.changes.put(frame);
+        for (const frame of recordFrames(store, database, key)) store.changes.put(frame);
       }
     }
     at += length;
@@ -38,30 +35,12 @@ export function putValuesIn(store: EmbeddedStore): void {
   kernel.changesFilled();
 }
 
-function changedFrames(store: EmbeddedStore, database: number, key: Uint8Array): Uint8Array[] {
-  const elements = objectAt(store, database, key)?.takeChanged();
-  return recordEffects(store, database, key, { elements }).map((effect) => effectFrame(effect));
-}
-
-function objectAt(store: EmbeddedStore, database: number, key: Uint8Array): HashObject | undefined {
-  const { memory, objects, types } = store;
-  const entry = peekRecord(store, database, store.place(key));
-  if (
-    types !== undefined ||
-    entry === 0 ||
-    (memory.bytes[entry + RECORD.access]! & RECORD.object) === 0
-  )
-    return undefined;
-  const object = objects.get(memory.words[(entry + RECORD.valueLength) >>> 2]!);
-  return object instanceof HashObject ? object : undefined;
-}
-
 /**
  * Applies the changed fields of a hash, as earlier releases stored them for standalone nodes.
  * Throws OutOfMemory.
  */
 export function takeChangedHash(store: EmbeddedStore, write: WriteFrame): void {
-  if (store.types === undefined) return;
+  if (store.hasRingKernel) return;
   const { value, stamp, node, expiry } = write;
   const state = decodeHashState(value, stampFrom(stamp, node), Number(expiry));
   if (applyElements(store, changedHashFrame(write, state)) === "noMemory") {

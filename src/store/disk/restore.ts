@@ -56,7 +56,6 @@ export function restoreTable(
   return loadWithoutCeiling(store.kernel, () => {
     const restored = new Restoring(store, disk, own, room, new EntryTaker(store, limits)).run(log);
     room.release();
-    store.releaseObjects();
     return restored;
   });
 }

@@ -74,7 +74,6 @@ function loadReadable(
     }
   }
   room.release();
-  store.releaseObjects();
   const last = files.at(-1);
   const restored: Restored = {
     facts: undefined,

@@ -71,7 +71,7 @@ export class TableFiles {
       since,
       ranges,
     };
-    this.#listed = new ListedFiles(disk, store.types !== undefined);
+    this.#listed = new ListedFiles(disk, !store.hasRingKernel);
     this.#changes = this.#beginFirst(restored.number + 1);
   }
 

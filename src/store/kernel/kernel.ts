@@ -1,4 +1,5 @@
 import type { DiskKernelExports } from "./kernel-disk.ts";
+import type { MergeKernelExports } from "./kernel-merge.ts";
 import type { RingKernelExports } from "./kernel-ring.ts";
 
 /**
@@ -6,7 +7,7 @@ import type { RingKernelExports } from "./kernel-ring.ts";
  * assembly/kernel/ defines. Addresses are u32 in the module and come out signed: `>>> 0` them where
  * they may lie above 2 GiB.
  */
-export interface KernelExports extends RingKernelExports, DiskKernelExports {
+export interface KernelExports extends RingKernelExports, MergeKernelExports, DiskKernelExports {
   readonly memory: WebAssembly.Memory;
   reset(ceilingBytes: number, seedLow: bigint, seedHigh: bigint, tombstones: number): void;
   /** Throws if the kernel has trapped, also in a command that a script called without the host. */
@@ -77,7 +78,6 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   ): number;
   hostSetExpiry(database: number, key: number, length: number, expiry: number): number;
   hostChanged(record: number): void;
-  hostObjectBytes(record: number, bytes: number): void;
   /**
    * Has one more watch a missing key (`by` 1), or one less (-1); how often it has been made
    * meanwhile, -1 at the ceiling.
@@ -102,22 +102,8 @@ export interface KernelExports extends RingKernelExports, DiskKernelExports {
   hostFree(): number;
   hostMaintain(): void;
   hostPeek(database: number, key: number, length: number): number;
-  hostInstall(
-    database: number,
-    key: number,
-    length: number,
-    handle: number,
-    bytes: number,
-    flags: number,
-    stamp: bigint,
-    expiryAndNode: bigint,
-    digest: bigint,
-  ): number;
-  hostObjectDigest(record: number, digest: bigint): void;
-  hostUntrimmed(slots: number): number;
   hostObserve(stamp: bigint): number;
   hostNode(): number;
-  takeReleased(): number;
   /**
    * Prepares digests of so many ranges, 0: none, with 2^`bits` leaves each; digestsBuild() begins
    * to count.
@@ -218,7 +204,6 @@ export const CONTEXT = {
   command: 6,
   large: 7,
   largeLength: 8,
-  released: 9,
   input: 10,
   inputBytes: 11,
   output: 12,
@@ -281,6 +266,8 @@ export const COUNTER = {
   indexBytes: 14,
   /** Fields of hashes that have expired. */
   expiredFields: 15,
+  /** The number of element tombstones. Only the kernel of a ring has it. */
+  removedElements: 16,
 } as const;
 
 /** What happens at the memory limit, by Redis's names (assembly/kernel/table/room.ts). */

@@ -1,14 +1,12 @@
 // DUMP: what is at a key in Redis's own format, each type in its plainest encoding, which all
 // releases read. A long collection is read in steps, as it was at first.
 
-import { fromLatin1 } from "../../base/latin1.ts";
 import type { Call } from "../commands/command.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
 import type { Database, Entry } from "../database.ts";
 import { type Element, Elements, OpenElements } from "../elements.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { KIND } from "../kernel/kernel-types.ts";
-import { HashObject } from "../objects/hash.ts";
 import { HeldElements } from "../slices/held-elements.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
 import { sealPayload } from "./payload.ts";
@@ -38,8 +36,6 @@ export function dumpValue(call: Call, streamType: number = TYPE.stream2): void {
   const output = new RdbOutput();
   if (!database.isObject(entry)) {
     output.u8(TYPE.string).string(database.value(entry));
-  } else if (store.types === undefined) {
-    writeHash(output, database, entry);
   } else if (database.type(entry) === "stream") {
     writeStream(output.u8(streamType), streamType, StreamValue.at(call, 1)!);
     reply.bulk(sealPayload(output, versionOf(streamType)));
@@ -77,19 +73,7 @@ function writeElements(
     output.string(value);
     if (type === TYPE.hash) continue;
     const { pointer, length } = store.place(name);
-    output.u64(BigInt(store.types!.fieldExpiry(pointer, length) || -1));
-  }
-}
-
-/** A hash that is an object of the host, in a ring. */
-function writeHash(output: RdbOutput, database: Database, entry: Entry): void {
-  const hash = database.object(entry);
-  if (!(hash instanceof HashObject)) throw new Error(`a ring has a ${hash.type}`);
-  output.u8(TYPE.hash).length(hash.size);
-  for (let place = 0; place < hash.size; place++) {
-    const value = hash.valueAt(place);
-    output.string(fromLatin1(hash.fieldAt(place)));
-    output.string(typeof value === "string" ? fromLatin1(value) : value);
+    output.u64(BigInt(store.types.fieldExpiry(pointer, length) || -1));
   }
 }
 

@@ -146,7 +146,7 @@ export class NewCollection {
       data.setUint32(run + 17, this.#added, true);
     }
     this.#before += this.#added;
-    const taken = types!.collectionTake(area);
+    const taken = types.collectionTake(area);
     if (taken === TAKEN.noMemory) this.#fail();
     if (taken !== TAKEN.done && taken !== TAKEN.equal)
       throw new Error("the kernel has not taken a collection");

@@ -4,13 +4,11 @@ import { latin1 } from "../../base/latin1.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Arguments } from "../arguments.ts";
 import { type Call, CommandError, syntaxError } from "../commands/command.ts";
+import { requireAllTypes } from "../commands/kernel-command.ts";
 import { MAX_EXPIRY_MS, parseInteger, readInteger } from "../commands/parse.ts";
-import { refusal } from "../commands/standalone-only.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { storedExpiry } from "../far-expiry.ts";
 import { COLLECTION, KIND } from "../kernel/kernel-types.ts";
-import { HashObject, LONG_VALUE_BYTES, MAX_FIELDS } from "../objects/hash.ts";
-import { StampedHashObject } from "../objects/stamped-hash.ts";
 import { NewCollection } from "./new-collection.ts";
 import { type OpenPayload, openPayload } from "./payload.ts";
 import { RdbError } from "./rdb-error.ts";
@@ -91,11 +89,8 @@ function prepare(call: Call, { version, body }: OpenPayload, expiry: number): ()
     }
     const value = { key: call.args.bytes(1), expiry, bytes: body.subarray(1), type };
     if (kind === "string") return prepareString(call, value);
-    if (call.store.types !== undefined) {
-      return kind === "stream" ? restoreStream(call, value) : prepareCollection(call, value, kind);
-    }
-    if (kind === "hash") return prepareHash(call, value);
-    throw refusal(PLURALS[kind]);
+    if (kind !== "hash") requireAllTypes(call.store, PLURALS[kind]);
+    return kind === "stream" ? restoreStream(call, value) : prepareCollection(call, value, kind);
   } catch (error) {
     if (!(error instanceof RdbError)) throw error;
     const reason = error.code === "RDB_BROKEN" ? "" : `: ${error.message}; nothing was changed`;
@@ -144,6 +139,7 @@ function prepareCollection(
     let hasOnlyNumbers = kind === "set";
     try {
       for (const { items, scores, expiries } of parts()) {
+        if (expiries?.some(Boolean)) requireAllTypes(store, "hash fields that expire");
         const step = kind === "hash" ? 2 : 1;
         for (let at = 0; at < items.length; at += step) {
           const name = items[at]!;
@@ -177,24 +173,4 @@ function encodingOf(
   if (hasOnlyNumbers && size <= store.packedLimits(0).entries) return COLLECTION.numbers;
   const { entries, valueBytes } = store.packedLimits(KIND[kind]);
   return size <= entries && longest <= valueBytes ? 0 : COLLECTION.spread;
-}
-
-/** A hash of a ring is an object of the host. */
-function prepareHash({ database, store }: Call, value: Restored): () => void {
-  const hash = store.replicated ? new StampedHashObject() : new HashObject();
-  for (const { items, expiries } of partsOf(value)()) {
-    if (expiries?.some((expiry) => expiry !== 0)) throw refusal("hash fields that expire");
-    for (let at = 0; at < items.length; at += 2) {
-      const bytes = items[at + 1]!;
-      const text = bytes.length < LONG_VALUE_BYTES ? latin1(bytes) : bytes.slice();
-      hash.set(latin1(items[at]!), text, store.hashLimits);
-    }
-    if (hash.size > MAX_FIELDS / 2) {
-      throw new CommandError(`ERR a hash takes at most ${MAX_FIELDS} fields; nothing was changed`);
-    }
-  }
-  return () => {
-    if (!store.makeRoom(value.key.length + hash.bytes)) throw store.outOfMemory();
-    database.setObject(store.place(value.key), hash, value.expiry);
-  };
 }

@@ -45,7 +45,7 @@ export interface HeldKey {
 
 /** The outcome of a write, and the stamp that the backend held before the write. */
 export interface ApplyOutcome {
-  readonly outcome: Exclude<Applied, "merged" | "noMemory">;
+  readonly outcome: Exclude<Applied, "noMemory">;
   readonly held: Stamp;
 }
 

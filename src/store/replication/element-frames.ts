@@ -3,16 +3,15 @@
  * Hashes travel to other nodes, and came to disks in earlier releases, as states
  * (objects/hash-state.ts).
  */
+
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { encodeWrite, FRAME_FLAG, type WriteFrame } from "../../link/frame.ts";
 import { Elements } from "../elements.ts";
 import { KIND, TAKEN } from "../kernel/kernel-types.ts";
-import { DEFAULT_HASH_LIMITS, type HashValue } from "../objects/hash.ts";
-import type { HashState } from "../objects/hash-state.ts";
-import { StampedHashObject } from "../objects/stamped-hash.ts";
 import { expiryOf, peekRecord, stampOfRecord } from "../records.ts";
 import type { Key, Table } from "../table.ts";
-import { nodeOf, timeOf } from "./stamp.ts";
+import type { HashState } from "./hash-state.ts";
+import { isNewer, nodeOf, timeOf } from "./stamp.ts";
 
 /** In `aux` of a WRITE: its value is all elements of a collection, or those that have changed. */
 export const AUX_ELEMENTS = { whole: 5, changed: 6 } as const;
@@ -42,7 +41,7 @@ export function applyElements(
   frame: Uint8Array,
 ): "applied" | "equal" | "stale" | "noMemory" {
   const { pointer } = store.place(frame);
-  switch (store.types!.collectionTake(pointer)) {
+  switch (store.types.collectionTake(pointer)) {
     case TAKEN.done:
       return "applied";
     case TAKEN.equal:
@@ -65,14 +64,13 @@ export function hashFrame(
   write: WriteFrame,
   state: HashState,
 ): Uint8Array | undefined {
-  const told = new StampedHashObject();
-  told.merge(state, store.now, DEFAULT_HASH_LIMITS);
-  if (told.size === 0) return undefined;
-  const fields = Array.from(
-    { length: told.size },
-    (_, place) => [told.fieldAt(place), told.valueAt(place)] as const,
-  );
-  const expiry = BigInt(told.hasExpired(store.now) ? 0 : told.expiry);
+  const hasExpired = state.expiry !== 0 && state.expiry <= store.now;
+  const fields = state.fields
+    .filter(({ stamp }) => !isNewer(state.deleted, stamp))
+    .filter(({ stamp, value }) => value !== undefined && !(hasExpired && stamp.ms < state.expiry))
+    .map(({ field, value }) => [field, value] as const);
+  if (fields.length === 0) return undefined;
+  const expiry = BigInt(hasExpired ? 0 : state.expiry);
   const stamp = timeOf(state.newest);
   const node = nodeOf(state.newest);
   return elementsFrame({ ...write, stamp, node, expiry }, fields, AUX_ELEMENTS.whole);
@@ -86,7 +84,7 @@ export function changedHashFrame(write: WriteFrame, { fields }: HashState): Uint
 
 function elementsFrame(
   write: WriteFrame,
-  fields: readonly (readonly [string, HashValue | undefined])[],
+  fields: readonly (readonly [string, Uint8Array | undefined])[],
   aux: number,
 ): Uint8Array {
   const length = fields.reduce(
@@ -106,7 +104,7 @@ function elementsFrame(
     value.set(fromLatin1(field), at);
     at += field.length;
     if (content === undefined) continue;
-    value.set(typeof content === "string" ? fromLatin1(content) : content, at);
+    value.set(content, at);
     at += content.length;
   }
   const frame = encodeWrite({ ...write, flags: FRAME_FLAG.object, value });

@@ -42,7 +42,6 @@ export class RecordFeed {
       this.#applyByHost(memory.bytes.slice(start, start + this.#field(CONTEXT.largeLength)));
       status = kernel.peerResume(this.#context);
     }
-    store.releaseObjects();
     store.afterCommand();
     if (status === PEER_STATUS.noMemory) throw store.outOfMemory();
     return status === PEER_STATUS.done && this.#field(CONTEXT.consumed) === input + frames.length;

@@ -6,11 +6,8 @@ import { decodeWrite, encodeFloor, frameHead } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { DATABASES } from "../kernel/kernel.ts";
 import { ANY_NODE, AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
-import { hashAt } from "../objects/hash-records.ts";
-import { peekRecord } from "../records.ts";
-import { recordFrames } from "./apply.ts";
-import { hashFrames } from "./parts.ts";
-import { stampFrom } from "./stamp.ts";
+import { recordFrames } from "./record-frames.ts";
+import { stateFrames } from "./state-frames.ts";
 
 /**
  * Where a page begins: a database, and a cursor of its walk, 0 for its beginning. From `database`
@@ -80,7 +77,8 @@ export class TablePages {
   read(place: PagePlace, pageOptions: PageOptions): TablePage {
     const { kernel } = this.#store;
     kernel.copyOnlyBy(pageOptions.by ?? ANY_NODE);
-    this.#store.types?.copyCollections(pageOptions.isForDisk ? 1 : 0);
+    if (!this.#store.hasRingKernel)
+      this.#store.types.copyCollections(pageOptions.isForDisk ? 1 : 0);
     if (pageOptions.isMoving) kernel.copyMoving(1);
     try {
       return this.#read(place, pageOptions);
@@ -201,23 +199,17 @@ export class TablePages {
    */
   #framesOf(database: number, key: Uint8Array, { since, until }: PageOptions): Uint8Array[] {
     const store = this.#store;
-    const entry = peekRecord(store, database, store.place(key));
-    const hash = entry === 0 ? undefined : hashAt(store, entry);
-    if (hash === undefined) return recordFrames(store, database, key);
-    const state = hash.stateFrom(stampFrom(since, 0), stampFrom(until, 0xffff));
-    return state === undefined ? [] : hashFrames(database, key, state);
+    return (
+      stateFrames(store, database, key, { since, until }) ?? recordFrames(store, database, key)
+    );
   }
 
   /** Where the walk meets a key; undefined when it is gone. */
   #hashOf(database: number, key: Uint8Array): number | undefined {
-    const { kernel, memory, types } = this.#store;
+    const { kernel, types } = this.#store;
     const { pointer, length } = this.#store.place(key);
-    const record = kernel.hostPeek(database, pointer, length) >>> 0;
-    if (record === 0) return undefined;
-    // Records of a node that is alone do not know their hashes.
-    return types === undefined
-      ? memory.words[record >>> 2]!
-      : types.hashOfKey(pointer, length) >>> 0;
+    if (kernel.hostPeek(database, pointer, length) === 0) return undefined;
+    return types.hashOfKey(pointer, length) >>> 0;
   }
 }
 

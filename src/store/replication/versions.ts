@@ -4,7 +4,6 @@
 // "" there.
 
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { StampedHashObject } from "../objects/stamped-hash.ts";
 import { floorOf, peekRecord, stampOfRecord } from "../records.ts";
 import type { Key } from "../table.ts";
 import { isNewer, NEWEST, newerOf, OLDEST, type Stamp, stampFrom } from "./stamp.ts";
@@ -38,9 +37,10 @@ export function versionOf(store: EmbeddedStore, index: number, key: Key): string
   const entry = database.peek(key);
   if (entry === 0) return versionOfMissing(stampOfAbsence(store, index, key));
   const stamp = stampOfRecord(store, entry);
-  const object = database.isObject(entry) ? database.object(entry) : undefined;
-  // Merging what other nodes did may change a hash whose newest write stays the same.
-  const digest = object instanceof StampedHashObject ? object.digest() : 0n;
+  // Merging another member's writes may change a collection without changing its newest stamp.
+  const digest = database.isMerged(entry)
+    ? BigInt.asUintN(64, store.kernel.keyVersion(index, key.pointer, key.length, 0))
+    : 0n;
   return `${stamp.ms}.${stamp.tail}.${digest}`;
 }
 

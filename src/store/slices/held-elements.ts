@@ -33,7 +33,7 @@ export class HeldElements {
   readonly #losses: number;
 
   private constructor(table: Table, root: number) {
-    const types = table.types!;
+    const types = table.types;
     this.#table = table;
     this.#root = table.memory.bytes.slice(root, root + types.collectionRootBytes());
     this.#losses = types.collectionLosses();
@@ -42,7 +42,7 @@ export class HeldElements {
 
   /** Holds what is open; undefined where that cannot be, of a few long elements. */
   static hold(table: Table): HeldElements | undefined {
-    const root = table.types!.collectionHold() >>> 0;
+    const root = table.types.collectionHold() >>> 0;
     return root === 0 ? undefined : new HeldElements(table, root);
   }
 
@@ -52,11 +52,11 @@ export class HeldElements {
    */
   open(): boolean {
     const { pointer, length } = this.#table.place(this.#root);
-    return this.#table.types!.collectionReopen(pointer, length, this.#losses) !== 0;
+    return this.#table.types.collectionReopen(pointer, length, this.#losses) !== 0;
   }
 
   release(): void {
-    this.#table.types!.collectionRelease(this.#losses);
+    this.#table.types.collectionRelease(this.#losses);
   }
 }
 
@@ -72,7 +72,7 @@ export function tellSome(
   what: number,
 ): number {
   return fill(table, found, (to, room) => {
-    return table.types!.collectionTell(rank, count, what, to, room);
+    return table.types.collectionTell(rank, count, what, to, room);
   });
 }
 
@@ -83,7 +83,7 @@ export function tellRanks(
   ranks: { readonly next: number | undefined; pass(): void },
   what: number,
 ): void {
-  const types = table.types!;
+  const types = table.types;
   fill(table, found, (to, room) => {
     let at = to;
     let told = 0;
@@ -116,7 +116,7 @@ function fill(
     try {
       const told = write(area, pages * PAGE_BYTES);
       if (told === 0) continue;
-      found.encoded(memory.bytes.slice(area, types!.toldEnd() >>> 0));
+      found.encoded(memory.bytes.slice(area, types.toldEnd() >>> 0));
       return told;
     } finally {
       kernel.freePages(area, pages);

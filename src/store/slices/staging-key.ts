@@ -36,7 +36,7 @@ export class StagingKey {
     if (size === count) {
       database.rename(key, to, store.staging);
       store.staging.setExpiry(taken.key, 0);
-    } else if (store.types!.collectionTakeOut(rank, count, to.pointer, to.length) === 0) {
+    } else if (store.types.collectionTakeOut(rank, count, to.pointer, to.length) === 0) {
       taken.release();
       throw store.outOfMemory();
     }

@@ -149,7 +149,7 @@ export class KeyWaits {
     // Who has found nothing may have noted that it asked, which is nothing for others, and would go
     // on for ever.
     if (hasFound) this.#gather();
-    else this.#store.types!.takeReady();
+    else this.#store.types.takeReady();
     return hasFound;
   }
 
@@ -167,7 +167,7 @@ export class KeyWaits {
       this.noteAll();
       return;
     }
-    for (let i = 0, at = count === 0 ? 0 : types!.readyKeys() >>> 2; i < count; i++, at += 2) {
+    for (let i = 0, at = count === 0 ? 0 : types.readyKeys() >>> 2; i < count; i++, at += 2) {
       const name = nameOf(memory.words[at]!, memory.words[at + 1]!);
       for (const place of this.#keys.get(name) ?? []) this.#ready.add(place);
     }
@@ -176,7 +176,7 @@ export class KeyWaits {
   #placeOf(database: number, key: Uint8Array): AwaitedKey {
     const { types } = this.#store;
     const { pointer, length } = this.#store.place(key);
-    const hash = types!.hashOfKey(pointer, length) >>> 0;
+    const hash = types.hashOfKey(pointer, length) >>> 0;
     const name = nameOf(database, hash);
     const places = this.#keys.get(name) ?? [];
     const found = places.find((place) => areEqualBytes(place.key, key));
@@ -184,7 +184,7 @@ export class KeyWaits {
     const place = { database, key, hash, waits: new Set<KeyWait>() };
     places.push(place);
     this.#keys.set(name, places);
-    types!.awaitHash(hash, 1);
+    types.awaitHash(hash, 1);
     return place;
   }
 
@@ -194,7 +194,7 @@ export class KeyWaits {
     if (others.length === 0) this.#keys.delete(name);
     else this.#keys.set(name, others);
     this.#ready.delete(place);
-    this.#store.types!.awaitHash(place.hash, -1);
+    this.#store.types.awaitHash(place.hash, -1);
   }
 }
 

@@ -25,7 +25,7 @@ export const databaseOf = (position: bigint): number => Number(position >> 64n);
 
 /** Returns the slice that starts at `first` and takes about as long as hashing `work` bytes. */
 export function planSlice(store: EmbeddedStore, first: bigint, since: bigint, work: number): Slice {
-  const kernel = store.types!;
+  const kernel = store.types;
   for (let from = first, left = work; ; left = kernel.contentWorkLeft()) {
     const reached = kernel.contentPlan(databaseOf(from), from, since, left, store.walkArea);
     const last = (from & ~LAST_IN_DATABASE) | (reached & LAST_IN_DATABASE);
@@ -41,7 +41,7 @@ export function digestOf(store: EmbeddedStore, { first, last, since }: Slice): b
   for (let database = databaseOf(first); database <= databaseOf(last); database++) {
     const from = database === databaseOf(first) ? first : 0n;
     const to = database === databaseOf(last) ? last : LAST_IN_DATABASE;
-    const part = store.types!.contentDigest(database, from, to, since, store.walkArea);
+    const part = store.types.contentDigest(database, from, to, since, store.walkArea);
     digest = BigInt.asUintN(64, digest * 31n + part);
   }
   return digest;

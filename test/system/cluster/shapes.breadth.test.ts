@@ -146,7 +146,9 @@ describe("two racks of two nodes", () => {
     );
     // These are all: whatever else names several keys is split.
     const rows = (await client.call("COMMAND")) as [string, number, string[], number, number][];
-    const lacking = new Set(commands.filter(({ ring }) => ring?.lacks).map(({ name }) => name));
+    const lacking = new Set(
+      commands.filter(({ ring }) => ring?.needsAllTypes).map(({ name }) => name),
+    );
     const several = rows.filter(
       ([name, , , first, last]) => first !== 0 && last !== first && !lacking.has(name),
     );

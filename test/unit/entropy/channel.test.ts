@@ -2,7 +2,7 @@
 // load into another store.
 import { describe, expect, it } from "vitest";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
-import { recordFrames } from "../../../src/store/replication/apply.ts";
+import { recordFrames } from "../../../src/store/replication/record-frames.ts";
 import { breadth } from "../../breadth.ts";
 import { readSnapshot } from "../../reference/entropy.ts";
 import { codec } from "../codec/codec-under-test.ts";

@@ -24,7 +24,8 @@ import type {
 import { RingCommands } from "../../../src/ring/ring-commands.ts";
 import type { Key } from "../../../src/store/database.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
-import { applyFrame, recordStamp } from "../../../src/store/replication/apply.ts";
+import { applyFrame } from "../../../src/store/replication/apply.ts";
+import { recordStamp } from "../../../src/store/replication/record-frames.ts";
 import { compareStamps, stampFrom } from "../../../src/store/replication/stamp.ts";
 import { codec } from "../codec/codec-under-test.ts";
 import { TestRuntime } from "../doors/resp/node-under-test.ts";

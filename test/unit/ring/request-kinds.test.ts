@@ -5,5 +5,5 @@ import { REQUEST_KIND } from "../../../src/ring/ring-api.ts";
 
 it("gives each kind of request a number of its own", () => {
   const numbers = Object.values(REQUEST_KIND);
-  expect(numbers.toSorted((one, other) => one - other)).toEqual(numbers.map((_, i) => i + 1));
+  expect(new Set(numbers).size).toBe(numbers.length);
 });

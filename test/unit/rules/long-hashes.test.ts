@@ -3,7 +3,6 @@
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { applyFrame } from "../../../src/store/replication/apply.ts";
-import { partFrame } from "../../../src/store/replication/parts.ts";
 import { OLDEST, stampFrom } from "../../../src/store/replication/stamp.ts";
 import { breadth } from "../../breadth.ts";
 import { RuleRing, TWO_RACKS_OF_TWO } from "./ring-under-rule.ts";

@@ -6,7 +6,7 @@ import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { decodeWrite } from "../../../src/link/frame.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import { redisValues } from "../../../src/store/rdb/redis-values.ts";
-import { recordStamp } from "../../../src/store/replication/apply.ts";
+import { recordStamp } from "../../../src/store/replication/record-frames.ts";
 import { type Argument, Harness } from "./harness.ts";
 import { Replica } from "./replica.ts";
 import { START_MS } from "./store-under-test.ts";
@@ -175,7 +175,12 @@ test("every command that writes is among those that are checked here", () => {
   const writing = commands
     // A script writes by other commands.
     .filter(({ name, flags, ring, group }) => {
-      return flags.includes("write") && !ring?.lacks && group !== "scripting" && !OTHERS.has(name);
+      return (
+        flags.includes("write") &&
+        !ring?.needsAllTypes &&
+        group !== "scripting" &&
+        !OTHERS.has(name)
+      );
     })
     .map(({ name }) => name);
   expect(Object.keys(WRITES).sort()).toEqual([...writing].sort());

@@ -3,7 +3,6 @@ import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import type { MaxMemoryPolicy } from "../../../src/store/kernel/kernel.ts";
-import type { HostObject } from "../../../src/store/objects/objects.ts";
 import { RandomSource } from "./random-source.ts";
 import { openKernel, openStore, START_MS } from "./store-under-test.ts";
 import { TableModel } from "./table-model.ts";

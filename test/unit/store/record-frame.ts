@@ -1,7 +1,7 @@
 /** Encodes the records of strings and small objects as frames. */
 
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
-import { recordFrames } from "../../../src/store/replication/apply.ts";
+import { recordFrames } from "../../../src/store/replication/record-frames.ts";
 
 /** Returns the WRITE frame with a key's full record or tombstone, or undefined if there is none. */
 export function recordFrame(

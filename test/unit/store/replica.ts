@@ -1,9 +1,9 @@
 /** Stores that replicate to each other by effects, for the replication tests. */
 
-import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
-import type { HashObject } from "../../../src/store/objects/hash.ts";
-import { type Applied, applyFrame, recordStamp } from "../../../src/store/replication/apply.ts";
-import { effectFrame, recordEffects } from "../../../src/store/replication/effect.ts";
+import { fromLatin1 } from "../../../src/base/latin1.ts";
+import { type Applied, applyFrame } from "../../../src/store/replication/apply.ts";
+import { effectFrame, effectOf } from "../../../src/store/replication/effect.ts";
+import { recordFrames, recordStamp } from "../../../src/store/replication/record-frames.ts";
 import { type Argument, Harness } from "./harness.ts";
 
 /** A replica that runs every command on the host and returns its effects as frames. */
@@ -13,7 +13,8 @@ export class Replica {
   /** `node` is the replica's index in stamps. */
   constructor(node: number) {
     this.harness = new Harness({ runBy: "host", tombstones: true });
-    this.harness.store.kernel.setNodeIndex(node);
+    this.store.kernel.setNodeIndex(node);
+    this.store.enableAllTypes();
   }
 
   get store() {
@@ -37,26 +38,42 @@ export class Replica {
   state(key: string, database = 0): string {
     const bytes = fromLatin1(key);
     const content = this.content(key, database);
-    const [known] = recordEffects(this.store, database, bytes);
-    if (known === undefined) return "nothing";
-    const { kind, stamp, node, expiry } = known;
+    const [frame] = recordFrames(this.store, database, bytes);
+    if (frame === undefined) return "nothing";
+    const { kind, stamp, node, expiry } = effectOf(frame);
     const digest = recordStamp(this.store, database, bytes)!.digest;
     return `${kind} ${stamp} ${node} ${expiry} ${digest} ${content}`;
   }
 
   /** Returns the client-visible contents of a key as text. */
-  content(key: string, index = 0): string {
-    const database = this.store.databases[index]!;
-    const entry = database.find(this.store.place(fromLatin1(key)));
-    if (entry === 0) return "missing";
-    if (!database.isObject(entry)) return `"${text(database.value(entry))}"`;
-    const hash = database.object(entry) as HashObject;
-    const fields = Array.from({ length: hash.size }, (_, place) => {
-      const value = hash.valueAt(place);
-      return `${hash.fieldAt(place)}=${typeof value === "string" ? value : text(value)}`;
-    });
-    return fields.sort().join(" ");
+  content(key: string, database = 0): string {
+    this.harness.run("select", database);
+    const content = contentOf(this.harness, key);
+    this.harness.run("select", 0);
+    return content;
   }
 }
 
-const text = (bytes: Uint8Array): string => latin1(bytes);
+/** Reads a key of any type with ordinary commands, and returns its contents as text. */
+export function contentOf(harness: Harness, key: string): string {
+  const items = (...command: Argument[]) => harness.run(...command) as string[];
+  switch (harness.raw("type", key).slice(1, -2)) {
+    case "none":
+      return "missing";
+    case "string":
+      return `"${harness.run("get", key)}"`;
+    case "hash":
+      return items("hgetall", key)
+        .flatMap((item, i, all) => (i % 2 === 0 ? `${item}=${all[i + 1]}` : []))
+        .sort()
+        .join(" ");
+    case "set":
+      return `set ${items("smembers", key).sort().join(" ")}`;
+    case "zset":
+      return `zset ${items("zrange", key, 0, -1, "withscores").join(" ")}`;
+    case "list":
+      return `list ${items("lrange", key, 0, -1).join(" ")}`;
+    default:
+      return `stream ${items("xrange", key, "-", "+").join(" ")}`;
+  }
+}

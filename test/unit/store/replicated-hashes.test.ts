@@ -5,8 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { encodeWrite, FRAME_FLAG } from "../../../src/link/frame.ts";
-import { recordFrames } from "../../../src/store/replication/apply.ts";
-import { HashCopy } from "../../../src/store/replication/hash-copy.ts";
+import { recordFrames } from "../../../src/store/replication/record-frames.ts";
 import { versionOf } from "../../../src/store/replication/versions.ts";
 import { type Argument, Harness } from "./harness.ts";
 import { recordFrame } from "./record-frame.ts";

@@ -5,7 +5,6 @@
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
-import { StampedHashObject } from "../../../src/store/objects/stamped-hash.ts";
 import { RandomSource } from "./random-source.ts";
 import { openKernel, openStore, START_MS } from "./store-under-test.ts";
 import { TableModel } from "./table-model.ts";

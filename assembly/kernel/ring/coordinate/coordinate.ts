@@ -8,18 +8,33 @@
 //   DC_QUORUM   the newest of a quorum                   acknowledged by a quorum
 //   DC_SAFE…    the same, and a quorum holds it then     the same
 
-import { DONE, hashOf } from "../../commands/command";
+import { argument, argumentLength, DONE, hashOf } from "../../commands/command";
 import { isBlindSet } from "../../commands/set";
-import { BLIND, DELETE, EFFECT, KEYLESS, MGET, MSET, READ, READ_MANY, ringKinds, SET } from "../../generated/commands";
+import {
+  BLIND,
+  DELETE,
+  EFFECT,
+  KEYLESS,
+  LAST_COORDINATED,
+  MGET,
+  MSET,
+  READ,
+  READ_MANY,
+  ringKinds,
+  SET,
+} from "../../generated/commands";
+import { hasAllTypes } from "../../ring-format";
 import { coordinateDnode } from "../dynomite/dnode-coordinate";
 import { COMMANDS_COORDINATED, incrementCounter } from "../counters";
-import { SELF_COORDINATING, SELF_WITH_DNODE, selfFlags } from "../limits";
+import { countAtOnce } from "../latency";
+import { SELF_COORDINATING, SELF_FENCED, SELF_WITH_DNODE, selfFlags } from "../limits";
 import { leaveToHost, readLevel, writeLevel } from "./client";
 import { hasCounter } from "./counters";
 import { runHere } from "./here";
 import { overtakesRead } from "../waiting/earlier-reads";
 import { LEVEL_ONE, LEVEL_QUORUM, LEVEL_SAFE } from "./levels";
 import { blind, effect, read } from "./one-key";
+import { routeMembers, setHasSelf } from "./route";
 import { readMany, writeMany } from "./several-keys";
 
 /**
@@ -29,6 +44,7 @@ export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply:
   const kind = <u32>load<u8>(ringKinds + command);
   if (kind == KEYLESS) return runHere(command, argv, argc, hash);
   if (hasCounter(command, argv, argc, kind >= READ_MANY)) return leaveToHost();
+  if (command > LAST_COORDINATED) return kind == READ ? readHere(command, argv, argc, hash) : leaveToHost();
   const reads = kind == READ || kind == READ_MANY;
   if (!reads && overtakesRead(command, argv, argc, kind >= READ_MANY)) return leaveToHost();
   const level = reads ? readLevel : writeLevel;
@@ -38,6 +54,15 @@ export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply:
   }
   const outcome = coordinateKeys(kind, command, argv, argc, hash, reply, level);
   if (outcome == DONE) incrementCounter(COMMANDS_COORDINATED, 1);
+  return outcome;
+}
+
+/** Runs a read that has no quorum path in the kernel, if the local replica may answer it alone. */
+function readHere(command: u32, argv: u32, argc: u32, hash: u32): i32 {
+  const isLocal = hasAllTypes && readLevel == LEVEL_ONE && (selfFlags & (SELF_COORDINATING | SELF_FENCED)) == SELF_COORDINATING;
+  if (!isLocal || !setHasSelf(routeMembers(argument(argv, 1), argumentLength(argv, 1)))) return leaveToHost();
+  const outcome = runHere(command, argv, argc, hash);
+  if (outcome == DONE) countAtOnce(LEVEL_ONE, false);
   return outcome;
 }
 

@@ -6,7 +6,7 @@ import { mintStamp, nodeIndex } from "../../clock";
 import { argument, argumentLength, database, DONE } from "../../commands/command";
 import { DELETE, GET, PSETEX, PTTL, ringKinds, SET, SETEX, TTL } from "../../generated/commands";
 import { expiryRead, readBlindExpiry } from "../../commands/set";
-import { floorNode, floorStamp } from "../../table/floors";
+import { floorNode, floorStamp } from "../../records/floors";
 import { outNext, replyInteger, replyNull, replyOk } from "../../reply";
 import { client, gate, leaveToHost, noteWritten, PEERS, place, refuse, refuseMore } from "./client";
 import { oneIsAsked } from "../waiting/deadlines";

@@ -1,10 +1,11 @@
 // What commands of one key and of several have in common where this node is a replica: they run
 // here, and it counts in their quorum.
 
-import { argument, argumentLength, database, DONE, isObject } from "../../commands/command";
+import { argument, argumentLength, database, DONE } from "../../commands/command";
 import { run } from "../../generated/commands";
+import { isMerged } from "../../records/record";
 import { outEnd, outNext, setOutput } from "../../reply";
-import { hostBytes } from "../../table/host-objects";
+import { hasStates } from "../../table/states";
 import { slotRecord, tableFind } from "../../table/table";
 import { mayHaveForgotten } from "../limits";
 import { SLOT_SELF } from "../waiting/slot";
@@ -24,9 +25,9 @@ export function runHere(command: u32, argv: u32, argc: u32, hash: u32): i32 {
 // @ts-ignore: decorator
 @inline
 export function hasObject(argv: u32, index: u32, hash: u32): bool {
-  if (hostBytes == 0) return false;
+  if (!hasStates) return false;
   const slot = tableFind(database, hash, argument(argv, index), argumentLength(argv, index));
-  return slot != 0 && isObject(slotRecord(slot));
+  return slot != 0 && isMerged(slotRecord(slot));
 }
 
 /** What has no room here may have it at another replica: the host looks for that one. */

@@ -1,10 +1,10 @@
 // Commands on one key that this node is a replica of.
 
 import { changes } from "../../clock";
-import { argument, argumentLength, database, DONE, findKey, isObject, LARGE } from "../../commands/command";
+import { argument, argumentLength, database, DONE, findKey, LARGE } from "../../commands/command";
 import { commandSet } from "../../commands/set";
 import { DECR, DECRBY, DELETE, GETDEL, GETSET, INCR, INCRBY, ringKinds, SET, SETNX } from "../../generated/commands";
-import { recordBodyLength } from "../../records/record";
+import { isMerged, recordBodyLength } from "../../records/record";
 import { outNext } from "../../reply";
 import { writtenRecord } from "../../table/written";
 import { countAtOnce } from "../latency";
@@ -163,7 +163,7 @@ function bytesAfter(command: u32, argv: u32, argc: u32, hash: u32): u64 {
   for (let i: u32 = 1; i < argc; i++) added += argumentLength(argv, i);
   const record = findKey(argv, 1, hash);
   if (record == 0) return added;
-  return isObject(record) ? u64.MAX_VALUE : added + recordBodyLength(record);
+  return isMerged(record) ? u64.MAX_VALUE : added + recordBodyLength(record);
 }
 
 /** Most characters of an integer, with some to spare. */

@@ -5,7 +5,7 @@ import { argument, argumentLength, database, DONE, findKey, hashOf } from "../..
 import { MSET } from "../../generated/commands";
 import { recordNode, recordStamp } from "../../records/record";
 import { outNext } from "../../reply";
-import { hostBytes } from "../../table/host-objects";
+import { hasStates } from "../../table/states";
 import { slotRecord, tableFind } from "../../table/table";
 import { countAtOnce } from "../latency";
 import { isFenced, NO_SLOT } from "../limits";
@@ -59,7 +59,7 @@ export function readMany(command: u32, argv: u32, argc: u32, reply: u32, level: 
     return runHere(command, argv, argc, 0);
   }
   if (manyBytes > MAX_COMMAND_BYTES) return leaveToHost();
-  if (hostBytes != 0) for (let i: u32 = 1; i < argc; i++) if (hasObject(argv, i, hashOf(argv, i))) return leaveToHost();
+  if (hasStates) for (let i: u32 = 1; i < argc; i++) if (hasObject(argv, i, hashOf(argv, i))) return leaveToHost();
   const up = readableLinks(set, <u32>manyBytes);
   if (up == NO_ROOM) return PEERS;
   if (up < need) return refuse(need + 1, replicas, 1);

@@ -22,9 +22,7 @@ import {
   CTX_INDEX,
   CTX_OUT_LENGTH,
   CTX_OUTPUT,
-  CTX_RELEASED,
 } from "../../context";
-import { hasReleased } from "../../table/host-objects";
 import { MIN_ROOM, outEnd, outNext, setOutput, setProtocol } from "../../reply";
 import { keyHash } from "../../records/key-hash";
 import { tableHint, tableHome } from "../../table/table";
@@ -71,7 +69,6 @@ export function dnodeRequests(context: u32, input: u32, length: u32): u32 {
     }
   }
   store<u32>(context, outNext - output, CTX_OUT_LENGTH);
-  store<u32>(context, hasReleased() ? 1 : 0, CTX_RELEASED);
   return count;
 }
 

@@ -2,7 +2,7 @@
 // frames. Room is asked for before anything is done, so that nothing has to be taken back.
 
 import { copyBytes } from "../../memory/bytes";
-import { floorNode, floorStamp } from "../../table/floors";
+import { floorNode, floorStamp } from "../../records/floors";
 import { FLAG_TOMBSTONE, recordBodyLength, recordFlags, recordKey, recordNode, recordStamp } from "../../records/record";
 import { slotRecord, tableFind, tableFindHinted } from "../../table/table";
 import { incrementCounter, FRAMES_OUT } from "../counters";

@@ -4,9 +4,9 @@
 // acknowledging never fails.
 
 import { copyBytes } from "../../memory/bytes";
-import { floorNode, floorStamp } from "../../table/floors";
+import { floorNode, floorStamp } from "../../records/floors";
 import { keyHash } from "../../records/key-hash";
-import { FLAG_OBJECT, FLAG_TOMBSTONE, recordBodyLength, recordFlags, recordKeyLength } from "../../records/record";
+import { FLAG_TOMBSTONE, isMerged, recordBodyLength, recordFlags, recordKeyLength } from "../../records/record";
 import { slotRecord, tableFind } from "../../table/table";
 import {
   ACKS_BYTES,
@@ -262,7 +262,7 @@ export function repairTo(link: u32, database: u32, key: u32, keyLength: u32, slo
   if (place == 0) return buryAt(link, database, key, keyLength, slot);
   const record = slotRecord(place);
   const flags = recordFlags(record);
-  if (flags & FLAG_OBJECT) return REPAIR_HOST;
+  if (isMerged(record)) return REPAIR_HOST;
   const bytes = writeBytes(keyLength, recordBodyLength(record));
   if (!outboxRoom(link, bytes)) return bytes > OUTBOX_ROOM ? REPAIR_HOST : REPAIR_NO_ROOM;
   linkExpect(link, slot);

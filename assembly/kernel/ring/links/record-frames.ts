@@ -5,6 +5,7 @@ import { copyCalled } from "../../memory/bytes";
 import {
   FLAG_OBJECT,
   FLAG_TOMBSTONE,
+  isMerged,
   recordBodyLength,
   recordExpiryAndNode,
   recordFlags,
@@ -47,7 +48,7 @@ export function putHeld(at: u32, bytes: u32, type: u32, flags: u32, record: u32)
  */
 export function frameBytes(record: u32, room: u32): u32 {
   const keyLength = recordKeyLength(record);
-  if (recordFlags(record) & FLAG_OBJECT) return writeBytes(keyLength, 0);
+  if (recordFlags(record) & FLAG_OBJECT || isMerged(record)) return writeBytes(keyLength, 0);
   const bytes = writeBytes(keyLength, recordBodyLength(record));
   return bytes > room ? writeBytes(keyLength, 0) : bytes;
 }
@@ -56,7 +57,7 @@ export function frameBytes(record: u32, room: u32): u32 {
 export function putWrite(at: u32, record: u32, bytes: u32, database: u32): void {
   const flags = recordFlags(record);
   const keyLength = recordKeyLength(record);
-  const object = (flags & FLAG_OBJECT) != 0;
+  const object = (flags & FLAG_OBJECT) != 0 || isMerged(record);
   const leftOut = object || bytes != writeBytes(keyLength, recordBodyLength(record));
   let frameFlags: u32 = flags & FLAG_TOMBSTONE ? FRAME_TOMBSTONE : 0;
   if (object) frameFlags = FRAME_OBJECT;

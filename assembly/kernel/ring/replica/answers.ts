@@ -162,7 +162,7 @@ export function slotNewer(handle: u32, link: u32, frame: u32): i32 {
       if (full >= 0) return full;
     }
     const merged = isObject ? APPLY_APPLIED : applyFrame(frame);
-    isHere = isObject ? !isUntold(frame) && isMerged(frame) : merged != APPLY_NO_MEMORY;
+    isHere = isObject ? !isUntold(frame) && wasMerged(frame) : merged != APPLY_NO_MEMORY;
     const slot = openSlotOf(handle);
     const isSafe = slot != 0 && slotHas(slot, SLOT_SAFE);
     if (isSafe && (isObject || !passes)) {
@@ -185,7 +185,7 @@ export function slotNewer(handle: u32, link: u32, frame: u32): i32 {
 }
 
 /** Whether the host had the room to merge the object in a frame: then what is here is as new. */
-function isMerged(frame: u32): bool {
+function wasMerged(frame: u32): bool {
   if (hasRoom(frameLength(frame))) return true;
   const key = frameKey(frame);
   const keyLength = frameKeyLength(frame);

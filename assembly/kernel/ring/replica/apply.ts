@@ -1,6 +1,8 @@
 // Applying records of other nodes by stamp: the newer of two wins, whichever comes first, so that
 // replicas that have seen the same records hold the same. Tombstones and floors count as records.
 
+import { MERGE_STALE, mergeFloor, mergeState, winnerNode, winnerStamp } from "../../merge/merge";
+import { isValidState } from "../../merge/state-format";
 import { arenaHasRoom } from "../../records/arena";
 import { noteChange, now } from "../../clock";
 import { RING } from "../../features";
@@ -8,11 +10,12 @@ import { recordStampWith } from "../../table/digests";
 import { copyBytes } from "../../memory/bytes";
 import { entryBury, entryOverwrite, entryPut, entryPutCalled } from "../../table/entries";
 import { newestGrave, noteDeath, refusedBy } from "../../table/graves";
-import { floorNode, floorStamp } from "../../table/floors";
+import { floorNode, floorStamp } from "../../records/floors";
 import {
   FLAG_OBJECT,
   FLAG_TAGGED,
   FLAG_TOMBSTONE,
+  isMerged,
   recordBodyLength,
   recordBytes,
   recordExpiry,
@@ -25,6 +28,7 @@ import {
 } from "../../records/record";
 import { hasRoom, makeRoom, makeRoomInPlace } from "../../table/room";
 import { MARK_TOMBSTONE, MARK_VOLATILE, slotMarks, slotRecord, tableFind, tableFindAt } from "../../table/table";
+import { bytesOf } from "../../types/copy";
 import { FRAME_OBJECT, FRAME_TAGGED, FRAME_TOMBSTONE, isNewer } from "../links/frames";
 
 /** The record is in the table now. */
@@ -37,10 +41,7 @@ export const APPLY_STALE: i32 = 2;
 export const APPLY_NO_MEMORY: i32 = 3;
 /** Its stamp is too far ahead of this node's clock. */
 export const APPLY_TOO_FAR_AHEAD: i32 = 4;
-/**
- * The host must apply it: an encoded object, or one that is older than an object of the host, which
- * may lose elements by it.
- */
+/** The host must handle it: a malformed state frame, or any state frame on a standalone node. */
 export const APPLY_OBJECT: i32 = 5;
 
 /**
@@ -87,7 +88,7 @@ export function entryApplyAt(
   expiryAndNode: u64,
   flags: u32,
 ): i32 {
-  if (flags & FRAME_OBJECT) return APPLY_OBJECT;
+  if (flags & FRAME_OBJECT) return RING ? applyState(database, hash, key, keyLength, value, valueLength, stamp, expiryAndNode) : APPLY_OBJECT;
   const node = <u32>expiryAndNode & 0xffff;
   let beforeStamp = floorStamp(database);
   let beforeNode = floorNode(database);
@@ -103,7 +104,8 @@ export function entryApplyAt(
     beforeNode = recordNode(record);
     if (!isNewer(stamp, node, beforeStamp, beforeNode)) {
       if (stamp == beforeStamp && node == beforeNode) return APPLY_EQUAL;
-      return RING && recordFlags(record) & FLAG_OBJECT ? APPLY_OBJECT : stale(beforeStamp, beforeNode);
+      if (isMerged(record)) mergeFloor(database, record, stamp, node);
+      return stale(beforeStamp, beforeNode);
     }
   } else if (RING && stamp <= newestGrave) {
     const grave = refusedBy(key, keyLength, stamp);
@@ -138,12 +140,19 @@ export function entryApplyAt(
 function growthOf(record: u32, bytes: u32, value: u32, valueLength: u32, frameFlags: u32): u32 {
   const flags = recordFlags(record);
   let taken = <u64>recordBytes(recordKeyLength(record), recordBodyLength(record));
-  if (flags & FLAG_OBJECT) taken += RING ? <u64>load<f64>(recordValue(record)) : 0;
+  if (flags & FLAG_OBJECT) taken += RING ? <u64>bytesOf(record) : 0;
   else if (!(flags & FLAG_TOMBSTONE) && ((flags & FLAG_TAGGED) != 0) == ((frameFlags & FRAME_TAGGED) != 0)) {
     const isSame = recordBodyLength(record) == valueLength && memory.compare(recordValue(record), value, valueLength) == 0;
     if (isSame) return 0;
   }
   return bytes > taken ? <u32>(bytes - taken) : 1;
+}
+
+/** Merges a state frame. The MERGE_ results have the same numbers as the APPLY_ results. */
+function applyState(database: u32, hash: u32, key: u32, keyLength: u32, value: u32, length: u32, stamp: u64, expiryAndNode: u64): i32 {
+  if (!isValidState(value, length, stamp, <u32>expiryAndNode & 0xffff, expiryAndNode >> 16)) return APPLY_OBJECT;
+  const merged = mergeState(database, hash, key, keyLength, value, length, stamp, expiryAndNode);
+  return merged == MERGE_STALE ? stale(winnerStamp, winnerNode) : merged;
 }
 
 /** Notes what is held. */
@@ -183,8 +192,7 @@ function bury(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32, sta
   if (!RING && slot == 0) return APPLY_EQUAL;
   const bytes = recordBytes(keyLength, 0);
   // Deletions go through at the memory limit; only the ceiling stops those that need a new record.
-  const needsRecord = RING && (slot == 0 || (recordFlags(slotRecord(slot)) & FLAG_OBJECT) != 0);
-  if (needsRecord && !arenaHasRoom(bytes)) {
+  if (slot == 0 && !arenaHasRoom(bytes)) {
     if (!makeRoom(bytes)) return APPLY_NO_MEMORY;
     slot = tableFind(database, hash, key, keyLength);
   }
@@ -204,5 +212,5 @@ function bury(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32, sta
 function isAlive(slot: u32): bool {
   const marks = slotMarks(slot);
   if (marks & MARK_TOMBSTONE) return false;
-  return !(marks & MARK_VOLATILE) || recordExpiry(slotRecord(slot)) > now;
+  return recordExpiry(slotRecord(slot)) - 1 >= now;
 }

@@ -4,6 +4,7 @@
 
 import {
   FLAG_OBJECT,
+  isMerged,
   recordFlags,
   recordHash,
   recordKey,
@@ -175,7 +176,7 @@ function chosen(count: u32, hash: u32, minStamp: u64, maxStamp: u64, link: u32):
   for (let i: u32 = 0; i < count; i++) {
     const record = load<u32>(noted + (i << 2));
     if (notedHash(i) < hash || recordStamp(record) < minStamp) continue;
-    if (!(recordFlags(record) & FLAG_OBJECT)) {
+    if (!(recordFlags(record) & FLAG_OBJECT) && !isMerged(record)) {
       if (recordStamp(record) > maxStamp) continue;
       if (writer != ANY_NODE && recordNode(record) != writer) continue;
     }

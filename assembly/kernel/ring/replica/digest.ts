@@ -3,12 +3,13 @@
 // Not for secrets.
 
 import { now } from "../../clock";
-import { RING } from "../../features";
+import { stateLiveVersion, stateOf } from "../../records/state";
 import { entryExpire, expiryHeld } from "../../table/entries";
 import { hashBytes, mix } from "../../records/hash-bytes";
 import {
   FLAG_OBJECT,
   FLAG_TOMBSTONE,
+  isMerged,
   recordBodyLength,
   recordExpiry,
   recordFlags,
@@ -44,7 +45,7 @@ export function digest(database: u32, covers: u32): u64 {
       if (((slot - first) & (TOUCHED_SLOTS * 8 - 1)) == 0) touchRecords(slot + 4, TOUCHED_SLOTS, 8);
       // A hash may have nothing but fields that have expired. Removing it moves another entry into
       // the slot.
-      while (!RING && !expiryHeld && slotRecord(slot) != 0 && entryExpire(database, slot));
+      while (!expiryHeld && slotRecord(slot) != 0 && entryExpire(database, slot));
       const record = slotRecord(slot);
       if (record != 0) sum += entryDigest(record, covers);
     }
@@ -59,7 +60,9 @@ function entryDigest(record: u32, covers: u32): u64 {
   if (flags & FLAG_TOMBSTONE || (expiry != 0 && expiry <= now)) return 0;
   let hash = hashBytes(recordKey(record), recordKeyLength(record), 0);
   if (!(flags & FLAG_OBJECT)) hash = hashBytes(recordValue(record), recordBodyLength(record), hash);
-  else if (!RING && covers & ELEMENTS) hash = collectionDigest(record, hash);
+  else if (covers & ELEMENTS) hash = collectionDigest(record, hash);
   hash = mix(hash ^ expiry);
+  // Replicas with the same elements may have seen different removals.
+  if (isMerged(record)) return mix(hash ^ stateLiveVersion(stateOf(record)));
   return covers & STAMPS ? mix(mix(hash ^ recordStamp(record)) ^ <u64>recordNode(record)) : hash;
 }

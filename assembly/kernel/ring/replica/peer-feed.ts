@@ -9,6 +9,7 @@
 import { arenaMaintain } from "../../table/compaction";
 import { batchHash, batchLookUp, batchNote, batchSlot } from "../../batch";
 import {
+  BATCH_COMMANDS,
   CTX_ARGC,
   CTX_BATCH,
   CTX_BATCH_COUNT,
@@ -21,12 +22,9 @@ import {
   CTX_LARGE_LENGTH,
   CTX_PARSE_STATUS,
   CTX_PARSED,
-  CTX_RELEASED,
   CTX_STATUS,
   CTX_WANTED,
-  BATCH_COMMANDS,
 } from "../../context";
-import { hasReleased } from "../../table/host-objects";
 import { keyHash } from "../../records/key-hash";
 import { tableHome } from "../../table/table";
 import { BROKEN_FRAMES, BYTES_IN, incrementCounter, FRAMES_IN, HOST_FRAMES } from "../counters";
@@ -132,7 +130,6 @@ function settleOwed(link: u32): bool {
 
 function finish(context: u32, status: i32): i32 {
   store<i32>(context, status, CTX_STATUS);
-  store<u32>(context, hasReleased() ? 1 : 0, CTX_RELEASED);
   if (status == PEER_BROKEN) incrementCounter(BROKEN_FRAMES, 1);
   return status;
 }

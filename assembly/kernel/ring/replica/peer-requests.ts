@@ -2,16 +2,17 @@
 // in order; an answer for which the outbox lacks room stops the run before anything was done.
 
 import { now, observeStamp } from "../../clock";
-import { floorNode, floorStamp } from "../../table/floors";
+import { floorNode, floorStamp } from "../../records/floors";
 import {
-  FLAG_OBJECT,
   FLAG_TOMBSTONE,
+  isMerged,
   recordBodyLength,
   recordExpiry,
   recordFlags,
   recordNode,
   recordStamp,
 } from "../../records/record";
+import { hasStates } from "../../table/states";
 import { slotRecord, tableFindAt } from "../../table/table";
 import { isTooFarAhead, forgotten, isFenced, mayHaveForgotten, NO_SLOT } from "../limits";
 import {
@@ -46,7 +47,6 @@ import {
   FAIL_NOT_A_REPLICA,
   FAIL_TOO_FAR_AHEAD,
   FRAME_NEWER,
-  FRAME_OBJECT,
   FRAME_OLDER,
   FRAME_SPREAD,
   FRAME_TOMBSTONE,
@@ -117,7 +117,7 @@ export function runWrite(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   if (!isTaken(frame)) return refuse(link, FAIL_NOT_A_REPLICA, REFUSED_FOREIGN);
   observeStamp(stamp);
   const flags = frameFlags(frame);
-  if (flags & FRAME_OBJECT) return link == NO_LINK ? RUN_HOST : RUN_HOST_ANSWERS;
+
   const keyLength = frameKeyLength(frame);
   const valueLength = frameValueLength(frame);
   const expiryAndNode = frameExpiryAndNode(frame);
@@ -155,6 +155,8 @@ export function runWrite(link: u32, frame: u32, hash: u32, hint: u32): i32 {
     flags,
   );
   if (link == NO_LINK) return endCopied(applied);
+  // A stale frame may still have changed a collection, so the other racks need it too.
+  if (applied == APPLY_STALE && flags & FRAME_SPREAD && hasStates) spread(link, frame, flags, deleting ? 0 : valueLength);
   if (applied > APPLY_EQUAL) return refuseRecord(link, frame, applied);
   noteNewest(link, stamp, <u32>expiryAndNode & 0xffff);
   if (flags & FRAME_SPREAD) spread(link, frame, flags, deleting ? 0 : valueLength);
@@ -311,7 +313,7 @@ export function runRead(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   const node = recordNode(record);
   const flags = recordFlags(record);
   // Objects of one stamp may still differ in older elements.
-  if (flags & FLAG_OBJECT) return RUN_HOST_ANSWERS;
+  if (isMerged(record)) return RUN_HOST_ANSWERS;
   if (stamp == asked && node == askedNode) {
     answerAck(link);
     return RUN_DONE;

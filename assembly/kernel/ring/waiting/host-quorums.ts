@@ -1,7 +1,7 @@
 // Quorums that the host asks for: it has changed a record, or needs to know whether others hold
 // something newer. Each opens a slot of the host, whose decision comes as an event.
 
-import { FLAG_OBJECT, recordBodyLength, recordFlags } from "../../records/record";
+import { isMerged, recordBodyLength } from "../../records/record";
 import { keyHash } from "../../records/key-hash";
 import { slotRecord, tableFind } from "../../table/table";
 import { MAX_RECORD_BYTES, NO_ROOM, readableLinks, sendRead, sendRecord, writableLinks } from "../links/fan-out";
@@ -27,7 +27,7 @@ export function replicate(database: u32, key: u32, length: u32, tag: u32, need: 
   const slot = tableFind(database, keyHash(key, length), key, length);
   if (slot == 0) return QUORUM_LEFT;
   const record = slotRecord(slot);
-  if (recordFlags(record) & FLAG_OBJECT) return QUORUM_LEFT;
+  if (isMerged(record)) return QUORUM_LEFT;
   const valueLength = recordBodyLength(record);
   if (length > MAX_RECORD_BYTES || valueLength > MAX_RECORD_BYTES - length) return QUORUM_LEFT;
   if (writableLinks(set, writeBytes(length, valueLength)) == NO_ROOM) return QUORUM_NO_ROOM;
@@ -47,7 +47,7 @@ export function readAround(database: u32, key: u32, length: u32, tag: u32, need:
   const hash = keyHash(key, length);
   const slot = tableFind(database, hash, key, length);
   // Objects of one stamp may differ in older elements: the host asks with their digest.
-  if (slot != 0 && recordFlags(slotRecord(slot)) & FLAG_OBJECT) return QUORUM_LEFT;
+  if (slot != 0 && isMerged(slotRecord(slot))) return QUORUM_LEFT;
   const set = routeMembers(key, length);
   if (readableLinks(set, writeBytes(length, 0)) == NO_ROOM) return QUORUM_NO_ROOM;
   const handle = slotOpen(tag, need, age, false);

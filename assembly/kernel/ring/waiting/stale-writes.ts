@@ -3,8 +3,8 @@
 
 import { mintStamp, nodeIndex } from "../../clock";
 import {
-  FLAG_OBJECT,
   FLAG_TOMBSTONE,
+  isMerged,
   recordBodyLength,
   recordFlags,
   recordNode,
@@ -311,7 +311,7 @@ function sendAgain(waiting: u32, root: u32, stale: u32): bool {
   // A later write of this node is newer than what the replica holds: it is what the others must
   // hold, and it comes after this one.
   if (record != 0) {
-    if (recordFlags(record) & FLAG_OBJECT) return false;
+    if (isMerged(record)) return false;
     againFlags = recordFlags(record) & FLAG_TOMBSTONE ? FRAME_TOMBSTONE : tagFlag(record);
     againValue = recordValue(record);
     againLength = recordBodyLength(record);

@@ -21,7 +21,7 @@ export const ringlet: Section = {
       ["arena_segments", store.counter("segments")],
       ["index_pages", store.counter("tablePages")],
       ["records_moved", statistics.counterSinceReset("moved")],
-      ["host_objects", store.objects.count],
+      ["host_objects", 0],
     ];
   },
 };

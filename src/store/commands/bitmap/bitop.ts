@@ -28,7 +28,7 @@ export const bitop: Command = {
     if (length === 0) {
       database.remove(call.key(2));
       reply.integer(0);
-    } else if (length * sources.length <= STEP_BYTES || store.types === undefined) {
+    } else if (length * sources.length <= STEP_BYTES || store.hasRingKernel) {
       // The sources stay readable where they are; the result may lie on top of one of them.
       const result = database.write(call.key(2), length, 0);
       combine(operation, store.memory.bytes, sources, result);

@@ -16,7 +16,7 @@ export const getbit: Command = {
   since: "2.2.0",
   complexity: "O(1)",
   summary: "Returns the bit at an offset in a string, or 0 if the offset is past the end.",
-  kernel: { file: "parts", alone: true },
+  kernel: { file: "parts", atExecutor: true },
   run(call) {
     const offset = readBitOffset(call, 2);
     const value = bytesOf(call.database, findString(call, 1));

@@ -18,7 +18,7 @@ export const setbit: Command = {
   since: "2.2.0",
   complexity: "O(1)",
   summary: "Sets the bit at an offset and returns its old value. Pads the string with zeros.",
-  kernel: { file: "parts", alone: true },
+  kernel: { file: "parts", atExecutor: true },
   run(call) {
     const { database } = call;
     const offset = readBitOffset(call, 2);

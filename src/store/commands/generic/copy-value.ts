@@ -24,19 +24,10 @@ export function copyValue(call: CopyCall, target: Database, replace: boolean): b
 
 function copyObject(call: CopyCall, target: Database): void {
   const { database, store } = call;
-  if (store.types !== undefined) {
-    const [from, to] = [call.key(1), call.key(2)];
-    const keys = [database.index, from.pointer, from.length, target.index, to.pointer, to.length];
-    const copied = store.types.collectionCopy(...(keys as Parameters<CollectionCopy>));
-    if (copied <= 0) throw store.outOfMemory();
-    return;
-  }
-  const { bytes } = database.object(database.peek(call.key(1)));
-  makeRoom(call, bytes);
-  const entry = database.peek(call.key(1));
-  // Making room may have evicted it.
-  if (entry === 0) throw call.store.outOfMemory();
-  target.setObject(call.key(2), database.object(entry).clone(), database.expiry(entry));
+  const [from, to] = [call.key(1), call.key(2)];
+  const keys = [database.index, from.pointer, from.length, target.index, to.pointer, to.length];
+  const copied = store.types.collectionCopy(...(keys as Parameters<CollectionCopy>));
+  if (copied <= 0) throw store.outOfMemory();
 }
 
 function copyString(call: CopyCall, target: Database): void {

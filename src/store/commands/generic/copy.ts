@@ -31,9 +31,7 @@ export const copy: Command = {
     if (target === database && isSameKey(call)) {
       throw new CommandError("ERR source and destination objects are the same");
     }
-    const isLong =
-      store.types !== undefined &&
-      new Elements(store, database.index, call.key(1)).size > FEW_COPIED;
+    const isLong = new Elements(store, database.index, call.key(1)).size > FEW_COPIED;
     if (isLong && (replace || target.peek(call.key(2)) === 0)) {
       // It counts as an access.
       database.find(call.key(1));

@@ -61,7 +61,7 @@ export class LongCopy implements LongWork {
         }
       } finally {
         held.release();
-        for (const top of trees) if (top !== 0) this.#store.types!.copyDrop(top);
+        for (const top of trees) if (top !== 0) this.#store.types.copyDrop(top);
       }
     }
     const keys = this.#place();
@@ -78,7 +78,7 @@ export class LongCopy implements LongWork {
     const store = this.#store;
     for (;;) {
       const { size } = new Elements(store, this.#database.index, this.#place()[0]);
-      if (size <= FEW_COPIED || store.types!.collectionForget() === 0) return;
+      if (size <= FEW_COPIED || store.types.collectionForget() === 0) return;
       yield;
     }
   }
@@ -91,7 +91,7 @@ export class LongCopy implements LongWork {
     stamp: Version,
   ): Generator<undefined, boolean, void> {
     const store = this.#store;
-    const types = store.types!;
+    const types = store.types;
     for (const tree of isSorted ? ([0, 1] as const) : ([0] as const)) {
       for (let rank = 0; rank < held.size; ) {
         if (!store.makeRoom(STEP_BYTES)) throw store.outOfMemory();
@@ -122,7 +122,7 @@ export class LongCopy implements LongWork {
     if (!this.#replace && this.#target.find(to) !== 0) return false;
     const [source, target] = [this.#database.index, this.#target.index];
     const { pointer, length } = from;
-    const placed = store.types!.copyEnd(
+    const placed = store.types.copyEnd(
       ...([source, pointer, length, target, to.pointer, to.length] as const),
       ...trees,
     );

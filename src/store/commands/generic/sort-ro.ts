@@ -1,7 +1,7 @@
 // SORT_RO key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { patternsOf } from "./sort-patterns.ts";
 import { sortElements } from "./sorting.ts";
 
@@ -17,7 +17,7 @@ export const sortRo: Command = {
   complexity: "O(N+M*log(M)), N being the number of elements and M of those that are returned",
   summary: "Returns the elements of a list, set or sorted set in sorted order.",
   dangerous: true,
-  ring: { lacks: true },
+  ring: { needsAllTypes: true },
   patterns: patternsOf,
-  run: standaloneOnly("lists, sets and sorted sets", (call) => sortElements(call, false)),
+  run: needsAllTypes("lists, sets and sorted sets", (call) => sortElements(call, false)),
 };

@@ -2,8 +2,8 @@
 // destination]
 
 import { type Command, ONE_KEY } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { withTarget } from "../server-only/find-keys.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { patternsOf } from "./sort-patterns.ts";
 import { sortElements } from "./sorting.ts";
 
@@ -26,7 +26,7 @@ export const sort: Command = {
   complexity: "O(N+M*log(M)), N being the number of elements and M of those that are returned",
   summary: "Sorts the elements of a list, set or sorted set, and returns or stores the result.",
   dangerous: true,
-  ring: { lacks: true },
+  ring: { needsAllTypes: true },
   patterns: patternsOf,
-  run: standaloneOnly("lists, sets and sorted sets", (call) => sortElements(call, true)),
+  run: needsAllTypes("lists, sets and sorted sets", (call) => sortElements(call, true)),
 };

@@ -20,7 +20,7 @@ export const swapdb: Command = {
   dangerous: true,
   run(call) {
     const { reply, store } = call;
-    if (store.types === undefined) {
+    if (store.hasRingKernel) {
       throw new CommandError(
         "ERR a ring cannot swap databases, since its members would do it at different times; nothing was changed. Use other keys, strict databases (--strict), or a node without a cluster",
       );

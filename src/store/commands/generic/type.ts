@@ -14,7 +14,7 @@ export const type: Command = {
   since: "1.0.0",
   complexity: "O(1)",
   summary: "Returns the type of a key's value, or none if the key does not exist.",
-  kernel: { file: "parts", alone: true },
+  kernel: { file: "parts", atExecutor: true },
   run(call) {
     const { database, reply } = call;
     const entry = database.peek(call.key(1));

@@ -1,7 +1,7 @@
 // GEOHASH key [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { geohashOf, placeOf } from "./grid.ts";
 import { scoresOfArguments } from "./member-places.ts";
 
@@ -16,8 +16,8 @@ export const geohash: Command = {
   since: "3.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Returns the positions of members of a geospatial index as geohash strings.",
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets", (call) => {
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets", (call) => {
     const { reply } = call;
     const scores = scoresOfArguments(call, 2);
     reply.array(scores.length);

@@ -1,8 +1,8 @@
 // GEORADIUSBYMEMBER key member radius unit [options]
 
 import { type Command, ONE_KEY } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { withTarget } from "../server-only/find-keys.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { searchPlaces } from "./search.ts";
 
 export const georadiusbymember: Command = {
@@ -28,8 +28,8 @@ export const georadiusbymember: Command = {
   complexity:
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Returns or stores the members of a geospatial index within a radius of a member.",
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets", (call) =>
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets", (call) =>
     searchPlaces(call, { source: 1, begins: "member", stores: "option" }),
   ),
 };

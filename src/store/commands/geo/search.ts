@@ -117,7 +117,7 @@ function* find(
   };
   for (const cell of cellsOver(area)) {
     source.open();
-    const [first, last] = scoresOf(cell).map((score) => store.types!.collectionBelow(score) >>> 0);
+    const [first, last] = scoresOf(cell).map((score) => store.types.collectionBelow(score) >>> 0);
     for (let rank = first!; rank < last!; rank += SOME) {
       const some = source.open().someMembers(rank, Math.min(SOME, last! - rank), isMeant);
       for (const [name, score] of some) {

@@ -5,13 +5,13 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, type Command, CommandError, notAnInteger, syntaxError } from "../command.ts";
 import { isAllowed, readExpiryOptions } from "../generic/expiry.ts";
 import { openElements } from "../hash-value.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { runWords } from "../kernel-words.ts";
 import { type ExpiryForm, invalidExpiry, MAX_EXPIRY_MS, readInteger } from "../parse.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 
 /** A command on such fields: a ring refuses it. */
 export const onlyWithFields = (run: Command["run"]): Command["run"] =>
-  standaloneOnly("hash fields that expire", run);
+  needsAllTypes("hash fields that expire", run);
 
 /** The argument FIELDS from `from` on; undefined: there is none. */
 export function findFields({ args }: Pick<Call, "args">, from: number): number | undefined {
@@ -59,7 +59,7 @@ export function expiriesOf(call: Call, fields: readonly number[]): number[] {
   const { args, database, store } = call;
   const { size } = openElements(store, database, call.key(1), KIND.hash);
   if (size === 0) return fields.map(() => -1);
-  return fields.map((index) => store.types!.fieldExpiry(args.pointer(index), args.size(index)));
+  return fields.map((index) => store.types.fieldExpiry(args.pointer(index), args.size(index)));
 }
 
 /** What a field takes in the order of those that expire, and around its value, beside its name. */
@@ -77,7 +77,7 @@ export function expireFields(
   if (!store.makeRoom(bytes)) throw store.outOfMemory();
   // Making room may have removed the key.
   if (openElements(store, database, call.key(1), KIND.hash).size === 0) throw store.outOfMemory();
-  const types = store.types!;
+  const types = store.types;
   for (const [i, index] of fields.entries()) {
     const at = typeof expiry === "number" ? expiry : expiry[i]!;
     const isDone = types.fieldExpire(args.pointer(index), args.size(index), at);

@@ -1,8 +1,7 @@
 // HDEL key field [field …]
 
 import { ALL_FIELDS, type Command, ONE_KEY } from "../command.ts";
-import { findHash } from "../hash-value.ts";
-import { kernelOr } from "../standalone-only.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const hdel: Command = {
   name: "hdel",
@@ -17,15 +16,6 @@ export const hdel: Command = {
   since: "2.0.0",
   complexity: "O(N), N being the number of fields that are removed",
   summary: "Deletes fields from a hash and returns the number deleted.",
-  kernel: { file: "hashes", alone: true },
-  run: kernelOr((call) => {
-    const { args, reply } = call;
-    const hash = findHash(call);
-    let removed = 0;
-    if (hash !== undefined) {
-      for (let i = 2; i < args.length; i++) if (hash.delete(args.text(i))) removed++;
-      if (removed !== 0) call.database.objectChanged(call.key(1));
-    }
-    reply.integer(removed);
-  }),
+  kernel: { file: "hashes", atExecutor: true },
+  run: runInKernel,
 };

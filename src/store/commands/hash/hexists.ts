@@ -1,8 +1,7 @@
 // HEXISTS key field
 
 import { type Command, ONE_FIELD, ONE_KEY } from "../command.ts";
-import { findHash } from "../hash-value.ts";
-import { kernelOr } from "../standalone-only.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const hexists: Command = {
   name: "hexists",
@@ -17,8 +16,6 @@ export const hexists: Command = {
   since: "2.0.0",
   complexity: "O(1)",
   summary: "Checks whether a hash contains a field.",
-  kernel: { file: "hashes", alone: true },
-  run: kernelOr((call) => {
-    call.reply.integer(findHash(call)?.has(call.args.text(2)) ? 1 : 0);
-  }),
+  kernel: { file: "hashes", atExecutor: true },
+  run: runInKernel,
 };

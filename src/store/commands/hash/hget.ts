@@ -1,8 +1,7 @@
 // HGET key field
 
 import { type Command, ONE_FIELD, ONE_KEY } from "../command.ts";
-import { findHash, replyValue } from "../hash-value.ts";
-import { kernelOr } from "../standalone-only.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const hget: Command = {
   name: "hget",
@@ -16,8 +15,6 @@ export const hget: Command = {
   since: "2.0.0",
   complexity: "O(1)",
   summary: "Returns the value of a hash field.",
-  kernel: { file: "hashes", alone: true },
-  run: kernelOr((call) => {
-    replyValue(call.reply, findHash(call)?.get(call.args.text(2)));
-  }),
+  kernel: { file: "hashes", atExecutor: true },
+  run: runInKernel,
 };

@@ -1,7 +1,7 @@
 // HGETALL key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { replyAll } from "./long-hash.ts";
+import { tellElements } from "../tell-elements.ts";
 
 export const hgetall: Command = {
   name: "hgetall",
@@ -14,6 +14,6 @@ export const hgetall: Command = {
   since: "2.0.0",
   complexity: "O(N), N being the number of fields of the hash",
   summary: "Returns all fields of a hash with their values.",
-  kernel: { file: "hashes", alone: true },
-  run: (call) => replyAll(call, "pairs"),
+  kernel: { file: "hashes", atExecutor: true },
+  run: tellElements,
 };

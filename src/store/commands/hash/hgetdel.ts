@@ -16,7 +16,7 @@ export const hgetdel: Command = {
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Deletes fields from a hash and returns their values.",
-  ring: { lacks: true },
+  ring: { needsAllTypes: true },
   run: onlyWithFields((call) => {
     const { args, database, reply, store } = call;
     const fields = readFields(call, 3);

@@ -28,7 +28,7 @@ export const hgetex: Command = {
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Returns the values of hash fields and optionally sets or removes their expiry.",
-  ring: { lacks: true },
+  ring: { needsAllTypes: true },
   run: onlyWithFields((call) => {
     const { args, database, reply, store } = call;
     const at = findFields(call, 1);

@@ -1,9 +1,8 @@
 // HINCRBYFLOAT key field increment: the arithmetic is that of long-double.ts.
 
-import { fromLatin1 } from "../../../base/latin1.ts";
-import type { HashValue } from "../../objects/hash.ts";
+import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { type Command, CommandError, ONE_FIELD, ONE_KEY } from "../command.ts";
-import { changeHash, findField, textOf } from "../hash-value.ts";
+import { findField } from "../hash-value.ts";
 import { runWords } from "../kernel-words.ts";
 import {
   addLongDoubles,
@@ -29,33 +28,23 @@ export const hincrbyfloat: Command = {
   complexity: "O(1)",
   summary: "Increments a hash field by a floating-point number. A missing field starts at 0.",
   run(call) {
-    const { args, reply, store } = call;
+    const { args, reply } = call;
     const increment = readFloat(args, 3);
     if (isInfinite(increment)) throw new CommandError("ERR value is NaN or Infinity");
-    if (store.types !== undefined) {
-      const sum = sumOf(findField(call) ?? "0", increment);
-      const [expiry] = expiriesOf(call, [2]);
-      const [key, field] = [args.bytes(1), args.bytes(2)];
-      runWords(call, [HSET, key, field, fromLatin1(sum)]);
-      if (expiry! > 0) expireFields(call, [2], expiry!);
-      reply.latin1(sum);
-      return;
-    }
-    const sum = changeHash(call, (hash) => {
-      const field = args.text(2);
-      const text = sumOf(hash.get(field) ?? "0", increment);
-      hash.set(field, text, store.hashLimits);
-      return text;
-    });
+    const sum = sumOf(findField(call) ?? ZERO, increment);
+    const [expiry] = expiriesOf(call, [2]);
+    runWords(call, [HSET, args.bytes(1), args.bytes(2), fromLatin1(sum)]);
+    if (expiry! > 0) expireFields(call, [2], expiry!);
     reply.latin1(sum);
   },
 };
 
 const HSET = fromLatin1("hset");
+const ZERO = fromLatin1("0");
 
-function sumOf(before: HashValue, increment: LongDouble): string {
+function sumOf(before: Uint8Array, increment: LongDouble): string {
   const isShort = before.length <= MAX_FLOAT_CHARACTERS;
-  const value = isShort ? parseLongDouble(textOf(before)) : undefined;
+  const value = isShort ? parseLongDouble(latin1(before)) : undefined;
   if (value === undefined) throw new CommandError("ERR hash value is not a float");
   const sum = addLongDoubles(value, increment);
   if (isInfinite(sum)) throw new CommandError("ERR increment would produce NaN or Infinity");

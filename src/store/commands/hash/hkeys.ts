@@ -1,7 +1,7 @@
 // HKEYS key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { replyAll } from "./long-hash.ts";
+import { tellElements } from "../tell-elements.ts";
 
 export const hkeys: Command = {
   name: "hkeys",
@@ -14,6 +14,6 @@ export const hkeys: Command = {
   since: "2.0.0",
   complexity: "O(N), N being the number of fields of the hash",
   summary: "Returns the field names of a hash.",
-  kernel: { file: "hashes", alone: true },
-  run: (call) => replyAll(call, "fields"),
+  kernel: { file: "hashes", atExecutor: true },
+  run: tellElements,
 };

@@ -1,8 +1,7 @@
 // HLEN key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { findHash } from "../hash-value.ts";
-import { kernelOr } from "../standalone-only.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const hlen: Command = {
   name: "hlen",
@@ -16,8 +15,6 @@ export const hlen: Command = {
   since: "2.0.0",
   complexity: "O(1)",
   summary: "Counts the fields in a hash.",
-  kernel: { file: "hashes", alone: true },
-  run: kernelOr((call) => {
-    call.reply.integer(findHash(call)?.size ?? 0);
-  }),
+  kernel: { file: "hashes", atExecutor: true },
+  run: runInKernel,
 };

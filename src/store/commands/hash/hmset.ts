@@ -1,8 +1,7 @@
 // HMSET key field value [field value …]
 
 import { type Command, FIELDS_WITH_VALUES, ONE_KEY } from "../command.ts";
-import { kernelOr } from "../standalone-only.ts";
-import { setFields } from "./hset.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const hmset: Command = {
   name: "hmset",
@@ -16,9 +15,6 @@ export const hmset: Command = {
   since: "2.0.0",
   complexity: "O(N), N being the number of fields that are set",
   summary: "Sets one or more hash fields.",
-  kernel: { file: "hashes", alone: true },
-  run: kernelOr((call) => {
-    setFields(call, "hmset");
-    call.reply.ok();
-  }),
+  kernel: { file: "hashes", atExecutor: true },
+  run: runInKernel,
 };

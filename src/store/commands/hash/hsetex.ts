@@ -27,7 +27,7 @@ export const hsetex: Command = {
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are set",
   summary: "Sets hash fields and, optionally, their expiry.",
-  ring: { lacks: true },
+  ring: { needsAllTypes: true },
   run: onlyWithFields((call) => {
     const { args, database, reply, store } = call;
     const at = findFields(call, 1);

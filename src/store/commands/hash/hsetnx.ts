@@ -1,8 +1,7 @@
 // HSETNX key field value
 
 import { type Command, ONE_FIELD, ONE_KEY } from "../command.ts";
-import { changeHash, fieldValue, findHash } from "../hash-value.ts";
-import { kernelOr } from "../standalone-only.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const hsetnx: Command = {
   name: "hsetnx",
@@ -17,12 +16,6 @@ export const hsetnx: Command = {
   since: "2.0.0",
   complexity: "O(1)",
   summary: "Sets a hash field, unless the field already exists.",
-  kernel: { file: "hashes", alone: true },
-  run: kernelOr((call) => {
-    const { args, reply, store } = call;
-    const field = args.text(2);
-    const isNew = findHash(call)?.has(field) !== true;
-    if (isNew) changeHash(call, (hash) => hash.set(field, fieldValue(args, 3), store.hashLimits));
-    reply.integer(isNew ? 1 : 0);
-  }),
+  kernel: { file: "hashes", atExecutor: true },
+  run: runInKernel,
 };

@@ -1,8 +1,7 @@
 // HSTRLEN key field
 
 import { type Command, ONE_FIELD, ONE_KEY } from "../command.ts";
-import { findHash } from "../hash-value.ts";
-import { kernelOr } from "../standalone-only.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const hstrlen: Command = {
   name: "hstrlen",
@@ -16,8 +15,6 @@ export const hstrlen: Command = {
   since: "3.2.0",
   complexity: "O(1)",
   summary: "Returns the length of a hash field's value in bytes.",
-  kernel: { file: "hashes", alone: true },
-  run: kernelOr((call) => {
-    call.reply.integer(findHash(call)?.get(call.args.text(2))?.length ?? 0);
-  }),
+  kernel: { file: "hashes", atExecutor: true },
+  run: runInKernel,
 };

@@ -1,7 +1,7 @@
 // HVALS key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { replyAll } from "./long-hash.ts";
+import { tellElements } from "../tell-elements.ts";
 
 export const hvals: Command = {
   name: "hvals",
@@ -14,6 +14,6 @@ export const hvals: Command = {
   since: "2.0.0",
   complexity: "O(N), N being the number of fields of the hash",
   summary: "Returns all values of a hash.",
-  kernel: { file: "hashes", alone: true },
-  run: (call) => replyAll(call, "values"),
+  kernel: { file: "hashes", atExecutor: true },
+  run: tellElements,
 };

@@ -1,7 +1,7 @@
 // BLMOVE source destination LEFT | RIGHT LEFT | RIGHT timeout
 
 import { type Command, syntaxError } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { readSeconds, runOrWait } from "../waiting.ts";
 import { lmove } from "./lmove.ts";
 
@@ -21,8 +21,8 @@ export const blmove: Command = {
   complexity: "O(1)",
   summary:
     "Moves the head or tail element of a list to another list. Blocks while the source is empty.",
-  ring: { lacks: true },
-  run: standaloneOnly("lists", (call) => {
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists", (call) => {
     if (![3, 4].every((index) => /^(?:left|right)$/.test(call.args.word(index)))) {
       throw syntaxError();
     }

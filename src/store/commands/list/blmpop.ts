@@ -1,8 +1,8 @@
 // BLMPOP timeout numkeys key [key …] LEFT | RIGHT [COUNT count]
 
 import { type Command, NO_KEYS } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { counted } from "../server-only/find-keys.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { popSeveralOrWait } from "../waiting.ts";
 import { lmpop } from "./lmpop.ts";
 
@@ -19,6 +19,6 @@ export const blmpop: Command = {
   since: "7.0.0",
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
   summary: "Pops elements from the first non-empty list. Blocks while all the lists are empty.",
-  ring: { lacks: true },
-  run: standaloneOnly("lists", popSeveralOrWait("list", lmpop)),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists", popSeveralOrWait("list", lmpop)),
 };

@@ -1,7 +1,7 @@
 // BLPOP key [key …] timeout
 
 import { ALL_BUT_LAST, type Command } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { popFirst } from "../waiting.ts";
 import { lpop } from "./lpop.ts";
 
@@ -17,6 +17,6 @@ export const blpop: Command = {
   since: "2.0.0",
   complexity: "O(N), N being the number of keys",
   summary: "Pops the head of the first non-empty list. Blocks while all the lists are empty.",
-  ring: { lacks: true },
-  run: standaloneOnly("lists", popFirst("list", lpop, 1)),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists", popFirst("list", lpop, 1)),
 };

@@ -1,7 +1,7 @@
 // BRPOPLPUSH source destination timeout
 
 import type { Command } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { readSeconds, runOrWait } from "../waiting.ts";
 import { rpoplpush } from "./rpoplpush.ts";
 
@@ -21,8 +21,8 @@ export const brpoplpush: Command = {
   complexity: "O(1)",
   summary:
     "Moves the tail element of a list to the head of another list. Blocks while the source is empty.",
-  ring: { lacks: true },
-  run: standaloneOnly("lists", (call) => {
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists", (call) => {
     const timeoutMs = readSeconds(call, 3);
     const waitRequest = { type: "list", keys: [1], timeoutMs, isOfOne: true } as const;
     runOrWait(call, rpoplpush, ["rpoplpush", 1, 2], waitRequest);

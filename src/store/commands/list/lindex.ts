@@ -1,7 +1,7 @@
 // LINDEX key index
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const lindex: Command = {
   name: "lindex",
@@ -14,7 +14,7 @@ export const lindex: Command = {
   since: "1.0.0",
   complexity: "O(log(N)), N being the length of the list",
   summary: "Returns the list element at an index. Negative indexes count from the tail.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists"),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists"),
 };

@@ -16,8 +16,8 @@ export const linsert: Command = {
   since: "2.2.0",
   complexity: "O(N), N being the length of the list",
   summary: "Inserts an element into a list, before or after a pivot element.",
-  kernel: { file: "list-search", alone: true },
-  ring: { lacks: true },
+  kernel: { file: "list-search", atExecutor: true },
+  ring: { needsAllTypes: true },
   run: searching(({ args }) => {
     const isBehind = args.word(2) === "after";
     const element = args.bytes(4);
@@ -41,7 +41,7 @@ export const linsert: Command = {
         // Making room may have removed it.
         if (kind !== KIND.list) throw store.outOfMemory();
         const { pointer, length } = store.place(element);
-        const types = store.types!;
+        const types = store.types;
         if (types.listInsert(rank + (isBehind ? 1 : 0), pointer, length) === 0) {
           throw store.outOfMemory();
         }

@@ -1,7 +1,7 @@
 // LLEN key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const llen: Command = {
   name: "llen",
@@ -15,7 +15,7 @@ export const llen: Command = {
   since: "1.0.0",
   complexity: "O(1)",
   summary: "Counts the elements in a list.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists"),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists"),
 };

@@ -1,7 +1,7 @@
 // LMOVE source destination LEFT | RIGHT LEFT | RIGHT
 
 import type { Command } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const lmove: Command = {
   name: "lmove",
@@ -17,7 +17,7 @@ export const lmove: Command = {
   since: "6.2.0",
   complexity: "O(1)",
   summary: "Moves the head or tail element of a list to another list and returns the element.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists"),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists"),
 };

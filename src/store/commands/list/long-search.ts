@@ -5,9 +5,9 @@ import { KIND, type TypesKernelExports } from "../../kernel/kernel-types.ts";
 import type { Computation } from "../../slices/computation.ts";
 import { StagingKey } from "../../slices/staging-key.ts";
 import type { Call, Command } from "../command.ts";
+import { needsAllTypes, runInKernel } from "../kernel-command.ts";
 import { runWords } from "../kernel-words.ts";
 import { type CommandKeys, type Look, lookThrough } from "../long-look.ts";
-import { runInKernel, standaloneOnly } from "../standalone-only.ts";
 import { type ElementParts, type Made, make } from "../store-result.ts";
 
 /** The kernel searches shorter lists (assembly/kernel/commands/list-search.ts). */
@@ -21,7 +21,7 @@ const STEP_FOUND = 1000;
  * when its arguments are known to be right.
  */
 export const searching = <Result>(search: (call: Call) => Look<Result>): Command["run"] =>
-  standaloneOnly("lists", (call) => {
+  needsAllTypes("lists", (call) => {
     const { args, database, store } = call;
     const { kind, size } = list(call);
     if (kind !== KIND.list || size <= MOST_SEARCHED) {
@@ -88,7 +88,7 @@ export const list = (keys: CommandKeys): Elements =>
 function openAgain(keys: CommandKeys, size: number): TypesKernelExports {
   const { kind, size: now } = list(keys);
   if (kind !== KIND.list || now !== size) throw new Error("the list has changed");
-  return keys.store.types!;
+  return keys.store.types;
 }
 
 /** A list without the elements of some ranks, in ascending order. */

@@ -16,7 +16,7 @@ export const lpop: Command = {
   since: "1.0.0",
   complexity: "O(1) for each element",
   summary: "Removes and returns elements from the head of a list.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
   run: popping(KIND.list),
 };

@@ -14,8 +14,8 @@ export const lpos: Command = {
   since: "6.0.6",
   complexity: "O(N), N being the length of the list",
   summary: "Searches a list for an element and returns the index of one or more matches.",
-  kernel: { file: "list-search", alone: true },
-  ring: { lacks: true },
+  kernel: { file: "list-search", atExecutor: true },
+  ring: { needsAllTypes: true },
   run: searching((call) => {
     const { rank, count, maxlen } = readOptions(call);
     const search = {

@@ -1,7 +1,7 @@
 // LPUSH key element [element …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const lpush: Command = {
   name: "lpush",
@@ -15,7 +15,7 @@ export const lpush: Command = {
   since: "1.0.0",
   complexity: "O(1) for each element",
   summary: "Prepends elements to a list, one at a time, and returns the new length.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists"),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists"),
 };

@@ -1,7 +1,7 @@
 // LRANGE key start stop
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const lrange: Command = {
@@ -16,7 +16,7 @@ export const lrange: Command = {
   complexity:
     "O(log(N) + M), N being the length of the list, M the number of elements that are returned",
   summary: "Returns an inclusive range of list elements. Negative indexes count from the tail.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists", tellElements),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists", tellElements),
 };

@@ -18,8 +18,8 @@ export const lrem: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the length of the list",
   summary: "Removes occurrences of an element from a list and returns the number removed.",
-  kernel: { file: "list-search", alone: true },
-  ring: { lacks: true },
+  kernel: { file: "list-search", atExecutor: true },
+  ring: { needsAllTypes: true },
   run: searching(({ args }) => {
     const count = Number(args.text(2));
     const search = {
@@ -75,7 +75,7 @@ function remove(keys: CommandKeys, { ranks, rest }: Removal): void {
   } else if (ranks.length === list(keys).size) {
     database.remove(keys.key(1));
   } else {
-    for (let i = ranks.length - 1; i >= 0; i--) store.types!.listRemove(ranks[i]!);
-    store.types!.collectionSettle();
+    for (let i = ranks.length - 1; i >= 0; i--) store.types.listRemove(ranks[i]!);
+    store.types.collectionSettle();
   }
 }

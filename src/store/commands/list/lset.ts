@@ -1,7 +1,7 @@
 // LSET key index element
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const lset: Command = {
   name: "lset",
@@ -14,7 +14,7 @@ export const lset: Command = {
   since: "1.0.0",
   complexity: "O(log(N)), N being the length of the list",
   summary: "Replaces the list element at an index.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists"),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists"),
 };

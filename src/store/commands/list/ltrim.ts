@@ -1,7 +1,7 @@
 // LTRIM key start stop
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const ltrim: Command = {
   name: "ltrim",
@@ -15,7 +15,7 @@ export const ltrim: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the number of elements that are removed",
   summary: "Trims a list to a range of indexes.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists"),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists"),
 };

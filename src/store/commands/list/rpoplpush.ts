@@ -1,7 +1,7 @@
 // RPOPLPUSH source destination
 
 import type { Command } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const rpoplpush: Command = {
   name: "rpoplpush",
@@ -18,7 +18,7 @@ export const rpoplpush: Command = {
   since: "1.2.0",
   complexity: "O(1)",
   summary: "Moves the tail element of a list to the head of another list and returns the element.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists"),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists"),
 };

@@ -1,7 +1,7 @@
 // RPUSH key element [element …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const rpush: Command = {
   name: "rpush",
@@ -15,7 +15,7 @@ export const rpush: Command = {
   since: "1.0.0",
   complexity: "O(1) for each element",
   summary: "Appends elements to a list and returns the new length.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists"),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists"),
 };

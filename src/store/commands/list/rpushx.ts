@@ -1,7 +1,7 @@
 // RPUSHX key element [element …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const rpushx: Command = {
   name: "rpushx",
@@ -15,7 +15,7 @@ export const rpushx: Command = {
   since: "2.2.0",
   complexity: "O(1) for each element",
   summary: "Appends elements to a list, but only if the list already exists.",
-  kernel: { file: "lists", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("lists"),
+  kernel: { file: "lists", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("lists"),
 };

@@ -7,8 +7,8 @@ import { BufferedReplies, limitOf } from "../../slices/buffered-replies.ts";
 import type { Computation } from "../../slices/computation.ts";
 import { NameMap } from "../../slices/name-map.ts";
 import type { Call, Command } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { combine, type Source } from "../sources.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { type ElementParts, make, writing } from "../store-result.ts";
 
 /** Members that one step looks at. */
@@ -22,7 +22,7 @@ export type SetOperation = (sources: readonly Source[], store: EmbeddedStore) =>
  * Replies what an operation makes of the sets at all arguments; it must come to each member once.
  */
 export const replyingOf = (operation: SetOperation): Command["run"] =>
-  standaloneOnly("sets", (call) => {
+  needsAllTypes("sets", (call) => {
     const limit = limitOf(call.reply);
     combine(call, argumentsFrom(call, 1), [KIND.set], () => ({
       *compute(sources): Computation<BufferedReplies> {
@@ -40,7 +40,7 @@ export const replyingOf = (operation: SetOperation): Command["run"] =>
 
 /** Writes it to the first argument, from the sets at the others. */
 export const storingOf = (operation: SetOperation): Command["run"] =>
-  standaloneOnly("sets", (call) => {
+  needsAllTypes("sets", (call) => {
     combine(call, argumentsFrom(call, 2), [KIND.set], () => ({
       compute: (sources) => make(call.store, "sadd", elementsOf(operation(sources, call.store))),
       ...writing(call, 1),

@@ -1,7 +1,7 @@
 // SADD key member [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const sadd: Command = {
   name: "sadd",
@@ -15,7 +15,7 @@ export const sadd: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the number of members that are added",
   summary: "Adds members to a set and returns the number added.",
-  kernel: { file: "sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sets"),
+  kernel: { file: "sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sets"),
 };

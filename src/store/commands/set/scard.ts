@@ -1,7 +1,7 @@
 // SCARD key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const scard: Command = {
   name: "scard",
@@ -15,7 +15,7 @@ export const scard: Command = {
   since: "1.0.0",
   complexity: "O(1)",
   summary: "Counts the members of a set.",
-  kernel: { file: "sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sets"),
+  kernel: { file: "sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sets"),
 };

@@ -3,9 +3,9 @@
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { Computation } from "../../slices/computation.ts";
 import { type Call, type Command, CommandError, syntaxError } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { NUMBERED_KEYS, readCount, readKeys } from "../numbered-keys.ts";
 import { combine } from "../sources.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { intersection } from "./operations.ts";
 
 export const sintercard: Command = {
@@ -18,8 +18,8 @@ export const sintercard: Command = {
   since: "7.0.0",
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
   summary: "Counts the members in the intersection of sets, up to an optional limit.",
-  ring: { lacks: true },
-  run: standaloneOnly("sets", (call) => {
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sets", (call) => {
     const keys = readKeys(call, tooMany);
     const limit = readLimit(call, 2 + keys.length) || Number.POSITIVE_INFINITY;
     combine(call, keys, [KIND.set], () => ({

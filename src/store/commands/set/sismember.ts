@@ -1,7 +1,7 @@
 // SISMEMBER key member
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const sismember: Command = {
   name: "sismember",
@@ -15,7 +15,7 @@ export const sismember: Command = {
   since: "1.0.0",
   complexity: "O(1)",
   summary: "Checks whether a set contains a member.",
-  kernel: { file: "sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sets"),
+  kernel: { file: "sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sets"),
 };

@@ -1,7 +1,7 @@
 // SMEMBERS key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const smembers: Command = {
@@ -15,7 +15,7 @@ export const smembers: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the number of members of the set",
   summary: "Returns all members of a set.",
-  kernel: { file: "sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sets", tellElements),
+  kernel: { file: "sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sets", tellElements),
 };

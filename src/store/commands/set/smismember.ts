@@ -1,7 +1,7 @@
 // SMISMEMBER key member [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const smismember: Command = {
   name: "smismember",
@@ -13,7 +13,7 @@ export const smismember: Command = {
   since: "6.2.0",
   complexity: "O(N), N being the number of members asked for",
   summary: "Checks whether a set contains each of the given members.",
-  kernel: { file: "sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sets"),
+  kernel: { file: "sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sets"),
 };

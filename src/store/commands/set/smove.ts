@@ -4,8 +4,8 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, type Command, wrongType } from "../command.ts";
 import { isSameKey } from "../generic/rename.ts";
 import { openElements } from "../hash-value.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { runWords } from "../kernel-words.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 
 export const smove: Command = {
   name: "smove",
@@ -22,8 +22,8 @@ export const smove: Command = {
   since: "1.0.0",
   complexity: "O(1)",
   summary: "Moves a member between two sets. Returns 0 if the source does not contain the member.",
-  ring: { lacks: true },
-  run: standaloneOnly("sets", (call) => call.reply.integer(move(call) ? 1 : 0)),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sets", (call) => call.reply.integer(move(call) ? 1 : 0)),
 };
 
 function move(call: Call): boolean {

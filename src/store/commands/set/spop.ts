@@ -16,7 +16,7 @@ export const spop: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the number of members that are removed",
   summary: "Removes and returns random members of a set.",
-  kernel: { file: "sets", alone: true },
-  ring: { lacks: true },
+  kernel: { file: "sets", atExecutor: true },
+  ring: { needsAllTypes: true },
   run: popping(KIND.set),
 };

@@ -2,8 +2,8 @@
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { replyRandom } from "../random-elements.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 
 export const srandmember: Command = {
   name: "srandmember",
@@ -16,6 +16,6 @@ export const srandmember: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the number of members that are answered",
   summary: "Returns random members of a set.",
-  ring: { lacks: true },
-  run: standaloneOnly("sets", (call) => replyRandom(call, KIND.set)),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sets", (call) => replyRandom(call, KIND.set)),
 };

@@ -8,9 +8,9 @@ import { type Computation, sorted } from "../../slices/computation.ts";
 import { NameMap } from "../../slices/name-map.ts";
 import type { LongReply, Steps } from "../../slices/steps.ts";
 import type { Command } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { replyScore } from "../score-text.ts";
 import { combine, type Source } from "../sources.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { type ElementParts, type Made, make, writing } from "../store-result.ts";
 import {
   type Aggregate,
@@ -39,7 +39,7 @@ interface Form {
 
 /** Replies what an operation makes of the keys behind their number. */
 export const replyingOf = (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
-  standaloneOnly("sorted sets", (call) => {
+  needsAllTypes("sorted sets", (call) => {
     const keys = readKeys(call, 1);
     combine(call, keys, KINDS, () => {
       const options = readOptions(call, keys, { ...form, hasScores: true });
@@ -59,7 +59,7 @@ export const replyingOf = (operation: SortedSetOperation, form: Form = {}): Comm
 
 /** Writes it to the first argument. */
 export const storingOf = (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
-  standaloneOnly("sorted sets", (call) => {
+  needsAllTypes("sorted sets", (call) => {
     const { store } = call;
     const keys = readKeys(call, 2);
     combine(call, keys, KINDS, () => {

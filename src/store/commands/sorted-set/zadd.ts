@@ -1,7 +1,7 @@
 // ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zadd: Command = {
   name: "zadd",
@@ -14,7 +14,7 @@ export const zadd: Command = {
   since: "1.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Adds members with scores to a sorted set, or updates the scores of existing members.",
-  kernel: { file: "sorted-sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

@@ -1,7 +1,7 @@
 // ZCARD key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zcard: Command = {
   name: "zcard",
@@ -15,7 +15,7 @@ export const zcard: Command = {
   since: "1.2.0",
   complexity: "O(1)",
   summary: "Counts the members of a sorted set.",
-  kernel: { file: "sorted-sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

@@ -1,7 +1,7 @@
 // ZCOUNT key min max
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zcount: Command = {
   name: "zcount",
@@ -14,7 +14,7 @@ export const zcount: Command = {
   since: "2.0.0",
   complexity: "O(log(N)), N being the number of members",
   summary: "Counts the members of a sorted set in a score range.",
-  kernel: { file: "sorted-ranges", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-ranges", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

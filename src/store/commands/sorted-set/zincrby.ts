@@ -1,7 +1,7 @@
 // ZINCRBY key increment member
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zincrby: Command = {
   name: "zincrby",
@@ -15,7 +15,7 @@ export const zincrby: Command = {
   since: "1.2.0",
   complexity: "O(log(N)), N being the number of members",
   summary: "Increments a sorted set member's score by a number.",
-  kernel: { file: "sorted-sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

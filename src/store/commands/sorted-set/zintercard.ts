@@ -2,9 +2,9 @@
 
 import type { Computation } from "../../slices/computation.ts";
 import type { Command } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
 import { combine } from "../sources.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { readKeys, readOptions } from "./operation-options.ts";
 import { intersection, KINDS, weighted } from "./operations.ts";
 
@@ -18,8 +18,8 @@ export const zintercard: Command = {
   since: "7.0.0",
   complexity: "O(N*K), N being the members of the smallest of K sources",
   summary: "Counts the members in the intersection of sorted sets, up to an optional limit.",
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets", (call) => {
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets", (call) => {
     const keys = readKeys(call, 1);
     combine(call, keys, KINDS, () => {
       const options = readOptions(call, keys, { counts: true });

@@ -1,7 +1,7 @@
 // ZLEXCOUNT key min max
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zlexcount: Command = {
   name: "zlexcount",
@@ -15,7 +15,7 @@ export const zlexcount: Command = {
   complexity: "O(log(N)), N being the number of members",
   summary:
     "Counts the members of a sorted set in a lexicographical range. All scores must be equal.",
-  kernel: { file: "sorted-ranges", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-ranges", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

@@ -1,7 +1,7 @@
 // ZMSCORE key member [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zmscore: Command = {
   name: "zmscore",
@@ -13,7 +13,7 @@ export const zmscore: Command = {
   since: "6.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Returns the scores of the given members of a sorted set.",
-  kernel: { file: "sorted-sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

@@ -15,7 +15,7 @@ export const zpopmax: Command = {
   since: "5.0.0",
   complexity: "O(log(N)) for each member that is removed, N being the number of members",
   summary: "Removes and returns the highest-scoring members of a sorted set.",
-  kernel: { file: "sorted-ranges", alone: true },
-  ring: { lacks: true },
+  kernel: { file: "sorted-ranges", atExecutor: true },
+  ring: { needsAllTypes: true },
   run: popping(KIND.zset, true),
 };

@@ -2,8 +2,8 @@
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Command, ONE_KEY } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { replyRandom } from "../random-elements.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 
 export const zrandmember: Command = {
   name: "zrandmember",
@@ -15,6 +15,6 @@ export const zrandmember: Command = {
   since: "6.2.0",
   complexity: "O(N), N being the number of members that are answered",
   summary: "Returns random members of a sorted set.",
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets", (call) => replyRandom(call, KIND.zset)),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets", (call) => replyRandom(call, KIND.zset)),
 };

@@ -1,7 +1,7 @@
 // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrange: Command = {
@@ -15,7 +15,7 @@ export const zrange: Command = {
   since: "1.2.0",
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
   summary: "Returns a range of a sorted set by rank, by score or in lexicographical order.",
-  kernel: { file: "sorted-ranges", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets", tellElements),
+  kernel: { file: "sorted-ranges", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets", tellElements),
 };

@@ -6,9 +6,9 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import { resultOf } from "../../slices/computation.ts";
 import { TELL } from "../../slices/held-elements.ts";
 import type { Call, Command } from "../command.ts";
+import { needsAllTypes, runInKernel } from "../kernel-command.ts";
 import { throwError, withWords } from "../kernel-words.ts";
 import { combine, type Source } from "../sources.ts";
-import { runInKernel, standaloneOnly } from "../standalone-only.ts";
 import { writing } from "../store-result.ts";
 import { makeSorted } from "./operations.ts";
 
@@ -26,8 +26,8 @@ export const zrangestore: Command = {
   since: "6.2.0",
   complexity: "O(log(N) + M), N being the number of members, M of those that are stored",
   summary: "Stores a rank, score or lexicographical range of a sorted set and returns its size.",
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets", (call) => {
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets", (call) => {
     const { database, store } = call;
     const words = wordsOf(call);
     const range = findRange(call, words);
@@ -82,7 +82,7 @@ function findRange({ store, database }: Pick<Call, "store" | "database">, words:
     runInKernel({ store, database, args: range, reply }, () => true),
   );
   throwError(reply.view());
-  const [rank, count, what] = [0, 1, 2].map((index) => store.types!.tellingOf(index) >>> 0);
+  const [rank, count, what] = [0, 1, 2].map((index) => store.types.tellingOf(index) >>> 0);
   const isBackwards = (what! & TELL.backwards) !== 0;
   return { rank: isBackwards ? rank! - count! + 1 : rank!, count: count! };
 }

@@ -1,7 +1,7 @@
 // ZREM key member [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zrem: Command = {
   name: "zrem",
@@ -15,7 +15,7 @@ export const zrem: Command = {
   since: "1.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Removes members from a sorted set and returns the number removed.",
-  kernel: { file: "sorted-sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

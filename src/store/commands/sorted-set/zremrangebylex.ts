@@ -1,7 +1,7 @@
 // ZREMRANGEBYLEX key min max
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zremrangebylex: Command = {
   name: "zremrangebylex",
@@ -16,7 +16,7 @@ export const zremrangebylex: Command = {
   complexity: "O(log(N)) for each member that is removed, N being the number of members",
   summary:
     "Removes the members of a sorted set in a lexicographical range. All scores must be equal.",
-  kernel: { file: "sorted-ranges", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-ranges", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

@@ -1,7 +1,7 @@
 // ZREMRANGEBYSCORE key min max
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zremrangebyscore: Command = {
   name: "zremrangebyscore",
@@ -15,7 +15,7 @@ export const zremrangebyscore: Command = {
   since: "1.2.0",
   complexity: "O(log(N)) for each member that is removed, N being the number of members",
   summary: "Removes the members of a sorted set in a score range and returns the number removed.",
-  kernel: { file: "sorted-ranges", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-ranges", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

@@ -1,7 +1,7 @@
 // ZREVRANGE key start stop [WITHSCORES]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrevrange: Command = {
@@ -15,7 +15,7 @@ export const zrevrange: Command = {
   since: "1.2.0",
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
   summary: "Returns the members of a sorted set in a rank range, highest score first.",
-  kernel: { file: "sorted-ranges", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets", tellElements),
+  kernel: { file: "sorted-ranges", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets", tellElements),
 };

@@ -1,7 +1,7 @@
 // ZREVRANK key member [WITHSCORE]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zrevrank: Command = {
   name: "zrevrank",
@@ -14,7 +14,7 @@ export const zrevrank: Command = {
   since: "2.0.0",
   complexity: "O(log(N)), N being the number of members",
   summary: "Returns a member's zero-based rank in a sorted set, counting from the highest score.",
-  kernel: { file: "sorted-sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

@@ -1,7 +1,7 @@
 // ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { scanMembers } from "./member-scan.ts";
 
 export const zscan: Command = {
@@ -17,6 +17,6 @@ export const zscan: Command = {
   complexity: "O(N) for each call, N being the number of members; a walk has 64 calls at most",
   summary:
     "Iterates over a sorted set with a cursor. Returns every member that exists for the whole iteration, with its score.",
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets", scanMembers),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets", scanMembers),
 };

@@ -1,7 +1,7 @@
 // ZSCORE key member
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const zscore: Command = {
   name: "zscore",
@@ -14,7 +14,7 @@ export const zscore: Command = {
   since: "1.2.0",
   complexity: "O(log(N)), N being the number of members",
   summary: "Returns the score of a member of a sorted set.",
-  kernel: { file: "sorted-sets", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("sorted sets"),
+  kernel: { file: "sorted-sets", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("sorted sets"),
 };

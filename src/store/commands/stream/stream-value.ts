@@ -68,7 +68,7 @@ export class StreamValue {
     const { store, database } = call;
     const stream = new StreamValue(store, database.index, call.key(index));
     stream.open();
-    if (store.types!.streamMake(0) === 0) throw store.outOfMemory();
+    if (store.types.streamMake(0) === 0) throw store.outOfMemory();
     return stream;
   }
 
@@ -79,7 +79,7 @@ export class StreamValue {
   /** Whether it is there still. */
   open(): boolean {
     const { pointer, length } = this.#key;
-    return this.#store.types!.collectionOpen(this.#database, pointer, length) === KIND.stream;
+    return this.#store.types.collectionOpen(this.#database, pointer, length) === KIND.stream;
   }
 
   /**
@@ -93,7 +93,7 @@ export class StreamValue {
 
   /** All elements, those that are no entries among them. */
   get size(): number {
-    return this.#store.types!.collectionSize() >>> 0;
+    return this.#store.types.collectionSize() >>> 0;
   }
 
   /** Entries. */
@@ -104,7 +104,7 @@ export class StreamValue {
   /** Elements in front of a name. */
   rank(name: string): number {
     const { pointer, length } = this.#store.place(fromLatin1(name));
-    return this.#store.types!.streamRank(pointer, length) >>> 0;
+    return this.#store.types.streamRank(pointer, length) >>> 0;
   }
 
   names(rank: number, count: number): string[] {
@@ -133,7 +133,7 @@ export class StreamValue {
     const at = this.#store.reserveScratch(name.length + value.length);
     memory.bytes.set(fromLatin1(name), at);
     memory.bytes.set(value, at + name.length);
-    if (types!.streamPut(at, name.length, at + name.length, value.length) === 0)
+    if (types.streamPut(at, name.length, at + name.length, value.length) === 0)
       throw this.#store.outOfMemory();
   }
 
@@ -141,12 +141,12 @@ export class StreamValue {
   remove(name: string, count = 1): void {
     if (count === 0) return;
     const { pointer, length } = this.#store.place(fromLatin1(name));
-    this.#store.types!.streamRemove(pointer, length, count);
+    this.#store.types.streamRemove(pointer, length, count);
   }
 
   /** Ends a change. */
   changed(): void {
-    this.#store.types!.collectionSettle();
+    this.#store.types.collectionSettle();
   }
 
   /** The IDs of the first and the last entry; undefined without entries. */

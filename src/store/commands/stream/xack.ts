@@ -1,7 +1,7 @@
 // XACK key group id [id …]
 
 import { type Call, type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { Group, type PendingEntry } from "./groups.ts";
 import { readId } from "./ids.ts";
 import { StreamValue } from "./stream-value.ts";
@@ -16,8 +16,8 @@ export const xack: Command = {
   since: "5.0.0",
   complexity: "O(log(N)) for each entry, N being those that are pending",
   summary: "Acknowledges pending entries of a consumer group and returns the number acknowledged.",
-  ring: { lacks: true },
-  run: standaloneOnly("streams", acknowledge),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams", acknowledge),
 };
 
 function acknowledge(call: Call): void {

@@ -2,7 +2,7 @@
 // value …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const xadd: Command = {
   name: "xadd",
@@ -15,7 +15,7 @@ export const xadd: Command = {
   since: "5.0.0",
   complexity: "O(1), and O(N) to trim N entries",
   summary: "Appends an entry to a stream and returns the entry's ID.",
-  kernel: { file: "streams", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("streams"),
+  kernel: { file: "streams", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams"),
 };

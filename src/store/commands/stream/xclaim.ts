@@ -2,8 +2,8 @@
 // [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]
 
 import { type Call, type Command, CommandError, ONE_KEY } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { claim, replyClaimed } from "./claim.ts";
 import { Group, PENDING_BYTES } from "./groups.ts";
 import { isIdAt, readId, type StreamId, ZERO_ID } from "./ids.ts";
@@ -22,8 +22,8 @@ export const xclaim: Command = {
   since: "5.0.0",
   complexity: "O(log(N)) for each entry, N being those that are pending",
   summary: "Transfers the given pending entries to another consumer in the group.",
-  ring: { lacks: true },
-  run: standaloneOnly("streams", run),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams", run),
 };
 
 function run(call: Call): void {

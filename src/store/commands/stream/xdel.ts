@@ -1,7 +1,7 @@
 // XDEL key id [id …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const xdel: Command = {
   name: "xdel",
@@ -13,7 +13,7 @@ export const xdel: Command = {
   since: "5.0.0",
   complexity: "O(log(N)) for each entry, N being the number of entries",
   summary: "Deletes entries from a stream and returns the number deleted.",
-  kernel: { file: "streams", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("streams"),
+  kernel: { file: "streams", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams"),
 };

@@ -2,8 +2,8 @@
 // consumers.
 
 import { type Call, CommandError } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { container, type Subcommand } from "../subcommands.ts";
 import { Group } from "./groups.ts";
 import { readAnyId, readId, type StreamId, ZERO_ID } from "./ids.ts";
@@ -15,7 +15,7 @@ const create: Subcommand = {
   syntax: "key groupname <id | $> [MKSTREAM] [ENTRIESREAD entries_read:integer]",
   flags: ["write", "denyoom"],
   help: ["Makes a group that begins behind an ID. MKSTREAM: makes the stream, too."],
-  run: standaloneOnly("streams", (call) => {
+  run: needsAllTypes("streams", (call) => {
     const { args, reply } = call;
     const { makes, entriesRead } = readOptions(call, true);
     const found = StreamValue.at(call, 2);
@@ -39,7 +39,7 @@ const setId: Subcommand = {
   ...about("setid", -5, "5.0.0", "Sets the ID after which a consumer group continues reading."),
   syntax: "key groupname <id | $> [ENTRIESREAD entries_read:integer]",
   help: ["Has a group go on behind an ID."],
-  run: standaloneOnly("streams", (call) => {
+  run: needsAllTypes("streams", (call) => {
     const { args, reply } = call;
     const { entriesRead } = readOptions(call, false);
     const { stream, group } = groupAt(call);
@@ -56,7 +56,7 @@ const destroy: Subcommand = {
   ...about("destroy", 4, "5.0.0", "Deletes a consumer group."),
   syntax: "key groupname",
   help: ["Removes a group with its consumers and what is pending."],
-  run: standaloneOnly("streams", (call) => {
+  run: needsAllTypes("streams", (call) => {
     const { args, reply } = call;
     const stream = StreamValue.at(call, 2);
     if (stream === undefined) throw noKey();
@@ -74,7 +74,7 @@ const createConsumer: Subcommand = {
   syntax: "key groupname consumername",
   flags: ["write", "denyoom"],
   help: ["Makes a consumer in a group."],
-  run: standaloneOnly("streams", (call) => {
+  run: needsAllTypes("streams", (call) => {
     const { args, reply, store } = call;
     groupAt(call);
     if (!store.makeRoom(args.size(4) + 1024)) throw store.outOfMemory();
@@ -92,7 +92,7 @@ const deleteConsumer: Subcommand = {
   ...about("delconsumer", 5, "5.0.0", "Removes a consumer from a group."),
   syntax: "key groupname consumername",
   help: ["Removes a consumer with all that is pending for it, and answers how much that was."],
-  run: standaloneOnly("streams", (call) => {
+  run: needsAllTypes("streams", (call) => {
     const { args, reply } = call;
     const { stream, group } = groupAt(call);
     const consumer = group.findConsumer(args.text(4));
@@ -123,7 +123,7 @@ function about(name: string, arity: number, since: string, summary: string) {
     ],
     group: "stream",
     complexity: "O(1)",
-    ring: { lacks: true },
+    ring: { needsAllTypes: true },
   } as const;
 }
 

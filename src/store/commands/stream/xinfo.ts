@@ -1,8 +1,8 @@
 // XINFO CONSUMERS | GROUPS | STREAM: what a stream, its groups and their consumers are like.
 
 import { type Call, CommandError } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { container, type Subcommand } from "../subcommands.ts";
 import { type Extent, extentOf, Group, lagOf, type PendingEntry } from "./groups.ts";
 import { formatId, LAST_ID, ZERO_ID } from "./ids.ts";
@@ -15,7 +15,7 @@ const consumers: Subcommand = {
   syntax: "key groupname",
   help: ["Tells the consumers of a group."],
   readsClock: true,
-  run: standaloneOnly("streams", (call) => {
+  run: needsAllTypes("streams", (call) => {
     const { args, reply, store } = call;
     const group = Group.find(streamAt(call), args.text(3));
     if (group === undefined) throw noGroupOf(args);
@@ -36,7 +36,7 @@ const groups: Subcommand = {
   ...about("groups", 3, "Lists the consumer groups of a stream."),
   syntax: "key",
   help: ["Tells the groups of a stream."],
-  run: standaloneOnly("streams", (call) => {
+  run: needsAllTypes("streams", (call) => {
     const { reply } = call;
     const stream = streamAt(call);
     const extent = extentOf(stream);
@@ -57,7 +57,7 @@ const stream: Subcommand = {
   ...about("stream", -3, "Returns the length and other metadata of a stream."),
   syntax: "key [FULL [COUNT count]]",
   help: ["Tells what a stream is like; FULL: with entries, groups and what is pending."],
-  run: standaloneOnly("streams", (call) => {
+  run: needsAllTypes("streams", (call) => {
     const { args } = call;
     streamAt(call);
     const isFull = args.length > 3;
@@ -100,7 +100,7 @@ function about(name: string, arity: number, summary: string) {
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
-    ring: { lacks: true },
+    ring: { needsAllTypes: true },
   } as const;
 }
 

@@ -1,7 +1,7 @@
 // XLEN key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const xlen: Command = {
   name: "xlen",
@@ -13,7 +13,7 @@ export const xlen: Command = {
   since: "5.0.0",
   complexity: "O(1)",
   summary: "Counts the entries in a stream.",
-  kernel: { file: "streams", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("streams"),
+  kernel: { file: "streams", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams"),
 };

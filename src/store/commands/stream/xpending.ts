@@ -2,8 +2,8 @@
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { type Call, type Command, ONE_KEY, syntaxError } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { Group, type PendingEntry } from "./groups.ts";
 import { formatId, readEnd, readStart } from "./ids.ts";
 import { noGroup } from "./no-group.ts";
@@ -20,8 +20,8 @@ export const xpending: Command = {
   since: "5.0.0",
   complexity: "O(N), N being the entries or consumers that are returned",
   summary: "Lists the entries that were delivered to a consumer group but not acknowledged.",
-  ring: { lacks: true },
-  run: standaloneOnly("streams", pending),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams", pending),
 };
 
 function pending(call: Call): void {

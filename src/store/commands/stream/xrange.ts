@@ -1,7 +1,7 @@
 // XRANGE key start end [COUNT count]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const xrange: Command = {
@@ -14,7 +14,7 @@ export const xrange: Command = {
   since: "5.0.0",
   complexity: "O(log(N)+M), N being the number of entries, and M of those that are returned",
   summary: "Returns the stream entries in an ID range.",
-  kernel: { file: "streams", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("streams", tellElements),
+  kernel: { file: "streams", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams", tellElements),
 };

@@ -3,9 +3,9 @@
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { LongReply } from "../../slices/steps.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { withWords } from "../kernel-words.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import { after, before, FIRST_ID, formatId, readId, type StreamId, ZERO_ID } from "./ids.ts";
 import { FEW_ENTRIES, LongEntries } from "./long-entries.ts";
 import { readStreamOptions } from "./read-options.ts";
@@ -24,8 +24,8 @@ export const xread: Command = {
   since: "5.0.0",
   complexity: "O(log(N)+M) for each stream, N being its entries, and M those that are returned",
   summary: "Reads the entries after a given ID from each stream. Can block until entries arrive.",
-  ring: { lacks: true },
-  run: standaloneOnly("streams", (call) => read(call, true)),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams", (call) => read(call, true)),
 };
 
 /** `maySlice`: very many entries may be told in steps. */

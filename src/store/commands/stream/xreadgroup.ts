@@ -4,8 +4,8 @@
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { RespWriter } from "../../../codec/resp-writer.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
-import { standaloneOnly } from "../standalone-only.ts";
 import {
   type Consumer,
   extentOf,
@@ -34,8 +34,8 @@ export const xreadgroup: Command = {
   complexity: "O(log(N)) for each entry that is returned, N being the entries of its stream",
   summary:
     "Reads new entries, or the consumer's pending entries, as a member of a consumer group. Can block until entries arrive.",
-  ring: { lacks: true },
-  run: standaloneOnly("streams", read),
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams", read),
 };
 
 function read(call: Call): void {

@@ -1,7 +1,7 @@
 // XTRIM key MAXLEN | MINID [= | ~] threshold [LIMIT count]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { standaloneOnly } from "../standalone-only.ts";
+import { needsAllTypes } from "../kernel-command.ts";
 
 export const xtrim: Command = {
   name: "xtrim",
@@ -13,7 +13,7 @@ export const xtrim: Command = {
   since: "5.0.0",
   complexity: "O(N), N being the number of entries that are removed",
   summary: "Trims a stream by deleting its oldest entries.",
-  kernel: { file: "streams", alone: true },
-  ring: { lacks: true },
-  run: standaloneOnly("streams"),
+  kernel: { file: "streams", atExecutor: true },
+  ring: { needsAllTypes: true },
+  run: needsAllTypes("streams"),
 };

@@ -17,7 +17,7 @@ export const getex: Command = {
   since: "6.2.0",
   complexity: "O(1)",
   summary: "Returns the string stored at a key and optionally sets or removes its expiry.",
-  kernel: { file: "parts", alone: true },
+  kernel: { file: "parts", atExecutor: true },
   run(call) {
     const { database, reply } = call;
     const options = readOptions(call.args, 2, ALLOWED);

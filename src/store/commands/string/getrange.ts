@@ -16,7 +16,7 @@ export const getrange: Command = {
   complexity: "O(N), N being the length of what is returned",
   summary:
     "Returns the substring between two inclusive offsets. Negative offsets count from the end.",
-  kernel: { file: "parts", alone: true },
+  kernel: { file: "parts", atExecutor: true },
   run(call) {
     const start = readInteger(call.args, 2);
     const end = readInteger(call.args, 3);

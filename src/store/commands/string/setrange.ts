@@ -15,7 +15,7 @@ export const setrange: Command = {
   since: "2.2.0",
   complexity: "O(M), M being the length of the value",
   summary: "Overwrites part of a string, starting at an offset. Pads with zero bytes if needed.",
-  kernel: { file: "parts", alone: true },
+  kernel: { file: "parts", atExecutor: true },
   run(call) {
     const { args, database, reply } = call;
     const offset = readInteger(args, 2);

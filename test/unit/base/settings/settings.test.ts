@@ -17,7 +17,6 @@ import {
   DEFAULT_MAX_BULK_BYTES,
 } from "../../../../src/store/embedded-store.ts";
 import { POLICIES } from "../../../../src/store/kernel/kernel.ts";
-import { DEFAULT_HASH_LIMITS } from "../../../../src/store/objects/hash.ts";
 
 describe("the table", () => {
   it("has a sentence for each setting, and a default that it allows itself", () => {

@@ -1,6 +1,5 @@
 /** The hash family, in both protocols. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { MAX_FIELDS } from "../../../../src/store/objects/hash.ts";
 import { Harness } from "../harness.ts";
 import { RandomSource } from "../random-source.ts";
 import { START_MS } from "../store-under-test.ts";

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { RespWriter } from "../../../../src/codec/resp-writer.ts";
 import { Arguments } from "../../../../src/store/arguments.ts";
-import { runInKernel } from "../../../../src/store/commands/standalone-only.ts";
+import { runInKernel } from "../../../../src/store/commands/kernel-command.ts";
 import { Harness } from "../harness.ts";
 
 it("reads a long number that begins where the argument in front of it ends, as in scripts", () => {

@@ -10,7 +10,6 @@ import { type Restored, restoreTable } from "../../../../src/store/disk/restore.
 import { Elements } from "../../../../src/store/elements.ts";
 import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";
 import { KIND } from "../../../../src/store/kernel/kernel-types.ts";
-import type { HashObject } from "../../../../src/store/objects/hash.ts";
 import { TestRuntime } from "../../doors/resp/node-under-test.ts";
 import { Harness, type HarnessOptions } from "../harness.ts";
 

@@ -8,7 +8,7 @@ import {
   decodeHashState,
   encodeHashState,
   type HashState,
-} from "../../../../src/store/objects/hash-state.ts";
+} from "../../../../src/store/replication/hash-state.ts";
 import { stampFrom } from "../../../../src/store/replication/stamp.ts";
 import { breadth } from "../../../breadth.ts";
 

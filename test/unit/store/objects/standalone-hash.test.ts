@@ -2,7 +2,8 @@
 // the same frames as with stamps.
 import { describe, expect, it } from "vitest";
 import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";
-import { applyFrame, recordFrames } from "../../../../src/store/replication/apply.ts";
+import { applyFrame } from "../../../../src/store/replication/apply.ts";
+import { recordFrames } from "../../../../src/store/replication/record-frames.ts";
 import { Harness } from "../harness.ts";
 import { Replica } from "../replica.ts";
 

@@ -1,5 +1,4 @@
-// Commands on types that the kernel of a node that is alone has (types.wasm). A ring has hashes as
-// objects of the host, which merge, and no other types.
+// Runs a command of the kernel for the host, with as much room for its reply as it needs.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Arguments } from "../arguments.ts";
@@ -9,27 +8,24 @@ import { GIVEN_NUMBERS, RAN, UNREAD } from "../kernel/kernel-types.ts";
 import { type Call, type Command, CommandError } from "./command.ts";
 import { readDouble } from "./strtod.ts";
 
-/** Has the kernel run a command where it has the type, and `inRing` elsewhere. */
-export const kernelOr =
-  (inRing: Command["run"]): Command["run"] =>
-  (call) => {
-    if (call.store.types === undefined) inRing(call);
-    else runInKernel(call);
-  };
-
-/** The same of a type that rings do not have, by its name in the plural. */
-export const standaloneOnly =
+/**
+ * Wraps a command that a ring has only after it has switched to all types. `types` names what the
+ * command works on, in the plural.
+ */
+export const needsAllTypes =
   (types: string, run: Command["run"] = runInKernel): Command["run"] =>
   (call) => {
-    if (call.store.types === undefined) throw refusal(types);
+    requireAllTypes(call.store, types);
     run(call);
   };
 
-/** The error of a type that a ring does not have. */
-export const refusal = (types: string): CommandError =>
-  new CommandError(
-    `ERR a ring has no ${types} yet, since its members could not merge them; nothing was changed. Use strict databases (--strict), a node without a cluster, or put Redis servers behind the ring`,
+/** Throws CommandError if the store belongs to a ring that has not switched to all types. */
+export function requireAllTypes(store: EmbeddedStore, types: string): void {
+  if (store.hasAllTypes) return;
+  throw new CommandError(
+    `ERR this ring has no ${types} until all of its members support them; nothing was changed`,
   );
+}
 
 const PAGE_BYTES = 65536;
 /**
@@ -59,8 +55,8 @@ export function runInKernel(
     if (area === 0) throw store.outOfMemory();
     try {
       const room = pages * PAGE_BYTES;
-      const ran = types!.runFor(database.index, flags, argv, args.length, area, room);
-      if (ran === RAN.host && types!.unreadNumber() !== 0) {
+      const ran = types.runFor(database.index, flags, argv, args.length, area, room);
+      if (ran === RAN.host && types.unreadNumber() !== 0) {
         if (argv === args.address) argv = copyArguments(store, args);
         readNumber(store, argv, args.length);
         flags |= GIVEN_NUMBERS;
@@ -77,10 +73,10 @@ export function runInKernel(
         continue;
       }
       if (ran === RAN.unknown) throw new Error(`the kernel does not know ${args.text(0)}`);
-      reply.raw(memory.bytes.subarray(area, area + types!.ranLength()));
+      reply.raw(memory.bytes.subarray(area, area + types.ranLength()));
       if (ran !== RAN.large) return;
-      const value = types!.ranLarge() >>> 0;
-      reply.bulk(memory.bytes.subarray(value, value + types!.ranLargeLength()));
+      const value = types.ranLarge() >>> 0;
+      reply.bulk(memory.bytes.subarray(value, value + types.ranLargeLength()));
       return;
     } finally {
       store.kernel.freePages(area, pages);
@@ -104,7 +100,7 @@ function copyArguments(store: EmbeddedStore, { address, length }: Arguments): nu
  */
 function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number): void {
   const { bytes, data, words } = memory;
-  const at = types!.unreadNumber() >>> 0;
+  const at = types.unreadNumber() >>> 0;
   for (let index = 0; index < argc; index++) {
     const place = (argv >>> 2) + index * 2;
     const start = words[place]!;
@@ -114,7 +110,7 @@ function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number
     const isAtEnd = at === end && (start === end || (end - start === 1 && bytes[start] === OPEN));
     if (at < start || (at >= end && !isAtEnd)) continue;
     const text = end - at > MAX_NUMBER_BYTES ? "?" : latin1(bytes, at, end - at);
-    const value = readDouble(text, types!.unreadKind() === UNREAD.bound);
+    const value = readDouble(text, types.unreadKind() === UNREAD.bound);
     const given = argv + argc * 8 + index * GIVEN_BYTES;
     bytes.copyWithin(given, start, at);
     bytes[given + at - start] = 0;

@@ -11,24 +11,15 @@
  * `newest` is the stamp of the frame, `expiry` its expiry.
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import {
-  compareStamps,
-  isNewer,
-  nodeOf,
-  OLDEST,
-  type Stamp,
-  stampFrom,
-  timeOf,
-} from "../replication/stamp.ts";
-import { type HashValue, LONG_VALUE_BYTES, MAX_FIELDS } from "./hash.ts";
-import { ObjectStateError } from "./object-state-error.ts";
+import { malformedState } from "./object-state-error.ts";
+import { compareStamps, isNewer, nodeOf, OLDEST, type Stamp, stampFrom, timeOf } from "./stamp.ts";
 
 /** A field that was set or removed, and by which write. */
 export interface StampedField {
   readonly field: string;
   readonly stamp: Stamp;
   /** undefined: it was removed. */
-  readonly value: HashValue | undefined;
+  readonly value: Uint8Array | undefined;
 }
 
 /** What a replica tells of a hash: all of it, or what one write has changed. */
@@ -47,14 +38,6 @@ export interface HashState {
   readonly expiry: number;
   readonly expiryStamp: Stamp;
   readonly fields: readonly StampedField[];
-}
-
-/** What merging a state has done. */
-export interface MergeOutcome {
-  /** The hash is not as it was. */
-  readonly changed: boolean;
-  /** Something that the write `newest` did has been overtaken by a newer one. */
-  readonly overtaken: boolean;
 }
 
 const KIND_HASH = 1;
@@ -132,7 +115,7 @@ export function decodeHashState(bytes: Uint8Array, newest: Stamp, expiry: number
   check(!isNewer(deleted, newest) && !isNewer(expiryStamp, newest), "a stamp is too new");
   check(expiry === 0 || isExpiry(expiry, expiryStamp), "its expiry is before its stamp");
   const count = data.getUint32(24, true);
-  check(count <= MAX_FIELDS, "it has too many fields");
+
   const fields: StampedField[] = [];
   const names = new Set<string>();
   let at = HEADER_BYTES;
@@ -165,32 +148,20 @@ function readField(
   check(isSet || valueLength === 0, "a removed field has a value");
   const field = latin1(bytes, at + FIELD_HEADER_BYTES, fieldLength);
   return {
-    field: { field, stamp, value: isSet ? readValue(bytes, valueAt, end) : undefined },
+    field: { field, stamp, value: isSet ? bytes.slice(valueAt, end) : undefined },
     end,
   };
-}
-
-/** A value in the form in which hashes keep one of its length. */
-function readValue(bytes: Uint8Array, start: number, end: number): HashValue {
-  const length = end - start;
-  return length < LONG_VALUE_BYTES
-    ? latin1(bytes, start, length)
-    : new Uint8Array(bytes.subarray(start, end));
 }
 
 function isExpiry(expiry: number, stamp: Stamp): boolean {
   return stamp.ms < expiry && compareStamps(stamp, OLDEST) !== 0;
 }
 
-function putText(bytes: Uint8Array, at: number, text: HashValue): number {
+function putText(bytes: Uint8Array, at: number, text: string | Uint8Array): number {
   bytes.set(typeof text === "string" ? fromLatin1(text) : text, at);
   return at + text.length;
 }
 
 function check(condition: boolean, what: string): asserts condition {
-  if (condition) return;
-  throw new ObjectStateError(
-    "MALFORMED_OBJECT",
-    `the state of an object from another node is malformed: ${what}; nothing of it was applied`,
-  );
+  if (!condition) throw malformedState(what);
 }

@@ -1,0 +1,179 @@
+// Turns the journal into frames. Each key and element that has changed is encoded once, in its final
+// state. The frames go to the change feed, and to the host if it is collecting the effects of
+// commands for other replicas.
+
+import { lastStamp, mintStamp, nodeIndex } from "../clock";
+import { setNoted } from "../collections/element";
+import { AUX_FORGOTTEN, changesGather, changesOn, noteWritten, tellPending } from "../disk/changes";
+import { takeFrame } from "../disk/region";
+import { copyCalled } from "../memory/bytes";
+import { floorNode, floorStamp } from "../records/floors";
+import {
+  effectsOn,
+  ENTRY_FLOOR,
+  ENTRY_KEY,
+  ENTRY_NAME,
+  entryDatabase,
+  entryFlags,
+  entryHash,
+  entryName,
+  entryNameLength,
+  entryType,
+  hasLostEntry,
+  journalClear,
+  journalLength,
+  journalStart,
+  KEY_VISIBLE,
+  KEY_WHOLE,
+  nextEntry,
+  setEffects,
+} from "../records/journal";
+import {
+  FLAG_TOMBSTONE,
+  isMerged,
+  recordFlags,
+  recordIsJournaled,
+  recordSetJournaled,
+  recordStamp,
+} from "../records/record";
+import {
+  FLOOR_BYTES,
+  FRAME_FLOOR,
+  FRAME_TOMBSTONE,
+  FRAME_WRITE,
+  frameKey,
+  frameLength,
+  putHeader,
+} from "../ring/links/frames";
+import { writeBytes } from "../ring/links/record-frames";
+import { completeWrite } from "../table/states";
+import { slotRecord, tableFind } from "../table/table";
+import {
+  beginStateFrame,
+  encodedClear,
+  encodedItems,
+  encodedLength,
+  encodedStart,
+  encodedTake,
+  encodedTruncate,
+  encodeItem,
+  encodeRanks,
+  encodeRecord,
+  encodingFailed,
+  takeNamedItem,
+} from "./frame-writer";
+
+/** The size at which the changes of a key continue in another frame. It fits into an outbox. */
+const FRAME_BYTES: u32 = 60 * 1024;
+
+/** The newest stamp when effectsBegin() was called. Local writes since then have newer stamps. */
+let stampBefore: u64 = 0;
+
+/** Starts to collect effects. Nothing may be merged until effectsEnd(). */
+export function effectsBegin(): void {
+  flushJournal();
+  stampBefore = lastStamp;
+  setEffects(true);
+}
+
+/**
+ * Encodes the effects since effectsBegin() as FLOOR and WRITE frames at encodedStart(). Returns false
+ * if some are missing because there was no memory. The host calls encodedClear() afterwards.
+ */
+export function effectsEnd(): bool {
+  encodeJournal();
+  const isComplete = !hasLostEntry && !encodingFailed();
+  setEffects(false);
+  return isComplete;
+}
+
+/** Moves the journaled changes to the change feed, unless effects are being collected. */
+export function flushJournal(): void {
+  if (effectsOn || journalLength() == 0) return;
+  encodeJournal();
+  encodedClear();
+}
+
+/** The ring's version of changesGather(). */
+export function gatherChanges(): u32 {
+  flushJournal();
+  return changesGather();
+}
+
+function encodeJournal(): void {
+  completeWrite();
+  const end = journalStart() + journalLength();
+  for (let entry = journalStart(); entry < end; entry = nextEntry(entry)) {
+    if (entryType(entry) == ENTRY_KEY) encodeKey(entry, end);
+    else if (entryType(entry) == ENTRY_FLOOR) encodeFloor(entryDatabase(entry));
+  }
+  journalClear();
+}
+
+function encodeFloor(database: u32): void {
+  const at = encodedTake(FLOOR_BYTES);
+  if (at == 0) return;
+  putHeader(at, FLOOR_BYTES, FRAME_FLOOR, database);
+  store<u64>(at, floorStamp(database), 8);
+  store<u64>(at, <u64>floorNode(database), 16);
+}
+
+function encodeKey(entry: u32, end: u32): void {
+  const slot = tableFind(entryDatabase(entry), entryHash(entry), entryName(entry), entryNameLength(entry));
+  if (slot == 0) {
+    if (effectsOn) encodeEvicted(entry);
+    return;
+  }
+  const held = slotRecord(slot);
+  const isFirst = recordIsJournaled(held);
+  recordSetJournaled(held, false);
+  // A key that has only expired is of no interest to other replicas.
+  const isEffect = effectsOn && recordStamp(held) > stampBefore;
+  if (!isMerged(held)) {
+    if (!isFirst) return;
+    noteWritten(held);
+    if (isEffect) encodeRecord(held);
+    return;
+  }
+  const start = encodedLength();
+  beginStateFrame(held, FRAME_BYTES);
+  if (entryFlags(entry) & KEY_WHOLE) encodeRanks(0, u32.MAX_VALUE, 0, u64.MAX_VALUE, true);
+  else encodeNames(nextEntry(entry), end);
+  const hasNews = isFirst || encodedItems() != 0;
+  if (hasNews && changesOn) feedChanges(start, held, (entryFlags(entry) & KEY_VISIBLE) != 0);
+  if (!hasNews || !isEffect) encodedTruncate(start);
+}
+
+function encodeNames(first: u32, end: u32): void {
+  for (let entry = first; entry < end && entryType(entry) >= ENTRY_NAME; entry = nextEntry(entry)) {
+    if (takeNamedItem(entryName(entry), entryNameLength(entry)) && setNoted(false)) encodeItem();
+  }
+}
+
+/** Encodes a tombstone for a key that was evicted, so that no replica keeps its older value. */
+function encodeEvicted(entry: u32): void {
+  const bytes = writeBytes(entryNameLength(entry), 0);
+  const at = encodedTake(bytes);
+  if (at == 0) return;
+  putHeader(at, bytes, FRAME_WRITE, FRAME_TOMBSTONE | entryDatabase(entry));
+  store<u64>(at, mintStamp(), 8);
+  store<u64>(at, <u64>nodeIndex, 16);
+  store<u32>(at, entryNameLength(entry), 24);
+  copyCalled(frameKey(at), entryName(entry), entryNameLength(entry));
+}
+
+/**
+ * Copies the state frames from an offset on to the change feed. There, FRAME_TOMBSTONE says that the
+ * key is now hidden, and AUX_FORGOTTEN says that clients need not hear of the frame.
+ */
+function feedChanges(start: u32, held: u32, isVisible: bool): void {
+  tellPending();
+  const length = encodedLength() - start;
+  const first = takeFrame(encodingFailed() ? u32.MAX_VALUE : length);
+  if (first == 0) return;
+  memory.copy(first, encodedStart() + start, length);
+  for (let frame = first; frame < first + length; frame += frameLength(frame)) {
+    if (recordFlags(held) & FLAG_TOMBSTONE) store<u8>(frame, load<u8>(frame, 5) | <u8>FRAME_TOMBSTONE, 5);
+    if (!isVisible || frame + frameLength(frame) < first + length) store<u16>(frame, <u16>AUX_FORGOTTEN, 6);
+  }
+}

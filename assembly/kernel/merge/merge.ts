@@ -1,0 +1,293 @@
+// Merges a state frame into the table. Replicas that have merged the same frames hold the same data,
+// whatever the order and however often a frame arrived:
+//
+// - For each element, the write or removal with the newest stamp wins.
+// - Everything older than the floor is deleted. The higher floor wins.
+// - The newest expiry wins. When it passes, it deletes the elements that are older than its time.
+// - If a key was written with two types, the type with the newest write wins, and the newest stamp
+//   of the other type becomes the floor.
+
+import { noteChange } from "../clock";
+import { elementNode, elementStamp, nameLength, setNoted, valueLength } from "../collections/element";
+import { LIST, SORTED_SET, STREAM } from "../collections/kinds";
+import { addRemoved, clearRemoved, dropRemoved, findRemoved, openRemoved, removedCount } from "../collections/removed";
+import { kindOf, sizeAt } from "../collections/shape";
+import { changesOn } from "../disk/changes";
+import { mergeAs, mergeName, mergeNameLength, setMerging } from "../disk/tracking";
+import { floorNode, floorStamp } from "../records/floors";
+import { ENTRY_NAME, journalElement, journalKey, KEY_VISIBLE } from "../records/journal";
+import {
+  FLAG_OBJECT,
+  FLAG_TOMBSTONE,
+  isMerged,
+  recordFlags,
+  recordHash,
+  recordKey,
+  recordKeyLength,
+  recordNode,
+  recordSetStamp,
+  recordStamp,
+} from "../records/record";
+import {
+  isBelowFloor,
+  stateDigest,
+  stateExpiry,
+  stateExpiryNode,
+  stateExpiryStamp,
+  stateFloor,
+  stateFloorNode,
+  stateHasPassed,
+  stateLiveVersion,
+  stateOf,
+  stateRaiseFloor,
+  stateSetExpiry,
+  stateSetPassed,
+} from "../records/state";
+import { isNewer } from "../ring/links/frames";
+import { noteDeath, refusedBy } from "../table/graves";
+import { makeRoom, makeRoomInPlace } from "../table/room";
+import { completeWrite, raiseToDatabaseFloor, stateChanged, stateEmpty } from "../table/states";
+import { slotRecord, tableFind } from "../table/table";
+import { create, fit, kind, openRecord, record, shrink, size } from "../types/collection";
+import { ensureFacts } from "../types/streams";
+import { walkFrom, walkOn } from "../types/walk";
+import { findByName, openByAddress, putItem, removeFound } from "./by-name";
+import { flushJournal } from "./effects";
+import { encodedClear, encodedTake, encodedTruncate } from "./frame-writer";
+import {
+  COUNT_AT,
+  EXPIRY_NODE_AT,
+  EXPIRY_STAMP_AT,
+  FLOOR_AT,
+  FLOOR_NODE_AT,
+  itemExpiry,
+  itemIsLive,
+  itemName,
+  itemNameLength,
+  itemNode,
+  itemStamp,
+  itemValueLength,
+  readItem,
+  STATE_HEADER_BYTES,
+} from "./state-format";
+
+export const MERGE_CHANGED: i32 = 0;
+export const MERGE_EQUAL: i32 = 1;
+/** The newest write in the frame has lost against a newer one. The rest has been merged. */
+export const MERGE_STALE: i32 = 2;
+export const MERGE_NO_MEMORY: i32 = 3;
+
+/** After MERGE_STALE: the stamp of what this node holds. */
+export let winnerStamp: u64 = 0;
+export let winnerNode: u32 = 0;
+
+/** The record's digest and live version before the merge. */
+let digestBefore: u64 = 0;
+let versionBefore: u64 = 0;
+let wasHidden: bool = false;
+
+function lose(stamp: u64, node: u32): i32 {
+  winnerStamp = stamp;
+  winnerNode = node;
+  return MERGE_STALE;
+}
+
+/** Merges a value for which isValidState() is true. Returns a MERGE_ result. */
+export function mergeState(
+  database: u32,
+  hash: u32,
+  key: u32,
+  keyLength: u32,
+  value: u32,
+  length: u32,
+  stamp: u64,
+  expiryAndNode: u64,
+): i32 {
+  const node = <u32>expiryAndNode & 0xffff;
+  const frameKind = <u32>load<u8>(value);
+  completeWrite();
+  if (!isNewer(stamp, node, floorStamp(database), floorNode(database))) return lose(floorStamp(database), floorNode(database));
+  if (!makeRoom(keyLength + length)) {
+    const growth = growthBy(database, hash, key, keyLength, value, length);
+    if (!makeRoomInPlace(growth, growth)) return MERGE_NO_MEMORY;
+  }
+  const slot = tableFind(database, hash, key, keyLength);
+  const held = slot == 0 ? 0 : slotRecord(slot);
+  const isSameKind = held != 0 && (recordFlags(held) & FLAG_OBJECT) != 0 && kindOf(held) == frameKind;
+  const grave = refusedBy(key, keyLength, stamp);
+  if (held == 0 && grave != 0) return lose(grave, 0);
+  if (held != 0 && !isSameKind && !isNewer(stamp, node, recordStamp(held), recordNode(held))) {
+    if (stamp == recordStamp(held) && node == recordNode(held)) return MERGE_EQUAL;
+    lose(recordStamp(held), recordNode(held));
+    if (isMerged(held)) mergeFloor(database, held, stamp, node);
+    return MERGE_STALE;
+  }
+  beginMerge(held);
+  openRecord(isSameKind ? held : 0, database, hash, key, keyLength);
+  const count = load<u32>(value, COUNT_AT);
+  
+  if (!isSameKind && !create(frameKind, count, length - STATE_HEADER_BYTES)) {
+    setMerging(false);
+    return MERGE_NO_MEMORY;
+  }
+  let isStale = !mergeHeader(database, value, stamp, node, expiryAndNode >> 16);
+  let hasMemory = true;
+  const end = value + length;
+  for (let at = value + STATE_HEADER_BYTES; at < end && hasMemory; ) {
+    at = readItem(at, end);
+    const outcome = mergeItem(key, keyLength, grave != 0);
+    hasMemory = outcome != MERGE_NO_MEMORY;
+    if (outcome == MERGE_STALE && itemStamp == stamp && itemNode == node) isStale = true;
+  }
+  if (!isSameKind) fit();
+  lose(recordStamp(record), recordNode(record));
+  const hasChanged = endMerge(database);
+  if (!hasMemory) return MERGE_NO_MEMORY;
+  return isStale ? MERGE_STALE : hasChanged ? MERGE_CHANGED : MERGE_EQUAL;
+}
+
+/** Merges a deletion that is not newer than a record with a merge state. The record may move. */
+export function mergeFloor(database: u32, held: u32, stamp: u64, node: u32): void {
+  completeWrite();
+  beginMerge(held);
+  openRecord(held, database, recordHash(held), recordKey(held), recordKeyLength(held));
+  raiseFloor(database, stamp, node, true);
+  endMerge(database);
+}
+
+function beginMerge(held: u32): void {
+  setMerging(true);
+  const hasState = held != 0 && isMerged(held);
+  digestBefore = hasState ? stateDigest(stateOf(held)) ^ recordStamp(held) : 0;
+  versionBefore = hasState ? stateLiveVersion(stateOf(held)) : 0;
+  wasHidden = held == 0 || (recordFlags(held) & FLAG_TOMBSTONE) != 0;
+}
+
+/** Publishes the open collection, and returns true if the merge has changed it. */
+function endMerge(database: u32): bool {
+  if (kind == STREAM && size() != 0) {
+    // The floor may have covered the stream's first element but not its later entries.
+    mergeAs(stateFloor(stateOf(record)), stateFloorNode(stateOf(record)));
+    if (!ensureFacts()) dropElements(database);
+  }
+  setMerging(false);
+  shrink();
+  const held = size() == 0 ? stateEmpty(database, record) : record;
+  const state = stateOf(held);
+  if ((stateDigest(state) ^ recordStamp(held)) == digestBefore) return false;
+  const isHidden = sizeAt(held) == 0;
+  const isVisible = isHidden != wasHidden || (!isHidden && stateLiveVersion(state) != versionBefore);
+  stateChanged(database, held, isVisible ? KEY_VISIBLE : 0);
+  noteChange();
+  flushJournal();
+  return true;
+}
+
+/** Merges floor, expiry and newest stamp. Returns false if the frame's own write has lost. */
+function mergeHeader(database: u32, value: u32, stamp: u64, node: u32, expiry: u64): bool {
+  raiseFloor(database, load<u64>(value, FLOOR_AT), load<u16>(value, FLOOR_NODE_AT), false);
+  const state = stateOf(record);
+  const expiryStamp = load<u64>(value, EXPIRY_STAMP_AT);
+  const expiryNode = <u32>load<u16>(value, EXPIRY_NODE_AT);
+  const isOvertaken = isNewer(stateExpiryStamp(state), stateExpiryNode(state), expiryStamp, expiryNode);
+  const isNews = isNewer(expiryStamp, expiryNode, stateExpiryStamp(state), stateExpiryNode(state));
+  if (isNews && !isBelowFloor(state, expiryStamp, expiryNode)) stateSetExpiry(state, expiry, expiryStamp, expiryNode);
+  const newest = recordStamp(record);
+  if (isNewer(stamp, node, newest, recordNode(record))) recordSetStamp(record, stamp, node);
+  // An expiry has passed if a write has a later time. The clock is left to look-ups, so that a
+  // series of old frames, from a disk or from hints, can extend an expiry before it is applied.
+  if (stateExpiry(state) - 1 < recordStamp(record) >> 16 && !stateHasPassed(state)) {
+    stateSetPassed(state);
+    dropOlder(database, stateExpiry(state) << 16, 0, newest);
+  }
+  return !isBelowFloor(stateOf(record), stamp, node) && !(isOvertaken && expiryStamp == stamp && expiryNode == node);
+}
+
+function raiseFloor(database: u32, stamp: u64, node: u32, isDeletion: bool): void {
+  const state = stateOf(record);
+  const isRaised = stateRaiseFloor(state, stamp, node);
+  if (!raiseToDatabaseFloor(state, database) && !isRaised) return;
+  if (isRaised && (isDeletion || size() != 0)) noteDeath(recordKey(record), recordKeyLength(record), stamp);
+  dropOlder(database, stateFloor(state), stateFloorNode(state), recordStamp(record));
+}
+
+function dropElements(database: u32): void {
+  const empty = stateEmpty(database, record);
+  openRecord(empty, database, recordHash(empty), recordKey(empty), recordKeyLength(empty));
+}
+
+/** Drops the elements and tombstones that are older than a stamp. None is newer than `newest`. */
+function dropOlder(database: u32, stamp: u64, node: u32, newest: u64): void {
+  if (newest < stamp) {
+    clearRemoved(stateOf(record));
+    if (size() != 0) dropElements(database);
+    return;
+  }
+  for (let rank = size(); rank != 0; rank--) {
+    walkFrom(rank - 1);
+    openByAddress(walkOn());
+    if (!isNewer(stamp, node, elementStamp(), elementNode())) continue;
+    const length = mergeNameLength(kind);
+    const name = encodedTake(length);
+    if (name == 0) break;
+    memory.copy(name, mergeName(kind), length);
+    if (findByName(name, length)) removeFound(name, length);
+    encodedTruncate(0);
+  }
+  encodedClear();
+  const state = stateOf(record);
+  for (let rank = removedCount(state); rank != 0; rank--) {
+    openRemoved(state, rank - 1);
+    if (isNewer(stamp, node, elementStamp(), elementNode())) dropRemoved(state);
+  }
+}
+
+/**
+ * Merges the current item into the open collection. `isBuried` says that the frame is so old that
+ * the tombstone of a missing element may have been freed (table/graves.ts).
+ */
+function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
+  const state = stateOf(record);
+  if (isBelowFloor(state, itemStamp, itemNode)) return MERGE_STALE;
+  if (stateHasPassed(state) && itemStamp >> 16 < stateExpiry(state)) return MERGE_EQUAL;
+  const isLive = findByName(itemName, itemNameLength);
+  const isRemoved = !isLive && findRemoved(state, itemName, itemNameLength);
+  if (isLive || isRemoved) {
+    if (isNewer(elementStamp(), elementNode(), itemStamp, itemNode)) return MERGE_STALE;
+    // The tombstone of an expired field has the same stamp as the field, and wins.
+    if (elementStamp() == itemStamp && elementNode() == itemNode && (isRemoved || itemIsLive)) return MERGE_EQUAL;
+  } else if (isBuried) {
+    return itemIsLive ? MERGE_STALE : MERGE_EQUAL;
+  }
+  if (itemIsLive) {
+    if (!putItem(isLive)) return MERGE_NO_MEMORY;
+    if (isRemoved && findRemoved(stateOf(record), itemName, itemNameLength)) dropRemoved(stateOf(record));
+  } else {
+    if (isLive) removeFound(itemName, itemNameLength);
+    if (!addRemoved(state, itemName, itemNameLength, itemStamp, itemNode, itemExpiry)) return MERGE_NO_MEMORY;
+    setNoted(changesOn);
+    noteDeath(key, keyLength, itemStamp);
+  }
+  if (changesOn && journalKey(record, 0)) journalElement(ENTRY_NAME, itemName, itemNameLength);
+  return MERGE_CHANGED;
+}
+
+/** Estimates how many bytes a frame adds, so that removals are accepted when memory is full. */
+function growthBy(database: u32, hash: u32, key: u32, keyLength: u32, value: u32, length: u32): u32 {
+  const slot = tableFind(database, hash, key, keyLength);
+  const held = slot == 0 ? 0 : slotRecord(slot);
+  const isSameKind = held != 0 && (recordFlags(held) & FLAG_OBJECT) != 0 && kindOf(held) == <u32>load<u8>(value);
+  if (!isSameKind) return keyLength + length;
+  openRecord(held, database, hash, key, keyLength);
+  let growth: i64 = 0;
+  const end = value + length;
+  for (let at = value + STATE_HEADER_BYTES; at < end; ) {
+    at = readItem(at, end);
+    if (!itemIsLive) continue;
+    if (!findByName(itemName, itemNameLength)) growth += itemNameLength + itemValueLength + 1;
+    else if (kind != SORTED_SET && isNewer(itemStamp, itemNode, elementStamp(), elementNode())) {
+      growth += <i64>itemValueLength - (kind == LIST ? nameLength : valueLength);
+    }
+  }
+  return <u32>max<i64>(growth, 0);
+}

@@ -1,0 +1,36 @@
+// The functions on collections that both kernels export. See src/store/kernel/kernel-types.ts.
+
+export {
+  collectionBelow,
+  collectionFind,
+  collectionHold,
+  collectionLosses,
+  collectionNeeds,
+  collectionOpen,
+  collectionRead,
+  collectionReopen,
+  collectionRootBytes,
+  collectionSize,
+  collectionStep,
+  collectionStepped,
+} from "./types/host";
+export { endReading as collectionRelease } from "./collections/readers";
+export { tell as collectionTell, tellingOf, toldEnd } from "./commands/elements";
+export { bytesOf as collectionBytes, collectionCopy, copyDrop, copyEnd, copyLeaves, copyNodes } from "./types/copy";
+export { forgetOpen as collectionForget } from "./types/gone-members";
+export { findFrom as listSearch } from "./commands/list-search";
+export { insertElement as listInsert, removeElement as listRemove } from "./types/lists";
+export { putWhole as collectionFrame, wholeBytes as collectionFrameBytes } from "./disk/elements";
+export { settle as collectionSettle } from "./types/collection";
+export { fieldExpire, fieldExpiry } from "./types/fields";
+export { createStream as streamMake, putEntry as streamPut, rankOfName as streamRank, removeFrom as streamRemove } from "./types/streams";
+export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./table/field-events";
+export { setLogVersion } from "./log-version";
+export { setPacked } from "./types/encoding";
+export { nestedGet, nestedPut, nestedRun, ranLarge, ranLargeLength, ranLength, runFor, unreadKind, unreadNumber } from "./run";
+export { randomSeed, randomState, replicatedRandomBelow } from "./random";
+export { awaitHash, readyKeys, takeReady } from "./table/awaited";
+export { hashOfKey, hostNode, hostObserve, hostPeek } from "./host";
+export { floorNodeOf, floorOf } from "./records/floors";
+export { setFloor } from "./merge/flush";
+export { tableWithFields as withFieldsCount } from "./table/table";

@@ -1,0 +1,87 @@
+// Encodes everything that a table holds for one key, for other replicas, disks and snapshots.
+
+import { encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
+import type { EmbeddedStore } from "../embedded-store.ts";
+import { RECORD } from "../kernel/kernel.ts";
+import { bodyAt, expiryOf, flagsOf, isTagged, peekRecord, stampOfRecord } from "../records.ts";
+import type { Entry } from "../table.ts";
+import { hashStateAt } from "./element-frames.ts";
+import { encodeHashState, splitState } from "./hash-state.ts";
+import { nodeOf, timeOf } from "./stamp.ts";
+import { stateFrames } from "./state-frames.ts";
+
+/** What a store holds for a key, for comparison with another replica. */
+export interface HeldRecord {
+  readonly stamp: bigint;
+  readonly node: number;
+  /** For a record with a merge state, 64 bits that differ if the states do. Otherwise 0. */
+  readonly digest: bigint;
+}
+
+/** Returns the stamp of a key's record, which may be a tombstone. Undefined if there is none. */
+export function recordStamp(
+  store: EmbeddedStore,
+  database: number,
+  key: Uint8Array,
+): HeldRecord | undefined {
+  const placed = store.place(key);
+  // This comes first, because it applies the key's expiry, which may move the record.
+  const version = store.hasRingKernel
+    ? store.kernel.keyVersion(database, placed.pointer, placed.length, 1)
+    : 0n;
+  const entry = peekRecord(store, database, placed);
+  if (entry === 0) return undefined;
+  const stamp = stampOfRecord(store, entry);
+  const digest = store.databases[database]!.isMerged(entry) ? BigInt.asUintN(64, version) : 0n;
+  return { stamp: timeOf(stamp), node: nodeOf(stamp), digest };
+}
+
+/**
+ * Returns the WRITE frames of a key's record, which may be a tombstone. A collection above
+ * `maxBytes` takes several frames, which can be applied in any order. Throws OutOfMemory.
+ */
+export function recordFrames(
+  store: EmbeddedStore,
+  database: number,
+  key: Uint8Array,
+  maxBytes?: number,
+): Uint8Array[] {
+  const states = stateFrames(store, database, key, { maxBytes });
+  if (states !== undefined) return states;
+  const entry = peekRecord(store, database, store.place(key));
+  if (entry === 0) return [];
+  const table = store.databases[database]!;
+  const written = stampOfRecord(store, entry);
+  const head = { database, key, stamp: timeOf(written), node: nodeOf(written) };
+  if (!table.isObject(entry)) {
+    const isTombstone = (flagsOf(store, entry) & RECORD.tombstone) !== 0;
+    const tagged = isTagged(store, entry) ? FRAME_FLAG.tagged : 0;
+    const flags = isTombstone ? FRAME_FLAG.tombstone : tagged;
+    const expiry = BigInt(expiryOf(store, entry));
+    return [encodeWrite({ ...head, flags, expiry, value: bodyAt(store, entry) })];
+  }
+  if (table.type(entry) !== "hash" || table.hasExpiringFields(entry)) {
+    return [elementFrame(store, entry)];
+  }
+  // Every release can read a plain hash in this form, in every mode.
+  const state = hashStateAt(store, database, store.place(key));
+  return (state === undefined ? [] : splitState(state, maxBytes)).map((part) => {
+    const [expiry, value] = [BigInt(part.expiry), encodeHashState(part)];
+    return encodeWrite({ ...head, flags: FRAME_FLAG.object, expiry, value });
+  });
+}
+
+/** Encodes the live elements of a collection without their stamps. Throws OutOfMemory. */
+export function elementFrame(store: EmbeddedStore, entry: Entry): Uint8Array {
+  const { kernel, memory, types } = store;
+  const bytes = types.collectionFrameBytes(entry) >>> 0;
+  const pages = Math.ceil(bytes / PAGE_BYTES);
+  const area = kernel.takePages(pages, 1) >>> 0;
+  if (area === 0) throw store.outOfMemory();
+  types.collectionFrame(area, bytes, entry);
+  const frame = memory.bytes.slice(area, area + bytes);
+  kernel.freePages(area, pages);
+  return frame;
+}
+
+const PAGE_BYTES = 65536;
