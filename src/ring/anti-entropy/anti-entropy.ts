@@ -244,6 +244,13 @@ export class AntiEntropy {
     }
   }
 
+  /** The connected replicas whose release cannot compare ranges with this node. */
+  get pausedWith(): Member[] {
+    return this.#parts.peers.open
+      .filter(({ member, session }) => !comparesRanges(session) && this.#rangesWith(member).length)
+      .map(({ member }) => member);
+  }
+
   get visitedEntries(): number {
     return this.#records.visited;
   }
@@ -257,6 +264,9 @@ export class AntiEntropy {
    * undefined: that cannot be told.
    */
   leavesApart(member: Member): Promise<LeafSet | undefined> {
+    if (!comparesRanges(this.#parts.peers.of(member.index)?.session)) {
+      return Promise.resolve(undefined);
+    }
     const moving = this.#rangesWith(member, true);
     return leavesApart(this.#records, moving, (request) => this.#ask(member, request));
   }
@@ -269,9 +279,7 @@ export class AntiEntropy {
 
   #isComparable({ session, state, member }: Peer): boolean {
     if (session === undefined || state === undefined || state.fenced) return false;
-    const level = session.capability(ANTI_ENTROPY.name);
-    if (typeof level !== "number" || level < COMPARES_RANGES) return false;
-    return this.#rangesWith(member).length > 0;
+    return comparesRanges(session) && this.#rangesWith(member).length > 0;
   }
 
   async #repairWith(peer: Peer): Promise<RepairOutcome> {
@@ -280,7 +288,7 @@ export class AntiEntropy {
     if (ring.isFenced) return { ...none, failure: "this node is still copying its ranges" };
     if (peer.session === undefined) return { ...none, failure: "it is down" };
     if (peer.state?.fenced === true) return { ...none, failure: "it is still copying its ranges" };
-    if (!this.#isComparable(peer)) return { ...none, failure: "it cannot compare ranges" };
+    if (!this.#isComparable(peer)) return { ...none, failure: OTHER_RELEASE };
     while (this.#running.has(peer.member.index)) await this.#running.get(peer.member.index);
     return this.#compare(peer);
   }
@@ -371,6 +379,8 @@ export class AntiEntropy {
         "this node is copying its ranges and will compare them afterwards",
       );
     }
+    // An older member asks which leaves differ while ranges move. It then copies all of them.
+    if (!comparesRanges(peers.of(link)?.session)) throw new RingletError("NOT_HERE", OTHER_RELEASE);
     if (beginsComparison(body)) await this.#caughtUp();
     const peer = peers.of(link)!;
     const records = this.#records;
@@ -421,6 +431,15 @@ export class AntiEntropy {
     }
     await records.follow(horizons);
   }
+}
+
+const OTHER_RELEASE =
+  "it runs a different release, so repair is paused until both members run the same one";
+
+/** Returns true if the peer computes the same digests as this node. */
+function comparesRanges(session: Peer["session"]): boolean {
+  const level = session?.capability(ANTI_ENTROPY.name);
+  return typeof level === "number" && level >= COMPARES_RANGES;
 }
 
 function stampOf(ms: number): bigint {
