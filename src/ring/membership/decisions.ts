@@ -91,6 +91,8 @@ export class Decisions {
     const voters = document().members.filter(({ tokens }) => tokens.length !== 0);
     for (let left = ballots; left > 0; left--) {
       if (document().version >= next.version) return document();
+      // Queued requests can keep this node busy forever, so the tick may never recover its votes.
+      if (this.lacksVotes) await this.recover();
       const ballot = { round: ++this.#round, by: ring.topology.self.index };
       const runs = this.#runs;
       const knows = this.#digest;
