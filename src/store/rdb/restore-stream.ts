@@ -11,6 +11,7 @@ import { KIND } from "../kernel/kernel-types.ts";
 import { NewCollection } from "./new-collection.ts";
 import { RdbInput } from "./rdb-input.ts";
 import { readStream, type StreamRest } from "./read-stream.ts";
+import { restoreStaged, type Target } from "./staged-restore.ts";
 import { writeItems } from "./stream-items.ts";
 
 export interface RestoredStream {
@@ -28,7 +29,21 @@ export function restoreStream(call: Call, value: RestoredStream): () => void {
     const next = parts.next();
     if (next.done === true) rest = next.value;
   }
-  return () => write(call, value, rest);
+  if (!call.store.hasRingKernel) return () => writeRest(writeEntries(call, value), rest);
+  return () =>
+    restoreStaged(call, value.expiry, (staged) => writeRest(stageEntries(staged, value), rest));
+}
+
+/** Creates a stream with the entries at an empty staging key. */
+function stageEntries(staged: Target, { bytes, type }: RestoredStream): StreamValue {
+  const { store } = staged;
+  const stream = StreamValue.make(staged, 1);
+  for (const entries of readStream(RdbInput.of(bytes), type)) {
+    for (const { id, items } of entries) stream.put(latin1(id), writeItems(items));
+    stream.changed();
+    if (!store.makeRoom(0) || !stream.open()) throw store.outOfMemory();
+  }
+  return stream;
 }
 
 /** Replaces the key with a stream that has the entries. */
@@ -54,8 +69,7 @@ function writeEntries(call: Call, { key, expiry, bytes, type }: RestoredStream):
   return StreamValue.at(call, 1)!;
 }
 
-function write(call: Call, value: RestoredStream, rest: StreamRest): void {
-  const stream = writeEntries(call, value);
+function writeRest(stream: StreamValue, rest: StreamRest): void {
   const { lastId, maxDeletedId, added, groups } = rest;
   stream.setFacts({
     lastId: latin1(lastId),

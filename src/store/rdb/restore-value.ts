@@ -15,6 +15,7 @@ import { RdbError } from "./rdb-error.ts";
 import { RdbInput } from "./rdb-input.ts";
 import { readElements, type SomeElements } from "./read-value.ts";
 import { restoreStream } from "./restore-stream.ts";
+import { addElements, restoreStaged } from "./staged-restore.ts";
 import { kindOf, newerType, TYPE, type ValueKind } from "./value-types.ts";
 
 /**
@@ -90,7 +91,8 @@ function prepare(call: Call, { version, body }: OpenPayload, expiry: number): ()
     const value = { key: call.args.bytes(1), expiry, bytes: body.subarray(1), type };
     if (kind === "string") return prepareString(call, value);
     if (kind !== "hash") requireAllTypes(call.store, PLURALS[kind]);
-    return kind === "stream" ? restoreStream(call, value) : prepareCollection(call, value, kind);
+    if (kind === "stream") return restoreStream(call, value);
+    return (call.store.hasRingKernel ? prepareStaged : prepareCollection)(call, value, kind);
   } catch (error) {
     if (!(error instanceof RdbError)) throw error;
     const reason = error.code === "RDB_BROKEN" ? "" : `: ${error.message}; nothing was changed`;
@@ -123,6 +125,21 @@ function partsOf({ bytes, type }: Restored): () => Iterable<SomeElements> {
 
 const emptyValue = () => new RdbError("RDB_BROKEN", "a collection has no elements");
 
+function prepareStaged(
+  call: Call,
+  value: Restored,
+  kind: Exclude<ValueKind, "string" | "stream">,
+): () => void {
+  const parts = partsOf(value);
+  return () =>
+    restoreStaged(call, value.expiry, (staged, name) => {
+      for (const part of parts()) {
+        if (part.expiries?.some(Boolean)) requireAllTypes(call.store, "hash fields that expire");
+        addElements(staged, name, kind, part);
+      }
+    });
+}
+
 function prepareCollection(
   { database, store }: Call,
   value: Restored,
@@ -139,7 +156,6 @@ function prepareCollection(
     let hasOnlyNumbers = kind === "set";
     try {
       for (const { items, scores, expiries } of parts()) {
-        if (expiries?.some(Boolean)) requireAllTypes(store, "hash fields that expire");
         const step = kind === "hash" ? 2 : 1;
         for (let at = 0; at < items.length; at += step) {
           const name = items[at]!;
