@@ -57,7 +57,7 @@ function checkRow(row, siblings, parent) {
   if ((ring.leaves !== undefined || ring.looks !== undefined) && !writes)
     say("ring.leaves and ring.looks are only for writes");
   if (ring.looks !== undefined && ring.leaves === undefined) say("ring.looks needs ring.leaves");
-  if (ring.merge !== undefined && keys.last !== -1)
+  if (ring.merge !== undefined && keys.last >= 0 && row.findKeys === undefined)
     say("ring.merge is only for commands with any number of keys");
   if (ring.overAll && keys.first !== 0) say("ring.overAll is only for commands without keys");
   if (row.pattern !== undefined && keys.first !== 0)

@@ -18,6 +18,7 @@ export type RunnableRow = Pick<CommandRow, "keyspace" | "fullName" | "reads">;
 
 /** Everything that differs between the callers of runCommand(). */
 export interface RunOptions {
+  /** The index of a database, or of the store's staging index. */
   readonly database: number;
   /** CLIENT NO-TOUCH. A script omits it, so that its commands follow the script's client. */
   readonly noTouch?: boolean;
@@ -49,7 +50,8 @@ export function runCommand(
   const { database, noTouch, onWork, onWait, textOf } = options;
   const command = row.keyspace!;
   const before = reply.length;
-  const call = new CommandCall(store, store.databases[database]!, args, reply, options);
+  const table = store.databases[database] ?? store.staging;
+  const call = new CommandCall(store, table, args, reply, options);
   if (noTouch !== undefined) store.countsAccesses = !noTouch || row.fullName === "touch";
   store.countsHits = row.reads;
   try {

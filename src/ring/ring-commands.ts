@@ -4,8 +4,7 @@
 
 import { RingletError } from "../base/errors.ts";
 import { FieldReader } from "../base/fields.ts";
-import { latin1 } from "../base/latin1.ts";
-import { HALF_WRITTEN } from "../base/outcome-texts.ts";
+import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { errorText } from "../engine/error-text.ts";
 import type { QueuedCommand, WatchedKey } from "../engine/transaction.ts";
 import { CommandError } from "../store/commands/command.ts";
@@ -14,19 +13,28 @@ import { Flush } from "./all-keys/flush.ts";
 import { Gather } from "./all-keys/gather.ts";
 import { EmbeddedKeys, GatherServer } from "./all-keys/gather-server.ts";
 import { runOverAll } from "./all-keys/over-all-owners.ts";
+import { AcrossOwners, type Unplaced } from "./commands/across-owners.ts";
 import type { ClientCommand, ClientOptions } from "./commands/client-command.ts";
-import { keyIndexes, type Merge, type Part, partsOf } from "./commands/command-keys.ts";
+import {
+  keyIndexes,
+  ownersOfAll,
+  type Part,
+  partsOf,
+  patternsIn,
+  patternsStayIn,
+} from "./commands/command-keys.ts";
 import { aborted, ifNotHere, isOutdone } from "./commands/elsewhere.ts";
 import { EmbeddedCopy } from "./commands/embedded-copy.ts";
 import type { RequestOptions } from "./commands/execute-request.ts";
 import { ExecuteServer } from "./commands/execute-server.ts";
 import { Executor } from "./commands/executor.ts";
 import { Forwarding } from "./commands/forwarding.ts";
+import { GatheredReads } from "./commands/gathered-reads.ts";
 import { type KeyspaceCommand, LocalCommands } from "./commands/local-commands.ts";
-import type { ReplicaCommand, TransactionReplies } from "./commands/own-copy.ts";
+import type { TransactionReplies } from "./commands/own-copy.ts";
 import { PartRunner } from "./commands/part-runner.ts";
 import { RememberedWrites } from "./commands/remembered-writes.ts";
-import { errorReply, isError, mergeReplies, withMore } from "./commands/reply-parts.ts";
+import { errorReply } from "./commands/reply-parts.ts";
 import type { RingContext } from "./commands/ring-context.ts";
 import {
   crossOwner,
@@ -54,6 +62,8 @@ export class RingCommands {
   readonly #executor: Executor;
   readonly #parts: PartRunner;
   readonly #forwarding: Forwarding;
+  readonly #acrossOwners: AcrossOwners;
+  readonly #gathered: GatheredReads;
   readonly #scripts: RingScripts;
   readonly #overAllOwners: { readonly gather: Gather; readonly flush: Flush };
   readonly #ofPeers: PeerCommands;
@@ -83,6 +93,14 @@ export class RingCommands {
       runner,
       executor: this.#executor,
       forwarding: this.#forwarding,
+    });
+    this.#acrossOwners = new AcrossOwners(port, (part) =>
+      this.#reply(part.found.name, async () => this.#parts.run(part)),
+    );
+    this.#gathered = new GatheredReads({
+      context: this.#context,
+      slicer,
+      run: (part) => this.#parts.run(part),
     });
     this.#scripts = new RingScripts(this.#context, {
       codeOf,
@@ -159,11 +177,20 @@ export class RingCommands {
     if (found === undefined) return before;
     const refusal = this.#refusalOf(found, command.args);
     if (refusal !== undefined) throw new CommandError(latin1(refusal.subarray(1, -2)));
-    if (found.command.ring?.overAll) throw notInTransaction(found.name);
+    if (found.command.ring?.overAll) {
+      // The cursor of SCAN would not be valid outside the transaction.
+      const owners = this.#hasAllTypes && found.name !== "scan" ? ownersOfAll(port) : undefined;
+      if (owners === undefined) throw notInTransaction(found.name);
+      return before ?? owners;
+    }
     const route = (key: Uint8Array) => port.replicasOf(key);
     const keys = partsOf(found.command, command.args, route).flatMap((part) => part.keys);
     if (found.isScript && keys.length === 0) return before ?? this.#scripts.requireOwners();
-    return this.joinKeys(before, keys);
+    const set = this.joinKeys(before, keys);
+    if (this.#hasPatterns(found, command.args) && !patternsStayIn(set!, command.args, port)) {
+      throw this.#crossOwner(found);
+    }
+    return set;
   }
 
   /**
@@ -180,7 +207,8 @@ export class RingCommands {
   hasKeys({ name, args }: Pick<ClientCommand, "name" | "args">): boolean {
     const found = this.#context.commands.get(name);
     if (found === undefined) return false;
-    return found.isScript === true || keyIndexes(found.command, args).length !== 0;
+    if (found.isScript === true || found.command.ring?.overAll === true) return true;
+    return keyIndexes(found.command, args).length !== 0;
   }
 
   /** The same for keys that are watched. */
@@ -270,34 +298,57 @@ export class RingCommands {
   async #runParts(
     found: KeyspaceCommand,
     parts: readonly Part[],
-    { client, after }: ClientCommand,
+    { args, client, after }: ClientCommand,
     deadline: number,
   ): Promise<Uint8Array> {
-    const common = { found, options: this.#optionsOf(found, client), deadline };
+    const command = { found, args, options: this.#optionsOf(found, client), deadline };
     if (after !== undefined) await after;
-    const [only] = parts;
-    if (only !== undefined && parts.length === 1) return this.#parts.run({ ...common, ...only });
-    const merge = found.command.ring?.merge;
-    if (merge === undefined) {
-      throw crossOwner(found.name, this.#context.port.topology.hashTag !== undefined);
+    const only = parts.length === 1 ? parts[0] : undefined;
+    if (this.#hasPatterns(found, args)) return this.#sort(command, only, client);
+    if (only !== undefined) return this.#parts.run({ ...command, ...only });
+    if (!this.#hasAllTypes && SPLIT_BY_KEY.has(found.command.ring?.merge)) {
+      throw this.#crossOwner(found);
     }
-    return this.#runSplit(parts, common, merge);
+    const split = this.#acrossOwners.split(command, parts);
+    if (split !== undefined) return split;
+    if (found.writes || !this.#hasAllTypes) throw this.#crossOwner(found);
+    return this.#gathered.read(found, args, command.options);
   }
 
-  async #runSplit(
-    parts: readonly Part[],
-    common: Omit<ReplicaCommand, keyof Part>,
-    merge: Merge,
-  ): Promise<Uint8Array> {
-    const { found } = common;
-    const replies = await Promise.all(
-      parts.map((part) =>
-        this.#reply(found.name, async () => this.#parts.run({ ...common, ...part })),
-      ),
-    );
-    const reply = mergeReplies(merge, parts, replies);
-    const isHalf = found.writes && isError(reply) && !replies.every(isError);
-    return isHalf ? withMore(reply, HALF_WRITTEN) : reply;
+  /** Runs a SORT whose patterns refer to other keys. `part` is undefined for several owners. */
+  async #sort(command: Unplaced, part: Part | undefined, client: ClientOptions) {
+    const { port, local } = this.#context;
+    const { found, args, options, deadline } = command;
+    if (part === undefined) throw this.#crossOwner(found);
+    const isLocal = patternsStayIn(part.set, args, port);
+    if (isLocal && options.level === "DC_ONE") return this.#parts.run({ ...command, ...part });
+    const reading = { ...options, level: client.readLevel };
+    const stores = part.keys.length > 1;
+    if (!stores) return this.#gathered.read(local.get("sort_ro")!, args, reading);
+    if (!isLocal) throw this.#crossOwner(found);
+    // EXISTS makes the executor read the patterns' keys from a quorum before it sorts.
+    const keys = await this.#gathered.patternKeys(found, args, reading);
+    if (keys.length === 0) return this.#parts.run({ ...command, ...part, deadline });
+    const queued = [[EXISTS, ...keys], args].map((words) => ({
+      database: options.database,
+      args: words,
+    }));
+    const replies = await this.transaction(part.set, queued, [], client);
+    return replies!.at(-1)!;
+  }
+
+  /** True if the members store the keys themselves, and all of them have every type. */
+  get #hasAllTypes(): boolean {
+    const { commands, local, store } = this.#context;
+    return commands === local && store.hasAllTypes;
+  }
+
+  #hasPatterns({ command }: KeyspaceCommand, args: readonly Uint8Array[]): boolean {
+    return command.patterns !== undefined && this.#hasAllTypes && patternsIn(args).length > 0;
+  }
+
+  #crossOwner({ name }: KeyspaceCommand): RingletError {
+    return crossOwner(name, this.#context.port.topology.hashTag !== undefined);
   }
 
   async #overAll(
@@ -387,6 +438,9 @@ export class RingCommands {
   }
 }
 
+/** Backends run blocking commands and XREAD in their own way, which needs one replica set. */
+const SPLIT_BY_KEY: ReadonlySet<string | undefined> = new Set(["first", "streams"]);
+const EXISTS = fromLatin1("EXISTS");
 const NOTHING = new Uint8Array(0);
 const NO_CLIENT = { database: 0, protocol: 2, noTouch: true } as const;
 

@@ -21,6 +21,24 @@ export interface Library {
   readonly functions: ReadonlyMap<string, LibraryFunction>;
 }
 
+/** A change that a client has made to the libraries. */
+export interface LibraryChange {
+  /** The libraries that were loaded or replaced. */
+  readonly added: readonly Library[];
+  /** The names of the libraries that no longer exist. */
+  readonly removed: readonly string[];
+  /** True if the client asked to remove all existing libraries. */
+  readonly isFlush: boolean;
+}
+
+/** A library that adopt() has left out. */
+export interface Rejected {
+  readonly index: number;
+  /** True if it does not fit with the libraries before it. False if it failed to load. */
+  readonly isConflict: boolean;
+  readonly reason: string;
+}
+
 /** The maximum total size of all libraries. */
 const MAX_BYTES = 64 * 1024 * 1024;
 
@@ -33,7 +51,8 @@ export class Libraries {
   #loading: Map<string, LibraryFunction> | undefined;
   /** The source code of restored libraries that have not been loaded into Lua yet. */
   #remembered: readonly Uint8Array[] = [];
-  #keep: ((codes: readonly Uint8Array[]) => Promise<void>) | undefined;
+  #keep: ((change: LibraryChange) => Promise<void>) | undefined;
+  #mirrored: (() => readonly Uint8Array[]) | undefined;
   /** Resolves when the last change has been persisted. Undefined if nothing was persisted yet. */
   persisted: Promise<void> | undefined;
 
@@ -60,9 +79,39 @@ export class Libraries {
     return [...this.#remembered, ...[...this.#libraries.values()].map(({ code }) => code)];
   }
 
-  /** Sets the function that persists the source code of all libraries after each change. */
-  persistWith(keep: (codes: readonly Uint8Array[]) => Promise<void>): void {
+  /** Sets the function that persists each change. */
+  persistWith(keep: (change: LibraryChange) => Promise<void>): void {
     this.#keep = keep;
+  }
+
+  /** Makes find() use the libraries of another registry, whose source code `codes` returns. */
+  mirror(codes: () => readonly Uint8Array[]): void {
+    this.#mirrored = codes;
+  }
+
+  /**
+   * Replaces all libraries with those that were loaded elsewhere. Unchanged libraries keep their
+   * state. If two libraries conflict, the one that comes first is used.
+   */
+  adopt(codes: readonly Uint8Array[]): Rejected[] {
+    const loaded = new Map([...this.#libraries.values()].map((each) => [each.code, each]));
+    if (codes.length === loaded.size && codes.every((code) => loaded.has(code))) return [];
+    const all = new Union();
+    const rejected: Rejected[] = [];
+    for (const [index, code] of codes.entries()) {
+      let library = loaded.get(code);
+      try {
+        library ??= this.#read(code);
+        all.add(library);
+      } catch (error) {
+        if (!(error instanceof CommandError)) throw error;
+        rejected.push({ index, isConflict: library !== undefined, reason: error.message });
+        if (loaded.has(code)) continue;
+        for (const each of library?.functions.values() ?? []) this.#lua.forget(each);
+      }
+    }
+    this.#setAll(all.libraries);
+    return rejected;
   }
 
   /** Restores previously loaded libraries. They are loaded into Lua when one is first needed. */
@@ -79,6 +128,7 @@ export class Libraries {
 
   /** Looks up a function. Throws CommandError if it does not exist. */
   find(name: string): LibraryFunction {
+    if (this.#mirrored !== undefined) this.adopt(this.#mirrored());
     this.#recall();
     const key = name.toLowerCase();
     let found = this.#functions.get(key);
@@ -107,7 +157,10 @@ export class Libraries {
     const persisted = policy === "flush" ? [] : [...this.#libraries.values()];
     const twice = policy === "append" ? persisted.find(({ name }) => names.has(name)) : undefined;
     if (twice !== undefined) throw new CommandError(`ERR Library ${twice.name} already exists`);
-    this.#replaceAll([...persisted.filter(({ name }) => !names.has(name)), ...added]);
+    this.#replaceAll(
+      [...persisted.filter(({ name }) => !names.has(name)), ...added],
+      policy === "flush",
+    );
   }
 
   delete(name: string): void {
@@ -118,7 +171,7 @@ export class Libraries {
 
   flush(): void {
     this.#remembered = [];
-    this.#replaceAll([]);
+    this.#replaceAll([], true);
   }
 
   /**
@@ -150,30 +203,22 @@ export class Libraries {
     return 0;
   }
 
-  #replaceAll(libraries: readonly Library[]): void {
+  #replaceAll(libraries: readonly Library[], isFlush = false): void {
+    const before = this.#libraries;
     this.#setAll(libraries);
-    this.persisted = this.#keep?.(this.codes);
+    this.persisted = this.#keep?.({
+      added: libraries.filter((library) => before.get(library.name) !== library),
+      removed: [...before.keys()].filter((name) => !this.#libraries.has(name)),
+      isFlush,
+    });
     // The command that made the change reports any failure.
     this.persisted?.catch(() => {});
   }
 
   #setAll(libraries: readonly Library[]): void {
-    const functions = new Map<string, LibraryFunction>();
-    let bytes = 0;
-    for (const library of libraries) {
-      bytes += library.code.length;
-      for (const [key, each] of library.functions) {
-        if (functions.has(key)) {
-          throw new CommandError(`ERR Function ${each.name} already exists`);
-        }
-        functions.set(key, each);
-      }
-    }
-    if (bytes > MAX_BYTES) {
-      throw new CommandError(
-        `ERR the libraries of a node have ${MAX_BYTES} bytes at most together; nothing was changed`,
-      );
-    }
+    const all = new Union();
+    for (const library of libraries) all.add(library);
+    const { functions } = all;
     for (const [key, each] of this.#functions) {
       if (functions.get(key) !== each) this.#lua.forget(each);
     }
@@ -219,6 +264,28 @@ export class Libraries {
     const libraries = [...this.#libraries.values()];
     this.#setAll(libraries.map((each) => (each.functions.has(key) ? this.#read(each.code) : each)));
     return this.#functions.get(key);
+  }
+}
+
+/** A set of libraries that can be loaded together. */
+class Union {
+  readonly libraries: Library[] = [];
+  readonly functions = new Map<string, LibraryFunction>();
+  #bytes = 0;
+
+  /** Throws CommandError, and adds nothing, if a function exists or the size limit is exceeded. */
+  add(library: Library): void {
+    for (const [key, { name }] of library.functions) {
+      if (this.functions.has(key)) throw new CommandError(`ERR Function ${name} already exists`);
+    }
+    if (this.#bytes + library.code.length > MAX_BYTES) {
+      throw new CommandError(
+        `ERR the libraries of a node have ${MAX_BYTES} bytes at most together; nothing was changed`,
+      );
+    }
+    this.#bytes += library.code.length;
+    this.libraries.push(library);
+    for (const [key, each] of library.functions) this.functions.set(key, each);
   }
 }
 

@@ -199,20 +199,9 @@ const GC = { collect: 2 } as const;
 /** The address of the constants of scripts.wasm, in the part of Lua's C stack that is used last. */
 const CONSTANTS_AT = 32768;
 
-const nothing = () => 0;
-const NO_KERNEL = {
-  nestedPut: nothing,
-  nestedGet: nothing,
-  nestedRun: nothing,
-  ranLength: nothing,
-};
-
 export interface LuaOptions {
-  /**
-   * The kernel exports that scripts.wasm calls directly (see assembly/kernel/run.ts). Undefined
-   * unless the kernel has all data types, in which case every command goes through the host.
-   */
-  readonly kernel: object | undefined;
+  /** The kernel exports that scripts.wasm calls directly (see assembly/kernel/run.ts). */
+  readonly kernel: object;
   /** The memory limit for all scripts together, in bytes. */
   readonly maxBytes: number;
   /** The Redis version that scripts see. */
@@ -240,7 +229,7 @@ export class LuaInstance {
     if (lua.emscripten_stack_get_end() > CONSTANTS_AT) {
       throw new Error("this build of Lua has an unexpected memory layout");
     }
-    const kernel = options.kernel ?? NO_KERNEL;
+    const { kernel } = options;
     const imports = { env: { memory: lua.memory }, lua, host, kernel };
     const { exports } = new WebAssembly.Instance(
       modules.scripts,

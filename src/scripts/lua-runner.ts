@@ -105,7 +105,7 @@ export class LuaRunner {
     if (this.#lua !== undefined) return this.#lua;
     const { store, host, modules, redisVersion, maxBytes } = this.#parts;
     this.#modules ??= modules();
-    const kernel = store.hasRingKernel ? undefined : store.types;
+    const kernel = store.types;
     const options = { maxBytes, redisVersion, kernel, isOriginal: this.#needsOriginal };
     const lua = new LuaInstance(this.#modules, this.#luaHost(), options);
     this.#commands = new NestedCommands(store, host, lua, this.rights, maxBytes);

@@ -58,7 +58,7 @@ const MAX_KNOWN = 512;
 
 export class NestedCommands {
   readonly #store: EmbeddedStore;
-  readonly #types: TypesKernelExports | undefined;
+  readonly #types: TypesKernelExports;
   readonly #host: ScriptHost;
   readonly #lua: LuaInstance;
   readonly #args: Arguments;
@@ -85,7 +85,7 @@ export class NestedCommands {
   ) {
     this.#scriptBytes = scriptBytes;
     this.#store = store;
-    this.#types = store.hasRingKernel ? undefined : store.types;
+    this.#types = store.types;
     this.#host = host;
     this.#lua = lua;
     this.rights = rights;
@@ -106,7 +106,7 @@ export class NestedCommands {
     const { client, onlyReads, monitors } = this.rights;
     const isObserved = store.watch !== undefined || monitors?.isActive === true;
     let may = 0;
-    if (this.#types !== undefined && !isObserved && this.#host.isFree(client)) {
+    if (this.#usesKernel && !isObserved && this.#host.isFree(client)) {
       may = FACTS.plain;
       if (!onlyReads && store.refusal === undefined) may |= FACTS.writes;
       if (store.maxMemoryBytes === 0 && !this.rights.isFull) may |= FACTS.grows;
@@ -117,6 +117,11 @@ export class NestedCommands {
   /** Updates scripts.wasm after the script has changed its protocol or database. */
   change(): void {
     this.#lua.scripts.changeCalls(this.#connection());
+  }
+
+  /** Only the host refuses the types that a ring does not have yet, and knows declared counters. */
+  get #usesKernel(): boolean {
+    return this.#store.hasAllTypes && this.#store.counters === undefined;
   }
 
   #connection(): number {
@@ -237,7 +242,7 @@ export class NestedCommands {
   }
 
   #runOne({ command, isInKernel }: KnownCommand, args: Arguments): number {
-    const reply = isInKernel ? this.#runInKernel(args) : 0;
+    const reply = isInKernel && this.#usesKernel ? this.#runInKernel(args) : 0;
     return reply === 0 ? this.#runOnHost(command, args) : reply;
   }
 
@@ -260,7 +265,7 @@ export class NestedCommands {
 
   #runInKernel(args: Arguments): number {
     const { database } = this.rights;
-    const types = this.#types!;
+    const types = this.#types;
     const area = this.#area;
     const room = REPLY_PAGES * PAGE_BYTES;
     const ran = types.runFor(database, this.#flags(), args.address, args.length, area, room);
@@ -270,7 +275,7 @@ export class NestedCommands {
 
   /** Copies a reply with a large value from the kernel into Lua's memory. */
   takeLarge(): number {
-    const types = this.#types!;
+    const types = this.#types;
     const area = this.#area;
     const { bytes } = this.#store.memory;
     const value = types.ranLarge() >>> 0;
@@ -389,7 +394,7 @@ export class NestedCommands {
       arity: facts.arity,
       // Blocking commands are allowed, and return immediately as they do in a transaction.
       isRefused: facts.flags.includes("noscript") && !facts.flags.includes("blocking"),
-      isInKernel: this.#types !== undefined && facts.kernel !== undefined,
+      isInKernel: facts.kernel !== undefined,
       reachesOthers: facts.group === "pubsub" || facts.redisServer?.changesValue === true,
     };
     const isWhole = command.subcommands === undefined && !fullName.includes("|");

@@ -1,18 +1,24 @@
 /** Persists a node's function libraries across restarts, if the node has a disk. */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { AREA, type Persistence } from "../store/persistence.ts";
-import type { Libraries } from "./libraries.ts";
+import type { Scripts } from "./scripts.ts";
 
-const KEY = Uint8Array.of(AREA.functions);
+/** A standalone node stores a list with the source code of each library. */
+const STANDALONE_KEY = Uint8Array.of(AREA.functions);
+/** A ring member stores the encoding in library-records.ts. */
+const RING_KEY = Uint8Array.of(AREA.functions, 1);
 
 export async function persistFunctions(
-  libraries: Libraries,
+  { libraries, ringLibraries }: Scripts,
   persistence: Persistence,
 ): Promise<void> {
-  const persisted = await persistence.get(KEY);
-  if (persisted !== undefined) libraries.remember(new FieldReader(persisted).list());
-  libraries.persistWith((codes) => {
-    const value = new FieldWriter().list(codes).done();
-    return persistence.write([{ kind: "put", key: KEY, value }], true);
-  });
+  const key = ringLibraries === undefined ? STANDALONE_KEY : RING_KEY;
+  const stored = await persistence.get(key);
+  const save = (value: Uint8Array) => persistence.write([{ kind: "put", key, value }], true);
+  if (ringLibraries !== undefined) {
+    ringLibraries.persistWith(stored, save);
+    return;
+  }
+  if (stored !== undefined) libraries.remember(new FieldReader(stored).list());
+  libraries.persistWith(() => save(new FieldWriter().list(libraries.codes).done()));
 }

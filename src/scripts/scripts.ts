@@ -8,12 +8,12 @@ import { ReplyTooLong } from "../codec/resp-writer.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { type Call, CommandError } from "../store/commands/command.ts";
 import { readInteger } from "../store/commands/parse.ts";
-import { NO_FUNCTIONS } from "../store/commands/scripting/family.ts";
 import type { ScriptRunner } from "../store/commands/scripting/script-runner.ts";
 import type { LongReply, LongWork, Steps } from "../store/slices/steps.ts";
 import { Libraries } from "./libraries.ts";
 import { LuaRunner, type LuaRunnerParts, noMemory, STATUS, WAY } from "./lua-runner.ts";
 import { notBusy } from "./not-busy.ts";
+import type { RingLibraries } from "./ring-libraries.ts";
 import { type KnownScript, ScriptCache } from "./script-cache.ts";
 import { NO_FLAGS, readScriptHead, type ScriptFlags } from "./script-code.ts";
 
@@ -44,6 +44,8 @@ interface Job {
 export class Scripts implements ScriptRunner {
   readonly libraries: Libraries;
   readonly lua: LuaRunner;
+  /** Replicates the libraries. Undefined unless these are the scripts of a ring member. */
+  ringLibraries: RingLibraries | undefined;
   readonly #parts: ScriptsParts;
   readonly #cache: ScriptCache;
   readonly #onBusy: ((isBusy: boolean) => void)[] = [];
@@ -85,6 +87,18 @@ export class Scripts implements ScriptRunner {
   load(args: Arguments, index: number): string {
     const script = this.#byText(args, index, this.#parts.ofLog === undefined);
     return script.digest;
+  }
+
+  /** Caches a script that another member has loaded. Throws CommandError if the cache is full. */
+  pin(digest: string, code: Uint8Array): void {
+    const known = this.#cache.get(digest);
+    if (known !== undefined) {
+      this.#cache.keep(known);
+      return;
+    }
+    const { flags } = readScriptHead(code);
+    const copy = Uint8Array.from(code);
+    this.#cache.add({ digest, code: copy, flags, reference: -1, instance: 0, isLoaded: true });
   }
 
   has(digest: string): boolean {
@@ -192,7 +206,6 @@ export class Scripts implements ScriptRunner {
 
   callFunction(call: Call, onlyReads: boolean): void {
     const { args } = call;
-    if (this.#parts.ofRing !== undefined) throw new CommandError(NO_FUNCTIONS);
     this.#loadFor(call);
     const found = this.libraries.find(args.text(1));
     const keys = keyCount(args, () => new CommandError("ERR Bad number of keys provided"));

@@ -37,7 +37,7 @@ import type { Migrate } from "./migration.ts";
 import { Monitors } from "./monitors.ts";
 import { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
-import { MembersNews } from "./pushes/members-news.ts";
+import { type ClusterMembers, MembersNews } from "./pushes/members-news.ts";
 import { QueuedCommands } from "./queued-commands.ts";
 import type { KeyspaceParts, RingKeyspace } from "./ring-keyspace.ts";
 import { ServingState } from "./serving-state.ts";
@@ -59,6 +59,7 @@ export class Dispatcher implements CommandHost {
   readonly statistics: Statistics;
   readonly pause: Pause;
   readonly state = new ServingState();
+  readonly members: ClusterMembers | undefined;
   readonly membersNews: MembersNews;
   readonly writeSeries: WriteSeriesTable;
   readonly keyspaces: Keyspaces<ClientState>;
@@ -123,6 +124,7 @@ export class Dispatcher implements CommandHost {
     });
     this.startedAt = parts.runtime.monotonic();
     this.runId = toHex(parts.runtime.randomBytes(20));
+    this.members = parts.members;
     this.membersNews = new MembersNews(parts.members);
     this.writeSeries = new WriteSeriesTable(parts.runtime);
     this.#queued = new QueuedCommands(parts.store);
@@ -182,6 +184,7 @@ export class Dispatcher implements CommandHost {
     this.access.tick();
     this.statistics.sample(this.runtime.monotonic());
     this.clustering.tick();
+    this.scripts?.ringLibraries?.tick();
   }
 
   /** True while EXEC is running a queued command. */

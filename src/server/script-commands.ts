@@ -5,19 +5,22 @@ import type { RespWriter } from "../codec/resp-writer.ts";
 import { REDIS_VERSION } from "../engine/versions.ts";
 import { ScriptReach } from "../ring/commands/script-reach.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
+import { RingLibraries } from "../scripts/ring-libraries.ts";
 import type { ScriptConnection, ScriptHost } from "../scripts/script-host.ts";
 import { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
 import { ClientState } from "./client-state.ts";
-import { serveFlushRequests } from "./commands/script/ring-flush.ts";
+import { serveCacheRequests } from "./commands/script/ring-cache.ts";
 import { requirePermission } from "./permission.ts";
+import type { ClusterMembers } from "./pushes/members-news.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { CommandHost, ServerRow } from "./session-command.ts";
 
 /** The parts of the dispatcher that scripts use. */
 interface ScriptDispatcher extends CommandHost {
   readonly state: ServingState;
+  readonly members: ClusterMembers | undefined;
 }
 
 /** Creates a node's scripting engine. A runtime without Lua omits it and never loads its code. */
@@ -46,7 +49,8 @@ export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModu
   });
   store.scripts = scripts;
   scripts.lua.rights.monitors = dispatcher.monitors;
-  serveFlushRequests(dispatcher);
+  serveCacheRequests(dispatcher);
+  scripts.ringLibraries = ringLibrariesOf(dispatcher, scripts);
   scripts.onBusy((isBusy) => {
     state.busyText = scripts.busyText;
     for (const { session } of clients) session.setHostOnly("busy", isBusy);
@@ -55,6 +59,27 @@ export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModu
     if (scripts.busyText !== undefined) session.setHostOnly("busy", true);
   });
   return scripts;
+}
+
+/** Sets up the replication of function libraries, if the node stores keys as a ring member. */
+function ringLibrariesOf(
+  host: ScriptDispatcher,
+  { libraries }: Scripts,
+): RingLibraries | undefined {
+  const { ring, backend, strict, runtime, log, settings } = host;
+  if (ring === undefined || backend !== undefined) return undefined;
+  return new RingLibraries({
+    ring: ring.ring,
+    onMembers: (listener) => host.members?.onChange(listener),
+    libraries,
+    runtime,
+    log,
+    requestTimeoutMs: () => settings.get("requestTimeoutMs"),
+    strict: strict && {
+      codes: () => (strict.store?.scripts as Scripts | undefined)?.libraries.codes ?? [],
+      catchUp: () => strict.catchUp(),
+    },
+  });
 }
 
 class ServerScriptHost implements ScriptHost {
@@ -72,7 +97,7 @@ class ServerScriptHost implements ScriptHost {
 
   refusal(client: unknown, row: ServerRow, args: Arguments, database: number): string | undefined {
     if (client instanceof ScriptReach && row.keyspace !== undefined) {
-      const beyond = client.refusal(row.keyspace, args, database);
+      const beyond = client.refusal(this.#host.ring!.ring, row.keyspace, args, database);
       if (beyond !== undefined) return beyond;
     }
     const ticket = client instanceof ClientState ? client.ticket : undefined;
@@ -87,7 +112,8 @@ class ServerScriptHost implements ScriptHost {
   }
 
   isFree(client: unknown): boolean {
-    if (this.#host.keyspaces.all.length > 1 || client instanceof ScriptReach) return false;
+    if (this.#host.keyspaces.all.length > 1) return false;
+    if (client instanceof ScriptReach) return client.isUnrestricted(this.#host.ring!.ring);
     return !(client instanceof ClientState) || client.ticket === undefined;
   }
 

@@ -3,7 +3,10 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Command, KeyRange, RingFacts } from "../../store/commands/command.ts";
+import { patternIndexes } from "../../store/commands/generic/sort-patterns.ts";
+import { hashedPart } from "../placement/placement.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
+import type { RingPort } from "../ring-api.ts";
 
 /** Finds the replicas of a key. */
 export type Route = (key: Uint8Array) => ReplicaSet;
@@ -50,7 +53,7 @@ function rangeOf({ first, last, step }: KeyRange, length: number): number[] {
 }
 
 /** How the replies to the parts of a command become one. */
-export type Merge = NonNullable<RingFacts["merge"]>;
+export type Merge = Extract<RingFacts["merge"], "sum" | "items" | "ok">;
 
 /**
  * The parts of a command by replica set, in the order of their first keys. One part: all keys have
@@ -94,6 +97,30 @@ export function ownersOfAll({ sets }: { readonly sets: readonly ReplicaSet[] }) 
   const [first] = sets;
   return sets.every((set) => isSameSet(set, first!)) ? first : undefined;
 }
+
+/**
+ * Returns true if every key that the patterns of a SORT can refer to belongs to a replica set. That
+ * holds if all keys have the same owners, or if each pattern has a hash tag before its "*".
+ */
+export function patternsStayIn(
+  set: ReplicaSet,
+  args: readonly Uint8Array[],
+  port: Pick<RingPort, "sets" | "topology" | "replicasOf">,
+): boolean {
+  if (ownersOfAll(port) !== undefined) return true;
+  return patternsIn(args).every((pattern) => {
+    const start = pattern.subarray(0, pattern.indexOf(STAR));
+    const hasTag = hashedPart(start, port.topology.hashTag).length < start.length;
+    return hasTag && isSameSet(set, port.replicasOf(start));
+  });
+}
+
+/** Returns the patterns of a SORT that refer to other keys. */
+export function patternsIn(args: readonly Uint8Array[]): Uint8Array[] {
+  return patternIndexes(args.map((word) => latin1(word))).map((index) => args[index]!);
+}
+
+const STAR = 42;
 
 /** Whether two sets have the same members. */
 export function isSameSet(one: ReplicaSet, other: ReplicaSet): boolean {

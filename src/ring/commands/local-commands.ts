@@ -15,13 +15,22 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import type { LongWork } from "../../store/slices/steps.ts";
+import { inputsCommand } from "./gathered-inputs.ts";
 import type { ScriptReach } from "./script-reach.ts";
 
 /** A command of the keyspace with what routing it needs. */
 export interface KeyspaceCommand {
   readonly command: Pick<
     Command,
-    "arity" | "keys" | "findKeys" | "elements" | "cursor" | "ring" | "redisServer" | "dynomite"
+    | "arity"
+    | "keys"
+    | "findKeys"
+    | "patterns"
+    | "elements"
+    | "cursor"
+    | "ring"
+    | "redisServer"
+    | "dynomite"
   >;
   /** In lower case; of a subcommand behind its parent's: "object|encoding". */
   readonly name: string;
@@ -55,6 +64,8 @@ export interface RunOptions {
   readonly noTouch: boolean;
   /** Within a transaction: the bytes that are left for the reply of a command that only reads. */
   readonly readLimitBytes?: number;
+  /** True if the command has already run once, so that it produces no keyspace notifications. */
+  readonly isRepeat?: boolean;
 }
 
 const PAGE_BYTES = 65536;
@@ -86,7 +97,8 @@ export class LocalCommands implements CommandTable {
     this.#args = new Arguments(store.memory);
     this.#page = store.kernel.takePages(1, 1) >>> 0;
     if (this.#page === 0) throw store.outOfMemory();
-    for (const command of [...commands, ...memcachedCommands]) this.#add(command, command.name);
+    for (const command of [...commands, ...memcachedCommands, inputsCommand])
+      this.#add(command, command.name);
   }
 
   #add(command: Command, name: string): void {
@@ -177,8 +189,9 @@ export class LocalCommands implements CommandTable {
       const bytes = args.reduce((sum, argument) => sum + argument.length, 0);
       if (needsRoom && !store.makeRoom(bytes + RECORD_BYTES)) throw store.outOfMemory();
       const { database, noTouch } = options;
+      const notifies = options.isRepeat !== true;
       this.#withArguments(args, bytes, (placed) => {
-        runCommand(store, row, placed, reply, { database, noTouch, client, onWork });
+        runCommand(store, row, placed, reply, { database, noTouch, client, onWork, notifies });
       });
     } catch (error) {
       const isOverOutputLimit = error instanceof ReplyTooLong && reply.limitBytes === left;

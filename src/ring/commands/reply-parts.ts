@@ -10,9 +10,14 @@ import type { Merge, Part } from "./command-keys.ts";
 const TEXT = new TextEncoder();
 const MINUS = 45;
 const CR = 13;
+const UNDERSCORE = 95;
 
 /** Whether a reply is an error. */
 export const isError = (reply: Uint8Array): boolean => reply[0] === MINUS;
+
+/** Returns true for a null reply in either protocol. */
+export const isNull = (reply: Uint8Array): boolean =>
+  reply[0] === UNDERSCORE || ((reply[0] === STAR || reply[0] === DOLLAR) && reply[1] === MINUS);
 
 /** Whether an error is that of a write which may have been done. */
 function isUnsure(reply: Uint8Array): boolean {

@@ -1,18 +1,26 @@
 /**
- * What a script of a ring may work on: keys that the member which runs it holds, and whose newest
- * value that member has read. These are the keys that the script is called with. At DC_ONE, which
- * reads nothing before, it may use all that have the same owners.
+ * Decides which keys a script in a ring may use: keys that the member which runs the script holds,
+ * and whose newest value that member has read. Above DC_ONE, these are the keys that the script
+ * was called with. DC_ONE reads nothing first, so any key with the same owners is allowed.
  */
 import { latin1 } from "../../base/latin1.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { Command } from "../../store/commands/command.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
-import { isSameSet, keyIndexes, type Route } from "./command-keys.ts";
+import type { RingPort } from "../ring-api.ts";
+import {
+  isSameSet,
+  keyIndexes,
+  ownersOfAll,
+  patternsIn,
+  patternsStayIn,
+  type Route,
+} from "./command-keys.ts";
 
 export interface ScriptReachParts {
   readonly route: Route;
-  /** The replicas of its keys; undefined: it has none, and no member holds all keys. */
+  /** The replicas of the script's keys. Undefined if it has none, and no member holds all keys. */
   readonly set: ReplicaSet | undefined;
   readonly keys: readonly Uint8Array[];
   readonly database: number;
@@ -28,15 +36,23 @@ export class ScriptReach {
     this.#named = new Set(parts.keys.map((key) => latin1(key)));
   }
 
-  /** Why the script may not call a command on keys, as an error reply; undefined: it may. */
+  /** Returns true if the script may use every key, so that its commands need no check. */
+  isUnrestricted(port: RingPort): boolean {
+    const { set, level } = this.#parts;
+    return level === "DC_ONE" && set !== undefined && ownersOfAll(port) !== undefined;
+  }
+
+  /** Returns the error reply if the script may not call a command. */
   refusal(
-    command: Pick<Command, "name" | "keys" | "findKeys" | "ring">,
+    port: RingPort,
+    command: Pick<Command, "name" | "keys" | "findKeys" | "patterns" | "ring">,
     args: Arguments,
     database: number,
   ): string | undefined {
+    if (this.isUnrestricted(port)) return undefined;
     const { route, set, level } = this.#parts;
     if (command.ring?.overAll) {
-      return `ERR '${command.name}' is about the keys of all members, and a script of a ring cannot use it; this command was not run`;
+      return `ERR '${command.name}' works on the keys of all members, so a script can use it only at DC_ONE, and only if every member holds all keys; this command was not run`;
     }
     const words = Array.from({ length: args.length }, (_, index) => args.view(index));
     for (const index of keyIndexes(command, words)) {
@@ -46,11 +62,13 @@ export class ScriptReach {
       if (level !== "DC_ONE") return NOT_READ;
       if (set === undefined || !isSameSet(set, route(key))) return ELSEWHERE;
     }
-    return undefined;
+    if (command.patterns === undefined || patternsIn(words).length === 0) return undefined;
+    if (level !== "DC_ONE") return NOT_READ;
+    return patternsStayIn(set!, words, port) ? undefined : ELSEWHERE;
   }
 }
 
 const NOT_READ =
-  "ERR above DC_ONE, a script of a ring can use only the keys that it is called with, in the database of its client; this command was not run. Name all keys behind their number, or use strict databases (--strict)";
+  "ERR above DC_ONE, a script in a ring can use only the keys that it is called with, in the database of its client; this command was not run. Name all keys after numkeys, or use strict databases (--strict)";
 const ELSEWHERE =
-  "ERR the script uses a key of other owners than those that it is called with; this command was not run. Name all keys behind their number, with a common hash tag, or use strict databases (--strict)";
+  "ERR the script uses a key with other owners than the keys that it is called with; this command was not run. Name all keys after numkeys, with a common hash tag, or use strict databases (--strict)";

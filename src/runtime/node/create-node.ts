@@ -304,11 +304,11 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     return closing;
   };
   try {
+    const { scripts } = served.dispatcher;
+    if (scripts) await data?.persistFunctions(scripts);
     await node.start();
     await strict?.group.start();
     await data?.begun();
-    const { scripts } = served.dispatcher;
-    if (scripts) await data?.persistFunctions(scripts.libraries);
     const forMemcached = isMemcached ? listen : memcachedListen;
     const redis = isMemcached ? undefined : await served.listen(listenFor(listen));
     const memcached =

@@ -14,8 +14,8 @@ import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { NodeParts } from "../../node/node.ts";
 import { persistOn } from "../../node/open-disk-table.ts";
-import type { Libraries } from "../../scripts/libraries.ts";
 import { persistFunctions } from "../../scripts/persisted-functions.ts";
+import type { Scripts } from "../../scripts/scripts.ts";
 import { DataDamage } from "../../store/disk/damage.ts";
 import type { Disk } from "../../store/disk/disk.ts";
 import { persistedFiles } from "../../store/disk/files.ts";
@@ -41,7 +41,7 @@ export interface DataFolder {
    */
   refuseStrict(): Promise<void>;
   /** Loads the stored function libraries, and persists later changes to them. */
-  persistFunctions(libraries: Libraries): Promise<void>;
+  persistFunctions(scripts: Scripts): Promise<void>;
   /** Called after the node has started. Marks the directory as containing table files. */
   begun(): Promise<void>;
   /** Closes the files and releases the lock. */
@@ -155,7 +155,7 @@ async function openLocked(
     persistence,
     table: persistOn(disk),
     refuseStrict: () => refuseLeftOut(persistence),
-    persistFunctions: (libraries) => persistFunctions(libraries, persistence),
+    persistFunctions: (scripts) => persistFunctions(scripts, persistence),
     begun: async () => {
       hasBegun = true;
       restrictModes(folder, log);

@@ -110,10 +110,11 @@ export interface RingFacts {
    */
   readonly looks?: true | readonly string[];
   /**
-   * It is split where its keys have several owners, and the replies to the parts become one: added
-   * up, lined up, or any of them.
+   * The command is split if its keys have several owners. The replies of the parts are added up
+   * ("sum"), put in the order of the keys ("items", "streams"), or all equal ("ok"). With "first",
+   * the keys are tried in order until a reply is not null.
    */
-  readonly merge?: "sum" | "items" | "ok";
+  readonly merge?: "sum" | "items" | "ok" | "first" | "streams";
   /** A ring has the command only after it has switched to all types (kernel-command.ts). */
   readonly needsAllTypes?: true;
   /** It has no keys and works on those of all owners. */

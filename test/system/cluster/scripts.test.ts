@@ -87,7 +87,7 @@ it("keys of other owners are refused, with the remedy", async () => {
   expect(await run(client, unnamed, ["key0"])).toMatch(/other owners.*common hash tag.*--strict/);
   expect(await run(client, "return redis.call('GET', 'key0')")).toMatch(/Name all keys/);
   expect(await run(client, "return redis.call('KEYS', '*')")).toMatch(/keys of all members/);
-  expect(await run(client, "return redis.call('RPUSH', KEYS[1], 1)", ["l"])).toMatch(/no lists/);
+  expect(await run(client, "return redis.call('RPUSH', KEYS[1], 1)", ["l"])).toBe(1);
   expect(await run(client, "return ARGV[1]", [], "no keys")).toBe("no keys");
 });
 
@@ -102,9 +102,7 @@ it("above DC_ONE a script must name its keys", async () => {
   expect(await run(client, elsewhere, ["{n}"])).toMatch(/^ERR above DC_ONE/);
 });
 
-it("an endless one ends, and functions are refused", async () => {
+it("an endless script is aborted", async () => {
   const client = connect(2);
   expect(await run(client, "while true do end", ["k"])).toMatch(/aborted after 2000 ms.*ring/);
-  await expect(client.fcall("f", 0)).rejects.toThrow("a ring runs no functions");
-  await expect(client.call("FUNCTION", "LIST")).rejects.toThrow("a ring runs no functions");
 });

@@ -4,13 +4,15 @@ import { RespWriter } from "../../../codec/resp-writer.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { FUNCTION_ACTIONS, FUNCTION_READS } from "../../../scripts/function-actions.ts";
 import { CommandError } from "../../../store/commands/command.ts";
+import { requireAllTypes } from "../../../store/commands/kernel-command.ts";
 import {
+  type CommandHost,
   container,
   type SessionCall,
   type SessionCommand,
   subcommand,
 } from "../../session-command.ts";
-import { scriptLogOf, scriptLogToKill, scriptsOf } from "../script/family.ts";
+import { knownScripts, scriptLogOf, scriptLogToKill } from "../script/family.ts";
 
 const READS = { group: "scripting", flags: ["noscript"] } as const;
 const WRITES = { group: "scripting", flags: ["write", "noscript"] } as const;
@@ -23,13 +25,17 @@ const on =
     const { host, session, args, reply, inTransaction } = call;
     const scriptLog = scriptLogOf(call);
     if (scriptLog !== undefined) {
-      if (!inTransaction) return scriptLog.manage(session, args);
+      if (!inTransaction) {
+        const later = scriptLog.manage(session, args);
+        return FUNCTION_READS.has(name) ? later : whenRingHasIt(host, later);
+      }
       throw new CommandError(
         `ERR FUNCTION ${name.toUpperCase()} is allowed in a transaction only if a strict database is selected; nothing was done`,
       );
     }
-    const scripts = scriptsOf(call);
+    const scripts = knownScripts(call);
     const { store } = host;
+    if (!FUNCTION_READS.has(name)) requireAllTypes(store, "functions");
     const { libraries } = scripts;
     const before = libraries.persisted;
     if (inTransaction || FUNCTION_READS.has(name)) {
@@ -43,6 +49,17 @@ const on =
     reply.raw(answer.view());
     return undefined;
   };
+
+/** Delays the reply to a change in the Raft log until the ring's executors can run the result. */
+async function whenRingHasIt(
+  { keyspaces, ring, scripts, store }: CommandHost,
+  later: LaterReply,
+): LaterReply {
+  const write = await later;
+  const hasRingDatabase = store.databases.some(({ index }) => keyspaces.of(index) === ring);
+  if (hasRingDatabase) await scripts?.ringLibraries?.awaitLog();
+  return write;
+}
 
 async function whenPersisted(persisted: Promise<void>, answer: Uint8Array): LaterReply {
   try {
@@ -154,7 +171,7 @@ const kill = subcommand(
   (call: SessionCall) => {
     const scriptLog = scriptLogToKill(call);
     if (scriptLog !== undefined) return scriptLog.kill(true);
-    scriptsOf(call).kill(true);
+    knownScripts(call).kill(true);
     call.reply.ok();
     return undefined;
   },

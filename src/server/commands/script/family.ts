@@ -3,27 +3,18 @@
 import type { ScriptLog } from "../../../engine/keyspace.ts";
 import { notBusy } from "../../../scripts/not-busy.ts";
 import type { Scripts } from "../../../scripts/scripts.ts";
-import { CommandError } from "../../../store/commands/command.ts";
-import { NO_FUNCTIONS, runnerOf } from "../../../store/commands/scripting/family.ts";
+import { runnerOf } from "../../../store/commands/scripting/family.ts";
 import type { CommandHost, SessionCall } from "../../session-command.ts";
 
-/**
- * Returns the scripting engine for FUNCTION. Throws CommandError in a ring, which has no functions.
- */
-export function scriptsOf(call: Pick<SessionCall, "host">): Scripts {
-  if (call.host.store.replicated) throw new CommandError(NO_FUNCTIONS);
-  return knownScripts(call);
-}
-
-/** Returns the scripting engine for SCRIPT. Throws CommandError if the node cannot run scripts. */
+/** Returns the scripting engine. Throws CommandError if the node cannot run scripts. */
 export function knownScripts({ host }: Pick<SessionCall, "host">): Scripts {
   runnerOf(host);
   return host.scripts!;
 }
 
 /**
- * Returns the Raft log that holds the client's scripts, or undefined if they belong to this node. A
- * ring has no functions of its own, so its clients manage those of the strict databases.
+ * Returns the Raft log that holds the client's scripts, or undefined if there is none. In a cluster
+ * with both ring and strict databases, the log holds the function libraries of all databases.
  */
 export function scriptLogOf({ host, session }: SessionCall): ScriptLog | undefined {
   const { scriptLog } = host.keyspaces.of(session.database);

@@ -4,7 +4,7 @@ import { SCRIPT_ACTIONS } from "../../../scripts/script-actions.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import { container, type SessionCommand, subcommand } from "../../session-command.ts";
 import { knownScripts, scriptLogOf, scriptLogToKill } from "./family.ts";
-import { withRingFlush } from "./ring-flush.ts";
+import { withRingFlush, withRingLoad } from "./ring-cache.ts";
 
 const FAMILY = { group: "scripting", flags: ["noscript"] } as const;
 
@@ -34,7 +34,7 @@ const load = subcommand(
     complexity: "O(N) where N is the length of the script.",
     summary: "Caches a script without running it, and returns its SHA-1 digest.",
   },
-  on("load"),
+  withRingLoad(on("load")),
 );
 
 const exists = subcommand(

@@ -7,18 +7,37 @@ import { Elements } from "../../elements.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { Call } from "../command.ts";
 
-/** The keys that a SORT may look at beside those that it names, as glob patterns. */
-export function patternsOf(args: Arguments): string[] {
-  const patterns: string[] = [];
+/** Returns the indexes of the arguments that are patterns with a "*". */
+export function patternIndexes(args: readonly string[]): number[] {
+  const indexes: number[] = [];
   for (let i = 2; i < args.length - 1; i++) {
-    const word = args.word(i);
+    const word = args[i]!.toLowerCase();
     if (word === "limit") i += 2;
     else if (word === "store") i++;
-    else if (word === "by" || word === "get") patterns.push(args.text(++i));
+    else if ((word === "by" || word === "get") && args[++i]!.includes("*")) indexes.push(i);
   }
-  return patterns
-    .filter((pattern) => pattern.includes("*"))
-    .map((pattern) => pattern.replace(/(\*.*?)->.+$/s, "$1"));
+  return indexes;
+}
+
+/** Returns glob patterns for the keys that a SORT may read in addition to the keys that it names. */
+export function patternsOf(args: Arguments): string[] {
+  const words = Array.from({ length: args.length }, (_, index) => args.text(index));
+  return patternIndexes(words).map((index) => words[index]!.replace(/(\*.*?)->.+$/s, "$1"));
+}
+
+/** Returns the key, and the hash field if there is one, that a pattern with a "*" refers to. */
+export function expandPattern(
+  pattern: string,
+  element: string,
+): { readonly key: string; readonly field: string | undefined } {
+  const star = pattern.indexOf("*");
+  const arrow = pattern.indexOf("->", star + 1);
+  const hasField = arrow !== -1 && arrow + 2 < pattern.length;
+  const end = pattern.slice(star + 1, hasField ? arrow : undefined);
+  return {
+    key: pattern.slice(0, star) + element + end,
+    field: hasField ? pattern.slice(arrow + 2) : undefined,
+  };
 }
 
 /** What a pattern means for an element; undefined where there is nothing of the kind. */
@@ -28,18 +47,16 @@ export function valueByPattern(
   element: string,
 ): string | undefined {
   if (pattern === "#") return element;
-  const star = pattern.indexOf("*");
-  if (star === -1) return undefined;
-  const arrow = pattern.indexOf("->", star + 1);
-  const hasField = arrow !== -1 && arrow + 2 < pattern.length;
-  const end = pattern.slice(star + 1, hasField ? arrow : undefined);
-  const key = store.place(fromLatin1(pattern.slice(0, star) + element + end));
+  if (!pattern.includes("*")) return undefined;
+  const { key: name, field } = expandPattern(pattern, element);
+  const key = store.place(fromLatin1(name));
   const entry = database.find(key);
   if (entry === 0) return undefined;
-  if (!hasField) return database.isObject(entry) ? undefined : latin1(database.value(entry));
+  if (field === undefined)
+    return database.isObject(entry) ? undefined : latin1(database.value(entry));
   if (!database.isObject(entry)) return undefined;
   const hash = new Elements(store, database.index, key);
   if (hash.kind !== KIND.hash) return undefined;
-  const value = hash.find(store.place(fromLatin1(pattern.slice(arrow + 2))))?.value;
+  const value = hash.find(store.place(fromLatin1(field)))?.value;
   return value === undefined ? undefined : latin1(value);
 }

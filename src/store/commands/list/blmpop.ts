@@ -19,6 +19,6 @@ export const blmpop: Command = {
   since: "7.0.0",
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
   summary: "Pops elements from the first non-empty list. Blocks while all the lists are empty.",
-  ring: { needsAllTypes: true },
+  ring: { needsAllTypes: true, merge: "first" },
   run: needsAllTypes("lists", popSeveralOrWait("list", lmpop)),
 };

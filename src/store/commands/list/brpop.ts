@@ -17,6 +17,6 @@ export const brpop: Command = {
   since: "2.0.0",
   complexity: "O(N), N being the number of keys",
   summary: "Pops the tail of the first non-empty list. Blocks while all the lists are empty.",
-  ring: { needsAllTypes: true },
+  ring: { needsAllTypes: true, merge: "first" },
   run: needsAllTypes("lists", popFirst("list", rpop, 1)),
 };

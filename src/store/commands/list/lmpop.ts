@@ -18,7 +18,7 @@ export const lmpop: Command = {
   since: "7.0.0",
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
   summary: "Pops elements from the head or tail of the first non-empty list.",
-  ring: { needsAllTypes: true },
+  ring: { needsAllTypes: true, merge: "first" },
   run: needsAllTypes("lists", (call) => popSeveral(call, LISTS)),
 };
 

@@ -21,10 +21,6 @@ export const READING = {
   keyFlags: [["RO", "access"]],
 } as const satisfies Partial<Command>;
 
-/** The error of functions in a ring. */
-export const NO_FUNCTIONS =
-  "ERR a ring runs no functions, and nothing was done; use scripts (EVAL), a node without a cluster, or put Redis servers behind the ring";
-
 /** What runs scripts. Throws where the node has nothing that does. */
 export function runnerOf({ store }: Pick<Call, "store">): ScriptRunner {
   if (store.scripts !== undefined) return store.scripts as ScriptRunner;

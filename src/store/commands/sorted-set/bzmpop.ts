@@ -21,6 +21,6 @@ export const bzmpop: Command = {
     "O(K) + O(M*log(N)), K being the number of keys, N the members of the sorted set and M those that are returned",
   summary:
     "Pops the lowest- or highest-scoring members of the first non-empty sorted set. Blocks while all are empty.",
-  ring: { needsAllTypes: true },
+  ring: { needsAllTypes: true, merge: "first" },
   run: needsAllTypes("sorted sets", popSeveralOrWait("zset", zmpop)),
 };

@@ -18,6 +18,6 @@ export const bzpopmin: Command = {
   complexity: "O(log(N)), N being the number of members",
   summary:
     "Pops the lowest-scoring member of the first non-empty sorted set. Blocks while all are empty.",
-  ring: { needsAllTypes: true },
+  ring: { needsAllTypes: true, merge: "first" },
   run: needsAllTypes("sorted sets", popFirst("zset", zpopmin, 2)),
 };

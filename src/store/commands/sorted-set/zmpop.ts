@@ -20,7 +20,7 @@ export const zmpop: Command = {
   complexity:
     "O(K) + O(M*log(N)), K being the number of keys, N the members of the sorted set and M those that are returned",
   summary: "Pops the lowest- or highest-scoring members of the first non-empty sorted set.",
-  ring: { needsAllTypes: true },
+  ring: { needsAllTypes: true, merge: "first" },
   run: needsAllTypes("sorted sets", (call) => popSeveral(call, SORTED_SETS)),
 };
 

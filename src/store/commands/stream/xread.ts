@@ -24,7 +24,7 @@ export const xread: Command = {
   since: "5.0.0",
   complexity: "O(log(N)+M) for each stream, N being its entries, and M those that are returned",
   summary: "Reads the entries after a given ID from each stream. Can block until entries arrive.",
-  ring: { needsAllTypes: true },
+  ring: { needsAllTypes: true, merge: "streams" },
   run: needsAllTypes("streams", (call) => read(call, true)),
 };
 

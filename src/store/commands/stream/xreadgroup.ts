@@ -34,7 +34,7 @@ export const xreadgroup: Command = {
   complexity: "O(log(N)) for each entry that is returned, N being the entries of its stream",
   summary:
     "Reads new entries, or the consumer's pending entries, as a member of a consumer group. Can block until entries arrive.",
-  ring: { needsAllTypes: true },
+  ring: { needsAllTypes: true, merge: "streams" },
   run: needsAllTypes("streams", read),
 };
 

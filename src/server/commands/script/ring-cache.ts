@@ -1,0 +1,80 @@
+// SCRIPT LOAD and SCRIPT FLUSH in a ring. Each member has its own script cache, and a client may
+// use any member, so both commands are sent to all members that are up. A member that is down
+// misses them, and later replies NOSCRIPT as a restarted Redis server does.
+//
+// The body of REQUEST_KIND.loadScript is the digest (text) and the script (bytes).
+// REQUEST_KIND.flushScripts and both responses are empty.
+
+import { FieldReader, FieldWriter } from "../../../base/fields.ts";
+import { broadcast } from "../../../ring/commands/broadcast.ts";
+import { REQUEST_KIND } from "../../../ring/ring-api.ts";
+import { readFlushMode } from "../../../scripts/flush-mode.ts";
+import { CommandError } from "../../../store/commands/command.ts";
+import type { CommandHost, SessionCommand } from "../../session-command.ts";
+import { knownScripts, scriptLogOf } from "./family.ts";
+
+type Run = SessionCommand["run"];
+
+const NOTHING = new Uint8Array(0);
+
+/** Updates this member's script cache when another member receives SCRIPT LOAD or SCRIPT FLUSH. */
+export function serveCacheRequests(host: CommandHost): void {
+  host.ring?.ring.onRequest(REQUEST_KIND.flushScripts, () => {
+    host.scripts?.flush();
+    return NOTHING;
+  });
+  host.ring?.ring.onRequest(REQUEST_KIND.loadScript, ({ body }) => {
+    const reader = new FieldReader(body);
+    try {
+      host.scripts?.pin(reader.text(), reader.bytes());
+    } catch (error) {
+      // If this member's cache is full, its clients get NOSCRIPT and send the script again.
+      if (!(error instanceof CommandError)) throw error;
+    }
+    return NOTHING;
+  });
+}
+
+/** Extends SCRIPT LOAD in a ring database to all members. In MULTI, the reply does not wait. */
+export const withRingLoad =
+  (run: Run): Run =>
+  (call) => {
+    const { host, session, args, reply, inTransaction } = call;
+    if (host.keyspaces.of(session.database) !== host.ring) return run(call);
+    const digest = knownScripts(call).load(args, 2);
+    const body = new FieldWriter().text(digest).bytes(args.view(2)).done();
+    const sent = sendToAll(host, REQUEST_KIND.loadScript, body);
+    // Strict databases have their own script cache, which gets the script too.
+    const later = inTransaction || scriptLogOf(call) === undefined ? undefined : run(call);
+    if (!inTransaction) {
+      return Promise.all([later, sent]).then(([write]) => write ?? ((to) => to.latin1(digest)));
+    }
+    reply.latin1(digest);
+    return undefined;
+  };
+
+/** Extends SCRIPT FLUSH to all members. In MULTI, the reply does not wait. */
+export const withRingFlush =
+  (run: Run): Run =>
+  (call) => {
+    const { host, args, inTransaction } = call;
+    const isValid = args.length <= 3 && readFlushMode(args);
+    if (host.ring === undefined || !isValid || inTransaction) {
+      const later = run(call);
+      if (isValid) void flushRing(host);
+      return later;
+    }
+    const flushed = flushRing(host);
+    // Strict databases have their own script cache, and the client gets the reply from there.
+    const later = scriptLogOf(call) === undefined ? undefined : run(call);
+    return Promise.all([later, flushed]).then(([write]) => write ?? ((reply) => reply.ok()));
+  };
+
+async function flushRing(host: CommandHost): Promise<void> {
+  if (host.ring === undefined) return;
+  host.scripts?.flush();
+  await sendToAll(host, REQUEST_KIND.flushScripts, NOTHING);
+}
+
+const sendToAll = ({ ring, settings }: CommandHost, kind: number, body: Uint8Array) =>
+  broadcast(ring!.ring, kind, body, settings.get("requestTimeoutMs"));
