@@ -273,8 +273,7 @@ export const SNAPSHOT_FLAGS = [
     name: "skip-functions",
     value: "",
     isSwitch: true,
-    description:
-      "For import with --node: skip the function libraries in the file, which a ring cannot store.",
+    description: "For import with --node: skip the function libraries in the file.",
     default: "off",
     flagOnly: true,
   },

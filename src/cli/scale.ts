@@ -5,6 +5,7 @@ import { RespWriter } from "../codec/resp-writer.ts";
 import { CommandTable } from "../engine/command-table.ts";
 import { runCommand } from "../engine/run-command.ts";
 import type { Command } from "../entropy/commands/read-commands.ts";
+import { applyRecord } from "../entropy/merge-states.ts";
 import { loadKernel, loadTypes } from "../runtime/node/kernel.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
 import { CommandError } from "../store/commands/command.ts";
@@ -14,8 +15,6 @@ import { EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
 import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import { RdbError } from "../store/rdb/rdb-error.ts";
 import { redisValues } from "../store/rdb/redis-values.ts";
-import { applyFrame } from "../store/replication/apply.ts";
-import { hasElements } from "../store/replication/element-frames.ts";
 
 /** The size at which the store is emptied. */
 const FULL_BYTES = 16 * 1024 * 1024;
@@ -36,11 +35,8 @@ export class Scale {
     this.#store = this.#emptyStore();
   }
 
-  /**
-   * Runs a command that writes the current key. Returns false if a ring does not have its type. A
-   * command that fails for another reason adds nothing.
-   */
-  run(database: number, command: Command): boolean {
+  /** Runs a command that writes the current key. A command that fails adds nothing. */
+  run(database: number, command: Command): void {
     const store = this.#store;
     const reply = new RespWriter();
     try {
@@ -48,20 +44,16 @@ export class Scale {
         runCommand(store, this.#table.find(args), args, reply, { database: database % DATABASES });
       });
       store.afterCommand();
-      return true;
     } catch (error) {
       if (error instanceof OutOfMemory) throw tooLarge();
       if (!(error instanceof CommandError)) throw error;
-      return !error.message.includes("a ring has no");
     }
   }
 
-  /** Applies a record of the current key. Returns false if a ring does not have its type. */
-  apply(frame: Uint8Array): boolean {
-    if (this.isRing && hasElements(frame)) return false;
-    if (applyFrame(this.#store, frame) === "noMemory") throw tooLarge();
+  /** Applies a record of the current key. */
+  apply(frame: Uint8Array): void {
+    if (applyRecord(this.#store, frame) === "noMemory") throw tooLarge();
     this.#store.afterCommand();
-    return true;
   }
 
   /** Ends the current key, and returns how many bytes it takes. */
@@ -78,6 +70,7 @@ export class Scale {
       tombstones: this.isRing,
       maxBulkBytes: ANY_NODE.maxArgumentBytes,
     });
+    store.enableAllTypes();
     store.setNow(this.#now);
     store.valueFormat = redisValues;
     return store;

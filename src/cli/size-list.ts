@@ -3,21 +3,33 @@
 
 import { sameBytes } from "../base/same-bytes.ts";
 import type { Codec } from "../codec/codec.ts";
-import { beginningOf, kindOf } from "../entropy/any-snapshot.ts";
+import { kindOf } from "../entropy/any-snapshot.ts";
 import { nameOf, readCommands, selected } from "../entropy/commands/read-commands.ts";
 import { SIZE_LIST_HEAD } from "../entropy/fit-check.ts";
-import type { StreamBytes } from "../entropy/snapshot.ts";
-import { readFrames } from "../entropy/snapshot-body.ts";
+import { PlainRecords } from "../entropy/plain-records.ts";
+import { beginningOf, type StreamBytes } from "../entropy/snapshot.ts";
+import { hasMergeStates, readFrames } from "../entropy/snapshot-body.ts";
 import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
+import { loadKernel } from "../runtime/node/kernel.ts";
+import { nodeRuntime } from "../runtime/node/node-runtime.ts";
+import { commands as rows } from "../store/commands/commands.ts";
+import { hasElements } from "../store/replication/element-frames.ts";
 import { Scale } from "./scale.ts";
 
 /** A record or a command that writes a key. */
 interface Write {
   readonly database: number;
   readonly key: Uint8Array;
-  /** Returns false if the scale's kind of database cannot store it. */
-  to(scale: Scale): boolean;
+  /** True if a ring accepts it only after it has switched to all types. */
+  readonly needsAllTypes: boolean;
+  to(scale: Scale): void;
 }
+
+/** Snapshots use RESTORE only for streams and the types of modules. */
+const NEWER_COMMANDS: ReadonlySet<string> = new Set([
+  "restore",
+  ...rows.filter(({ ring }) => ring?.needsAllTypes).map(({ name }) => name),
+]);
 
 /** Yields the size list in pieces. All writes of a key must follow each other in the streams. */
 export async function* sizeList(
@@ -26,10 +38,10 @@ export async function* sizeList(
 ): AsyncGenerator<Uint8Array> {
   const [full, ring] = [new Scale(false, Date.now()), new Scale(true, Date.now())];
   let current: Write | undefined;
-  let fitsRing = true;
+  let needsAllTypes = false;
   const finish = ({ database, key }: Write) => {
-    const ringBytes = ring.finishKey();
-    return codec.writeRequest([String(database), key, full.finishKey(), fitsRing ? ringBytes : -1]);
+    const sizes = [full.finishKey(), ring.finishKey()];
+    return codec.writeRequest([String(database), key, ...sizes, Number(needsAllTypes)]);
   };
   yield SIZE_LIST_HEAD;
   for await (const stream of streams) {
@@ -41,11 +53,12 @@ export async function* sizeList(
           (write.database !== current.database || !sameBytes(write.key, current.key))
         ) {
           entries.push(finish(current));
-          fitsRing = true;
+          needsAllTypes = false;
         }
         current = write;
         write.to(full);
-        fitsRing &&= write.to(ring);
+        write.to(ring);
+        needsAllTypes ||= write.needsAllTypes;
       }
       yield Buffer.concat(entries);
     }
@@ -55,14 +68,7 @@ export async function* sizeList(
 
 async function* writesOf(stream: StreamBytes, codec: Codec): AsyncGenerator<Write[]> {
   if (kindOf(await beginningOf(stream)) === "records") {
-    for await (const frames of readFrames(stream)) {
-      yield frames
-        .filter((frame) => frameHead(frame).type === FRAME.write)
-        .map((frame) => {
-          const { database, key } = decodeWrite(frame);
-          return { database, key, to: (scale) => scale.apply(frame) };
-        });
-    }
+    yield* recordsOf(stream);
     return;
   }
   let database = 0;
@@ -75,9 +81,35 @@ async function* writesOf(stream: StreamBytes, codec: Codec): AsyncGenerator<Writ
       if (name === "select") database = selected(command);
       else if (key !== undefined && name !== "function") {
         const index = database;
-        writes.push({ database, key, to: (scale) => scale.run(index, command) });
+        writes.push({
+          database,
+          key,
+          needsAllTypes: NEWER_COMMANDS.has(name),
+          to: (scale) => scale.run(index, command),
+        });
       }
     }
     yield writes;
   }
+}
+
+async function* recordsOf(stream: StreamBytes): AsyncGenerator<Write[]> {
+  const parts = { runtime: nodeRuntime, loadRingKernel: loadKernel };
+  const plain = (await hasMergeStates(stream)) ? new PlainRecords(parts) : undefined;
+  /** Describes a frame that only the scales chosen by `isFor` take. */
+  const writes = (frame: Uint8Array, isFor: (scale: Scale) => boolean): Write[] => {
+    if (frameHead(frame).type !== FRAME.write) return [];
+    const { database, key } = decodeWrite(frame);
+    const needsAllTypes = plain !== undefined || hasElements(frame);
+    return [{ database, key, needsAllTypes, to: (scale) => isFor(scale) && scale.apply(frame) }];
+  };
+  const converted = (frames: readonly Uint8Array[]) =>
+    frames.flatMap((frame) => writes(frame, ({ isRing }) => !isRing));
+  for await (const frames of readFrames(stream)) {
+    yield frames.flatMap((frame) => {
+      if (plain === undefined) return writes(frame, () => true);
+      return [...converted(plain.push(frame)), ...writes(frame, ({ isRing }) => isRing)];
+    });
+  }
+  yield converted(plain?.end() ?? []);
 }

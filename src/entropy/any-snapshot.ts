@@ -2,10 +2,15 @@
 // file, or an empty stream.
 
 import { latin1 } from "../base/latin1.ts";
-import { sameBytes } from "../base/same-bytes.ts";
 import { EntropyError } from "./entropy-error.ts";
-import { NOTHING_TAKEN, type StreamBytes, type StreamSink, type TakenStream } from "./snapshot.ts";
-import { BODY_HEAD } from "./snapshot-body.ts";
+import {
+  beginningOf,
+  NOTHING_TAKEN,
+  type StreamBytes,
+  type StreamSink,
+  type TakenStream,
+} from "./snapshot.ts";
+import { isRecordsHead } from "./snapshot-body.ts";
 
 export interface SnapshotKinds {
   readonly records: StreamSink;
@@ -31,7 +36,7 @@ export class AnySnapshot implements StreamSink {
  * for an unsupported format.
  */
 export function kindOf(beginning: Uint8Array): "records" | "commands" {
-  if (sameBytes(beginning, BODY_HEAD)) return "records";
+  if (isRecordsHead(beginning)) return "records";
   const text = latin1(beginning);
   if (text.startsWith("REDIS") || text.startsWith("VALKEY")) {
     throw notASnapshot(
@@ -40,22 +45,6 @@ export function kindOf(beginning: Uint8Array): "records" | "commands" {
   }
   if (text.startsWith("RINGLET")) throw notASnapshot("a newer version of Ringlet has sent it");
   return "commands";
-}
-
-/** Returns the first bytes of a stream, by default enough to detect its format. */
-export async function beginningOf(
-  stream: StreamBytes,
-  length = BODY_HEAD.length,
-): Promise<Uint8Array> {
-  const beginning = new Uint8Array(Math.min(length, stream.size));
-  let filled = 0;
-  for await (const piece of stream.pieces()) {
-    const part = piece.subarray(0, beginning.length - filled);
-    beginning.set(part, filled);
-    filled += part.length;
-    if (filled === beginning.length) break;
-  }
-  return beginning;
 }
 
 const notASnapshot = (reason: string): EntropyError =>

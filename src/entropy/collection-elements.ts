@@ -1,5 +1,5 @@
-// Decodes the elements of a collection from a snapshot record. Ring databases do not have these
-// types. The layout is described in assembly/kernel/disk/elements.ts.
+// Decodes the elements of a collection from a plain snapshot record, which has no merge state. The
+// layout is described in assembly/kernel/disk/elements.ts.
 
 import { RingletError } from "../base/errors.ts";
 import { FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
@@ -18,17 +18,42 @@ export interface CollectionElements {
 }
 
 const SCORE_BYTES = 8;
+const NOTHING = new Uint8Array(0);
+
+/** An element as the kernel stores it. A score is an f64, and a list element has only a name. */
+export interface PlainElement {
+  readonly name: Uint8Array;
+  readonly value: Uint8Array;
+  /** The expiry of a hash field in ms since the epoch, or 0. */
+  readonly expiry: number;
+}
 
 /** Decodes a complete collection. Throws RingletError BAD_FRAME if it is malformed. */
-export function readElements(frame: Uint8Array, { flags, value }: WriteFrame): CollectionElements {
+export function readElements(frame: Uint8Array, write: WriteFrame): CollectionElements {
+  const kind = write.value[0]!;
+  const items: Uint8Array[] = [];
+  const expiring: [Uint8Array, number][] = [];
+  for (const { name, value, expiry } of plainElements(frame, write)) {
+    items.push(name);
+    if (kind === KIND.hash || kind === KIND.stream) items.push(value);
+    if (expiry !== 0) expiring.push([name, expiry]);
+    if (kind !== KIND.zset) continue;
+    items.push(scoreText(new DataView(value.buffer, value.byteOffset).getFloat64(0, true)));
+  }
+  return { type: TYPE_NAMES[kind]!, items, expiring };
+}
+
+/** Yields the elements of a complete collection. Throws RingletError BAD_FRAME. */
+export function* plainElements(
+  frame: Uint8Array,
+  { flags, value }: WriteFrame,
+): Generator<PlainElement, void, void> {
   const data = new DataView(value.buffer, value.byteOffset, value.length);
   const aux = new DataView(frame.buffer, frame.byteOffset).getUint16(6, true);
   check(aux === AUX_ELEMENTS.whole && (flags & FRAME_FLAG.object) !== 0 && value.length > 4);
   const kind = value[0]!;
   check(kind >= KIND.hash && kind <= KIND.stream);
-  const items: Uint8Array[] = [];
-  const expiring: [Uint8Array, number][] = [];
-  let at = ELEMENT_BYTES.head;
+  let at: number = ELEMENT_BYTES.head;
   const take = (length: number): Uint8Array => {
     check(length <= value.length - at);
     at += length;
@@ -44,27 +69,22 @@ export function readElements(frame: Uint8Array, { flags, value }: WriteFrame): C
       );
       for (let left = count; left > 0; left--) {
         take(4);
-        items.push(take(data.getUint32(at - 4, true)));
+        yield { name: take(data.getUint32(at - 4, true)), value: NOTHING, expiry: 0 };
       }
       continue;
     }
     const what = take(ELEMENT_BYTES.set)[0]!;
     check(what === ELEMENT.set || (what === ELEMENT.expiring && kind === KIND.hash));
-    const nameBytes = data.getUint32(start + 1, true);
-    const valueBytes = data.getUint32(start + 5, true);
-    const name = take(nameBytes);
-    items.push(name);
-    const held = take(valueBytes);
-    if (kind === KIND.hash || kind === KIND.stream) items.push(held);
+    const name = take(data.getUint32(start + 1, true));
+    const held = take(data.getUint32(start + 5, true));
+    check(kind !== KIND.zset || held.length === SCORE_BYTES);
+    let expiry = 0;
     if (what === ELEMENT.expiring) {
       take(ELEMENT_BYTES.expiry);
-      expiring.push([name, Number(data.getBigUint64(at - ELEMENT_BYTES.expiry, true))]);
+      expiry = Number(data.getBigUint64(at - ELEMENT_BYTES.expiry, true));
     }
-    if (kind !== KIND.zset) continue;
-    check(valueBytes === SCORE_BYTES);
-    items.push(scoreText(data.getFloat64(at - SCORE_BYTES, true)));
+    yield { name, value: held, expiry };
   }
-  return { type: TYPE_NAMES[kind]!, items, expiring };
 }
 
 function scoreText(score: number): Uint8Array {

@@ -1,10 +1,10 @@
 // Validates a snapshot stream and counts its records, without applying it.
 
 import type { RespRequestFace } from "../codec/resp-request.ts";
-import { beginningOf, kindOf } from "./any-snapshot.ts";
+import { kindOf } from "./any-snapshot.ts";
 import { readCommands } from "./commands/read-commands.ts";
-import type { StreamBytes } from "./snapshot.ts";
-import { checkRecord, readFrames } from "./snapshot-body.ts";
+import { beginningOf, type StreamBytes } from "./snapshot.ts";
+import { checkRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
 
 /**
  * Reads the whole stream and returns the number of records or commands. Throws EntropyError
@@ -19,8 +19,9 @@ export async function countRecords(
     for await (const commands of readCommands(codec, stream)) count += commands.length;
     return count;
   }
+  const anyState = await hasMergeStates(stream);
   for await (const frames of readFrames(stream)) {
-    for (const frame of frames) checkRecord(frame);
+    for (const frame of frames) checkRecord(frame, anyState);
     count += frames.length;
   }
   return count;

@@ -5,7 +5,8 @@
  * The question is a stream of its own, which changes nothing. It is SIZE_LIST_HEAD followed by one
  * RESP array for each key:
  *
- *   database, key, bytes in a standalone or strict database, bytes in a ring (-1: impossible)
+ *   database, key, bytes in a standalone or strict database, bytes in a ring, and
+ *   1 if a ring stores the key only after it has switched to all types, or else 0
  *
  * A key may be listed several times, and its sizes then add up. Older nodes refuse the stream.
  */
@@ -15,12 +16,18 @@ import type { Settings } from "../base/settings/settings.ts";
 import type { RespRequestFace } from "../codec/resp-request.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { shownKey } from "../store/rdb/read-file.ts";
-import { beginningOf } from "./any-snapshot.ts";
 import { KnownKeys } from "./commands/known-keys.ts";
 import { readCommands } from "./commands/read-commands.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { freeMemory, lackOfMemory } from "./free-memory.ts";
-import { NOTHING_TAKEN, type StreamBytes, type StreamSink, type TakenStream } from "./snapshot.ts";
+import { typesRefusal } from "./merge-states.ts";
+import {
+  beginningOf,
+  NOTHING_TAKEN,
+  type StreamBytes,
+  type StreamSink,
+  type TakenStream,
+} from "./snapshot.ts";
 import { badRecord } from "./snapshot-body.ts";
 import { nextTurn } from "./turns.ts";
 
@@ -81,17 +88,16 @@ export class FitCheck implements StreamSink {
     for await (const entries of readCommands(codec, stream)) {
       for (const entry of entries) {
         if (entry.length === 1) continue;
-        if (entry.length !== 4)
-          throw badRecord("an entry of the size list does not have four items");
+        if (entry.length !== 5)
+          throw badRecord("an entry of the size list does not have five items");
         const key = entry[1]!;
         const [index, bytes, ringBytes] = [0, 2, 3].map((at) => Number(latin1(entry[at]!)));
         const store = storeOf(index!);
         const database = store?.databases[index!];
         if (store === undefined || database === undefined) continue;
-        if (store.replicated && ringBytes === -1) {
-          throw misfit(
-            `database ${index} cannot store the key ${shownKey(key)}: a ring has only strings, and hashes without fields that expire`,
-          );
+        const refusal = latin1(entry[4]!) === "1" ? typesRefusal(store) : undefined;
+        if (refusal !== undefined) {
+          throw misfit(`database ${index} cannot store the key ${shownKey(key)}: ${refusal}`);
         }
         if (store.replicated && !holds(key)) continue;
         const old = known.add(index!, key) ? database.peek(store.place(key)) : 0;

@@ -1,8 +1,11 @@
 /**
  * Parses and validates the unencrypted content of a stream of Ringlet records:
  *
- *   0 "RINGLET" 0x01
+ *   0 "RINGLET", u8 version
  *   8 frames as in link/frame.ts: WRITE (a value, tombstone or object) and FLOOR
+ *
+ * In version 1, the only merge states are hashes without expiring fields, which every node can read.
+ * A ring that has switched to all types sends version 3. Version 2 is a size list (fit-check.ts).
  */
 import { RingletError } from "../base/errors.ts";
 import { sameBytes } from "../base/same-bytes.ts";
@@ -14,11 +17,22 @@ import { decodeHashState } from "../store/replication/hash-state.ts";
 import { stampFrom } from "../store/replication/stamp.ts";
 import { readElements } from "./collection-elements.ts";
 import { EntropyError } from "./entropy-error.ts";
-import type { StreamBytes } from "./snapshot.ts";
+import { checkState } from "./merge-states.ts";
+import { beginningOf, type StreamBytes } from "./snapshot.ts";
 import { TURN_BYTES } from "./turns.ts";
 
 /** The magic bytes at the start of a record stream. */
 export const BODY_HEAD: Uint8Array = Uint8Array.of(...new TextEncoder().encode("RINGLET"), 1);
+/** The magic bytes of a stream that can have any merge state. */
+export const MERGE_STATES_HEAD: Uint8Array = Uint8Array.of(...BODY_HEAD.subarray(0, -1), 3);
+
+export const isRecordsHead = (head: Uint8Array): boolean =>
+  sameBytes(head, BODY_HEAD) || sameBytes(head, MERGE_STATES_HEAD);
+
+/** Returns true if a stream comes from a ring that has switched to all types. */
+export async function hasMergeStates(stream: StreamBytes): Promise<boolean> {
+  return sameBytes(await beginningOf(stream), MERGE_STATES_HEAD);
+}
 
 /**
  * Yields the frames of a stream in batches of about TURN_BYTES. An empty stream has no frames.
@@ -77,24 +91,27 @@ function split(
 }
 
 function checkHead(head: Uint8Array): void {
-  if (sameBytes(head, BODY_HEAD)) return;
+  if (isRecordsHead(head)) return;
   throw new EntropyError(
     "ENTROPY_NOT_A_SNAPSHOT",
     "the stream is not a snapshot of a Ringlet node; nothing of it was applied: send it from a Ringlet node",
   );
 }
 
-/** Throws EntropyError ENTROPY_BAD_RECORD if a frame is not a valid record. */
-export function checkRecord(frame: Uint8Array): void {
+/**
+ * Throws EntropyError ENTROPY_BAD_RECORD if a frame is not a valid record. `anyState` is the result
+ * of hasMergeStates() for its stream.
+ */
+export function checkRecord(frame: Uint8Array, anyState = false): void {
   try {
-    readRecord(frame);
+    readRecord(frame, anyState);
   } catch (error) {
     if (!(error instanceof RingletError)) throw error;
     throw badRecord(error.message, error);
   }
 }
 
-function readRecord(frame: Uint8Array): void {
+function readRecord(frame: Uint8Array, anyState: boolean): void {
   switch (frameHead(frame).type) {
     case FRAME.floor:
       decodeFloor(frame);
@@ -106,7 +123,8 @@ function readRecord(frame: Uint8Array): void {
       if (hasElements(frame)) {
         if (value[0] !== KIND.stream) readElements(frame, write);
       } else if ((flags & FRAME_FLAG.object) !== 0) {
-        decodeHashState(value, stampFrom(stamp, node), Number(expiry));
+        if (anyState) checkState(value);
+        else decodeHashState(value, stampFrom(stamp, node), Number(expiry));
       }
       return;
     }

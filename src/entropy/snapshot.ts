@@ -59,3 +59,16 @@ export function streamOf(parts: readonly Uint8Array[]): StreamBytes {
     },
   };
 }
+
+/** Returns the first bytes of a stream, by default enough to detect its format. */
+export async function beginningOf(stream: StreamBytes, length = 8): Promise<Uint8Array> {
+  const beginning = new Uint8Array(Math.min(length, stream.size));
+  let filled = 0;
+  for await (const piece of stream.pieces()) {
+    const part = piece.subarray(0, beginning.length - filled);
+    beginning.set(part, filled);
+    filled += part.length;
+    if (filled === beginning.length) break;
+  }
+  return beginning;
+}

@@ -4,17 +4,25 @@
 
 import { RingletError } from "../base/errors.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { sameBytes } from "../base/same-bytes.ts";
 import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
-import { applyFrame } from "../store/replication/apply.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
+import { splitFrames } from "../store/replication/state-frames.ts";
 import { type PagePlace, TablePages } from "../store/replication/table-pages.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { inStreams, type Unit } from "./in-streams.ts";
+import { applyRecord, typesRefusal } from "./merge-states.ts";
 import type { StreamBytes, StreamSink, StreamSource, TakenStream } from "./snapshot.ts";
-import { BODY_HEAD, badRecord, checkRecord, readFrames } from "./snapshot-body.ts";
+import {
+  BODY_HEAD,
+  checkRecord,
+  hasMergeStates,
+  MERGE_STATES_HEAD,
+  readFrames,
+} from "./snapshot-body.ts";
 import type { Staging } from "./staged-bytes.ts";
 import { nextTurn, TURN_BYTES } from "./turns.ts";
 
@@ -48,14 +56,18 @@ export class TableSnapshot implements StreamSource, StreamSink {
   }
 
   streams(maxBytes: number): AsyncIterable<StreamBytes> {
-    return inStreams(this.#units(maxBytes), maxBytes, this.#parts.staging, BODY_HEAD);
+    const { store, staging } = this.#parts;
+    const hasStates = store.hasRingKernel && store.hasAllTypes;
+    const head = hasStates ? MERGE_STATES_HEAD : BODY_HEAD;
+    return inStreams(this.#units(maxBytes, head), maxBytes, staging, head);
   }
 
   async take(stream: StreamBytes): Promise<TakenStream> {
     const { runtime } = this.#parts;
     const taken = { records: 0, applied: 0, refused: 0, elsewhere: 0 };
+    const anyState = await hasMergeStates(stream);
     for await (const frames of readFrames(stream)) {
-      for (const frame of frames) this.#check(frame);
+      for (const frame of frames) this.#check(frame, anyState);
       taken.records += frames.filter((frame) => this.#covers(frame)).length;
       await nextTurn(runtime);
     }
@@ -75,13 +87,12 @@ export class TableSnapshot implements StreamSource, StreamSink {
     return taken;
   }
 
-  #check(frame: Uint8Array): void {
-    checkRecord(frame);
-    if (!this.#parts.store.hasRingKernel || !hasElements(frame)) return;
-    if (!this.#covers(frame)) return;
-    throw badRecord(
-      "it is another type, or a hash with fields that expire, and a ring has strings and plain hashes",
-    );
+  #check(frame: Uint8Array, anyState: boolean): void {
+    checkRecord(frame, anyState);
+    if (!(anyState || hasElements(frame)) || !this.#covers(frame)) return;
+    const refusal = typesRefusal(this.#parts.store);
+    if (refusal === undefined) return;
+    throw new EntropyError("ENTROPY_DOES_NOT_FIT", `nothing of the stream was applied: ${refusal}`);
   }
 
   #covers(frame: Uint8Array): boolean {
@@ -89,8 +100,15 @@ export class TableSnapshot implements StreamSource, StreamSink {
     return covers === undefined || covers(frameHead(frame).database);
   }
 
-  async *#units(maxBytes: number): AsyncGenerator<Unit> {
-    for await (const bytes of readTable(this.#parts, maxBytes)) yield { bytes, start: BODY_HEAD };
+  /** The frames of a key stay in one stream, because a standalone node needs them all at once. */
+  async *#units(maxBytes: number, start: Uint8Array): AsyncGenerator<Unit> {
+    let last: Uint8Array | undefined;
+    for await (const bytes of readTable(this.#parts, maxBytes)) {
+      if (bytes.length === 0) continue;
+      const frames = start === BODY_HEAD ? [] : splitFrames(bytes);
+      yield { bytes, start, continues: isSameKey(last, frames[0]) };
+      last = frames.at(-1);
+    }
   }
 
   #apply(frames: readonly Uint8Array[], taken: { -readonly [K in keyof TakenStream]: number }) {
@@ -105,7 +123,7 @@ export class TableSnapshot implements StreamSource, StreamSink {
           taken.elsewhere++;
           continue;
         }
-        const outcome = applyFrame(store, frame);
+        const outcome = applyRecord(store, frame);
         if (outcome === "noMemory") throw store.outOfMemory();
         if (outcome === "refused") taken.refused++;
         if (outcome !== "applied") continue;
@@ -142,6 +160,14 @@ export async function* readTable(
   } finally {
     pages.release();
   }
+}
+
+function isSameKey(one: Uint8Array | undefined, other: Uint8Array | undefined): boolean {
+  const [first, second] = [one, other].map((frame) =>
+    frame !== undefined && frameHead(frame).type === FRAME.write ? decodeWrite(frame) : undefined,
+  );
+  if (first === undefined || second === undefined) return false;
+  return first.database === second.database && sameBytes(first.key, second.key);
 }
 
 /** Returns true if this member should apply a frame. Floors apply to every member. */

@@ -21,6 +21,8 @@ import { FitCheck } from "../entropy/fit-check.ts";
 import { InTurn } from "../entropy/in-turn.ts";
 import { joinedSinks, joinedSources } from "../entropy/joined-snapshots.ts";
 import { LogSnapshot, type RecordsLog } from "../entropy/log-snapshot.ts";
+import { typesRefusal } from "../entropy/merge-states.ts";
+import { plainSink } from "../entropy/plain-records.ts";
 import {
   programSink,
   programSource,
@@ -34,7 +36,7 @@ import type { Backend } from "../store/backend/backend.ts";
 import { collect } from "../store/backend/collect.ts";
 import { commands } from "../store/commands/commands.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import { DATABASES } from "../store/kernel/kernel.ts";
+import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { RingletNode } from "./node.ts";
 
@@ -48,6 +50,8 @@ export interface EntropyParts {
   readonly listen: HostPort | undefined;
   /** Opens temporary storage for a large stream until it is complete. */
   readonly openScratch: StagingParts["openScratch"];
+  /** Creates an instance of kernel.wasm, in which the records of a ring are converted. */
+  readonly loadRingKernel: () => KernelExports;
   /** Opens a client connection to the node, in database 0. */
   readonly connect: () => CommandConnection;
   /** An application-defined source and sink, which replace the node's data. */
@@ -103,7 +107,7 @@ export const entropyChannel =
 function sourceOf(
   node: RingletNode,
   staging: Staging,
-  { strict }: Pick<EntropyParts, "strict">,
+  { strict, loadRingKernel }: Pick<EntropyParts, "strict" | "loadRingKernel">,
 ): StreamSource {
   const { runtime, settings, store, ring, backend } = node;
   if (backend?.options.kind === "memcached") {
@@ -125,7 +129,7 @@ function sourceOf(
   const sourceFor = (table: TableSnapshotParts): StreamSource =>
     settings.get("entropyFormat") === "records"
       ? new TableSnapshot(table)
-      : new TableCommands(table);
+      : new TableCommands({ ...table, loadRingKernel });
   return joinedSources(async () => {
     const others = strict?.();
     await others?.catchUp();
@@ -138,7 +142,7 @@ function sourceOf(
 
 function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): StreamSink {
   const { runtime, log, settings, store, ring, backend } = node;
-  const { codec, connect, strict } = parts;
+  const { codec, connect, strict, loadRingKernel } = parts;
   const isStrict = (database: number) => strict?.()?.covers(database) === true;
   if (backend?.options.kind === "memcached") {
     if (parts.listen !== undefined) throw inMemcached("snapshotSink");
@@ -146,9 +150,11 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
   }
   const limits: RequestLimits = limitsOf(settings, backend !== undefined);
   const ask = backend && ((command: readonly string[]) => askServer(backend, command));
-  const isRing = ring !== undefined && backend === undefined;
-  const lacked = isRing ? commands.filter((command) => command.ring?.needsAllTypes) : [];
-  const refused = new Set(lacked.map(({ name }) => name));
+  const newer = new Set(commands.flatMap(({ name, ring }) => (ring?.needsAllTypes ? [name] : [])));
+  const unsupported = (name: string, database: number) =>
+    backend === undefined && !isStrict(database) && newer.has(name)
+      ? typesRefusal(store)
+      : undefined;
   const replay = {
     runtime,
     log,
@@ -156,22 +162,23 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
     connect,
     ask,
     limits,
-    refused,
+    unsupported,
     now: () => runtime.now(),
-    takesAll: isStrict,
   };
+  const plain = (sink: StreamSink) => plainSink(sink, { runtime, staging, loadRingKernel });
   const turn = new InTurn();
   const snapshots = new AnySnapshot({
     records:
       backend === undefined
         ? joinedSinks(() => {
             const covers = (database: number) => !isStrict(database);
-            const own = new TableSnapshot({ store, runtime, staging, ring, covers });
+            const table = new TableSnapshot({ store, runtime, staging, ring, covers });
+            const own = store.hasRingKernel ? table : plain(table);
             if (!ALL_DATABASES.some(isStrict)) return [own];
-            const others = turn.sink(new LogSnapshot(strict!()!, runtime));
+            const others = turn.sink(plain(new LogSnapshot(strict!()!, runtime)));
             return ALL_DATABASES.every(isStrict) ? [others] : [own, others];
           })
-        : turn.sink(new RecordReplay(replay)),
+        : turn.sink(plain(new RecordReplay(replay))),
     commands: turn.sink(new CommandReplay(replay)),
   });
   const ownStore = backend === undefined ? store : undefined;

@@ -32,7 +32,7 @@ const AT_ONCE_BYTES = 4 * 1024 * 1024;
 const MOST_AT_ONCE = 512;
 const GONE = -2n;
 /**
- * Matches the errors of a backend before Redis 7, of a ring, of a runtime without Lua, and of a
+ * Matches the errors of a backend before Redis 7, of a ring of an earlier release, of a runtime without Lua, and of a
  * ticket that may only read keys.
  */
 const NO_FUNCTIONS =

@@ -2,12 +2,12 @@
 // its keys are written to a private store, a few at a time, to measure what they take.
 
 import { setTimeout } from "node:timers/promises";
-import { errorOf, itemsOf, numberOf, textOf } from "../../entropy/commands/reply-values.ts";
+import { itemsOf, numberOf, textOf } from "../../entropy/commands/reply-values.ts";
 import { freeMemory, lackOfMemory, type MemoryState } from "../../entropy/free-memory.ts";
 import { readFile } from "../../store/rdb/read-file.ts";
 import { Scale } from "../scale.ts";
 import { commandsOf, weightOf } from "./commands-of.ts";
-import { misfit, PROBE_KEY } from "./fit.ts";
+import { misfit } from "./fit.ts";
 import type { RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import type { RdbFile } from "./rdb-file.ts";
@@ -34,7 +34,7 @@ export async function requireMemory(
 ): Promise<void> {
   let memory = await memoryOf(node);
   if (contents.mostBytes <= freeMemory(memory).bytes) return;
-  const growth = await measureGrowth(node, file, contents, now);
+  const growth = await measureGrowth(node, file, now);
   while (growth > freeMemory(memory).bytes) {
     // After FLUSHALL, a node frees the memory in the background.
     const before = memory.usedBytes;
@@ -45,25 +45,15 @@ export async function requireMemory(
 }
 
 /** Returns the peak growth of the node's memory during the import, in bytes. */
-async function measureGrowth(
-  node: NodeConnection,
-  file: RdbFile,
-  contents: RdbContents,
-  now: number,
-): Promise<number> {
+async function measureGrowth(node: NodeConnection, file: RdbFile, now: number): Promise<number> {
   const growth = new Growth(node, await shareOfMember(node));
   const [full, ring] = [new Scale(false, now), new Scale(true, now)];
-  const ringDatabases = new Set<number>();
-  for (const database of contents.databases.keys()) {
-    await node.require("SELECT", database);
-    // Only ring databases have no lists.
-    if (errorOf(await node.probe("LLEN", PROBE_KEY)) !== undefined) ringDatabases.add(database);
-  }
+  const isRing = await ringDatabasesOf(node);
   const input = file.input();
   for (const part of readFile(input)) {
     if (part.is !== "key") continue;
     const { database, key } = part;
-    const scale = ringDatabases.has(database) ? ring : full;
+    const scale = isRing(database) ? ring : full;
     let transientBytes = 0;
     for (const command of commandsOf(file, input, part, now)) {
       scale.run(database, command);
@@ -74,6 +64,17 @@ async function measureGrowth(
   }
   await growth.settle();
   return growth.peak;
+}
+
+/** Returns a function that tells whether a database has the memory layout of a ring. */
+async function ringDatabasesOf(node: NodeConnection): Promise<(database: number) => boolean> {
+  const isMember = (await node.info("ring")).get("ring_enabled") === "1";
+  const hasBackend = (await node.info("memory")).get("mem_allocator") !== "ringlet";
+  const [, setting] = itemsOf(await node.probe("CONFIG", "GET", "strict"));
+  const strict = textOf(setting).toLowerCase();
+  if (!isMember || hasBackend || strict.includes("all")) return () => false;
+  const numbers = strict.match(/\d+/g)?.map(Number) ?? [];
+  return (database) => !numbers.includes(database);
 }
 
 async function memoryOf(node: NodeConnection): Promise<MemoryState> {

@@ -11,7 +11,7 @@ import { writeRest } from "../../store/rdb/write-stream.ts";
 import { type Feature, moduleKeysRefusal, type RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
-export const PROBE_KEY = "ringlet:import:probe";
+const PROBE_KEY = "ringlet:import:probe";
 /** Read commands that fail in a database that does not have a feature. */
 const PROBES: Readonly<Partial<Record<Feature, readonly string[]>>> = {
   list: ["LLEN", PROBE_KEY],

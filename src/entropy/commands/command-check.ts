@@ -9,10 +9,12 @@ import { type Command, selected } from "./read-commands.ts";
 /** Commands that structure the stream. They are not run as ordinary commands. */
 export const FRAMING: ReadonlySet<string> = new Set(["select", "multi", "exec"]);
 
+/** Returns the reason if the node knows a command, but does not run it in a database. */
+export type CommandRefusal = (name: string, database: number) => string | undefined;
+
 export class CommandCheck {
   readonly #limits: RequestLimits;
-  readonly #refused: ReadonlySet<string>;
-  readonly #takesAll: (database: number) => boolean;
+  readonly #unsupported: CommandRefusal;
   #database = 0;
   #position = 0;
   #isInTransaction = false;
@@ -20,18 +22,9 @@ export class CommandCheck {
   count = 0;
   readonly databases = new Set<number>();
 
-  /**
-   * `refused` lists commands that the node knows but runs only in databases for which `takesAll`
-   * returns true.
-   */
-  constructor(
-    limits: RequestLimits,
-    refused: ReadonlySet<string>,
-    takesAll: (database: number) => boolean = () => false,
-  ) {
+  constructor(limits: RequestLimits, unsupported: CommandRefusal) {
     this.#limits = limits;
-    this.#takesAll = takesAll;
-    this.#refused = refused;
+    this.#unsupported = unsupported;
   }
 
   /**
@@ -72,9 +65,8 @@ export class CommandCheck {
       return "this node has no such command: a node with a Redis backend supports all commands of that backend";
     }
     const { arity, flags } = facts;
-    if (this.#refused.has(name) && !this.#takesAll(this.#database)) {
-      return "a ring has strings and hashes, unless it has Redis backends";
-    }
+    const unsupported = this.#unsupported(name, this.#database);
+    if (unsupported !== undefined) return unsupported;
     if (arity < 0 ? command.length < -arity : command.length !== arity) {
       return `it has ${command.length - 1} arguments`;
     }

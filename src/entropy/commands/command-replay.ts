@@ -12,7 +12,7 @@ import type { RespRequestFace } from "../../codec/resp-request.ts";
 import { EntropyError } from "../entropy-error.ts";
 import type { StreamBytes, StreamSink, TakenStream } from "../snapshot.ts";
 import { nextTurn } from "../turns.ts";
-import { CommandCheck, FRAMING } from "./command-check.ts";
+import { CommandCheck, type CommandRefusal, FRAMING } from "./command-check.ts";
 import { type AskServer, KnownCommands, keysOf } from "./command-facts.ts";
 import { type CommandConnection, CommandRunner } from "./command-runner.ts";
 import { KnownKeys } from "./known-keys.ts";
@@ -29,13 +29,7 @@ export interface CommandReplayParts {
   readonly ask: AskServer | undefined;
   /** The server's request limits. */
   readonly limits: RequestLimits;
-  /**
-   * Commands that the server knows but refuses. A ring without backends has no lists, sets or
-   * sorted sets.
-   */
-  readonly refused: ReadonlySet<string>;
-  /** Returns true if a database runs the refused commands anyway. By default, none does. */
-  readonly takesAll?: ((database: number) => boolean) | undefined;
+  readonly unsupported: CommandRefusal;
 }
 
 export class CommandReplay implements StreamSink {
@@ -46,11 +40,11 @@ export class CommandReplay implements StreamSink {
   }
 
   async take(stream: StreamBytes): Promise<TakenStream> {
-    const { codec, connect, limits, refused, takesAll, runtime } = this.#parts;
+    const { codec, connect, limits, unsupported, runtime } = this.#parts;
     const runner = new CommandRunner(connect());
     try {
       const known = new KnownCommands(this.#parts.ask ?? ((command) => runner.ask(command)));
-      const check = new CommandCheck(limits, refused, takesAll);
+      const check = new CommandCheck(limits, unsupported);
       for await (const commands of readCommands(codec, stream)) {
         for (const command of commands) {
           const name = nameOf(command);

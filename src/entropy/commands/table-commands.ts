@@ -3,8 +3,9 @@
 
 import { concat } from "../../codec/concat.ts";
 import { writeRequest } from "../../codec/request-writer.ts";
-import { frameHead } from "../../link/frame.ts";
+import { splitFrames } from "../../store/replication/state-frames.ts";
 import { inStreams, type Unit } from "../in-streams.ts";
+import { PlainRecords, type PlainRecordsParts } from "../plain-records.ts";
 import type { StreamBytes, StreamSource } from "../snapshot.ts";
 import { readTable, type TableSnapshotParts } from "../table-snapshot.ts";
 import { selecting } from "./command-words.ts";
@@ -12,9 +13,9 @@ import type { Command } from "./read-commands.ts";
 import { RecordTranslator } from "./record-commands.ts";
 
 export class TableCommands implements StreamSource {
-  readonly #parts: TableSnapshotParts;
+  readonly #parts: TableSnapshotParts & PlainRecordsParts;
 
-  constructor(parts: TableSnapshotParts) {
+  constructor(parts: TableSnapshotParts & PlainRecordsParts) {
     this.#parts = parts;
   }
 
@@ -25,14 +26,20 @@ export class TableCommands implements StreamSource {
   async *#units(maxBytes: number): AsyncGenerator<Unit> {
     const translator = new RecordTranslator(() => this.#parts.runtime.now());
     const units = new CommandUnits();
-    for await (const part of readTable(this.#parts, maxBytes)) {
-      for (let at = 0; at < part.length; ) {
-        const { length } = frameHead(part, at);
-        const record = translator.translate(part.subarray(at, at + length));
-        at += length;
+    for await (const frames of this.#plainFrames(maxBytes)) {
+      for (const frame of frames) {
+        const record = translator.translate(frame);
         if (record !== undefined) yield* units.of(record.database, record);
       }
     }
+  }
+
+  async *#plainFrames(maxBytes: number): AsyncGenerator<readonly Uint8Array[]> {
+    const plain = this.#parts.store.hasRingKernel ? new PlainRecords(this.#parts) : undefined;
+    for await (const part of readTable(this.#parts, maxBytes)) {
+      yield splitFrames(part).flatMap((frame) => plain?.push(frame) ?? [frame]);
+    }
+    yield plain?.end() ?? [];
   }
 }
 

@@ -4,10 +4,14 @@ import type { Codec } from "../../codec/codec.ts";
 import { readSendAddress } from "../../entropy/addresses.ts";
 import { type EntropyParts, entropyChannel } from "../../node/snapshots.ts";
 import { loadEntropyCipher } from "./entropy-cipher.ts";
+import { loadKernel } from "./kernel.ts";
 import { scratchFiles } from "./scratch-file.ts";
 import { tcpTransport } from "./tcp-transport.ts";
 
-type Given = Omit<EntropyParts, "transport" | "cipher" | "openScratch" | "codec"> & {
+type Given = Omit<
+  EntropyParts,
+  "transport" | "cipher" | "openScratch" | "codec" | "loadRingKernel"
+> & {
   readonly codec: Codec;
 };
 
@@ -18,6 +22,7 @@ type Given = Omit<EntropyParts, "transport" | "cipher" | "openScratch" | "codec"
 export function entropyOf(settings: Settings, given: Given): ReturnType<typeof entropyChannel> {
   return entropyChannel({
     ...given,
+    loadRingKernel: loadKernel,
     transport: tcpTransport(readSendAddress(settings.get("entropySendAddress"))),
     cipher: loadEntropyCipher(settings.get("reconKeyFile"), settings.get("reconIvFile")),
     openScratch: scratchFiles(settings.get("entropyFolder")),

@@ -1,0 +1,134 @@
+/**
+ * Turns the plain record of a collection, from a standalone node or a strict database, into the
+ * state frames of a ring (assembly/kernel/merge/state-format.ts). The result is what a single write
+ * with the record's stamp would have produced, so every member derives the same state from it.
+ */
+import { FieldWriter } from "../base/fields.ts";
+import { concat } from "../codec/concat.ts";
+import { decodeWrite, encodeWrite, FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
+import { CommandError } from "../store/commands/command.ts";
+import { requireAllTypes } from "../store/commands/kernel-command.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { KIND } from "../store/kernel/kernel-types.ts";
+import { type Applied, applyFrame } from "../store/replication/apply.ts";
+import { hasElements } from "../store/replication/element-frames.ts";
+import { malformedState } from "../store/replication/object-state-error.ts";
+import { type PlainElement, plainElements } from "./collection-elements.ts";
+
+const FRAME_BYTES = 1024 * 1024;
+const HAS_EXPIRY = 1;
+const HAS_EXTRA = 2;
+const PLACE_BYTES = 14;
+const HEADER_BYTES = 28;
+const ELEMENT_HEADER_BYTES = 20;
+
+/**
+ * Throws RingletError MALFORMED_OBJECT unless the lengths in a state add up. The kernel validates
+ * the rest when it applies the state.
+ */
+export function checkState(value: Uint8Array): void {
+  const data = new DataView(value.buffer, value.byteOffset, value.length);
+  const u32 = (at: number): number => {
+    if (at + 4 > value.length) throw malformedState("it is cut off");
+    return data.getUint32(at, true);
+  };
+  let at = HEADER_BYTES;
+  for (let left = u32(HEADER_BYTES - 4); left > 0; left--) {
+    const flags = value[at + 11]!;
+    at += ELEMENT_HEADER_BYTES + u32(at + 12) + u32(at + 16) + (flags & HAS_EXPIRY ? 8 : 0);
+    if (flags & HAS_EXTRA) at += 4 + u32(at);
+  }
+  if (at !== value.length) throw malformedState("its length is wrong");
+}
+
+/** Returns the reason if a store belongs to a ring that has not switched to all types. */
+export function typesRefusal(store: EmbeddedStore): string | undefined {
+  try {
+    requireAllTypes(store, "lists, sets, sorted sets, streams or hash fields that expire");
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    return error.message.replace(/^ERR |; nothing was changed/g, "");
+  }
+}
+
+/** Like applyFrame(), but a ring also accepts the plain record of a collection. */
+export function applyRecord(store: EmbeddedStore, frame: Uint8Array): Applied {
+  if (!store.hasRingKernel || !hasElements(frame)) return applyFrame(store, frame);
+  let result: Applied = "equal";
+  for (const state of stateFramesOf(frame)) {
+    const outcome = applyFrame(store, state);
+    if (outcome === "noMemory" || outcome === "refused") return outcome;
+    if (result !== "applied") result = outcome;
+  }
+  return result;
+}
+
+/** Yields the state frames of a plain record. Throws RingletError BAD_FRAME. */
+function* stateFramesOf(frame: Uint8Array): Generator<Uint8Array, void, void> {
+  const write = decodeWrite(frame);
+  const kind = write.value[0]!;
+  let elements: Uint8Array[] = [];
+  let bytes = 0;
+  let index = 0;
+  for (const element of plainElements(frame, write)) {
+    if (bytes >= FRAME_BYTES) {
+      yield stateFrame(write, kind, elements);
+      [elements, bytes] = [[], 0];
+    }
+    const named =
+      kind === KIND.list
+        ? { ...element, name: place(write, index++), value: element.name }
+        : element;
+    elements.push(encodeElement(write, named));
+    bytes += elements.at(-1)!.length;
+  }
+  yield stateFrame(write, kind, elements);
+}
+
+/** Returns the place of a list element that RPUSH added (assembly/kernel/types/list-places.ts). */
+function place({ stamp, node }: WriteFrame, index: number): Uint8Array {
+  const bytes = new Uint8Array(PLACE_BYTES);
+  const data = new DataView(bytes.buffer);
+  data.setBigUint64(0, stamp | (1n << 63n));
+  data.setUint16(8, node);
+  data.setUint32(10, index);
+  return bytes;
+}
+
+function encodeElement({ stamp, node }: WriteFrame, { name, value, expiry }: PlainElement) {
+  const bytes = new Uint8Array(
+    ELEMENT_HEADER_BYTES + name.length + value.length + (expiry === 0 ? 0 : 8),
+  );
+  const data = new DataView(bytes.buffer);
+  data.setBigUint64(0, stamp, true);
+  data.setUint16(8, node, true);
+  bytes[10] = 1;
+  bytes[11] = expiry === 0 ? 0 : HAS_EXPIRY;
+  data.setUint32(12, name.length, true);
+  data.setUint32(16, value.length, true);
+  bytes.set(name, ELEMENT_HEADER_BYTES);
+  bytes.set(value, ELEMENT_HEADER_BYTES + name.length);
+  if (expiry !== 0) data.setBigUint64(bytes.length - 8, BigInt(expiry), true);
+  return bytes;
+}
+
+/** The floor is the record's own stamp, so that the record replaces everything older. */
+function stateFrame(write: WriteFrame, kind: number, elements: readonly Uint8Array[]): Uint8Array {
+  const { stamp, node } = write;
+  const expires = write.expiry !== 0n;
+  const header = new FieldWriter()
+    .u16(kind)
+    .u16(node)
+    .u16(expires ? node : 0)
+    .u16(0)
+    .u64(stamp)
+    .u64(expires ? stamp : 0n)
+    .u32(elements.length)
+    .done();
+  // An expiry must be later than its stamp, which may be ahead of the clock.
+  const earliest = (stamp >> 16n) + 1n;
+  const expiry = expires && write.expiry < earliest ? earliest : write.expiry;
+  const value = concat([header, ...elements]);
+  return encodeWrite({ ...write, flags: FRAME_FLAG.object, expiry, value });
+}

@@ -1,0 +1,133 @@
+/**
+ * Converts the snapshot of a ring for receivers without merge states: standalone nodes, strict
+ * databases and backends. In a ring, every element of a collection has its own stamp. A plain record
+ * has only the live elements, and the newest stamp. merge-states.ts converts the other way.
+ */
+
+import { RingletError } from "../base/errors.ts";
+import type { Runtime } from "../base/runtime.ts";
+import { sameBytes } from "../base/same-bytes.ts";
+import { decodeWrite, encodeWrite, FRAME, FRAME_FLAG, frameHead } from "../link/frame.ts";
+import { EmbeddedStore } from "../store/embedded-store.ts";
+import type { KernelExports } from "../store/kernel/kernel.ts";
+import { applyFrame } from "../store/replication/apply.ts";
+import { hasElements } from "../store/replication/element-frames.ts";
+import { elementFrame, recordStamp } from "../store/replication/record-frames.ts";
+import type { StreamBytes, StreamSink, TakenStream } from "./snapshot.ts";
+import { BODY_HEAD, badRecord, hasMergeStates, readFrames } from "./snapshot-body.ts";
+import { StagedBytes, type Staging } from "./staged-bytes.ts";
+import { nextTurn } from "./turns.ts";
+
+export interface PlainRecordsParts {
+  readonly runtime: Pick<Runtime, "now" | "randomBytes" | "after">;
+  /** Creates an instance of kernel.wasm. */
+  readonly loadRingKernel: () => KernelExports;
+}
+
+/** The size at which the private table is emptied. */
+const FULL_BYTES = 16 * 1024 * 1024;
+const MAX_VALUE_BYTES = 2 ** 30;
+const NOTHING = new Uint8Array(0);
+
+/**
+ * Turns a ring's records into plain records. The state frames of a key are merged in a private
+ * table, so they must be consecutive.
+ */
+export class PlainRecords {
+  readonly #parts: PlainRecordsParts;
+  #kernel: KernelExports | undefined;
+  #store: EmbeddedStore | undefined;
+  /** The key whose frames are being merged. */
+  #open: { readonly database: number; readonly key: Uint8Array } | undefined;
+
+  constructor(parts: PlainRecordsParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the plain frames that are complete after this frame. Throws RingletError. */
+  push(frame: Uint8Array): Uint8Array[] {
+    const write = frameHead(frame).type === FRAME.write ? decodeWrite(frame) : undefined;
+    if (write === undefined || (write.flags & FRAME_FLAG.object) === 0 || hasElements(frame)) {
+      return [...this.end(), frame];
+    }
+    const { database, key, stamp } = write;
+    const isSameKey = this.#open?.database === database && sameBytes(this.#open.key, key);
+    const complete = isSameKey ? [] : this.end();
+    this.#open ??= { database, key: key.slice() };
+    this.#store ??= this.#emptyStore();
+    // The receiver of the plain record decides whether its stamp is too far ahead.
+    this.#store.kernel.observeStamp(stamp);
+    if (applyFrame(this.#store, frame) === "noMemory") throw this.#store.outOfMemory();
+    this.#store.afterCommand();
+    return complete;
+  }
+
+  /** Returns the frame of the last key, if it has not been returned yet. */
+  end(): Uint8Array[] {
+    const [store, open] = [this.#store, this.#open];
+    if (store === undefined || open === undefined) return [];
+    this.#open = undefined;
+    const frames = plainFrames(store, open.database, open.key);
+    if (store.counter("usedBytes") > FULL_BYTES) this.#store = undefined;
+    return frames;
+  }
+
+  #emptyStore(): EmbeddedStore {
+    const { runtime, loadRingKernel } = this.#parts;
+    this.#kernel ??= loadRingKernel();
+    const options = { tombstones: true, maxBulkBytes: MAX_VALUE_BYTES };
+    const store = new EmbeddedStore(this.#kernel, runtime.randomBytes(16), options);
+    store.enableAllTypes();
+    store.setNow(runtime.now());
+    return store;
+  }
+}
+
+/** Encodes what a client would see at a key of a ring. An empty collection becomes a tombstone. */
+function plainFrames(store: EmbeddedStore, database: number, key: Uint8Array): Uint8Array[] {
+  const held = recordStamp(store, database, key);
+  if (held === undefined) return [];
+  const table = store.databases[database]!;
+  const entry = table.peek(store.place(key));
+  if (entry !== 0 && table.isObject(entry)) return [elementFrame(store, entry)];
+  const content =
+    entry === 0
+      ? { flags: FRAME_FLAG.tombstone, expiry: 0n, value: NOTHING }
+      : { flags: 0, expiry: BigInt(table.expiry(entry)), value: table.value(entry) };
+  return [encodeWrite({ database, key, stamp: held.stamp, node: held.node, ...content })];
+}
+
+/** Wraps a sink that has no merge states, so that it accepts the snapshots of a ring. */
+export const plainSink = (
+  sink: StreamSink,
+  parts: PlainRecordsParts & { readonly staging: Staging },
+): StreamSink => ({
+  async take(stream: StreamBytes, from: string): Promise<TakenStream> {
+    if (!(await hasMergeStates(stream))) return sink.take(stream, from);
+    const plain = new StagedBytes(parts.staging);
+    try {
+      const records = new PlainRecords(parts);
+      plain.add(BODY_HEAD);
+      for await (const frames of readFrames(stream)) {
+        for (const frame of frames)
+          for (const each of convert(records, frame)) plain.add(each.slice());
+        if (plain.isFull) await plain.settled();
+        await nextTurn(parts.runtime);
+      }
+      for (const each of records.end()) plain.add(each);
+      await plain.settled();
+      return await sink.take(plain, from);
+    } finally {
+      plain.release();
+    }
+  },
+});
+
+function convert(records: PlainRecords, frame: Uint8Array): Uint8Array[] {
+  try {
+    return records.push(frame);
+  } catch (error) {
+    if (!(error instanceof RingletError)) throw error;
+    throw badRecord(error.message, error);
+  }
+}
