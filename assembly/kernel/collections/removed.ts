@@ -67,6 +67,11 @@ export function removedExpiry(): u64 {
   return valueLength == 0 ? 0 : load<u64>(valueAt);
 }
 
+/** Returns the stamp from which the element of the open tombstone has been gone. */
+export function removedAt(): u64 {
+  return max(elementStamp(), removedExpiry() << 16);
+}
+
 /** Frees the tombstone that findRemoved() or openRemoved() has just opened. */
 export function dropRemoved(state: u32): void {
   if (removedCount(state) == 1) {

@@ -141,7 +141,35 @@ function factorOf(record: u32): u64 {
 
 /** The element of a record: 64 bits that are the same for the same record on every node. */
 export function elementOf(record: u32): u64 {
-  return recordWord(record) * factorOf(record);
+  const factor = factorOf(record);
+  const element = recordWord(record) * factor;
+  return isMerged(record) ? withIdentity(factor, element) : element;
+}
+
+const VERSION_BITS: u64 = 40;
+
+/**
+ * Returns a word whose upper bits identify a key or an element, and whose lower bits identify its
+ * version. Data that merges must be found again even if it has been written since it was listed.
+ */
+export function withIdentity(identity: u64, version: u64): u64 {
+  return ((identity >> VERSION_BITS) << VERSION_BITS) | (version >> (64 - VERSION_BITS));
+}
+
+/**
+ * Returns true if a word is among `count` ascending words. With `anyVersion`, only the identity from
+ * withIdentity() must match.
+ */
+export function hasWord(words: u32, count: u32, word: u64, anyVersion: bool): bool {
+  const shift: u64 = anyVersion ? VERSION_BITS : 0;
+  let first: u32 = 0;
+  let last = count;
+  while (first < last) {
+    const middle = (first + last) >> 1;
+    if (load<u64>(words + (middle << 3)) >> shift < word >> shift) first = middle + 1;
+    else last = middle;
+  }
+  return first < count && load<u64>(words + (first << 3)) >> shift == word >> shift;
 }
 
 /** Adds the difference of two words to the leaf of a record. */

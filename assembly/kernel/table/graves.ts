@@ -38,6 +38,10 @@ let ranges: u32 = 0;
 let lateMs: u64 = 0;
 /** The newest of all graves; 0: nothing is refused. */
 export let newestGrave: u64 = 0;
+/** The newest of all horizons. */
+let newestHorizon: u64 = 0;
+/** The oldest stamp that merges have brought since takeOldestMerged() was called. */
+let oldestMerged: u64 = u64.MAX_VALUE;
 let isTrusting: bool = false;
 /** Tombstones that have gone. */
 let collected: u64 = 0;
@@ -46,6 +50,7 @@ export function gravesInit(): void {
   table = 0;
   ranges = 0;
   newestGrave = 0;
+  newestHorizon = 0;
   isTrusting = false;
   collected = 0;
 }
@@ -64,6 +69,7 @@ export function gravesOpen(count: u32, late: u32): bool {
   if (table != 0) freePages(table, tablePages());
   table = 0;
   newestGrave = 0;
+  newestHorizon = 0;
   ranges = count;
   lateMs = late;
   if (count == 0) return true;
@@ -78,6 +84,7 @@ export function settleRange(range: u32, stamp: u64): void {
   if (range >= ranges) return;
   const at = table + range * RANGE_BYTES;
   if (stamp > load<u64>(at, HORIZON)) store<u64>(at, stamp, HORIZON);
+  if (stamp > newestHorizon) newestHorizon = stamp;
 }
 
 /** Another replica's grave of a range: this node's is at least that. */
@@ -91,12 +98,22 @@ export function noteGrave(range: u32, stamp: u64): void {
 export function horizonOf(range: u32): u64 {
   return range < ranges ? load<u64>(table + range * RANGE_BYTES, HORIZON) : 0;
 }
+export function horizonAt(key: u32, length: u32): u64 {
+  return newestHorizon == 0 ? 0 : horizonOf(rangeOf(key, length));
+}
+/** Returns true if a tombstone of a key with this stamp has been freed, or is about to be. */
+export function isSettled(key: u32, length: u32, stamp: u64): bool {
+  return stamp <= newestHorizon && stamp <= horizonAt(key, length);
+}
 export function graveOf(range: u32): u64 {
   return range < ranges ? load<u64>(table + range * RANGE_BYTES, GRAVE) : 0;
 }
 /** When a deletion came late to a range, in ms since the epoch; 0: never. */
 export function lateAt(range: u32): f64 {
   return range < ranges ? <f64>load<u64>(table + range * RANGE_BYTES, LATE) : 0;
+}
+export function noteCollected(): void {
+  collected++;
 }
 export function collectedTombstones(): f64 {
   return <f64>collected;
@@ -120,6 +137,22 @@ export function noteDeath(key: u32, length: u32, stamp: u64): void {
   if (!RING || ranges == 0 || (stamp >> 16) + lateMs >= now) return;
   const range = rangeOf(key, length);
   if (range < ranges) store<u64>(table + range * RANGE_BYTES, now, LATE);
+}
+
+/**
+ * Records that a merge has brought a write with this stamp. A write below the horizon contradicts
+ * the earlier comparisons, so it delays the next horizon like a late deletion.
+ */
+export function noteMerged(key: u32, length: u32, stamp: u64): void {
+  if (stamp < oldestMerged) oldestMerged = stamp;
+  if (isSettled(key, length, stamp)) noteDeath(key, length, stamp);
+}
+
+/** Returns the oldest stamp that merges have brought since the last call, or 2^64 - 1. */
+export function takeOldestMerged(): u64 {
+  const oldest = oldestMerged;
+  oldestMerged = u64.MAX_VALUE;
+  return oldest;
 }
 
 /**

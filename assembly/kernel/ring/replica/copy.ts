@@ -14,7 +14,7 @@ import {
 } from "../../records/record";
 import { putWhole, wholeBytes } from "../../disk/elements";
 import { RING } from "../../features";
-import { elementOf } from "../../table/digests";
+import { elementOf, hasWord } from "../../table/digests";
 import { PAGE_BYTES } from "../../memory/pages";
 import { NOTED_HASHES, tableWalk, touchRecords, walkArea, walkCount, walkLeaves } from "../../table/table-walk";
 import { frameBytes, putWrite } from "../links/record-frames";
@@ -65,18 +65,6 @@ export function copyChoose(leaves: u32, bits: u32, elements: u32, count: u32): v
   walkLeaves(leaves, bits);
   wanted = elements;
   wantedCount = count;
-}
-
-function isWanted(record: u32): bool {
-  const element = elementOf(record);
-  let first: u32 = 0;
-  let last = wantedCount;
-  while (first < last) {
-    const middle = (first + last) >> 1;
-    if (load<u64>(wanted + (middle << 3)) < element) first = middle + 1;
-    else last = middle;
-  }
-  return first < wantedCount && load<u64>(wanted + (first << 3)) == element;
 }
 
 /** Whether collections of a node that is alone are written with all their elements. */
@@ -181,7 +169,7 @@ function chosen(count: u32, hash: u32, minStamp: u64, maxStamp: u64, link: u32):
       if (writer != ANY_NODE && recordNode(record) != writer) continue;
     }
     if (RING && link != ANY_LINK && !isReplica(link, record)) continue;
-    if (RING && wanted != 0 && !isWanted(record)) continue;
+    if (RING && wanted != 0 && !hasWord(wanted, wantedCount, elementOf(record), isMerged(record))) continue;
     if (!RING) store<u32>(noted + (kept << 2), notedHash(i), NOTED_HASHES);
     store<u32>(noted + (kept << 2), record);
     kept++;
