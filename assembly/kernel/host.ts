@@ -28,7 +28,7 @@ import { MARK_TOMBSTONE, slotMarks, slotRecord, tableFind } from "./table/table"
 import { noteAllReady } from "./table/awaited";
 import { observers, WAITS } from "./table/observers";
 import { expireSome } from "./table/sweep";
-import { isOver } from "./table/expired-fields";
+import { isOver } from "./collections/last-expiry";
 import { forgetSome, noteGoneMembers } from "./types/gone-members";
 import { tableDraw, tableNext, tableWalk, walkCount } from "./table/table-walk";
 

@@ -22,7 +22,7 @@ import { readScore } from "../collections/order";
 import { mark, openMark } from "../collections/readers";
 import { addRemoved, elementWord } from "../collections/removed";
 import { hasExpiringFields, MARK_AT, SCORES_AT, TREE_AT } from "../collections/shape";
-import { place, removeAt, seekEnd, seekHash } from "../collections/tree";
+import { removeAt, seekEnd, seekHash } from "../collections/tree";
 import { expiredUpTo } from "../clock";
 import { changesOn, noteWritten } from "../disk/changes";
 import { tellGone } from "../disk/elements";
@@ -50,19 +50,6 @@ export function markFields(record: u32): void {
   const database = recordDatabase(record);
   const slot = tableFind(database, recordHash(record), recordKey(record), recordKeyLength(record));
   slotSet(database, slot, record, slotMarks(slot) | MARK_FIELDS);
-}
-
-/**
- * Whether a record has nothing but fields whose time had come at a moment, and nobody has looked it
- * up since.
- */
-export function isOver(record: u32, time: u64): bool {
-  if (!hasExpiringFields(record)) return false;
-  const root = recordValue(record);
-  if (load<u32>(root, SCORES_AT + TREE_COUNT) != load<u32>(root, TREE_AT + TREE_COUNT)) return false;
-  seekEnd(root + SCORES_AT, true);
-  openElement(elementAt(leaf, leafEnd, place - 1), true);
-  return readScore(valueAt, valueLength) <= <f64>time;
 }
 
 /**

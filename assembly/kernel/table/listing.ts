@@ -24,7 +24,7 @@ import {
   SLOTS,
   SLOT_MASK,
 } from "./table";
-import { isOver } from "./expired-fields";
+import { isOver } from "../collections/last-expiry";
 import { hashAfter, touchRecords, walkArea } from "./table-walk";
 
 /** What has been asked for is done: others may come in before the next call. */

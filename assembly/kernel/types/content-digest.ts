@@ -19,7 +19,7 @@ import { seekHash } from "../collections/tree";
 import { hashBytes, mix } from "../records/hash-bytes";
 import { elementHash } from "../records/key-hash";
 import { FLAG_OBJECT, recordBodyLength, recordExpiry, recordFlags, recordKey, recordKeyLength, recordStamp, recordValue, recordValueLength } from "../records/record";
-import { isOver } from "../table/expired-fields";
+import { isOver } from "../collections/last-expiry";
 import { NOTED_HASHES, tableWalk, touchRecords, walkCount } from "../table/table-walk";
 import { isLarge, kind, openRoot, root, rootEnd, size, tree } from "./collection";
 import { walkFrom, walkOn } from "./walk";
