@@ -23,7 +23,7 @@ export const needsAllTypes =
 export function requireAllTypes(store: EmbeddedStore, types: string): void {
   if (store.hasAllTypes) return;
   throw new CommandError(
-    `ERR this ring has no ${types} until all of its members support them; nothing was changed`,
+    `ERR this ring has no ${types} yet; nothing was changed. They switch on when every member supports them and none has --format-upgrade postpone. See ringlet status`,
   );
 }
 

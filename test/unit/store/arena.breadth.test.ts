@@ -4,7 +4,6 @@
  */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
-import { OutOfMemory } from "../../../src/store/embedded-store.ts";
 import { RandomSource } from "./random-source.ts";
 import { openKernel, openStore } from "./store-under-test.ts";
 import { TableModel } from "./table-model.ts";
@@ -140,31 +139,6 @@ describe("at the ceiling", () => {
       expect(fillUp()).toBeGreaterThan(first * 0.9);
     }
     model.verify();
-  });
-
-  test("a host object that does not fit is not taken in", () => {
-    const store = openStore({ ceilingBytes }, openKernel("types"));
-    const database = store.databases[0]!;
-    const object = {
-      type: "hash",
-      encoding: () => "listpack",
-      bytes: 1,
-      size: 1,
-      clone: () => object,
-    } as const;
-    const key = new Uint8Array(500_000);
-    let refused = false;
-    for (let i = 0; i < 100 && !refused; i++) {
-      key[0] = i;
-      try {
-        database.setObject(store.place(key), object);
-      } catch (error) {
-        expect(error).toBeInstanceOf(OutOfMemory);
-        refused = true;
-      }
-    }
-    expect(refused).toBe(true);
-    expect(store.objects.count).toBe(database.size);
   });
 });
 

@@ -246,7 +246,7 @@ describe("an effect", () => {
     );
     const writes = frames.map(decodeWrite);
     expect(writes.map(({ key }) => String.fromCharCode(...key))).toEqual([
-      ...["a", "h", "b", "missing", "missing2", "e"],
+      ...["a", "h", "missing", "b", "missing2", "e"],
     ]);
     expect(new Set(writes.map(({ stamp, node }) => `${stamp} ${node}`)).size).toBe(1);
     for (const frame of frames) other.apply(frame);

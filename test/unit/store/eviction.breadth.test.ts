@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
 import type { MaxMemoryPolicy } from "../../../src/store/kernel/kernel.ts";
+import { Harness } from "./harness.ts";
 import { RandomSource } from "./random-source.ts";
 import { openKernel, openStore, START_MS } from "./store-under-test.ts";
 import { TableModel } from "./table-model.ts";
@@ -83,20 +84,21 @@ describe.each(evicting)("%s", (maxMemoryPolicy) => {
     expect(refused).toBeLessThan(120);
   });
 
-  test("stays under the limit with objects of the host", () => {
+  test("stays under the limit with the hashes of a ring", () => {
     const random = new RandomSource(9);
-    const store = openStore({ maxMemoryBytes, maxMemoryPolicy }, openKernel("kernel"));
-    for (let i = 0; i < 20_000; i++) {
-      const bytes = random.below(random.chance(0.05) ? 200_000 : 1000);
-      expect(store.makeRoom(bytes + 100)).toBe(true);
-      setObject(store, `key:${random.below(100_000)}`, bytes);
-      store.releaseObjects();
+    const harness = new Harness({ maxMemoryBytes, maxMemoryPolicy, tombstones: true });
+    const { store } = harness;
+    for (let i = 0; i < 5000; i++) {
+      const key = `key:${random.below(100_000)}`;
+      const value = "x".repeat(random.below(random.chance(0.05) ? 200_000 : 1000));
+      expect(harness.run("hset", key, `field:${i}`, value)).toBe(1);
+      harness.run("expire", key, 1000);
       expect(store.counter("usedBytes")).toBeLessThanOrEqual(maxMemoryBytes);
     }
     expect(store.counter("evicted")).toBeGreaterThan(1000);
-    expect(store.objects.count).toBe(store.databases[0]!.size);
     store.flushAll();
-    expect(store.objects.count).toBe(0);
+    while (store.free());
+    expect(store.counter("usedBytes")).toBe(0);
     expect(store.counter("usedBytes")).toBe(0);
   });
 });
@@ -118,41 +120,6 @@ describe("a volatile policy", () => {
   test("evicts what expires soonest, when it goes by the time to live", () => {
     const { kept, evicted } = evictHalf("volatile-ttl", (i) => START_MS + 1_000_000 + i * 1000);
     expect(average(kept)).toBeGreaterThan(average(evicted) * 2);
-  });
-});
-
-describe("objects that wait for the host", () => {
-  test("are moved by compaction, and all come to the host in the end", () => {
-    const store = openStore({}, openKernel("kernel"));
-    const database = store.databases[0]!;
-    const name = (i: number) => `${i}`.padEnd(1000, ".");
-    for (let i = 0; i < 10_000; i++) {
-      setObject(store, name(i), 100);
-      database.set(store.place(fromLatin1(`string:${i}`)), new Uint8Array(1000));
-    }
-    for (let i = 0; i < 10_000; i++) {
-      if (i % 10 !== 0) database.remove(store.place(fromLatin1(name(i))));
-      database.remove(store.place(fromLatin1(`string:${i}`)));
-    }
-    // 9,000 objects wait, among as many records that are dead.
-    expect([store.objects.count, database.size]).toEqual([10_000, 1000]);
-    for (let i = 0; i < 10_000; i++) {
-      database.set(store.place(fromLatin1("written")), new Uint8Array(i % 2000));
-      store.kernel.hostMaintain();
-    }
-    expect(store.counter("moved")).toBeGreaterThan(1000);
-    store.releaseObjects();
-    let left = 0;
-    let cursor = 0;
-    do {
-      const step = database.walk(cursor);
-      for (const entry of step.entries) if (database.isObject(entry)) left++;
-      cursor = step.next;
-    } while (cursor !== 0);
-    expect(store.objects.count).toBe(left);
-    store.flushAll();
-    while (store.free());
-    expect([store.objects.count, store.counter("liveBytes")]).toEqual([0, 0]);
   });
 });
 
@@ -194,16 +161,4 @@ function evictHalf(
 
 function average(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
-}
-
-/** Writes a host object that says it takes so many bytes, and expires. */
-function setObject(store: EmbeddedStore, key: string, bytes: number): void {
-  const object: HostObject = {
-    type: "hash",
-    encoding: () => "listpack",
-    bytes,
-    size: 1,
-    clone: () => object,
-  };
-  store.databases[0]!.setObject(store.place(fromLatin1(key)), object, START_MS + 1_000_000);
 }

@@ -4,13 +4,14 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { fromLatin1 } from "../../../src/base/latin1.ts";
 import {
   decodeHashState,
   encodeHashState,
   type HashState,
-} from "../../../../src/store/replication/hash-state.ts";
-import { stampFrom } from "../../../../src/store/replication/stamp.ts";
-import { breadth } from "../../../breadth.ts";
+} from "../../../src/store/replication/hash-state.ts";
+import { stampFrom } from "../../../src/store/replication/stamp.ts";
+import { breadth } from "../../breadth.ts";
 
 const STATE: HashState = {
   newest: stampFrom(0x0102030405060708n, 9),
@@ -18,7 +19,7 @@ const STATE: HashState = {
   expiry: 0x010203040506 + 1000,
   expiryStamp: stampFrom(0x0102030405060000n, 0xffff),
   fields: [
-    { field: "f\xff", stamp: stampFrom(0x0102030405060708n, 9), value: "value" },
+    { field: "f\xff", stamp: stampFrom(0x0102030405060708n, 9), value: fromLatin1("value") },
     { field: "", stamp: stampFrom(0x0002000000000000n, 0), value: undefined },
     { field: "long", stamp: stampFrom(0x0002000000000000n, 1), value: new Uint8Array(512).fill(7) },
   ],
@@ -39,7 +40,7 @@ const MALFORMED = expect.objectContaining({ code: "MALFORMED_OBJECT" });
 describe("the state of a hash", () => {
   test("has the bytes that the layout says", () => {
     expect(Buffer.from(encodeHashState(STATE)).toString("hex")).toBe(VECTOR);
-    expect(decode(Buffer.from(VECTOR, "hex"))).toEqual(STATE);
+    expect(decode(new Uint8Array(Buffer.from(VECTOR, "hex")))).toEqual(STATE);
   });
 
   test("is refused when it is cut anywhere, or goes on", () => {

@@ -1,11 +1,11 @@
 // Tests hash frames of a standalone node. Its hashes have no stamps, but it must send and accept
 // the same frames as with stamps.
 import { describe, expect, it } from "vitest";
-import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";
-import { applyFrame } from "../../../../src/store/replication/apply.ts";
-import { recordFrames } from "../../../../src/store/replication/record-frames.ts";
-import { Harness } from "../harness.ts";
-import { Replica } from "../replica.ts";
+import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
+import { applyFrame } from "../../../src/store/replication/apply.ts";
+import { recordFrames } from "../../../src/store/replication/record-frames.ts";
+import { Harness } from "./harness.ts";
+import { Replica } from "./replica.ts";
 
 const KEY = new TextEncoder().encode("h");
 

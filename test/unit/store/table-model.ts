@@ -170,7 +170,6 @@ export class TableModel {
     while (this.store.free());
     // Sweep all slots twice, because the sweep can start at any position.
     this.store.kernel.tick(2 * SEGMENT_SLOTS * this.store.counter("tablePages"), 0);
-    this.store.releaseObjects();
     let liveBytes = 0;
     for (const [database, entries] of this.#entries.entries()) {
       for (const [key, entry] of entries) if (this.#isOver(entry)) entries.delete(key);

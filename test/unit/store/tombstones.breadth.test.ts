@@ -5,6 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
+import { Harness } from "./harness.ts";
 import { RandomSource } from "./random-source.ts";
 import { openKernel, openStore, START_MS } from "./store-under-test.ts";
 import { TableModel } from "./table-model.ts";
@@ -63,16 +64,14 @@ describe("a removed key", () => {
     }
   });
 
-  test("releases its host object", () => {
-    const store = openStore({ tombstones: true }, kernel);
-    const object = new StampedHashObject();
-    object.set("field", new Uint8Array(5000), store.hashLimits);
-    const database = store.databases[0]!;
-    database.setObject(store.place(fromLatin1("key")), object);
+  test("frees the elements of its collection", () => {
+    const harness = new Harness({ tombstones: true });
+    const { store } = harness;
+    harness.run("hset", "key", "field", "x".repeat(5000));
     expect(store.counter("usedBytes")).toBeGreaterThan(5000);
-    database.remove(store.place(fromLatin1("key")));
-    store.releaseObjects();
-    expect(store.objects.count).toBe(0);
+    harness.run("del", "key");
+    while (store.free());
+    expect(store.counter("usedBytes")).toBeLessThan(200);
     collect(store, ALL_STAMPS);
     store.flushAll();
     expect(store.counter("usedBytes")).toBe(0);

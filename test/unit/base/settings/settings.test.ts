@@ -54,8 +54,6 @@ describe("the table", () => {
     expect(SETTINGS.ceilingBytes.default).toBe(DEFAULT_CEILING_BYTES);
     expect(SETTINGS.maxBulkBytes.default).toBe(DEFAULT_MAX_BULK_BYTES);
     expect(SETTINGS.maxMemoryPolicy.choices).toEqual(Object.keys(POLICIES));
-    expect(SETTINGS.hashListpackEntries.default).toBe(DEFAULT_HASH_LIMITS.entries);
-    expect(SETTINGS.hashListpackValueBytes.default).toBe(DEFAULT_HASH_LIMITS.valueBytes);
   });
 });
 

@@ -31,8 +31,7 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
     run("set", "k", "v");
     expect(run("del", "string", "missing", "hash", "string")).toBe(2);
     expect(run("unlink", "k")).toBe(1);
-    expect(run("dbsize")).toBe(0);
-    expect(db.store.objects.count).toBe(0);
+    expect([run("dbsize"), db.store.counter("usedBytes")]).toEqual([0, 0]);
   });
 
   test("EXISTS and TOUCH count a key each time it is named", () => {
@@ -186,20 +185,17 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
       expect(db.store.counter("liveBytes")).toBe(0);
     });
 
-    test("move the hash object of a ring member, and free the one that it replaces", () => {
+    test("move the hash of a ring member, and replace all fields of the target", () => {
       open({ tombstones: true });
-      const hash = db.database.object(db.find("hash"));
       run("hset", "other", "a", "b");
-      expect(db.store.objects.count).toBe(2);
       expect(run("rename", "hash", "other")).toBe("OK");
-      expect(db.database.object(db.find("other"))).toBe(hash);
-      expect(db.store.objects.count).toBe(1);
+      expect([run("exists", "hash"), run("hgetall", "other")]).toEqual([0, ["field", "value"]]);
+      run("hset", "other", "field", "new");
       run("hset", "other", "field", "new");
       expect(run("hgetall", "other")).toEqual(["field", "new"]);
       expect(run("rename", "other", "string")).toBe("OK");
       expect(run("type", "string")).toBe("hash");
-      run("del", "string");
-      expect(db.store.objects.count).toBe(0);
+      expect(run("dbsize")).toBe(1);
     });
 
     test("count the bytes of a hash once", () => {
@@ -253,13 +249,12 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
       expect(run("copy", "hash", "other")).toBe(1);
       run("hset", "hash", "field", "new");
       expect([run("hget", "other", "field"), run("ttl", "other")]).toEqual(["value", 10]);
-      expect(db.store.objects.count).toBe(tombstones ? 2 : 0);
     });
 
     test("overwrites only with REPLACE", () => {
       expect(run("copy", "string", "hash")).toBe(0);
       expect(run("copy", "string", "hash", "replace")).toBe(1);
-      expect([run("get", "hash"), db.store.objects.count]).toEqual(["value", 0]);
+      expect(run("get", "hash")).toBe("value");
       expect(run("copy", "missing", "k")).toBe(0);
     });
 
@@ -400,7 +395,7 @@ describe.each(["kernel", "host"] as const)("run by the %s", (runBy) => {
     expect(run("flushdb", "async")).toBe("OK");
     expect([run("dbsize"), db.store.databases[1]!.size]).toEqual([0, 1]);
     expect(run("flushall", "SYNC")).toBe("OK");
-    expect([db.store.databases[1]!.size, db.store.objects.count]).toEqual([0, 0]);
+    expect([db.store.databases[1]!.size, db.store.counter("usedBytes")]).toEqual([0, 0]);
     for (const name of ["flushdb", "flushall"]) {
       expect(run(name, "later")).toEqual(SYNTAX);
       expect(run(name, "sync", "sync")).toEqual(SYNTAX);

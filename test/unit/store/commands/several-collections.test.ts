@@ -193,7 +193,7 @@ it("SRANDMEMBER and ZRANDMEMBER give members, different ones unless they may rep
   }
 });
 
-it("a ring refuses them with the reason", () => {
+it("a ring refuses them until it has switched to all types", () => {
   const harness = new Harness({ tombstones: true });
   for (const command of [
     ["SINTER", "a", "b"],
@@ -202,7 +202,7 @@ it("a ring refuses them with the reason", () => {
   ]) {
     expect(harness.run(...command)).toMatchObject({
       error: expect.stringMatching(
-        /^ERR a ring has no .*Use strict databases \(--strict\), a node without a cluster/,
+        /^ERR this ring has no .* yet; nothing was changed. They switch on when every member/,
       ),
     });
   }

@@ -96,9 +96,7 @@ export class PersistedStore {
         const { entries, next } = database.walk(cursor);
         for (const entry of entries) {
           const value = database.isObject(entry)
-            ? store.types === undefined
-              ? fieldsOf(database.object(entry) as HashObject)
-              : elementsOf(store, database.index, database.key(entry))
+            ? elementsOf(store, database.index, database.key(entry))
             : textOf(database.value(entry));
           const key = textOf(database.key(entry));
           lines.push(`${database.index} ${key} ${database.expiry(entry)} ${value}`);
@@ -121,14 +119,6 @@ function elementsOf(store: EmbeddedStore, database: number, key: Uint8Array): st
   });
   const isOrdered = elements.kind !== KIND.hash && elements.kind !== KIND.set;
   return `${elements.kind} ${(isOrdered ? told : told.sort()).join(" ")}`;
-}
-
-function fieldsOf(hash: HashObject): string {
-  const fields = Array.from({ length: hash.size }, (_, place) => {
-    const value = hash.valueAt(place);
-    return `${hash.fieldAt(place)}=${typeof value === "string" ? value : textOf(value)}`;
-  });
-  return fields.sort().join(" ");
 }
 
 const textOf = (bytes: Uint8Array): string => latin1(bytes);

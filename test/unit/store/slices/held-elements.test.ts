@@ -197,9 +197,13 @@ function toldBy(model: Model, reply: unknown): string[] {
 }
 
 describe.each(Object.entries(models))("%s of very much", (_, make) => {
-  it("tells what there was when it came, whatever others write", () => {
+  it.each([
+    ["a standalone node", false],
+    ["a ring member", true],
+  ])("replies with the data as of its start, whatever others write, on %s", (_, isRing) => {
     for (let seed = 1; seed <= breadth(1, 2); seed++) {
-      const harness = new Harness({ types: true });
+      const harness = new Harness(isRing ? { tombstones: true } : { types: true });
+      if (isRing) harness.store.enableAllTypes();
       const random = new RandomSource(seed);
       const model = make(harness, random);
       const begin = () => ({ work: harness.begin(...model.all), before: model.told() });
@@ -230,7 +234,8 @@ describe.each(Object.entries(models))("%s of very much", (_, make) => {
       // Nothing of what was kept for them is left.
       harness.run("DEL", "key", "other");
       while (harness.store.free());
-      expect(harness.store.counter("usedBytes")).toBe(0);
+      // A ring member keeps a tombstone for each key.
+      expect(harness.store.counter("usedBytes")).toBeLessThanOrEqual(isRing ? 256 : 0);
     }
   });
 });

@@ -150,83 +150,12 @@ describe("KEYS", () => {
   });
 });
 
-/** A hash at "h", and what it should hold. */
-class Fields {
-  readonly #harness: Harness;
-  readonly #random: RandomSource;
-  fields = new Map<string, string>();
-
-  constructor(harness: Harness, random: RandomSource) {
-    this.#harness = harness;
-    this.#random = random;
-  }
-
-  fill(count: number): void {
-    for (let i = 0; i < count; i++) this.#set(`f${i}`);
-  }
-
-  change(): void {
-    const random = this.#random;
-    for (let left = random.below(60); left > 0; left--) {
-      const field = `f${random.below(8000)}`;
-      if (random.chance(0.5)) this.#set(field);
-      else if (this.fields.delete(field)) this.#harness.run("HDEL", "h", field);
-    }
-    if (!random.chance(0.01)) return;
-    this.fields = new Map([["only", "one"]]);
-    this.#harness.run("DEL", "h");
-    this.#harness.run("HSET", "h", "only", "one");
-  }
-
-  #set(field: string): void {
-    const value = `${this.#random.below(1000)}`.repeat(this.#random.chance(0.01) ? 300 : 1);
-    this.fields.set(field, value);
-    this.#harness.run("HSET", "h", field, value);
-  }
-}
-
-/** Field, value, field, value … as "field=value", in order. */
-function pairs(reply: unknown): string[] {
-  const list = reply as string[];
-  return sorted(list.flatMap((word, i) => (i % 2 === 0 ? [`${word}=${list[i + 1]}`] : [])));
-}
-
-const pairsOf = (fields: ReadonlyMap<string, string>) =>
-  sorted([...fields].map(([field, value]) => `${field}=${value}`));
-
-describe("a long hash of a ring", () => {
-  it("is told as it was when the command came", () => {
-    for (let seed = 1; seed <= breadth(1, 8); seed++) {
-      const harness = new Harness({ tombstones: true });
-      const hash = new Fields(harness, new RandomSource(seed));
-      hash.fill(4000);
-      const tell = (...words: Argument[]) => {
-        if (hash.fields.size < 2000) hash.fill(4000);
-        const before = new Map(hash.fields);
-        const work = harness.begin(...words);
-        while (!work.step()) hash.change();
-        return { before, reply: work.reply() };
-      };
-      const all = tell("HGETALL", "h");
-      expect(pairs(all.reply), `seed ${seed}`).toEqual(pairsOf(all.before));
-      const fields = tell("HKEYS", "h");
-      expect(sorted(fields.reply)).toEqual(sorted([...fields.before.keys()]));
-      const values = tell("HVALS", "h");
-      expect(sorted(values.reply)).toEqual(sorted([...values.before.values()]));
-      const scanned = tell("HSCAN", "h", 0, "COUNT", 1_000_000);
-      const [cursor, found] = scanned.reply as [string, string[]];
-      expect([cursor, pairs(found)]).toEqual(["0", pairsOf(scanned.before)]);
-      const drawn = tell("HRANDFIELD", "h", 1500, "WITHVALUES");
-      const told = pairs(drawn.reply);
-      expect(new Set(told).size).toBe(1500);
-      expect(pairsOf(drawn.before)).toEqual(expect.arrayContaining(told.slice(0, 50)));
-    }
-  });
-});
-
-describe("HSCAN of a long hash of a node that is alone", () => {
+describe.each([
+  ["a standalone node", { types: true }],
+  ["a ring member", { tombstones: true }],
+])("HSCAN of a long hash of %s", (_, options) => {
   it("tells the fields that are there all the time, and goes on at its cursor", () => {
-    const harness = new Harness({ types: true });
+    const harness = new Harness(options);
     const random = new RandomSource(7);
     const names = Array.from({ length: 6000 }, (_, i) => `stays:${i}`);
     for (const name of names) harness.run("HSET", "h", name, `of ${name}`, `goes:${name}`, "x");
@@ -249,7 +178,7 @@ describe("HSCAN of a long hash of a node that is alone", () => {
   });
 
   it("ends where the hash is removed meanwhile", () => {
-    const harness = new Harness({ types: true });
+    const harness = new Harness(options);
     for (let i = 0; i < 3000; i++) harness.run("HSET", "h", `f${i}`, i);
     const work = harness.begin("HSCAN", "h", 0, "COUNT", 3000);
     expect(work.step()).toBe(false);
