@@ -4,6 +4,7 @@ import type { MetricRegistry } from "../base/metrics.ts";
 import { RingReport } from "../ring/report/report.ts";
 import type { RingView } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
+import { RingNotifier } from "../server/messages/ring-notifier.ts";
 import { RingKeyspace, type RingKeyspaceParts } from "../server/ring-keyspace.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { addMemberMetrics } from "./metrics/member-metrics.ts";
@@ -14,6 +15,9 @@ export const memberDoors = {
   report: (ring: Ring, store: EmbeddedStore): RingReport => new RingReport(ring, store),
   /** Creates the keyspace that runs client commands on the ring. */
   clients: (parts: RingKeyspaceParts): RingKeyspace => new RingKeyspace(parts),
+  /** Creates the sender of the ring's keyspace notifications. */
+  notifier: (...parts: ConstructorParameters<typeof RingNotifier>): RingNotifier =>
+    new RingNotifier(...parts),
   addMetrics(metrics: MetricRegistry, view: RingView): void {
     addRingMetrics(metrics, view);
     addMemberMetrics(metrics, view);

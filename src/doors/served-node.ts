@@ -19,6 +19,7 @@ import type { CommandSet } from "../server/command-set.ts";
 import { Dispatcher } from "../server/dispatcher.ts";
 import { ExpiryEvents } from "../server/messages/expiry-events.ts";
 import { KeyspaceEvents } from "../server/messages/keyspace-events.ts";
+import { LocalNotifier } from "../server/messages/notifier.ts";
 import type { Migrate } from "../server/migration.ts";
 import { ChangePushes } from "../server/pushes/change-pushes.ts";
 import type { NodeFacts } from "../server/session-command.ts";
@@ -175,11 +176,15 @@ export class ServedNode {
     node.onTick(() => dispatcher.tick());
     addNodeMetrics(metrics, dispatcher, this.#door);
     addChangeMetrics(metrics, node.changes, dispatcher.changes);
-    const { channels, clients, keyspaces } = dispatcher;
-    for (const { changes: streams } of keyspaces.all) {
-      new ExpiryEvents({ settings, log, streams, channels });
+    const { channels } = dispatcher;
+    for (const keyspace of dispatcher.keyspaces.all) {
+      const notifier =
+        keyspace === dispatcher.ring
+          ? member!.notifier(dispatcher.ring, settings, channels)
+          : new LocalNotifier(settings, channels);
+      new ExpiryEvents({ notifier, log, streams: keyspace.changes });
+      new KeyspaceEvents(keyspace, notifier);
     }
-    new KeyspaceEvents({ settings, store, keyspaces, channels, clients });
     addMessageMetrics(metrics, dispatcher.channels, node.messages);
     addMapMetrics(metrics, node.map);
     if (node.groups !== undefined) addGroupMetrics(metrics, node.groups);

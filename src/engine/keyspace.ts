@@ -46,7 +46,7 @@ export interface Keyspace<C extends Client = Client> {
     runQueued: RunQueued,
     reply: RespWriter,
   ): LaterReply | undefined;
-  /** Sets or clears the source of keyspace notifications. A ring produces none. */
+  /** Sets or clears the source of keyspace notifications. */
   notifyWith(watch: CommandWatch<EmbeddedStore> | undefined): void;
 }
 

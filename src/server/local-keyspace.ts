@@ -51,6 +51,9 @@ export class LocalKeyspace implements Keyspace<ClientState> {
     this.store = parts.store;
     this.changes = parts.changes;
     this.disk = parts.persisted;
+    parts.clients.onAdd(({ session }) => {
+      if (this.store.watch !== undefined) session.setHostOnly("events", true);
+    });
   }
 
   covers(): boolean {
@@ -158,7 +161,7 @@ export class LocalKeyspace implements Keyspace<ClientState> {
   }
 
   notifyWith(watch: CommandWatch<EmbeddedStore> | undefined): void {
-    if (this.store.replicated) return;
+    if (watch === this.store.watch) return;
     this.store.watch = watch;
     for (const { session } of this.#parts.clients) {
       session.setHostOnly("events", watch !== undefined);

@@ -2,7 +2,7 @@
 
 import { RingletError } from "../base/errors.ts";
 import { fromLatin1 } from "../base/latin1.ts";
-import type { Settings } from "../base/settings/settings.ts";
+import { SettingError, type Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { CommandRow } from "../engine/command-table.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
@@ -14,13 +14,17 @@ import type {
   WatchedKey,
 } from "../engine/transaction.ts";
 import type { AntiEntropy } from "../ring/anti-entropy/anti-entropy.ts";
+import { runBlocking } from "../ring/blocking/blocked-client.ts";
+import { type BlockingCommand, readBlocking } from "../ring/blocking/blocking-command.ts";
+import { Waiters } from "../ring/blocking/waiters.ts";
 import type { ClientOptions } from "../ring/commands/client-command.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/own-copy.ts";
 import { ringErrorText } from "../ring/commands/ring-error.ts";
 import type { PeerCommandHandler } from "../ring/dynomite/dnode-peers.ts";
 import type { HintsView } from "../ring/hints/hints-view.ts";
 import type { MemberCapabilities } from "../ring/peers/member-capabilities.ts";
-import type { ReplicaSet } from "../ring/placement/topology.ts";
+import type { RingLinks } from "../ring/peers/ring-links.ts";
+import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
 import type { Retry } from "../ring/quorum/host-quorums.ts";
 import type { ReplyGates } from "../ring/quorum/reply-gate.ts";
 import { waitMs } from "../ring/quorum/speculative-retry.ts";
@@ -38,10 +42,11 @@ import { defaultLevels } from "./default-levels.ts";
 import type { LocalKeyspaceParts } from "./local-keyspace.ts";
 import { LocalKeyspace } from "./local-keyspace.ts";
 import { type ManagedMembers, manageMembers } from "./managing-members.ts";
+import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "./messages/event-classes.ts";
 import { WriteHolders } from "./write-holders.ts";
 
 /** The parts of the ring that client commands use. */
-export interface ClientsRing extends RingPort {
+export interface ClientsRing extends RingPort, Pick<RingLinks, "onMembers" | "tell"> {
   /** The capabilities negotiated with each member. */
   readonly capabilities: Pick<MemberCapabilities, "with">;
   /** Writes stored for unavailable members (hinted handoff). */
@@ -52,7 +57,7 @@ export interface ClientsRing extends RingPort {
   /** Compares and repairs replicas. A string gives the reason why repair is unavailable. */
   readonly antiEntropy?: Pick<AntiEntropy, "repair"> | string;
   /** Manages membership changes. */
-  readonly keeper?: ManagedMembers;
+  readonly keeper?: ManagedMembers & { onChange(listener: () => void): unknown };
 }
 
 /** The client state that affects commands on keys. */
@@ -84,11 +89,18 @@ export class RingKeyspace extends LocalKeyspace {
   readonly commands: RingCommands;
   /** Counts the replicas that have a client's writes, for WAIT and WAITAOF. */
   readonly holders: WriteHolders;
+  /** The clients of this member that are in a blocking command. */
+  readonly waiters: Waiters;
   readonly #parts: RingKeyspaceParts;
 
   constructor(parts: RingKeyspaceParts) {
     super(parts);
     const { ring, settings } = parts;
+    const hasBackend = parts.server !== undefined || parts.items !== undefined;
+    const events = wantedEvents(settings.get("keyspaceEvents"));
+    if (hasBackend && parts.strict === undefined && wantsCommands(events)) {
+      throw new SettingError("keyspaceEvents", UNSUPPORTED_IN_RING);
+    }
     this.ring = ring;
     this.#parts = parts;
     this.holders = new WriteHolders(parts);
@@ -106,6 +118,9 @@ export class RingKeyspace extends LocalKeyspace {
       server: parts.server,
       items: parts.items,
     });
+    const { store, runtime } = parts;
+    this.waiters = new Waiters({ ring, store, runtime, executorOf: (key) => this.executorOf(key) });
+    ring.keeper?.onChange(() => this.waiters.rearrange());
     ring.onRetry = (retry) => this.#runAgain(retry);
     ring.onPeerCommand = (args, isForwarded) => this.commands.runForPeer(args, isForwarded);
     parts.clients.onAdd(({ session }) => session.setLevels(this.defaultLevels));
@@ -114,6 +129,14 @@ export class RingKeyspace extends LocalKeyspace {
   /** The consistency levels of new connections. */
   get defaultLevels(): SessionLevels {
     return defaultLevels(this.#parts.settings);
+  }
+
+  /** Returns the replica that runs the commands on a key, or undefined if none is connected. */
+  executorOf(key: Uint8Array): Member | undefined {
+    const { ring } = this;
+    const connected = ring.replicasOf(key).local.filter((member) => ring.isUp(member));
+    const readable = connected.filter((member) => ring.isReadable(member));
+    return readable.find((member) => !ring.isDoubted(member)) ?? readable[0] ?? connected[0];
   }
 
   /** Runs RINGLET MEMBER. */
@@ -150,7 +173,10 @@ export class RingKeyspace extends LocalKeyspace {
   ): LaterReply | undefined {
     const words = args.copy();
     const after = this.#earlier(client);
-    if (row.write) this.#noteWritten(client, words[row.facts.keys.first || FIRST_KEY_OF_SCRIPT]);
+    const blocking = inTransaction || !this.store.hasAllTypes ? undefined : readBlocking(row, args);
+    const firstKey = blocking?.keys[0] ?? (row.facts.keys.first || FIRST_KEY_OF_SCRIPT);
+    if (row.write) this.#noteWritten(client, words[firstKey]);
+    if (blocking !== undefined) return this.#block(client, row, words, blocking, after);
     const routed = this.commands.run({
       name: row.fullName,
       args: words,
@@ -163,18 +189,50 @@ export class RingKeyspace extends LocalKeyspace {
     return laterBytes(this.#counted(row, routed));
   }
 
+  /** Runs a blocking command. The time that the client is blocked does not count as its duration. */
+  async #block(
+    client: ClientState,
+    row: CommandRow,
+    args: readonly Uint8Array[],
+    blocking: BlockingCommand,
+    after: Promise<void> | undefined,
+  ): LaterReply {
+    const { clients, runtime, statistics } = this.#parts;
+    const reply = await runBlocking(
+      { waiters: this.waiters, clients, runtime },
+      {
+        ...blocking,
+        clientId: client.id,
+        database: client.database,
+        name: row.fullName,
+        args,
+        probePeer: client.facts.probePeer,
+        run: (name, words) => this.#measured(row, this.runFor(client, name, words, after)!),
+      },
+    );
+    if (reply === undefined) return (writer) => writer.nullArray();
+    statistics.countFailure(row, reply);
+    return laterBytes(Promise.resolve(reply));
+  }
+
   /** Applies the reply limit, and counts the time and the failure of a routed command. */
   #counted(row: CommandRow, reply: Promise<Uint8Array>): Promise<Uint8Array> {
-    const { runtime, statistics } = this.#parts;
+    return this.#measured(row, reply).then((bytes) => {
+      this.#parts.statistics.countFailure(row, bytes);
+      return bytes;
+    });
+  }
+
+  /** Applies the reply limit, and counts the time of a routed command. */
+  #measured(row: CommandRow, reply: Promise<Uint8Array>): Promise<Uint8Array> {
+    const { runtime } = this.#parts;
     const start = runtime.monotonic();
     return reply.then((whole) => {
+      row.counters.microseconds.total += (runtime.monotonic() - start) * 1000;
       // Each owner limits only its own part. A single value is sent whatever its length.
       const limitBytes = this.store.replyLimitBytes;
       const isTooLong = whole.length > limitBytes && whole[0] !== DOLLAR;
-      const bytes = isTooLong ? fromLatin1(`-${replyTooLong({ limitBytes })}\r\n`) : whole;
-      row.counters.microseconds.total += (runtime.monotonic() - start) * 1000;
-      statistics.countFailure(row, bytes);
-      return bytes;
+      return isTooLong ? fromLatin1(`-${replyTooLong({ limitBytes })}\r\n`) : whole;
     });
   }
 

@@ -1,14 +1,15 @@
-/** Who wants to know what commands do to keys: notify-keyspace-events. */
+/** The hook through which keyspace notifications observe the commands on keys. */
 import type { Arguments } from "./arguments.ts";
 
-/** A command on keys of a database, before it runs. `Store`: what has the keys. */
+/** A command that is about to run on a database of `store`. */
 export interface WatchedCommand<Store> {
   readonly store: Store;
-  /** What is looked at of its row. */
+  /** The parts of the command's row that an observer needs. */
   readonly command: {
     readonly name: string;
     readonly flags: readonly string[];
     readonly keys: { readonly first: number; readonly last: number; readonly step: number };
+    readonly keyFlags?: readonly (readonly string[])[];
     findKeys?(args: readonly string[]): number[];
   };
   readonly args: Arguments;
@@ -16,6 +17,6 @@ export interface WatchedCommand<Store> {
 }
 
 export interface CommandWatch<Store> {
-  /** Runs a command, and looks at what it has done. */
+  /** Runs a command by calling `run`, and observes its effects. */
   around<T>(watched: WatchedCommand<Store>, run: () => T): T;
 }

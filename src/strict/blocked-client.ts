@@ -4,10 +4,9 @@
  * its position in the log, so no two clients can take the same element.
  */
 import type { Runtime } from "../base/runtime.ts";
+import { BlockedWait, UNBLOCKED_REPLY } from "../engine/blocked-wait.ts";
 import type { BlockedClients } from "../engine/client.ts";
-import { UNBLOCKED } from "../engine/client.ts";
 import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
-import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { StrictMember } from "./member.ts";
 import type { Done, Proposals } from "./proposals.ts";
 import type { WaiterId, WaitingLines } from "./waiting-lines.ts";
@@ -27,24 +26,17 @@ export interface BlockedParts {
   attempt(waiter: WaiterId, words: readonly Uint8Array[] | undefined): Promise<Done>;
 }
 
-const UNBLOCKED_REPLY = new TextEncoder().encode(`-${UNBLOCKED}\r\n`);
-
 export class BlockedClient {
   readonly reply: LaterReply;
   readonly #parts: BlockedParts;
   readonly #waiter: WaiterId;
-  /** The reason why the wait ended. Undefined while the client is still blocked. */
-  #end: "timeout" | "error" | undefined;
-  #isCalled = false;
-  #wake = (): void => {};
+  readonly #wait: BlockedWait;
 
   /** `id` is the client ID. */
   constructor(parts: BlockedParts, id: number, words: readonly Uint8Array[]) {
     this.#parts = parts;
-    this.#waiter = parts.lines.enter(() => {
-      this.#isCalled = true;
-      this.#wake();
-    });
+    this.#wait = new BlockedWait(parts, id);
+    this.#waiter = parts.lines.enter(() => this.#wait.call());
     this.reply = this.#run(id, words);
   }
 
@@ -59,9 +51,9 @@ export class BlockedClient {
       }
       const { replies, waitRequest } = await this.#attempt(words);
       if (waitRequest === undefined) return raw(replies);
-      const found = await this.#wait(id, waitRequest.args ?? words, waitRequest);
+      const found = await this.#retry(waitRequest.args ?? words, waitRequest.timeoutMs);
       if (found !== undefined) return raw(found);
-      if (this.#end !== "error") return (reply) => reply.nullArray();
+      if (this.#wait.end !== "error") return (reply) => reply.nullArray();
       this.#parts.failed(UNBLOCKED_REPLY);
       return raw(UNBLOCKED_REPLY);
     } catch (error) {
@@ -90,45 +82,14 @@ export class BlockedClient {
     await this.#attempt(undefined).catch(() => undefined);
   }
 
-  /**
-   * Retries the command until it finds data. Returns undefined if the wait was ended. A wait ends
-   * only between attempts, because an element that an attempt pops must reach the client.
-   */
-  async #wait(
-    id: number,
-    words: readonly Uint8Array[],
-    { timeoutMs }: WaitRequest,
-  ): Promise<Uint8Array | undefined> {
-    const { clients, lines, runtime } = this.#parts;
-    const end = (reason: "timeout" | "error" = "timeout"): boolean => {
-      clients.setWaiting(id, undefined);
-      this.#end ??= reason;
-      this.#wake();
-      return true;
+  /** Retries the command until it finds data. Returns undefined if the wait was ended. */
+  #retry(words: readonly Uint8Array[], timeoutMs: number): Promise<Uint8Array | undefined> {
+    const attempt = async () => {
+      const { replies, waitRequest } = await this.#attempt(words);
+      return waitRequest === undefined ? replies : undefined;
     };
-    clients.setWaiting(id, end, end);
-    const timer = timeoutMs === 0 ? undefined : runtime.after(timeoutMs, () => end());
-    try {
-      for (await this.#turn(); this.#end === undefined; await this.#turn()) {
-        const queued = lines.window.take(this.#waiter.number, true);
-        if (queued !== undefined) await queued;
-        if (this.#end !== undefined) break;
-        this.#isCalled = false;
-        const { replies, waitRequest } = await this.#attempt(words);
-        if (waitRequest === undefined) return replies;
-      }
-      return undefined;
-    } finally {
-      timer?.cancel();
-      clients.setWaiting(id, undefined);
-    }
-  }
-
-  async #turn(): Promise<void> {
-    if (this.#isCalled || this.#end !== undefined) return;
-    await new Promise<void>((resolve) => {
-      this.#wake = resolve;
-    });
+    const takeSlot = () => this.#parts.lines.window.take(this.#waiter.number, true);
+    return this.#wait.run(timeoutMs, attempt, takeSlot);
   }
 }
 

@@ -10,9 +10,7 @@
  */
 import { latin1 } from "../base/latin1.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
-import { Group } from "../store/commands/stream/groups.ts";
-import { StreamValue } from "../store/commands/stream/stream-value.ts";
-import { Elements } from "../store/elements.ts";
+import { availableAt } from "../store/commands/available.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { AwaitedCounts } from "../store/waits/key-waits.ts";
 import type { AwaitedType } from "../store/waits/wait-request.ts";
@@ -292,22 +290,8 @@ export class WaitingLines implements Waiting {
   }
 
   /** Returns the number of clients in a line that can get a reply now. */
-  #servedAt({ database, key, type, group, hasNews }: Line): number {
-    if (!hasNews) return 0;
-    const store = this.#store!;
-    if (type === "stream") {
-      const stream = StreamValue.peek(store, database, key);
-      if (group === undefined) return stream === undefined ? 0 : 1;
-      const next = stream && Group.find(stream, group)?.nextRank;
-      // If the stream or the group is gone, all its readers get an error.
-      return next === undefined ? Infinity : stream!.size - next;
-    }
-    const table = store.databases[database]!;
-    const placed = store.place(key);
-    const entry = table.peek(placed);
-    return entry === 0 || table.type(entry) !== type
-      ? 0
-      : new Elements(store, database, placed).size;
+  #servedAt(line: Line): number {
+    return line.hasNews ? availableAt(this.#store!, line) : 0;
   }
 
   #giveTurn(line: Line, waiter: Waiter | undefined): void {

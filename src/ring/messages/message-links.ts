@@ -121,14 +121,19 @@ export class MessageLinks {
    */
   publish(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): void {
     const bytes = channel.length + text.length + AROUND_MESSAGE_BYTES;
-    const most = this.#parts.maxFrameBytes();
-    if (bytes > most) {
+    if (!this.fits(channel, text)) {
+      const most = this.#parts.maxFrameBytes();
       throw new RingletError(
         "TOO_LONG",
         `a message to other members has up to ${most - AROUND_MESSAGE_BYTES} bytes with its channel (--max-frame); this message was not sent to anyone`,
       );
     }
     this.#add(bytes, (to) => writeMessage(to, kind, channel, text));
+  }
+
+  /** Returns true if a message is short enough to be sent to other members. */
+  fits(channel: Uint8Array, text: Uint8Array): boolean {
+    return channel.length + text.length + AROUND_MESSAGE_BYTES <= this.#parts.maxFrameBytes();
   }
 
   /** So many clients of this node have subscribed to something now. */

@@ -119,6 +119,16 @@ export class Channels {
     return this.deliver(kind, channel, text) + this.#countElsewhere(kind, channel);
   }
 
+  /**
+   * Delivers a keyspace notification to the subscribers on all members. A notification that is too
+   * long for a frame reaches only this member's subscribers.
+   */
+  broadcast(channel: Uint8Array, text: Uint8Array): void {
+    const { elsewhere } = this.#parts;
+    if (elsewhere?.fits(channel, text)) elsewhere.publish("channel", channel, text);
+    this.deliver("channel", channel, text);
+  }
+
   /** Returns the subscriber count of every channel or pattern that has subscribers. */
   counts(kind: SubscriptionKind, scope: CountScope = "cluster"): ReadonlyMap<string, number> {
     const own = [...this.#all[kind]].map(

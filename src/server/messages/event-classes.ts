@@ -36,9 +36,14 @@ export function wantedEvents(setting: string): WantedEvents {
   return { byKey, byEvent, classes: new Set(byKey || byEvent ? letters : "") };
 }
 
-/**
- * Returns true if the setting asks for more than expiration and eviction events, which are all that
- * a ring supports.
- */
-export const wantsCommands = (setting: string): boolean =>
-  [...wantedEvents(setting).classes].some((letter) => !"xeKEd".includes(letter));
+/** Removes the letters that this version does not know from another member's setting. */
+export const knownLetters = (letters: string): string =>
+  [...letters].filter((letter) => ORDER.includes(letter)).join("");
+
+/** Returns true if any events are enabled that commands produce, beyond expiry and eviction. */
+export const wantsCommands = ({ classes }: WantedEvents): boolean =>
+  [...classes].some((letter) => !"xeKEd".includes(letter));
+
+/** The error for event classes that a ring cannot produce. */
+export const UNSUPPORTED_IN_RING =
+  "this ring sends notifications only for expired keys (Kx, Ex or KEx) and evicted keys (e), because it has backends or Dynomite members, or has not switched to all data types yet; use RINGLET CHANGES to follow all changes";

@@ -4,7 +4,6 @@
  * them.
  */
 import type { Logger } from "../../base/logger.ts";
-import type { Settings } from "../../base/settings/settings.ts";
 import { frameHead } from "../../link/frame.ts";
 import { isEviction, readChange } from "../../store/changes/change.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
@@ -12,14 +11,11 @@ import type { ChangeStreams } from "../../store/changes/streams.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { FieldEvent } from "../../store/field-events.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
-import type { Channels } from "./channels.ts";
-import { type WantedEvents, wantedEvents } from "./event-classes.ts";
-import { publishKeyEvent } from "./key-channels.ts";
+import { type Notifier, publishKeyEvent } from "./notifier.ts";
 
 export interface ExpiryEventsParts {
-  readonly settings: Settings;
   readonly streams: ChangeStreams;
-  readonly channels: Pick<Channels, "deliver">;
+  readonly notifier: Notifier;
   readonly log: Logger;
 }
 
@@ -36,17 +32,14 @@ export class ExpiryEvents {
   constructor(parts: ExpiryEventsParts) {
     this.#parts = parts;
     this.#follow();
-    parts.settings.onChange("keyspaceEvents", () => this.#follow());
+    parts.notifier.onChange(() => this.#follow());
   }
 
   #follow(): void {
-    const { settings, streams, log } = this.#parts;
-    const wanted = wantedEvents(settings.get("keyspaceEvents"));
-    const { classes } = wanted;
+    const { notifier, streams, log } = this.#parts;
+    const { classes } = notifier.wanted;
     const wantsFields = classes.has("x") || classes.has("h") || classes.has("g");
-    streams.onFieldEvent(
-      wantsFields ? (event) => this.#publishFieldEvent(wanted, event) : undefined,
-    );
+    streams.onFieldEvent(wantsFields ? (event) => this.#publishFieldEvent(event) : undefined);
     const isWanted = classes.has("x") || classes.has("e");
     if (isWanted === (this.#reader !== undefined)) return;
     if (!isWanted) {
@@ -66,26 +59,26 @@ export class ExpiryEvents {
     }
   }
 
-  #publishFieldEvent(wanted: WantedEvents, event: FieldEvent): void {
-    const { channels } = this.#parts;
-    const { classes } = wanted;
+  #publishFieldEvent(event: FieldEvent): void {
+    const { notifier } = this.#parts;
+    const { classes } = notifier.wanted;
+    if (!notifier.reportsExpiry(event.key)) return;
     // Valkey puts this event in the class of expiry events, and Redis in that of hash events.
-    if (classes.has("x") || classes.has("h")) publishKeyEvent(channels, wanted, event, "hexpired");
-    if (event.isDeleted && classes.has("g")) publishKeyEvent(channels, wanted, event, "del");
+    if (classes.has("x") || classes.has("h")) publishKeyEvent(notifier, event, "hexpired");
+    if (event.isDeleted && classes.has("g")) publishKeyEvent(notifier, event, "del");
   }
 
   #publish(): void {
-    const { settings, channels } = this.#parts;
-    const wanted = wantedEvents(settings.get("keyspaceEvents"));
+    const { notifier } = this.#parts;
     for (let frame = this.#reader?.next(); frame !== undefined; frame = this.#reader?.next()) {
       if (frame === "gap") continue;
       const change = readChange(frame);
       const isEvicted = change.kind === "deleted" && isEviction(frame);
       if (change.kind !== "expired" && !isEvicted) continue;
       const [letter, event] = isEvicted ? ["e", "evicted"] : ["x", "expired"];
-      if (!wanted.classes.has(letter)) continue;
+      if (!notifier.wanted.classes.has(letter) || !notifier.reportsExpiry(change.key)) continue;
       const { database } = frameHead(frame);
-      publishKeyEvent(channels, wanted, { database, key: change.key }, event);
+      publishKeyEvent(notifier, { database, key: change.key }, event);
     }
   }
 }

@@ -58,7 +58,7 @@ export function runOrWait(
   waitRequest: WaitRequest,
 ): void {
   const reply = replyOf(call, command, words);
-  if (NOTHING.test(latin1(reply, 0, Math.min(reply.length, 4)))) call.waitFor(waitRequest);
+  if (isNothing(reply)) call.waitFor(waitRequest);
   else call.reply.raw(reply);
 }
 
@@ -79,6 +79,10 @@ export const popSeveralOrWait =
 
 /** A null, of whatever protocol and kind. */
 const NOTHING = /^(?:[$*]-1|_)\r/;
+
+/** Returns true for the null reply of a command that found no data. */
+export const isNothing = (reply: Uint8Array): boolean =>
+  NOTHING.test(latin1(reply, 0, Math.min(reply.length, 4)));
 
 /**
  * The reply of another command that runs as a part of this one. `words` are its arguments, the name

@@ -4,8 +4,7 @@ import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { SettingError } from "../../../base/settings/settings.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { FixedParameter, type Parameter } from "../../config-parameters.ts";
-import { wantsCommands } from "../../messages/event-classes.ts";
-import { UNSUPPORTED_IN_RING } from "../../messages/keyspace-events.ts";
+import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "../../messages/event-classes.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { CONFIG, findParameter } from "./family.ts";
 
@@ -31,7 +30,9 @@ export const set: SessionCommand = subcommand(
       };
     }
     const { keyspaceEvents = "" } = changes;
-    if (host.ring !== undefined && host.strict === undefined && wantsCommands(keyspaceEvents)) {
+    const isLimited =
+      host.ring !== undefined && host.strict === undefined && !host.store.hasAllTypes;
+    if (isLimited && wantsCommands(wantedEvents(keyspaceEvents))) {
       throw failed("notify-keyspace-events", UNSUPPORTED_IN_RING);
     }
     explained(args.text(2), () => host.settings.setAll(changes));

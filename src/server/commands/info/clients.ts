@@ -5,14 +5,14 @@ import type { Section } from "./section.ts";
 export const clients: Section = {
   title: "Clients",
   byDefault: true,
-  lines({ clients: registry, settings, store, strict }) {
+  lines({ clients: registry, settings, store, ring, strict }) {
     let longestInput = 0;
     let longestOutput = 0;
     for (const handle of registry) {
       longestInput = Math.max(longestInput, handle.pendingInputBytes);
       longestOutput = Math.max(longestOutput, handle.pendingOutputBytes);
     }
-    const own = store.waits.counts;
+    const own = (ring?.waiters ?? store.waits).counts;
     const added = strict?.counters.awaited();
     return [
       ["connected_clients", registry.size],

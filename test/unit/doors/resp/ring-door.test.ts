@@ -35,7 +35,10 @@ const HINTS: HintsView = {
 class RingClient {
   readonly dispatcher: Dispatcher;
   readonly ring: FakeNode &
-    Pick<ClientsRing, "onRetry" | "onPeerCommand" | "replies" | "hints" | "capabilities">;
+    Pick<
+      ClientsRing,
+      "onRetry" | "onPeerCommand" | "replies" | "hints" | "capabilities" | "onMembers" | "tell"
+    >;
   readonly session: ClientState;
   readonly #driver: KernelDriver;
 
@@ -45,6 +48,8 @@ class RingClient {
     this.ring = Object.assign(node, {
       ...handlers,
       replies,
+      onMembers: () => () => {},
+      tell: () => {},
       hints: HINTS,
       capabilities: { with: () => [] },
     });

@@ -1,0 +1,73 @@
+/**
+ * Detects whether a command has changed a key, for keyspace notifications.
+ *
+ * Normally every change gives the key a new stamp. A ring has two exceptions: all writes of a
+ * transaction or script share one stamp, and adding an existing member stamps that member again.
+ */
+import type { WatchedCommand } from "../../store/command-watch.ts";
+import { Elements } from "../../store/elements.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+
+/** Commands that stamp the members they name again in a ring, even if nothing changes. */
+const RESTAMPING: ReadonlySet<string> = new Set(["geoadd", "sadd", "smove", "zadd", "zincrby"]);
+
+/** A key of a command that is about to run. */
+export class ObservedKey {
+  readonly database: number;
+  readonly key: Uint8Array;
+  readonly existed: boolean;
+  readonly #watched: WatchedCommand<EmbeddedStore>;
+  readonly #before: bigint | string | undefined;
+  /** The store's number of writes, if any further write means that this key was written. */
+  readonly #writes: number | undefined;
+
+  /** `position` is that of the key among the command's `count` keys. */
+  constructor(
+    watched: WatchedCommand<EmbeddedStore>,
+    { database, key }: { readonly database: number; readonly key: Uint8Array },
+    position: number,
+    count: number,
+  ) {
+    const { store, command } = watched;
+    this.database = database;
+    this.key = key;
+    this.#watched = watched;
+    this.#before = this.#state();
+    this.existed = this.#before !== undefined;
+    const flags = command.keyFlags?.[position] ?? command.keyFlags?.at(-1) ?? [];
+    // A pop or a deletion with several keys may leave some of them alone.
+    const isTarget = !flags.includes("RO") && (count === 1 || !flags.includes("delete"));
+    const counts = store.replicated && isTarget && !RESTAMPING.has(command.name);
+    this.#writes = counts ? store.counter("changes") : undefined;
+  }
+
+  get exists(): boolean {
+    return this.#entry() !== 0;
+  }
+
+  get hasChanged(): boolean {
+    if (this.#state() !== this.#before) return true;
+    const { store } = this.#watched;
+    return this.existed && this.#writes !== undefined && store.counter("changes") !== this.#writes;
+  }
+
+  #entry(): number {
+    const { store } = this.#watched;
+    return store.databases[this.database]?.peek(store.place(this.key)) ?? 0;
+  }
+
+  /** Returns a value that differs after a change, or undefined if the key does not exist. */
+  #state(): bigint | string | undefined {
+    const { store, command, args } = this.#watched;
+    const entry = this.#entry();
+    if (entry === 0) return undefined;
+    if (!store.replicated) return store.databases[this.database]!.stamp(entry);
+    const placed = store.place(this.key);
+    if (!RESTAMPING.has(command.name)) {
+      return store.kernel.keyVersion(this.database, placed.pointer, placed.length, 0);
+    }
+    // Options and scores are looked up like members, which does no harm.
+    const members = Array.from({ length: args.length - 2 }, (_, i) => args.text(i + 2));
+    return new Elements(store, this.database, placed).scores(members).join();
+  }
+}
