@@ -1,8 +1,9 @@
 /**
- * Changes that a member asks another one for, since it does not hold the keys.
+ * The request with which a member fetches the changes of keys that it does not store.
  *
- *   request    text position ("": from now on)   u32 count   that many: u8 database   list of keys   list of prefixes
- *   response   text position to go on from   u8 1: changes are missing   bytes WRITE frames
+ *   request    text position ("" starts now)   u32 count
+ *              that many times: u8 database   list of keys   list of prefixes
+ *   response   text next position   u8 1 if changes were missed   bytes WRITE frames
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { FollowedKeys } from "../../store/changes/followers.ts";
@@ -25,7 +26,7 @@ export function encodeChangesRequest({ from, followed }: ChangesRequest): Uint8A
   return fields.done();
 }
 
-/** Throws MALFORMED_REQUEST, as decodeChangesResponse() does. */
+/** Throws RingletError MALFORMED_REQUEST, and so does decodeChangesResponse(). */
 export function decodeChangesRequest(body: Uint8Array): ChangesRequest {
   const fields = new FieldReader(body);
   const from = fields.text();

@@ -1,7 +1,7 @@
 /**
- * Brings changes of keys that this member does not hold into its own log, from members that do,
- * while clients here follow such keys. Each range has one member that tells of it, of this rack
- * where one answers; when it is gone another one does, and the log has a gap.
+ * Fetches the changes of keys that this member does not store into its own change log, while
+ * clients here follow such keys. Each range has one replica as its source, in this rack if
+ * possible. When a source fails, another replica takes over and the log gets a gap.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -23,49 +23,52 @@ export interface ChangeRelayParts {
   readonly requestTimeoutMs: () => number;
 }
 
-/** That changes of some keys come here. */
+/** A reservation that keeps the changes of some keys coming to this member. */
 export interface Cover {
-  /** Number of the first change in the log from which on none is missing. */
+  /** The number of the first change in the log from which none is missing. */
   readonly since: number;
-  /** Nobody needs them any more. */
+  /** Ends the reservation. */
   release(): void;
 }
 
-/** Keys that clients follow; those who follow the same share one. */
+/** A set of followed keys. Clients that follow the same keys share one Interest. */
 interface Interest {
   readonly followed: FollowedKeys;
   clients: number;
   since: number | undefined;
-  /** Ends it, a while after the last client has gone: one that was cut off may come again. */
+  /**
+   * Removes the interest some time after its last client has left, because a client that lost its
+   * connection may return.
+   */
   ending: Timer | undefined;
 }
 
-/** A member that tells of some ranges. */
+/** A member that reports the changes of some ranges. */
 interface Source {
   readonly member: Member;
-  /** What it is asked for. */
+  /** The keys that are requested from the member. */
   followed: readonly FollowedKeys[];
-  /** Behind what it has told; undefined: it has not answered yet. */
+  /** The position after the last reported change. Undefined until the member first answers. */
   position: string | undefined;
-  /** Whether it tells of ranges that another one has told of. */
+  /** True if the member takes over ranges from another source. */
   takesOver: boolean;
-  /** Counts what it was asked for: answers to something else are dropped. */
+  /** Incremented when the request changes. Responses to earlier requests are dropped. */
   round: number;
   readonly begun: Promise<void>;
   readonly begin: () => void;
 }
 
-/** Keeps the log while somebody may come again. */
+/** A follower without keys, which keeps the log alive while a client may return. */
 const NOBODY: ChangeFollower = { followed: [], found() {}, more() {} };
 
-/** After a member has not answered, in ms. */
+/** The pause after a failed request, in ms. */
 const RETRY_MS = 200;
 
 export class ChangeRelay {
   readonly #parts: ChangeRelayParts;
   readonly #interests = new Map<string, Interest>();
   readonly #sources = new Map<Member, Source>();
-  /** Who tells of each range. */
+  /** The source of each range. */
   readonly #tellers = new Map<ReplicaSet, Member>();
   #leave: (() => void) | undefined;
   #isClosed = false;
@@ -75,14 +78,14 @@ export class ChangeRelay {
   }
 
   /**
-   * Has changes of these keys brought here; undefined: this member holds all of them. Resolves when
-   * none can be missed any more. Rejects with RingletError RANGE_UNREACHABLE.
+   * Starts fetching the changes of these keys. Returns undefined if this member stores all of them.
+   * Resolves when no further change can be missed. Rejects with RingletError RANGE_UNREACHABLE.
    */
   cover(followed: FollowedKeys): Promise<Cover> | undefined {
     return this.#setsOf(followed).length === 0 ? undefined : this.#cover(followed);
   }
 
-  /** Other members hold the ranges now: others tell of them, and the log has a gap. */
+  /** Chooses the sources again after a membership change, and adds a gap to the log. */
   rangesChanged(): void {
     if (this.#isClosed || this.#tellers.size === 0) return;
     this.#tellers.clear();
@@ -111,7 +114,7 @@ export class ChangeRelay {
     return { since: interest.since, release };
   }
 
-  /** Resolves when the members that tell of these ranges have begun. */
+  /** Resolves when the sources of these ranges have answered for the first time. */
   async #reach(sets: readonly ReplicaSet[]): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#parts;
     const late = sets.find((set) => !this.#tellers.has(set));
@@ -147,14 +150,14 @@ export class ChangeRelay {
     });
   }
 
-  /** The ranges of keys that this member does not hold. */
+  /** Returns the replica sets of the followed keys that this member does not store. */
   #setsOf({ keys, prefixes }: FollowedKeys): readonly ReplicaSet[] {
     const { port } = this.#parts;
     const sets = prefixes.length === 0 ? keys.map((key) => port.replicasOf(key)) : port.sets;
     return sets.filter(({ local }) => !local.includes(port.topology.self));
   }
 
-  /** Sees who is to tell of what, and has them do so. */
+  /** Assigns a source to each range, and updates the requests to the sources. */
   #arrange(): void {
     const { port, streams } = this.#parts;
     const followed = [...this.#interests.values()].map((interest) => interest.followed);
@@ -178,7 +181,7 @@ export class ChangeRelay {
     for (const member of members) this.#ask(member, followed, late.has(member));
   }
 
-  /** Has a member tell of the keys that it is to tell of. */
+  /** Starts, changes or stops the requests to a member, according to its ranges. */
   #ask(member: Member, all: readonly FollowedKeys[], takesOver: boolean): void {
     const followed = all
       .map((keys) => this.#partOf(member, keys))
@@ -212,7 +215,7 @@ export class ChangeRelay {
     };
   }
 
-  /** Asks a member again and again, until it is asked for something else. */
+  /** Long-polls a source until its request changes. */
   async #follow(source: Source): Promise<void> {
     const { port, runtime, requestTimeoutMs } = this.#parts;
     const round = ++source.round;
@@ -241,7 +244,7 @@ export class ChangeRelay {
     for (let at = 0; at < frames.length; ) {
       const frame = frames.subarray(at, at + frameHead(frames, at).length);
       at += frame.length;
-      // This member is told of floors itself, and another one may tell of the range.
+      // This member receives floors directly, and the key's range may have another source.
       if (frameHead(frame).type !== FRAME.write) continue;
       const teller = this.#tellers.get(port.replicasOf(frameKey(frame)));
       if (teller === source.member) told.push(frame);
@@ -250,11 +253,11 @@ export class ChangeRelay {
   }
 }
 
-/** The same text for the same keys. */
+/** Returns a text that is equal for equal lists of followed keys. */
 const textOf = (followed: readonly FollowedKeys[]): string =>
   encodeChangesRequest({ from: undefined, followed }).join();
 
-/** A promise, and what resolves it. */
+/** Returns a promise together with its resolve function. */
 function later(): { readonly promise: Promise<void>; readonly resolve: () => void } {
   let resolve = () => {};
   const promise = new Promise<void>((done) => {

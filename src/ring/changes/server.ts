@@ -1,6 +1,6 @@
 /**
- * Tells other members what changes here of keys that their clients follow and they do not hold:
- * they ask again and again.
+ * Reports the changes of this member's keys to other members, whose clients follow keys that those
+ * members do not store. The other members use long polling (see ChangeRelay).
  */
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
@@ -17,12 +17,12 @@ export interface ChangeServerParts {
 
 /** How long a request waits for a change, in ms. */
 export const QUIET_MS = 2000;
-/** Bytes of frames from which on an answer takes no more. */
+/** A response takes no further frames once it has this many bytes. */
 const ENOUGH_BYTES = 256 * 1024;
 
 export class ChangeServer {
   readonly #parts: ChangeServerParts;
-  /** What ends the waiting of a member's request, by link: of each member one waits. */
+  /** The function that ends each member's waiting request, by link. A member has at most one. */
   readonly #waiting = new Map<number, () => void>();
 
   constructor(parts: ChangeServerParts) {
@@ -31,8 +31,8 @@ export class ChangeServer {
   }
 
   /**
-   * Answers when there is something to tell, or nothing for QUIET_MS. Rejects with
-   * MALFORMED_REQUEST and OutOfMemory.
+   * Responds as soon as there is a change, or after QUIET_MS. Rejects with MALFORMED_REQUEST or
+   * OutOfMemory.
    */
   async #serve(link: number, body: Uint8Array): Promise<Uint8Array> {
     const { streams, runtime } = this.#parts;
@@ -58,7 +58,7 @@ export class ChangeServer {
   }
 }
 
-/** All that there is to tell now, or enough of it. */
+/** Reads the available changes, up to about ENOUGH_BYTES. */
 function answerOf(reader: ChangeReader): ChangesResponse {
   const frames: Uint8Array[] = [];
   let hasGap = false;

@@ -1,30 +1,27 @@
-/**
- * Who listens at other members: how many clients of each have subscribed to what, as it has told
- * last.
- */
+/** Counts the Pub/Sub subscribers of the other members, as each member last reported them. */
 export const SUBSCRIPTION_KINDS = ["channel", "pattern", "shard"] as const;
 /**
- * What a client subscribes to: a channel, all that fit a pattern, or a channel of a shard
- * (SSUBSCRIBE), which are apart.
+ * The kind of a subscription: a channel, a pattern, or a shard channel (SSUBSCRIBE). Shard channels
+ * have a separate namespace.
  */
 export type SubscriptionKind = (typeof SUBSCRIPTION_KINDS)[number];
 
-/** Numbers of subscribers by name, one character per byte. */
+/** Subscriber counts by channel or pattern, whose names are latin1 strings. */
 type Counts = Readonly<Record<SubscriptionKind, Map<string, number>>>;
 
 const noCounts = (): Counts => ({ channel: new Map(), pattern: new Map(), shard: new Map() });
 
 export class Audience {
   readonly #all = noCounts();
-  /** By the index of the member. */
+  /** The counts of each member, by member index. */
   readonly #told = new Map<number, Counts>();
 
-  /** Those of all other members together; none is 0. */
+  /** Returns the totals of all other members. Names without subscribers are absent. */
   counts(kind: SubscriptionKind): ReadonlyMap<string, number> {
     return this.#all[kind];
   }
 
-  /** A member says how many of its clients have subscribed to something. */
+  /** Records how many clients of a member have a subscription. */
   set(member: number, kind: SubscriptionKind, name: string, count: number): void {
     let told = this.#told.get(member);
     if (told === undefined) {
@@ -36,7 +33,7 @@ export class Audience {
     else told[kind].set(name, count);
   }
 
-  /** A member is gone, or tells everything anew. */
+  /** Drops the counts of a member that has disconnected or is about to report them all again. */
   forget(member: number): void {
     const told = this.#told.get(member);
     if (told === undefined) return;

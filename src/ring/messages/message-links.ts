@@ -1,9 +1,10 @@
 /**
- * Messages for the clients of other members. Each goes to all members at once, so that none is
- * missed by who has subscribed just now, and over one link in the order of its sender. As in Redis,
- * nobody sends a message again: a member that is away, or takes too little, misses some. Messages
- * of scripts in strict databases come to each member with the log. Clients hear an answer to one
- * behind it.
+ * Forwards Pub/Sub messages to the other members. Every message goes to all members, so a client
+ * that has just subscribed misses none. Messages from one member arrive in order. As in Redis,
+ * messages are never resent: a member that is disconnected or too slow misses some.
+ *
+ * Messages that scripts publish in strict databases reach each member through the Raft log instead.
+ * A reply to such a message is always delivered after that message.
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldWriter } from "../../base/fields.ts";
@@ -26,11 +27,11 @@ import {
   writeSubscribers,
 } from "./records.ts";
 
-/** The ring as messages use it. */
+/** The parts of the ring that Pub/Sub uses. */
 export interface MessageRing extends RingLinks {
-  /** The open session with a member; undefined: there is none. */
+  /** Returns the open session with a member, or undefined if there is none. */
   linkTo(member: Member): LinkSession | undefined;
-  /** Sends what waits for other members now. */
+  /** Sends the frames that are queued for other members now. */
   flushLinks(): void;
 }
 
@@ -38,58 +39,62 @@ export interface MessageLinksParts {
   readonly ring: MessageRing;
   readonly runtime: Pick<Runtime, "endOfTurn">;
   readonly log: Logger;
-  /** Longest frame between members. */
+  /** Returns the maximum length of a frame between members, in bytes. */
   readonly maxFrameBytes: () => number;
 }
 
-/** The clients of this node. */
+/** The subscribers of this node. */
 export interface OwnClients {
-  /** A message has come for them; its bytes are only there until this returns. */
+  /** Delivers a message from another member. The bytes are valid only during the call. */
   told(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): void;
-  /** Calls `each` with all that they have subscribed to. */
+  /** Calls `each` for every channel and pattern that has subscribers. */
   tellAll(each: (kind: SubscriptionKind, name: Uint8Array, count: number) => void): void;
 }
 
-/** Messages that come to each member by itself, in the same order. */
+/** The messages that reach each member through the Raft log, in the same order everywhere. */
 export interface OwnMessages {
-  /** The place of the last one that clients of this node have heard; 0: there was none. */
+  /** The position of the last message delivered to this node's clients, or 0 if there was none. */
   readonly heard: number;
   /**
-   * Resolves when they have heard all up to a place, or it takes too long; undefined: they have.
+   * Resolves when all messages up to a position have been delivered, or after a timeout. Returns
+   * undefined if they have been delivered already.
    */
   reach(place: number): Promise<void> | undefined;
 }
 
-/** Bytes of records that go as one frame, unless one of them is longer. */
+/** The maximum size of the records in one frame, unless a single record is longer. */
 const FRAME_BYTES = 256 * 1024;
-/** Bytes that may wait in a link before more are given to it, and here until they can be. */
+/**
+ * Frames are passed to a link only while it has fewer than AHEAD_BYTES unsent. Up to
+ * MAX_WAITING_BYTES are queued here meanwhile.
+ */
 const AHEAD_BYTES = 1024 * 1024;
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 
-/** What is on its way to a member. */
+/** The frames that are queued for one member. */
 interface Outgoing {
   frames: Uint8Array[];
   bytes: number;
-  /** Something was left out: the member does not know who listens here. */
+  /** True if frames were dropped, so that the member's subscriber counts may be wrong. */
   isShort: boolean;
 }
 
 export class MessageLinks {
-  /** Who listens at the other members. */
+  /** The subscribers of the other members. */
   readonly audience = new Audience();
   readonly #parts: MessageLinksParts;
   readonly #outgoing = new Map<number, Outgoing>();
-  /** Records of this turn, for all members. */
+  /** The records of this event loop turn, which go to all members. */
   #records = new FieldWriter();
   #recordBytes = 0;
   #isScheduled = false;
   #clients: OwnClients | undefined;
   #own: OwnMessages | undefined;
-  /** What the others were told last that messages of this node follow. */
+  /** The Raft log position that the other members were last told to wait for. */
   #follows = 0;
-  /** What members have sent that waits for messages which come by themselves. */
+  /** The frames of each member that wait for earlier messages from the Raft log. */
   readonly #held = new Map<number, Uint8Array[]>();
-  /** Frames that members did not get because too many waited for them. */
+  /** The number of frames that were dropped because a member's queue was full. */
   dropped = 0;
 
   constructor(parts: MessageLinksParts) {
@@ -105,19 +110,19 @@ export class MessageLinks {
     });
   }
 
-  /** Says who the clients of this node are. */
+  /** Sets the receiver of messages from other members. */
   serve(clients: OwnClients): void {
     this.#clients = clients;
   }
 
-  /** Keeps what clients send behind messages that come by themselves, if they had heard those. */
+  /** Orders forwarded messages after the messages from the Raft log that their sender had seen. */
   follow(own: OwnMessages): void {
     this.#own = own;
   }
 
   /**
-   * Sends a message to the clients of all other members. Throws RingletError TOO_LONG, with nothing
-   * sent.
+   * Sends a message to the subscribers of all other members. Throws RingletError TOO_LONG, in which
+   * case nothing is sent.
    */
   publish(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): void {
     const bytes = channel.length + text.length + AROUND_MESSAGE_BYTES;
@@ -136,7 +141,7 @@ export class MessageLinks {
     return channel.length + text.length + AROUND_MESSAGE_BYTES <= this.#parts.maxFrameBytes();
   }
 
-  /** So many clients of this node have subscribed to something now. */
+  /** Reports this node's new subscriber count for a channel or pattern. */
   note(kind: SubscriptionKind, name: Uint8Array, count: number): void {
     const bytes = name.length + AROUND_MESSAGE_BYTES;
     this.#add(bytes, (to) => writeSubscribers(to, kind, name, count));
@@ -160,7 +165,7 @@ export class MessageLinks {
     const frame = frameOf(this.#records);
     this.#records = new FieldWriter();
     this.#recordBytes = 0;
-    // What a message speaks of was written before it.
+    // Send writes first, because a message may refer to a write that preceded it.
     ring.flushLinks();
     const follows = this.#followsNow();
     for (const member of ring.topology.members) {
@@ -172,7 +177,10 @@ export class MessageLinks {
     }
   }
 
-  /** Says what the next messages follow; undefined: the others know. */
+  /**
+   * Returns a frame with the Raft log position that the next messages follow, or undefined if the
+   * position has not changed.
+   */
   #followsNow(): Uint8Array | undefined {
     const heard = this.#own?.heard ?? 0;
     if (heard === this.#follows) return undefined;
@@ -182,7 +190,7 @@ export class MessageLinks {
     return frameOf(record);
   }
 
-  /** Whether a member is linked, and of a release that knows messages. */
+  /** Returns true if a member is connected and its version supports Pub/Sub messages. */
   #knows(member: Member): boolean {
     return this.#capabilityOf(member) > 0;
   }
@@ -210,7 +218,7 @@ export class MessageLinks {
     if (outgoing.frames.length === 1) this.#goOn(member, outgoing);
   }
 
-  /** Gives a link what it takes. */
+  /** Passes queued frames to the link for as long as it accepts them. */
   #goOn(member: Member, outgoing: Outgoing): void {
     const session = this.#parts.ring.linkTo(member);
     if (session === undefined || this.#outgoing.get(member.index) !== outgoing) return;
@@ -228,7 +236,7 @@ export class MessageLinks {
     this.#tellAll(member);
   }
 
-  /** A member is linked: it hears who listens here. */
+  /** Sends this node's subscriber counts to a member that has just connected. */
   #begin(member: Member): void {
     this.#outgoing.delete(member.index);
     if (this.#knows(member)) this.#tellAll(member);
@@ -240,7 +248,7 @@ export class MessageLinks {
   }
 
   #tellAll(member: Member): void {
-    // What has changed in this turn is part of it, and must not come behind it.
+    // The full report includes this turn's changes, so they must not be sent after it.
     this.#flush();
     let records = new FieldWriter();
     let bytes = 0;
@@ -270,7 +278,7 @@ export class MessageLinks {
     });
   }
 
-  /** What a member sends waits, in its order. */
+  /** Queues a member's further frames, in order, until `reached` resolves. */
   #hold(member: number, reached: Promise<void> | undefined): void {
     reached?.then(() => {
       const held = this.#held.get(member)!;

@@ -1,11 +1,12 @@
 /**
- * What members tell each other of messages, in REQUESTs that get no answer. A body is records one
- * behind the other:
+ * The Pub/Sub records that members exchange in one-way requests. A body holds any number of
+ * records. Each starts with a u8 from RECORD:
  *
- *   0 u8 RECORD.message      u8 kind of subscription, channel or shard   u32 length, channel   u32 length, message
- *   0 u8 RECORD.subscribers  u8 kind of subscription                     u32 length, name      u32 how many there are now
- *   0 u8 RECORD.anew         forget all that was told of subscribers
- *   0 u8 RECORD.follows      f64 place: what comes next follows all that scripts of strict databases have published up to there
+ *   message       u8 subscription kind (channel or shard)   bytes channel   bytes message
+ *   subscribers   u8 subscription kind   bytes name   u32 current number of subscribers
+ *   anew          no fields; the receiver discards the sender's subscriber counts
+ *   follows       u64 position; later records are delivered after all messages that scripts in
+ *                 strict databases have published up to this position
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, type FieldWriter } from "../../base/fields.ts";
@@ -13,15 +14,15 @@ import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "./audience.ts";
 
 const RECORD = { message: 1, subscribers: 2, anew: 3, follows: 4 } as const;
 
-/** Bytes of a message beside channel and text, and of the frame around it. */
+/** An upper bound for the overhead of a message and its frame, in bytes. */
 export const AROUND_MESSAGE_BYTES = 64;
 
-/** Who takes what is told. Bytes are only there until the call returns. */
+/** Receives decoded records. Byte arguments are valid only during the call. */
 export interface RecordTaker {
   message(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): void;
   subscribers(kind: SubscriptionKind, name: Uint8Array, count: number): void;
   anew(): void;
-  /** The last record of its body. */
+  /** This record is always the last one in its body. */
   follows(place: number): void;
 }
 
@@ -52,8 +53,8 @@ export function writeFollows(to: FieldWriter, place: number): void {
 }
 
 /**
- * Gives each record to `taker`. Throws RingletError MALFORMED_REQUEST; those before have been taken
- * then.
+ * Passes each record to `taker`. Throws RingletError MALFORMED_REQUEST, after passing on the
+ * records before the malformed one.
  */
 export function readRecords(body: Uint8Array, taker: RecordTaker): void {
   const reader = new FieldReader(body);

@@ -1,4 +1,4 @@
-/** What a frame of the feed says to those who follow changes. */
+/** Decodes the frames of the change feed into the events of a change stream. */
 import {
   decodeWrite,
   FRAME,
@@ -11,29 +11,29 @@ import { TAG_BYTES } from "../kernel/kernel.ts";
 import { AUX_EVICTED, AUX_FORGOTTEN } from "../kernel/kernel-disk.ts";
 import { AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
 
-/** Key and value are views of the frame. */
+/** The key and the value are views of the frame. */
 export type TableChange =
-  /** `value`: undefined where it is no string, or too long to be told. */
+  /** `value` is undefined if the key is not a string, or if the string is too long to include. */
   | { readonly kind: "set"; readonly key: Uint8Array; readonly value: Uint8Array | undefined }
   | { readonly kind: "deleted" | "expired"; readonly key: Uint8Array }
-  /** The whole database. */
+  /** The whole database was flushed. */
   | { readonly kind: "flushed" };
 
-/** Stands in a log where changes are missing. */
+/** A marker in the change log for a place where changes are missing. */
 export const GAP: Uint8Array = newFrame(FRAME_BYTES.header, 0);
 
 export const isGap = (frame: Uint8Array): boolean => frame.length === GAP.length;
 
-/** Whether a frame says something to those who read keys. */
+/** Returns true if a frame reports a change that clients can see. */
 export function isChange(frame: Uint8Array): boolean {
   const { type, aux } = frameHead(frame);
   return type === FRAME.floor || (type === FRAME.write && aux !== AUX_FORGOTTEN);
 }
 
-/** Whether a key that a frame says to be deleted was evicted. */
+/** Returns true if the key of a "deleted" frame was evicted. */
 export const isEviction = (frame: Uint8Array): boolean => frameHead(frame).aux === AUX_EVICTED;
 
-/** Reads a frame for which isChange() is true. */
+/** Decodes a frame for which isChange() is true. */
 export function readChange(frame: Uint8Array): TableChange {
   const { type, aux } = frameHead(frame);
   if (type === FRAME.floor) return { kind: "flushed" };

@@ -1,27 +1,27 @@
 /**
- * What changes in a table, told once for all who need it: the disk that keeps it, and those who
- * follow changes. The kernel gathers it, as frames (assembly/kernel/disk/changes.ts).
+ * The feed of a table's changes, shared by the disk and by change streams. The kernel collects the
+ * changes as frames (assembly/kernel/disk/changes.ts).
  */
 import type { Table } from "../table.ts";
 
-/** Who follows. */
+/** The consumer of the feed for change streams. */
 export interface FeedListener {
-  /** Calls `task` when what runs now is done. */
+  /** Schedules `task` to run when the current work has finished. */
   readonly later: (task: () => void) => void;
-  /** Frames of what has changed, which are there until this returns. */
+  /** Receives frames of changes. The bytes are valid only during the call. */
   readonly changed: (frames: Uint8Array) => void;
-  /** There was no memory for some of what has changed. */
+  /** Reports that some changes were dropped for lack of memory. */
   readonly missed: () => void;
 }
 
 export class ChangeFeed {
   readonly #store: Pick<Table, "kernel" | "memory">;
   #listener: FeedListener | undefined;
-  /** Whether a disk takes what is gathered. */
+  /** True while a disk consumes the collected frames. */
   #isKept = false;
-  /** Whether the disk lacks something. */
+  /** True if a change was dropped since the disk's last entry. */
   #isShort = false;
-  /** Bytes of what is gathered that the listener knows, or that are none of its business. */
+  /** The number of collected bytes that the listener has received or must not receive. */
   #told = 0;
   #isExpected = false;
   #isHeld = false;
@@ -31,7 +31,7 @@ export class ChangeFeed {
     this.#store = store;
   }
 
-  /** Has all changes from now on gathered for a disk. False: there is no memory. */
+  /** Starts collecting all changes for a disk. Returns false if there is not enough memory. */
   keep(): boolean {
     if (this.#listener === undefined) this.#isKept = this.#store.kernel.changesBegin() !== 0;
     else {
@@ -42,7 +42,7 @@ export class ChangeFeed {
     return this.#isKept;
   }
 
-  /** No disk takes them any more. */
+  /** Stops collecting changes for a disk. */
   release(): void {
     if (!this.#isKept) return;
     if (this.#listener !== undefined) this.gather();
@@ -52,8 +52,8 @@ export class ChangeFeed {
   }
 
   /**
-   * Tells `listener` all changes from now on, instead of who was told them; undefined: nobody.
-   * False: there is no memory.
+   * Replaces the listener, which receives all changes from now on. Undefined removes it. Returns
+   * false if there is not enough memory.
    */
   follow(listener: FeedListener | undefined): boolean {
     const { kernel } = this.#store;
@@ -67,8 +67,8 @@ export class ChangeFeed {
   }
 
   /**
-   * Whether something has begun that is one change together: nothing is told, or written, before it
-   * is over.
+   * True while an atomic change that spans several event loop turns is in progress. Nothing is
+   * reported or written to disk until it ends.
    */
   get isHeld(): boolean {
     return this.#isHeld;
@@ -81,12 +81,12 @@ export class ChangeFeed {
     this.expect();
   }
 
-  /** Calls `listener` when what was held back may be told and written. */
+  /** Calls `listener` when the changes that were held back may be reported and written. */
   onRelease(listener: () => void): void {
     this.#onRelease.push(listener);
   }
 
-  /** Something is about to run: what it changes is told when it is done. */
+  /** Announces that a command is about to run. Its changes are reported when it has finished. */
   expect(): void {
     if (this.#listener === undefined || this.#isExpected) return;
     this.#isExpected = true;
@@ -98,7 +98,10 @@ export class ChangeFeed {
     });
   }
 
-  /** Makes frames of all that has changed, and tells them. They are the disk's until taken(). */
+  /**
+   * Turns all pending changes into frames and passes them to the listener. The frames remain
+   * available to the disk until taken().
+   */
   gather(): void {
     const { kernel, memory } = this.#store;
     const length = kernel.changesGather() >>> 0;
@@ -113,7 +116,7 @@ export class ChangeFeed {
     if (isShort) this.#listener.missed();
   }
 
-  /** Puts a frame for the disk behind the others. */
+  /** Appends a frame that only the disk receives. */
   put(frame: Uint8Array): void {
     const { kernel, memory } = this.#store;
     this.gather();
@@ -126,7 +129,7 @@ export class ChangeFeed {
     this.#told += frame.length;
   }
 
-  /** Whether the gathered frames have every change. False: there was no memory for some. */
+  /** False if a change is missing from the collected frames for lack of memory. */
   get isComplete(): boolean {
     return !this.#isShort;
   }

@@ -1,12 +1,12 @@
 /**
- * Who follows which keys: found by the name of a key and by its beginnings, so that a change costs
- * the same however many follow others.
+ * An index of followers by key and by prefix. The cost of a change does not depend on the number of
+ * followers of other keys.
  */
 
 import { latin1 } from "../../base/latin1.ts";
 import { FRAME, frameHead, frameKey } from "../../link/frame.ts";
 
-/** Keys of one database. */
+/** The followed keys and prefixes of one database. */
 export interface FollowedKeys {
   readonly database: number;
   readonly keys: readonly Uint8Array[];
@@ -14,9 +14,9 @@ export interface FollowedKeys {
 }
 
 export class Followers<Follower> {
-  /** By database, by key, and by prefix: see namesOf(). */
+  /** The followers by database, key and prefix. See namesOf(). */
   readonly #byName = new Map<string, Set<Follower>>();
-  /** How many prefixes are so long. */
+  /** The number of followed prefixes of each length. */
   readonly #lengths = new Map<number, number>();
 
   add(follower: Follower, followed: FollowedKeys): void {
@@ -31,7 +31,7 @@ export class Followers<Follower> {
     }
   }
 
-  /** Undoes add(). */
+  /** Reverses add(). */
   remove(follower: Follower, followed: FollowedKeys): void {
     for (const { name, length } of namesOf(followed)) {
       const found = this.#byName.get(name);
@@ -47,8 +47,8 @@ export class Followers<Follower> {
   }
 
   /**
-   * Those whom a change concerns, some perhaps several times. `frame`: one for which isChange() is
-   * true.
+   * Returns the followers of a change, possibly with duplicates. isChange() must be true for
+   * `frame`.
    */
   find(frame: Uint8Array): readonly Follower[] {
     if (this.#byName.size === 0) return [];
@@ -65,7 +65,7 @@ export class Followers<Follower> {
   }
 }
 
-/** Under which names a follower is found; `length`: of a prefix. */
+/** Returns the names under which a follower is indexed. `length` is set for prefixes. */
 function namesOf({ database, keys, prefixes }: FollowedKeys) {
   return [
     { name: ofDatabase(database), length: undefined },
@@ -81,5 +81,5 @@ const ofDatabase = (database: number): string => String(database);
 const ofKey = (database: number, key: string): string => `${database}=${key}`;
 const ofPrefix = (database: number, prefix: string): string => `${database}^${prefix}`;
 
-/** One character for each byte. */
+/** Converts a key to a string with one character per byte. */
 const textOf = (key: Uint8Array): string => latin1(key);

@@ -1,7 +1,7 @@
 /**
- * The latest changes of a member, for those who follow them at their own pace: frames in pages,
- * within so many bytes. Each has a number, one more than the one before. What is read from where is
- * in a cursor; one whose next change is gone is told so.
+ * A bounded log of a member's most recent changes, which followers read at their own pace. The log
+ * stores frames in pages and numbers them consecutively. Each reader has a cursor, and can detect
+ * that its next change has been discarded.
  */
 
 import { GAP } from "./change.ts";
@@ -9,44 +9,44 @@ import { GAP } from "./change.ts";
 const PAGE_BYTES = 64 * 1024;
 
 interface Page {
-  /** Number of its first change. */
+  /** The number of the page's first change. */
   readonly first: number;
   readonly bytes: Uint8Array;
   readonly data: DataView;
   length: number;
 }
 
-/** Where a change lies. */
+/** The location of a change in the log. */
 export interface ChangePlace {
-  /** Its number. */
+  /** The number of the change. */
   readonly next: number;
-  /** The page by its number, and the place in it. */
+  /** The number of the page, and the byte offset within it. */
   readonly page: number;
   readonly at: number;
 }
 
-/** Where somebody reads: the place of the next change. */
+/** A reader's position: the location of its next change. */
 export type ChangeCursor = { -readonly [Name in keyof ChangePlace]: ChangePlace[Name] };
 
 export class ChangeLog {
   readonly #maxBytes: () => number;
   #pages: Page[] = [];
-  /** Pages that were let go. */
+  /** The number of pages that have been discarded. */
   #gone = 0;
   #bytes = 0;
   #end = 0;
 
-  /** `maxBytes`: of all pages. */
+  /** `maxBytes` returns the limit for all pages together. */
   constructor(maxBytes: () => number) {
     this.#maxBytes = maxBytes;
   }
 
-  /** Number of the next change that comes. */
+  /** The number that the next change will get. */
   get end(): number {
     return this.#end;
   }
 
-  /** Number of the oldest one that is there; the end where there is none. */
+  /** The number of the oldest stored change. Equal to `end` if the log is empty. */
   get oldest(): number {
     return this.#pages[0]?.first ?? this.#end;
   }
@@ -56,8 +56,8 @@ export class ChangeLog {
   }
 
   /**
-   * Takes a copy of a frame, the oldest go where there is no room for it; of one that is longer
-   * than all room, GAP.
+   * Appends a copy of a frame, and discards the oldest pages if necessary. A frame that is larger
+   * than the whole log is replaced by GAP.
    */
   add(frame: Uint8Array): void {
     if (frame.length > this.#maxBytes()) {
@@ -73,7 +73,10 @@ export class ChangeLog {
     this.#end++;
   }
 
-  /** Reads from the change with this number on; undefined: it is gone, or was never there. */
+  /**
+   * Returns a cursor at the change with this number, or undefined if that change has been discarded
+   * or never existed.
+   */
   from(number: number): ChangeCursor | undefined {
     if (number < this.oldest || number > this.#end) return undefined;
     const after = this.#pages.findIndex(({ first }) => first > number);
@@ -84,24 +87,24 @@ export class ChangeLog {
     return cursor;
   }
 
-  /** Reads what comes from now on. */
+  /** Returns a cursor after the last change. */
   atEnd(): ChangeCursor {
     const page = this.#gone + Math.max(0, this.#pages.length - 1);
     return { next: this.#end, page, at: this.#pages.at(-1)?.length ?? 0 };
   }
 
-  /** Whether the next change of a cursor is gone. */
+  /** Returns true if a cursor's next change has been discarded. */
   isLost(cursor: ChangePlace): boolean {
     return cursor.next < this.oldest;
   }
 
   /**
-   * The next change, until more are added; undefined: there is none yet. Only for a cursor that is
-   * not lost.
+   * Returns the next change and advances the cursor, or returns undefined at the end of the log.
+   * The bytes are valid until the next add(). The cursor must not be lost.
    */
   read(cursor: ChangeCursor): Uint8Array | undefined {
     if (cursor.next === this.#end) return undefined;
-    // The page that it has read to its end may be gone.
+    // The page that the cursor has finished may have been discarded.
     if (cursor.page < this.#gone || cursor.at === this.#pages[cursor.page - this.#gone]!.length) {
       cursor.page++;
       cursor.at = 0;

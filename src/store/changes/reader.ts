@@ -1,22 +1,22 @@
 /**
- * One who follows changes. It is told where in the log those are that concern it; where they are
- * many, or it comes with a position, it looks for them itself from there on, until it has read all
- * that there are.
+ * Reads the changes of some keys from the change log. Normally ChangeStreams passes it the location
+ * of each relevant change. If too many are unread, or if the reader resumes from a position, it
+ * scans the log itself until it reaches the end.
  */
 import { isGap } from "./change.ts";
 import { type FollowedKeys, Followers } from "./followers.ts";
 import type { ChangeCursor, ChangePlace } from "./log.ts";
 import type { ChangeFollower, ChangeStreams } from "./streams.ts";
 
-/** Where it begins. */
+/** Where a reader starts. */
 export interface ReadingStart {
-  /** The position that it goes on from; undefined: from now on. */
+  /** The position to resume from. Undefined starts at the end of the log. */
   readonly from: string | undefined;
-  /** Number of the first change from which on all that concern it are in the log. */
+  /** The number of the first change from which the log is complete for the followed keys. */
   readonly since?: number;
 }
 
-/** Places in the log that a reader remembers; from the next one on it looks for itself. */
+/** The number of locations that a reader stores before it switches to scanning. */
 const MAX_FOUND = 256;
 
 export class ChangeReader implements ChangeFollower {
@@ -25,15 +25,15 @@ export class ChangeReader implements ChangeFollower {
   readonly #streams: ChangeStreams;
   readonly #keys = new Followers<ChangeReader>();
   readonly #leave: () => void;
-  /** Where changes are that concern it, those that it has read first. */
+  /** The locations of relevant changes. The first `#read` of them have been read. */
   #found: ChangePlace[] = [];
   #read = 0;
-  /** Behind those, where it looks for itself; undefined: it does not. */
+  /** Where scanning continues after `#found`. Undefined if the reader is not scanning. */
   #cursor: ChangeCursor | undefined;
-  /** Whether it has to be told that changes are missing. */
+  /** True if the reader must report a gap next. */
   #isBehind: boolean;
 
-  /** `more`: called when there is more to read. Throws OutOfMemory. */
+  /** `more` is called when there are new changes to read. Throws OutOfMemory. */
   constructor(
     streams: ChangeStreams,
     followed: readonly FollowedKeys[],
@@ -50,7 +50,7 @@ export class ChangeReader implements ChangeFollower {
     this.#isBehind = from !== undefined && this.#cursor === undefined;
   }
 
-  /** Behind what it has read. */
+  /** The position after the last change that was read. */
   get position(): string {
     const { log } = this.#streams;
     const next = this.#found[this.#read] ?? this.#cursor;
@@ -64,8 +64,8 @@ export class ChangeReader implements ChangeFollower {
   }
 
   /**
-   * The next change that concerns it, good until more are added; "gap": some are missing here;
-   * undefined: there is none yet.
+   * Returns the next relevant change, "gap" if changes are missing at this point, or undefined at
+   * the end of the log. The bytes are valid until the log grows.
    */
   next(): Uint8Array | "gap" | undefined {
     const { log } = this.#streams;

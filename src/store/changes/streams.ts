@@ -1,7 +1,7 @@
 /**
- * The changes that a member takes, for all who follow them: gathered while there is somebody, and
- * for a while after, so that who was cut off goes on where it was. A position names the run of this
- * log and how many changes it has had.
+ * Distributes a member's changes to their followers. Changes are logged while there are followers
+ * and for some time afterwards, so that a follower that lost its connection can resume. A position
+ * consists of the log's random run ID and the number of a change.
  */
 import { toHex } from "../../base/hex.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -14,27 +14,27 @@ import { type FollowedKeys, Followers } from "./followers.ts";
 import { type ChangeCursor, ChangeLog, type ChangePlace } from "./log.ts";
 
 export interface ChangeStreamsParts {
-  /** Undefined: there is none yet, see moveTo(). */
+  /** Undefined if there is no table yet. See moveTo(). */
   readonly store: EmbeddedStore | undefined;
   readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "randomBytes">;
-  /** Most bytes of changes that are held for those who follow. */
+  /** Returns the size limit of the change log, in bytes. */
   readonly maxBytes: () => number;
 }
 
-/** How long changes are gathered when nobody follows any more, in ms. */
+/** How long changes are still logged after the last follower has left, in ms. */
 export const LINGER_MS = 60_000;
 const RUN_BYTES = 8;
 const POSITION = /^([0-9a-f]{16})-(\d{1,15})$/;
 
-/** Who follows: see ChangeReader. */
+/** A follower of changes. See ChangeReader. */
 export interface ChangeFollower {
   readonly followed: readonly FollowedKeys[];
   /**
-   * A change that concerns it is put into the log, at `place`; perhaps called again with the same
-   * one.
+   * Called when a relevant change is added to the log at `place`. May be called twice for one
+   * change.
    */
   found(place: ChangePlace): void;
-  /** What was found is in the log, and perhaps more. */
+  /** Called when the changes passed to found() can be read. */
   more(): void;
 }
 
@@ -58,7 +58,7 @@ export class ChangeStreams implements FeedListener {
     return this.#all.size;
   }
 
-  /** Bytes that are held. */
+  /** The size of the change log, in bytes. */
   get bytes(): number {
     return this.#log.bytes;
   }
@@ -68,7 +68,8 @@ export class ChangeStreams implements FeedListener {
   }
 
   /**
-   * Tells `follower` of what concerns it from now on; returns what ends that. Throws OutOfMemory.
+   * Notifies `follower` of relevant changes from now on. Returns a function that stops that. Throws
+   * OutOfMemory.
    */
   follow(follower: ChangeFollower): () => void {
     this.#lingering?.cancel();
@@ -86,24 +87,23 @@ export class ChangeStreams implements FeedListener {
     this.#lingering = this.#parts.runtime.after(LINGER_MS, () => this.#end());
   }
 
-  /** The position in front of the change with this number. Only while somebody follows. */
+  /**
+   * Returns the position before the change with this number. Valid only while there are followers.
+   */
   positionOf(number: number): string {
     return `${this.#run}-${number}`;
   }
 
   /**
-   * Where to read on from a position; undefined: what has changed since then is not known any more.
-   * Only while somebody follows.
+   * Returns a cursor at a position, or undefined if the changes since then are no longer stored.
+   * Valid only while there are followers.
    */
   cursorAt(position: string): ChangeCursor | undefined {
     const [, run, number] = POSITION.exec(position) ?? [];
     return run === this.#run ? this.#log.from(Number(number)) : undefined;
   }
 
-  /**
-   * Another table takes the place of the one so far: those who follow are told that they may have
-   * missed something.
-   */
+  /** Switches to a table that replaces the current one. Followers get a gap. */
   moveTo(store: EmbeddedStore): void {
     this.#store = store;
     store.fieldEvents.listen(this.#onFieldEvent);
@@ -136,8 +136,7 @@ export class ChangeStreams implements FeedListener {
     this.#log = new ChangeLog(this.#parts.maxBytes);
   }
 
-  // ---- FeedListener
-  // ---------------------------------------------------------------------------------------------------
+  // The FeedListener methods follow.
 
   later(task: () => void): void {
     this.#parts.runtime.endOfTurn(task);

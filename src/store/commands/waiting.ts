@@ -1,5 +1,5 @@
-// Commands that wait until one of their keys has something. One that has found nothing says what it
-// waits for, and runs again when that may be there.
+// Helpers for blocking commands. A command that finds no data declares what it waits for, and is
+// run again when that data may have arrived.
 
 import { latin1 } from "../../base/latin1.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
@@ -10,13 +10,15 @@ import { type Call, type Command, CommandError, wrongType } from "./command.ts";
 import { parseLongDouble } from "./long-double.ts";
 import { MAX_FLOAT_CHARACTERS } from "./parse.ts";
 
-/** What a command replies that would wait, where nobody may. */
+/** Writes the reply of a command that found no data and may not block. */
 export function replyNothing(reply: Reply, { isOfOne }: WaitRequest): void {
   if (isOfOne) reply.null();
   else reply.nullArray();
 }
 
-/** An argument that is a time in seconds, with decimals: in ms. Throws CommandError. */
+/**
+ * Parses a timeout in seconds, which may be fractional, and returns it in ms. Throws CommandError.
+ */
 export function readSeconds({ args }: Pick<Call, "args">, index: number): number {
   const isShort = args.size(index) <= MAX_FLOAT_CHARACTERS;
   const value = isShort ? parseLongDouble(args.text(index)) : undefined;
@@ -28,8 +30,8 @@ export function readSeconds({ args }: Pick<Call, "args">, index: number): number
 }
 
 /**
- * Pops from the first key that has something. All arguments but the last one, which is the timeout,
- * are keys. `pop` does it for one key, and replies `items` items.
+ * Builds a command that pops from the first non-empty key. The last argument is the timeout, and
+ * all others are keys. `pop` pops from one key, and its reply has `items` items.
  */
 export const popFirst =
   (type: AwaitedType, pop: Pick<Command, "name" | "run">, items: 1 | 2): Command["run"] =>
@@ -50,7 +52,7 @@ export const popFirst =
     call.waitFor({ type, keys, timeoutMs });
   };
 
-/** Replies what another command does, and waits where that finds nothing. See replyOf(). */
+/** Replies with the result of another command, or blocks if that result is null. See replyOf(). */
 export function runOrWait(
   call: Call,
   command: Pick<Command, "run">,
@@ -63,8 +65,8 @@ export function runOrWait(
 }
 
 /**
- * Runs LMPOP or ZMPOP with the arguments behind the first one, which is the timeout, and waits
- * where it finds nothing.
+ * Builds BLMPOP or BZMPOP, which run LMPOP or ZMPOP with the arguments after the timeout, and block
+ * if the result is null.
  */
 export const popSeveralOrWait =
   (type: AwaitedType, command: Pick<Command, "name" | "run">): Command["run"] =>
@@ -72,12 +74,12 @@ export const popSeveralOrWait =
     const { args } = call;
     const timeoutMs = readSeconds(call, 1);
     const rest = Array.from({ length: args.length - 2 }, (_, i) => i + 2);
-    // If the number of keys is wrong, the command says so.
+    // An invalid number of keys is reported by the inner command.
     const keys = rest.slice(1, 1 + Number(args.text(2)));
     runOrWait(call, command, [command.name, ...rest], { type, keys, timeoutMs });
   };
 
-/** A null, of whatever protocol and kind. */
+/** Matches every form of null in RESP2 and RESP3. */
 const NOTHING = /^(?:[$*]-1|_)\r/;
 
 /** Returns true for the null reply of a command that found no data. */
@@ -85,8 +87,8 @@ export const isNothing = (reply: Uint8Array): boolean =>
   NOTHING.test(latin1(reply, 0, Math.min(reply.length, 4)));
 
 /**
- * The reply of another command that runs as a part of this one. `words` are its arguments, the name
- * included; a number is the place of one among the arguments of this command.
+ * Runs another command as a part of this one, and returns its reply. `words` are its arguments,
+ * including its name. A number stands for this command's argument at that index.
  */
 export function replyOf(
   call: Call,
@@ -96,7 +98,7 @@ export function replyOf(
   const { store, args } = call;
   const { kernel, memory } = store;
   const texts = words.reduce<number>((sum, word) => sum + (isText(word) ? word.length : 0), 0);
-  // Commands put into the scratch of the store what they need themselves.
+  // The store's scratch area cannot be used, because the inner command may need it.
   const pages = Math.ceil((words.length * 8 + texts) / PAGE_BYTES);
   const area = kernel.takePages(pages, 1) >>> 0;
   if (area === 0) throw store.outOfMemory();

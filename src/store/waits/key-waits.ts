@@ -1,7 +1,7 @@
 /**
- * Who waits at keys (BLPOP, XREAD …), in the order of asking. When a command is done, or a
- * transaction as a whole, those are served whose keys it has written: each tries again what it has
- * not found. What a try writes may serve others.
+ * Tracks the clients that are blocked on keys (BLPOP, XREAD and others), in the order in which they
+ * blocked. After each command or transaction, the clients of the keys that it wrote retry their
+ * commands. A retry may itself write a key and serve further clients.
  */
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import type { Database } from "../database.ts";
@@ -13,20 +13,20 @@ export interface KeyWait {
   readonly database: number;
   readonly keys: readonly Uint8Array[];
   readonly type: AwaitedType;
-  /** Whether it must hear, too, that a key is gone, or has another type. */
+  /** True if the client must also retry when a key is deleted or changes its type. */
   readonly mindsRemoval: boolean;
-  /** Tries again; whether it waits no more. Never throws. */
+  /** Retries the command. Returns true if the retry succeeded. Never throws. */
   readonly retry: () => boolean;
-  /** If present, it is called instead of `retry` when a key is ready, and resume() then retries. */
+  /** If set, called instead of `retry` when a key is ready. The retry then happens in resume(). */
   readonly defer?: (() => void) | undefined;
 }
 
-/** Where the keys are. */
+/** The table that holds the keys. */
 export interface AwaitedTable extends Pick<Table, "types" | "memory" | "place"> {
   readonly databases: readonly Pick<Database, "peek" | "type">[];
 }
 
-/** A key with those who wait at it. */
+/** A key and the clients that are blocked on it. */
 interface AwaitedKey {
   readonly database: number;
   readonly key: Uint8Array;
@@ -34,7 +34,9 @@ interface AwaitedKey {
   readonly waits: Set<KeyWait>;
 }
 
-/** Keys that somebody waits at, and those of them where somebody hears, too, that they are gone. */
+/**
+ * The number of keys with blocked clients, and how many of them have a client with `mindsRemoval`.
+ */
 export interface AwaitedCounts {
   readonly keys: number;
   readonly withRemoval: number;
@@ -42,22 +44,24 @@ export interface AwaitedCounts {
 
 export class KeyWaits {
   readonly #store: AwaitedTable;
-  /** By hash and database: see nameOf(). */
+  /** The awaited keys by hash and database. See nameOf(). */
   readonly #keys = new Map<number, AwaitedKey[]>();
-  /** Those that were written and have not been looked at, in the order of that. */
+  /**
+   * The keys that were written and whose clients have not retried yet, in the order of the writes.
+   */
   readonly #ready = new Set<AwaitedKey>();
   /** Deferred waits that retry with the next serve(). */
   readonly #resumed = new Set<KeyWait>();
-  /** Nobody is served before what runs now is done. */
+  /** True while no client may be served, because an atomic operation is running. */
   #isHeld = false;
-  /** One of those who wait tries again. */
+  /** True while a client's retry is running. */
   #isTrying = false;
 
   constructor(store: AwaitedTable) {
     this.#store = store;
   }
 
-  /** Whether nobody waits. */
+  /** True if no client is blocked. */
   get isEmpty(): boolean {
     return this.#keys.size === 0;
   }
@@ -68,7 +72,7 @@ export class KeyWaits {
     return { keys: places.length, withRemoval: withRemoval.length };
   }
 
-  /** Has somebody wait, behind all who do; returns what ends that. */
+  /** Adds a wait after all existing ones. Returns a function that removes it. */
   begin(wait: KeyWait): () => void {
     const places = wait.keys.map((key) => this.#placeOf(wait.database, key));
     for (const { waits } of places) waits.add(wait);
@@ -86,7 +90,7 @@ export class KeyWaits {
     this.serve();
   }
 
-  /** Runs `task`, which is one command to everybody else: nobody is served in between. */
+  /** Runs `task` atomically: no client is served until it has finished. */
   asOne<Result>(task: () => Result): Result {
     const before = this.#isHeld;
     this.#isHeld = true;
@@ -97,12 +101,12 @@ export class KeyWaits {
     }
   }
 
-  /** Has nobody served until this is called with false: what runs goes on in a later turn. */
+  /** Suspends or resumes serving, for an atomic operation that spans several event loop turns. */
   hold(isHeld: boolean): void {
     this.#isHeld = isHeld;
   }
 
-  /** Serves those whose keys have been written since it was called last. */
+  /** Retries the clients whose keys have been written since the last call. */
   serve(): void {
     if (this.#isTrying) return;
     this.#gather();
@@ -113,7 +117,7 @@ export class KeyWaits {
         const hasType = (key: Uint8Array) => this.#typeAt(wait.database, key) === wait.type;
         if (wait.mindsRemoval || wait.keys.some(hasType)) this.#hasFound(wait);
       }
-      // What is written meanwhile comes behind those that are there.
+      // Keys that a retry writes are appended to the set, and are served in this loop too.
       for (const place of this.#ready) {
         this.#ready.delete(place);
         this.#serveAt(place);
@@ -121,13 +125,13 @@ export class KeyWaits {
     });
   }
 
-  /** What was written since the last serve() is nothing for those who wait. */
+  /** Discards the writes since the last serve(), so that they wake no client. */
   passOver(): void {
     this.#gather();
     this.#ready.clear();
   }
 
-  /** Any key may have been written: with the next serve() all who wait try again. */
+  /** Marks all awaited keys as written, so that the next serve() looks at each of them. */
   noteAll(): void {
     for (const places of this.#keys.values()) for (const place of places) this.#ready.add(place);
   }
@@ -141,13 +145,13 @@ export class KeyWaits {
     }
   }
 
-  /** Has somebody try again; whether that was of use. */
+  /** Retries a client's command. Returns true if the retry succeeded. */
   #hasFound(wait: KeyWait): boolean {
     this.#isTrying = true;
     const hasFound = wait.retry();
     this.#isTrying = false;
-    // Who has found nothing may have noted that it asked, which is nothing for others, and would go
-    // on for ever.
+    // A retry that found nothing may still have updated its consumer's last-seen time. That must
+    // not wake other clients, or they would wake each other forever.
     if (hasFound) this.#gather();
     else this.#store.types.takeReady();
     return hasFound;
@@ -159,7 +163,7 @@ export class KeyWaits {
     return entry === 0 ? undefined : database.type(entry);
   }
 
-  /** Takes note of what the kernel says has been written. */
+  /** Fetches the written keys from the kernel and marks them as ready. */
   #gather(): void {
     const { types, memory } = this.#store;
     const count = types?.takeReady() ?? 0;

@@ -1,19 +1,24 @@
-/** Types of values that a command can wait for. */
+// Describes what a blocking command waits for.
+
+/** The data types that a command can block on. */
 export type AwaitedType = "list" | "zset" | "stream";
 
-/** What a command waits for that has found nothing. */
+/** The request of a blocking command that found no data. */
 export interface WaitRequest {
   readonly type: AwaitedType;
-  /** Which of the arguments are the keys. */
+  /** The indexes of the arguments that are awaited keys. */
   readonly keys: readonly number[];
-  /** 0: for ever. */
+  /** The timeout in ms. 0 waits forever. */
   readonly timeoutMs: number;
-  /** Whether it must run again, too, when a key is gone. */
+  /** True if the command must also run again when a key is deleted. */
   readonly mindsRemoval?: boolean;
-  /** The group of a stream in which it reads. */
+  /** The consumer group of XREADGROUP. */
   readonly group?: string;
-  /** The arguments with which it runs again, if not with the same. */
+  /** The arguments for retries, if they differ from the original ones. */
   readonly args?: readonly Uint8Array[];
-  /** Whether it replies one element, and so a null that is no array where nobody may wait. */
+  /**
+   * True if the command returns a single element. Where it may not block, it then replies with a
+   * null bulk string instead of a null array.
+   */
   readonly isOfOne?: boolean;
 }
