@@ -18,7 +18,7 @@ export interface BlockingCommand extends Pick<Wanted, "type" | "group" | "count"
 
 /**
  * Returns undefined for a command that does not block. That includes a command with an invalid
- * timeout or option, which reports its error when it runs.
+ * timeout, option or number of keys, which reports its error when it runs.
  */
 export function readBlocking(row: CommandRow, args: Arguments): BlockingCommand | undefined {
   if (!row.facts.flags.includes("blocking")) return undefined;
@@ -40,8 +40,12 @@ function readStreams(name: "xread" | "xreadgroup", args: Arguments): BlockingCom
 /** The count of a stream reader without COUNT. It is finite, unlike the result for a lost group. */
 const ALL_ENTRIES = 2 ** 32 - 1;
 
-function readPop({ fullName, facts, keyspace }: CommandRow, args: Arguments): BlockingCommand {
+function readPop(
+  { fullName, facts, keyspace }: CommandRow,
+  args: Arguments,
+): BlockingCommand | undefined {
   const keys = keyIndexes(keyspace!, args.copy());
+  if (keys.length === 0) return undefined;
   const last = args.length - 1;
   const popsSeveral = fullName === "blmpop" || fullName === "bzmpop";
   const moves = fullName === "blmove" || fullName === "brpoplpush";

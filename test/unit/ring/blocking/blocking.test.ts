@@ -139,6 +139,20 @@ describe("blocked clients of a ring", () => {
     expect(await blocked.read()).toEqual({ error: expect.stringMatching(error) });
   });
 
+  it.each([
+    ["BLPOP q -1", /^ERR timeout is negative/],
+    ["BLPOP q soon", /^ERR timeout is not a float/],
+    ["BZMPOP 1 0 q MIN", /^ERR numkeys/],
+    ["BLMPOP 1 5 q LEFT", /^ERR syntax/],
+    ["BLMPOP 1 1 q LEFT COUNT x", /^ERR count/],
+    ["XREAD BLOCK 0 STREAMS q x", /^ERR Invalid stream ID/],
+    ["XREAD BLOCK 0 STREAMS q r $", /^ERR Unbalanced/],
+  ])("get Redis's error for %s", async (line, error) => {
+    const ring = await SimulatedRing.start();
+    const client = await ring.connect(ring.nodes[0]!);
+    expect(await client.run(line)).toEqual({ error: expect.stringMatching(error) });
+  });
+
   it("cannot move an element between owners", async () => {
     const ring = await SimulatedRing.start(SIX);
     const [owner] = ring.executorFirst("a");
