@@ -103,6 +103,10 @@ export const REQUEST_KIND = {
   holds: 23,
   /** Has the receiver forget its scripts (server/commands/script/ring-flush.ts). */
   flushScripts: 24,
+  /** Queues and wakes blocked clients (blocking/messages.ts). One-way. */
+  blocked: 52,
+  /** The sender's notify-keyspace-events setting (messages/event-settings.ts). One-way. */
+  eventSettings: 53,
   /** Exchanges function libraries. */
   libraries: 58,
   /** Stores a script that a client has loaded on another member. */

@@ -33,6 +33,7 @@ export const RING_ORDER: FolderOrder = {
     "all-keys",
     "server-interfaces.ts",
     "dynomite",
+    "blocking",
     "changes",
     "messages",
     "redis-servers",
