@@ -9,6 +9,7 @@ import type { RingMemory } from "../ring/ring-parts.ts";
 import type { Disk } from "../store/disk/disk.ts";
 import type { LoadLimits } from "../store/disk/entry-taker.ts";
 import type { Owner } from "../store/disk/files.ts";
+import { storedRingFormat } from "../store/disk/manifest.ts";
 import { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { Restored } from "../store/disk/restore.ts";
 import type { MemberFacts } from "../store/disk/table-files.ts";
@@ -70,6 +71,7 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
   if (bytes !== 0) log.info("Loaded the data from disk.", { records, bytes, ms });
   const ranges = topology?.origin ?? topology?.digest;
   const member = memberFacts(restored, ranges);
+  const format = storedRingFormat(disk);
   const table = new PersistedTable(
     {
       store,
@@ -84,7 +86,7 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
     restored,
     member,
   );
-  return { store, keeper: { table, memory: memoryIn(table, member, ranges) } };
+  return { store, keeper: { table, memory: memoryIn(table, member, ranges, format) } };
 }
 
 /**
@@ -115,10 +117,13 @@ function memoryIn(
   table: PersistedTable,
   { epoch, since }: MemberFacts,
   ranges: string | undefined,
+  format: number,
 ): RingMemory {
   let lastSaved = `${epoch} ${since}`;
   return {
     state: epoch === undefined || since === undefined ? undefined : { epoch, since: BigInt(since) },
+    format,
+    storeFormat: (next) => table.storeRingFormat(next),
     remember(state) {
       const text = `${state?.epoch} ${state?.since}`;
       if (text === lastSaved) return;

@@ -14,6 +14,8 @@ export class ListedFiles {
   /** Files that nothing is written to any more, with what surely stays of them. */
   readonly #done = new Map<string, PersistedFile & { readonly bytes: number }>();
   #notedBytes = 0;
+  /** The ring format for the next save(). If undefined, the manifest retains its value. */
+  ringFormat: number | undefined;
 
   /**
    * With what is there, all of which must be synced before save() is called. `hasElements`: see
@@ -55,7 +57,8 @@ export class ListedFiles {
       power: this.#disk.power,
       ...(this.#hasElements && { hasElements: true }),
     };
-    await this.#manifest.save({ table });
+    const { ringFormat } = this;
+    await this.#manifest.save({ table, ...(ringFormat !== undefined && { ringFormat }) });
   }
 
   /** Notes how long the changes are by now; to be called now and then. */

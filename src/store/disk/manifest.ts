@@ -12,6 +12,7 @@
 import { crc32 } from "../../base/crc32.ts";
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { LATEST_RING_FORMAT, RING_FORMAT } from "../../base/ring-format.ts";
 import { damaged } from "./damage.ts";
 import type { Disk, DiskFile } from "./disk.ts";
 import { DRAFT_END, type Facts } from "./files.ts";
@@ -21,7 +22,9 @@ export const MANIFEST = "manifest";
  * Of the folder. Version 1 has no manifest. A release that finds a later one leaves the folder
  * alone.
  */
-const FOLDER_VERSION = 3;
+const FOLDER_VERSION = 4;
+/** The version of a folder that stores collections by element, and has no `ringFormat`. */
+const ELEMENTS_VERSION = 3;
 /**
  * Of one without collections of a kernel (TableContents.hasElements), which earlier releases read,
  * too.
@@ -33,6 +36,8 @@ export interface Contents {
   readonly table?: TableContents;
   /** The file that keeps all else. */
   readonly records?: RecordsContents;
+  /** The ring format that the member has switched to. Omitted for the initial format. */
+  readonly ringFormat?: number;
 }
 
 export interface TableContents {
@@ -81,8 +86,20 @@ export function readManifest(disk: Disk): FoundManifest {
       `${disk.place} was written by a later release of Ringlet (version ${version} of the folder; this one reads up to ${FOLDER_VERSION}); nothing was changed: start that release`,
     );
   }
+  if ((contents.ringFormat ?? 0) > LATEST_RING_FORMAT) {
+    throw new RingletError(
+      "DATA_NEWER",
+      `${disk.place} belongs to a cluster that has switched to ring format ${contents.ringFormat}, and this release supports formats up to ${LATEST_RING_FORMAT}; nothing was changed: start a later release`,
+    );
+  }
   const growths = others.filter((line): line is Growth => line !== undefined);
   return { state: "whole", contents, growths };
+}
+
+/** Returns the ring format that the manifest records. Throws the same errors as readManifest(). */
+export function storedRingFormat(disk: Disk): number {
+  const found = readManifest(disk);
+  return (found.state === "whole" ? found.contents.ringFormat : undefined) ?? RING_FORMAT.initial;
 }
 
 /** Whether the manifest knows of a file of the table. Throws as readManifest(). */
@@ -172,9 +189,7 @@ export class Manifest {
     if (disk.names().includes(draft)) disk.remove(draft);
     const file = disk.create(draft);
     try {
-      const hasElements = this.#contents?.table?.hasElements === true;
-      const version = hasElements ? FOLDER_VERSION : PLAIN_VERSION;
-      file.append(lineOf({ version, ...this.#contents }));
+      file.append(lineOf({ version: versionOf(this.#contents!), ...this.#contents }));
       for (const growth of this.#growths) file.append(lineOf(growth));
       await file.sync();
     } finally {
@@ -204,6 +219,12 @@ export class Manifest {
 
 /** About ten minutes of them. */
 const MOST_GROWTHS = 600;
+
+/** Returns the lowest version that describes a folder, so that older releases can open it. */
+function versionOf({ ringFormat, table }: Contents): number {
+  if (ringFormat !== undefined) return FOLDER_VERSION;
+  return table?.hasElements === true ? ELEMENTS_VERSION : PLAIN_VERSION;
+}
 
 function lineOf(facts: object): Uint8Array {
   const text = JSON.stringify(facts);

@@ -9,6 +9,7 @@
  * If there was no memory to record a change, the changes have a *gap*. Nothing more is appended
  * then, and replies wait until the whole table has been written in a single step.
  */
+import { despiteTrap } from "../../base/despite-trap.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -71,6 +72,12 @@ export class PersistedTable implements Settling {
   #isDoubtful = false;
   /** "open": the files lack a change. "closing": a table file has it, and is being synced. */
   #gap: "none" | "open" | "closing" = "none";
+  /**
+   * A ring format that the manifest does not record yet. Changes stay in memory until it does, so
+   * that an older release never finds frames that it would misread.
+   */
+  #unstoredFormat: number | undefined;
+  #storingFormat: Promise<void> | undefined;
   #isRecovering = false;
   #writingTable: Promise<void> | undefined;
   #notBefore = 0;
@@ -148,6 +155,7 @@ export class PersistedTable implements Settling {
   get isSettled(): boolean {
     // Who is answered meanwhile hears of nothing that has changed.
     if (this.#isStuck || this.#parts.store.changes.isHeld) return true;
+    if (this.#unstoredFormat !== undefined) return false;
     if (this.#gap !== "none" || this.#parts.store.kernel.changesWait() !== 0) return false;
     return this.#files.changes.isSynced || !(this.#files.changes.mustSync || this.#isSafe);
   }
@@ -195,9 +203,10 @@ export class PersistedTable implements Settling {
   flush(): boolean {
     const { store } = this.#parts;
     const { kernel, changes } = store;
-    if (kernel.changesWait() === 0 || changes.isHeld) return this.#gap === "none";
+    const awaitsFormat = this.#unstoredFormat !== undefined;
+    if (kernel.changesWait() === 0 || changes.isHeld) return this.#gap === "none" && !awaitsFormat;
     changes.gather();
-    if (this.#gap === "closing") return false;
+    if (this.#gap === "closing" || awaitsFormat) return false;
     if (this.#gap === "open" || !this.#completeFrames()) {
       // Incomplete frames could store a part of a transaction.
       changes.forget();
@@ -254,6 +263,7 @@ export class PersistedTable implements Settling {
 
   /** Makes all changes until now survive a loss of power. Resolves to false if they may not. */
   async sync(): Promise<boolean> {
+    if (this.#storingFormat !== undefined) await this.#storingFormat;
     if (this.flush()) return (await this.#sync()) && !this.#isDoubtful;
     if (this.#gap === "none") return false;
     return this.writeTable().then(
@@ -287,6 +297,7 @@ export class PersistedTable implements Settling {
   #giveUp(): void {
     // The table file that closes the gap releases those who wait.
     if (this.#gap !== "none" && this.isWritingTable) return;
+    if (this.#storingFormat !== undefined) return;
     this.#isStuck = true;
     this.#waiting.endRound()(false);
   }
@@ -307,6 +318,7 @@ export class PersistedTable implements Settling {
     if (this.#isRecovering || !this.#reserve.fits) return;
     this.#isRecovering = true;
     try {
+      if (this.#unstoredFormat !== undefined) await this.#storeFormat(this.#unstoredFormat);
       // After a failed sync nothing is known of the changes: the whole table is written instead.
       const isGapDue = this.#gap === "open" && runtime.monotonic() >= this.#notBefore;
       if (this.#isDoubtful || isGapDue) await this.writeTable();
@@ -404,7 +416,7 @@ export class PersistedTable implements Settling {
       flush: () => this.flush() || this.#gap === "open",
       isDoubtful: () => this.#isDoubtful,
     });
-    while (store.changes.isHeld) await this.#pause();
+    while (this.#mustHoldPages) await this.#pause();
     const { number } = this.#files.changes;
     const write = async (pause?: () => Promise<void>) => {
       const { facts } = this.#files;
@@ -444,9 +456,14 @@ export class PersistedTable implements Settling {
    */
   async #betweenPages(): Promise<void> {
     do await this.#pause();
-    while (this.#parts.store.changes.isHeld);
+    while (this.#mustHoldPages);
     this.flush();
     if (this.#gap === "open") throw OVERTAKEN;
+  }
+
+  /** True if the table may contain data that must not reach the disk yet. */
+  get #mustHoldPages(): boolean {
+    return this.#parts.store.changes.isHeld || this.#unstoredFormat !== undefined;
   }
 
   async #pause(): Promise<void> {
@@ -461,6 +478,29 @@ export class PersistedTable implements Settling {
    */
   note(member: MemberFacts): void {
     this.#files.note(member);
+  }
+
+  /**
+   * Records the ring format in the manifest. No change is written and nothing leaves the node until
+   * the manifest is synced. If the disk fails, the node refuses writes and retries.
+   */
+  storeRingFormat(format: number): void {
+    this.#unstoredFormat = format;
+    void this.#storeFormat(format);
+  }
+
+  #storeFormat(format: number): Promise<void> {
+    const finish = (error?: unknown) => {
+      this.#storingFormat = undefined;
+      if (error === undefined) this.#unstoredFormat = undefined;
+      else {
+        this.counters.failures++;
+        this.#refuse(textOf(error));
+      }
+      despiteTrap(() => this.#settle());
+    };
+    this.#storingFormat ??= this.#files.storeRingFormat(format).then(() => finish(), finish);
+    return this.#storingFormat;
   }
 
   /** Writes and syncs what is left, and ends. */

@@ -103,6 +103,12 @@ export class TableFiles {
     this.tellFacts();
   }
 
+  /** Writes the ring format to the manifest. Rejects with RingletError DISK_FULL or DISK_FAILED. */
+  storeRingFormat(format: number): Promise<void> {
+    this.#listed.ringFormat = format;
+    return this.#listed.save(this.#changes);
+  }
+
   /** Has the changes say what the file began with, as it is now. */
   tellFacts(): void {
     this.#parts.store.changes.put(this.facts);
