@@ -3,7 +3,8 @@
  * every member supports it, including learners and members that are down or joining.
  *
  * Members announce their version on a separate channel, which a release that knows only version 1
- * ignores. A packet is a u32 version and a u8 that requests an answer. Further bytes are ignored.
+ * ignores. A packet is a u32 version, a u8 that requests an answer, and optionally a u8 that
+ * postpones the switch. Further bytes are ignored.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
@@ -11,7 +12,7 @@ import type { MemberParts } from "./member-parts.ts";
 
 type Parts = Pick<
   MemberParts,
-  "fullName" | "links" | "log" | "runtime" | "who" | "machine" | "maxLogVersion"
+  "fullName" | "links" | "log" | "runtime" | "who" | "machine" | "maxLogVersion" | "postpones"
 >;
 
 /** The interval at which a linked member that has announced nothing is asked again, in ms. */
@@ -29,12 +30,16 @@ export class LogVersions {
   readonly #olderSince = new Map<string, number>();
   /** The last log message about each member. */
   readonly #logged = new Map<string, string>();
+  /** The other members that postpone the switch. */
+  readonly #postponing = new Set<string>();
+  #hasAnnouncedPostponing: boolean;
   #askedAt = 0;
 
   constructor(parts: Parts) {
     this.#parts = parts;
     this.#channel = `${parts.fullName}\nversion`;
     this.#own = parts.maxLogVersion ?? LATEST_LOG_VERSION;
+    this.#hasAnnouncedPostponing = this.#postpones;
   }
 
   /** Must be called before the member greets the others, so that its version arrives first. */
@@ -43,7 +48,10 @@ export class LogVersions {
     links.onPacket(this.#channel, (from, packet) => {
       const reader = new FieldReader(packet);
       this.#announced.set(from, reader.u32());
-      if (reader.u8() === 1) this.#announce(from, false);
+      const asks = reader.u8() === 1;
+      if (!reader.isAtEnd && reader.u8() === 1) this.#postponing.add(from);
+      else this.#postponing.delete(from);
+      if (asks) this.#announce(from, false);
     });
     links.onLink((peer, isUp) => {
       if (isUp) return this.#announce(peer, true);
@@ -55,10 +63,13 @@ export class LogVersions {
     for (const peer of links.up) this.#announce(peer, true);
   }
 
-  /** The newest version that all members are known to support. */
+  /** The newest version that all members are known to support, unless one of them postpones. */
   get common(): number {
     const { who, links } = this.#parts;
     const others = who().members.filter((member) => member !== links.self);
+    if (this.#postpones || others.some((member) => this.#postponing.has(member))) {
+      return LOG_VERSION.initial;
+    }
     return Math.min(this.#own, ...others.map((member) => this.#versionOf(member)));
   }
 
@@ -77,6 +88,10 @@ export class LogVersions {
     const now = runtime.monotonic();
     if (now - this.#askedAt < ASK_MS) return;
     this.#askedAt = now;
+    if (this.#postpones !== this.#hasAnnouncedPostponing) {
+      this.#hasAnnouncedPostponing = this.#postpones;
+      for (const peer of links.up) this.#announce(peer, false);
+    }
     for (const peer of links.up) {
       if (this.#versionOf(peer) >= this.#own) continue;
       if (!this.#announced.has(peer)) this.#announce(peer, true);
@@ -99,13 +114,20 @@ export class LogVersions {
     else log.info(text);
   }
 
+  get #postpones(): boolean {
+    return this.#parts.postpones?.() === true;
+  }
+
   #versionOf(member: string): number {
     return this.#announced.get(member) ?? LOG_VERSION.initial;
   }
 
   #announce(to: string, asks: boolean): void {
     const { links } = this.#parts;
-    const packet = new FieldWriter().u32(this.#own).u8(asks ? 1 : 0);
+    const packet = new FieldWriter()
+      .u32(this.#own)
+      .u8(asks ? 1 : 0)
+      .u8(this.#postpones ? 1 : 0);
     links.send(to, this.#channel, packet.done());
     links.flush();
   }

@@ -26,4 +26,6 @@ export interface MemberParts {
   readonly traps?: Pick<TrapGuard, "explain" | "stop" | "failure">;
   /** The newest log version that this member announces. Defaults to the latest version. */
   readonly maxLogVersion?: number;
+  /** Returns true while this member postpones the switch to a newer log version. */
+  readonly postpones?: () => boolean;
 }

@@ -108,6 +108,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     machine,
     store,
     traps,
+    postpones: () => settings.get("formatUpgrade") === "postpone",
   });
   node.ring?.keeper.followers.add({
     objectionTo: ({ lost, ...departure }) =>

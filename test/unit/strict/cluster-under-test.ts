@@ -42,7 +42,7 @@ export const proposalOf = (words: readonly Argument[], isRead = false): Proposal
 /** One node, across its restarts. */
 export class Seat {
   /** Options that take effect at the next start. */
-  options: { maxLogVersion?: number; acceptsLoss?: boolean } = {};
+  options: { maxLogVersion?: number; acceptsLoss?: boolean; postpones?: () => boolean } = {};
   /** Warnings and errors. */
   readonly logged: string[] = [];
   node!: GroupNode;

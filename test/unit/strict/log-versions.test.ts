@@ -31,6 +31,20 @@ it("the switch waits for a member that is old or absent, also if it has no vote"
   expect(versionsOf(cluster)).toEqual([2, 2, 2, 2]);
 });
 
+it.each([0, 1, 2])("the switch waits while member %i postpones it", async (index) => {
+  const cluster = await Cluster.start({ durable: true, versions: [1, 1, 1] });
+  let isPostponed = true;
+  for (const seat of cluster.seats) {
+    restart(seat, { postpones: () => isPostponed && seat === cluster.seats[index] });
+    await cluster.ready();
+  }
+  await cluster.advance(10_000);
+  expect(versionsOf(cluster)).toEqual([1, 1, 1]);
+  isPostponed = false;
+  await cluster.advance(3000);
+  expect(versionsOf(cluster)).toEqual([2, 2, 2]);
+});
+
 it.each([true, false])(
   "the version is part of the state when the log is shortened (disks: %s)",
   async (durable) => {
