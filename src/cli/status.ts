@@ -34,7 +34,9 @@ export function statusText(ring: RingDescription, now: number, paint: Paint = PL
     ...texts,
     linksText(ring, paint),
     legend(ring),
+    formatText(ring),
     rangesText(ring, now, paint),
+    pausedRepairText(ring),
     strictText(ring.strict, now, paint),
   ].join("");
 }
@@ -168,6 +170,25 @@ function rangesText(
     range.members.map((index) => addressOf({ members }, index)).join(" "),
   ]);
   return `\n${textTable(["RING SHARE", "LAST IN SYNC", "REPLICAS"], rows, { paint })}`;
+}
+
+/** Explains with which members repair is paused. Returns "" if there are none. */
+function pausedRepairText({ repairPausedWith = [], members }: RingDescription): string {
+  if (repairPausedWith.length === 0) return "";
+  const whom = repairPausedWith.map((index) => addressOf({ members }, index)).join(", ");
+  const text = `Repair with ${whom} is paused until all members run the same release. Writes are still replicated, and members that return still catch up. Tombstones are retained meanwhile.`;
+  return `\n${wrap(text)}\n`;
+}
+
+/** Shows the ring format, and what prevents the switch to the newest one. */
+function formatText({ format }: RingDescription): string {
+  if (format === undefined) return "";
+  const { current, latest, pending } = format;
+  const text =
+    pending === ""
+      ? `Ring format ${current}: all data types are available. The switch to this format is permanent, and older releases and Dynomite nodes are refused.`
+      : `Ring format ${current}: strings and hashes only. The other data types need the permanent switch to format ${latest}. ${pending}.`;
+  return `\n${wrap(text)}\n`;
 }
 
 function coordination(ring: RingDescription): string {

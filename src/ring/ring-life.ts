@@ -51,6 +51,7 @@ export class RingLife {
   async start(): Promise<void> {
     const { runtime, listen } = this.#parts;
     const { catchingUp, gossiping, hints, hub, members, readiness, status } = this.#own;
+    this.#own.format.start();
     await members.start();
     await hints.start();
     this.#listener = await hub.listen(listen);
@@ -94,7 +95,7 @@ export class RingLife {
     const { hints, keeper, members, peers, readiness, turns } = this.#own;
     kernel.ringSetClock(this.#parts.runtime.monotonic());
     if (kernel.expireSlots() !== 0) turns.touch();
-    if (readiness.isStarting) {
+    if (readiness.isStarting || readiness.isGathering) {
       readiness.considerPeers();
       readiness.publish();
     }
@@ -106,6 +107,7 @@ export class RingLife {
     members.tick();
     heartbeats.tick();
     keeper.tick();
+    this.#own.format.consider();
     catchingUp.begin();
     if (typeof antiEntropy !== "string") antiEntropy.tick();
   }

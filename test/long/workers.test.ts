@@ -57,16 +57,34 @@ it("examples/worker-durable-object is a member of a ring with Node.js, and comes
   expect(await ask(0, ["INCR", "visits"])).toBe(2);
   expect(await visit(third.port)).toBe(3);
 
+  const client = clientOf(third.port);
+  onTestFinished(() => client.close());
+  for (const [write] of ALL_TYPES) await client.execute(write);
+  for (const [, read, count] of ALL_TYPES) expect(await ask(0, read)).toBe(count);
+
   first.process.kill("SIGKILL");
   await first.ended;
   expect(await ask(1, ["SET", "greeting", "hello"])).toBe("OK");
-  started(start);
-  const client = clientOf(third.port);
-  onTestFinished(() => client.close());
+  const second = started(start);
   const [, digest] = (await ask(0, ["RINGLET", "DIGEST"])) as [number, string];
   await until(async () => (await digestAt(client)) === digest);
   expect(await visit(third.port)).toBe(4);
+  for (const [, read, count] of ALL_TYPES) expect(await client.execute(read)).toBe(count);
+  // The second run has the ring format from its storage, and does not switch again.
+  const switches = [first, second].map(({ stdout, stderr }) =>
+    /to ring format 2/.test(stdout + stderr),
+  );
+  expect(switches).toEqual([true, false]);
 });
+
+/** For each data type: a write, a read that counts its elements, and the count. */
+const ALL_TYPES: readonly [write: string[], read: string[], count: number][] = [
+  [["HSETEX", "hash", "EX", "1000", "FIELDS", "1", "a", "1"], ["HLEN", "hash"], 1],
+  [["SADD", "set", "a", "b"], ["SCARD", "set"], 2],
+  [["ZADD", "sorted", "1", "a", "2", "b", "3", "c"], ["ZCARD", "sorted"], 3],
+  [["RPUSH", "list", "a", "a", "b", "c"], ["LLEN", "list"], 4],
+  [["XADD", "stream", "*", "a", "1"], ["XLEN", "stream"], 1],
+];
 
 function started(start: () => RingletProcess): RingletProcess {
   const worker = start();

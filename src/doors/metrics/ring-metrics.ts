@@ -12,6 +12,7 @@ export function addRingMetrics(metrics: MetricRegistry, ring: RingView): void {
   addState(metrics, ring);
   addMembers(metrics, ring);
   addHints(metrics, ring);
+  addFormat(metrics, ring);
   addRequests(metrics, ring);
   addFrames(metrics, ring);
   addLinkMetrics(metrics, ring);
@@ -63,6 +64,22 @@ function addState(metrics: MetricRegistry, ring: RingView): void {
     type: "counter",
     help: "Pages of records that others have copied from this node.",
     read: () => ring.servedPages,
+  });
+}
+
+function addFormat(metrics: MetricRegistry, { format }: RingView): void {
+  if (format === undefined) return;
+  metrics.add({
+    name: "ringlet_ring_format",
+    type: "gauge",
+    help: "The ring format in use. 1: strings and hashes. 2: all data types. A switch is permanent.",
+    read: () => format.current,
+  });
+  metrics.add({
+    name: "ringlet_ring_format_blockers",
+    type: "gauge",
+    help: "Members that prevent the switch to the newest ring format.",
+    read: () => format.blockers.length,
   });
 }
 

@@ -1,5 +1,6 @@
 /** What nodes say of themselves, in the hello and whenever it changes: JSON on the wire. */
 import { toHex } from "../../base/hex.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { FloorFrame } from "../../link/frame.ts";
 import type { ServerTrouble } from "../../store/backend/server-health.ts";
@@ -62,6 +63,10 @@ export interface NodeState {
    * none.
    */
   readonly trouble?: ServerTrouble | undefined;
+  /** The ring format that the node uses. */
+  readonly format: number;
+  /** True if the node postpones the switch to a newer ring format. */
+  readonly postponesFormat: boolean;
 }
 
 /**
@@ -111,6 +116,8 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     graves = {},
     repairSettleMs = 0,
     trouble,
+    format = RING_FORMAT.initial,
+    postponesFormat,
   } = json as Record<string, unknown>;
   if (typeof epoch !== "string" || epoch.length > MAX_EPOCH_LENGTH) return undefined;
   if (typeof runId !== "string" || runId.length > MAX_EPOCH_LENGTH) return undefined;
@@ -121,7 +128,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     return undefined;
   }
   if (!isRecordOfTexts(known) || !isRecordOfTexts(graves)) return undefined;
-  if (typeof repairSettleMs !== "number") return undefined;
+  if (typeof repairSettleMs !== "number" || !Number.isInteger(format)) return undefined;
   const floorsTold = floorsFromJson(floors);
   if (floorsTold === undefined) return undefined;
   return {
@@ -141,6 +148,8 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     graves,
     repairSettleMs,
     trouble: readTrouble(trouble),
+    format: format as number,
+    postponesFormat: postponesFormat === true,
   };
 }
 

@@ -19,6 +19,7 @@ import type { Placement } from "../placement/placement.ts";
 import { sharesOfRanges } from "../placement/ranges.ts";
 import type { Member } from "../placement/topology.ts";
 import { LEVELS } from "../quorum/levels.ts";
+import type { FormatView } from "../ring-api.ts";
 import type {
   LatencyView,
   MemberState,
@@ -33,6 +34,7 @@ export interface ReportedRing {
   readonly placement: Placement;
   readonly refusal: string | undefined;
   readonly keeper?: { readonly underWay: ChangeUnderWay | undefined };
+  readonly format: FormatView | undefined;
   readonly isFenced: boolean;
   readonly isGathering: boolean;
   readonly awaitsLater: boolean;
@@ -65,7 +67,7 @@ export interface ReportedRing {
 
 type ReportedRepairs = Pick<
   AntiEntropy,
-  "counters" | "report" | "visitedEntries" | "collectedTombstones"
+  "counters" | "report" | "visitedEntries" | "collectedTombstones" | "pausedWith"
 >;
 
 interface ReportedPeer {
@@ -106,6 +108,10 @@ export class RingReport implements RingView {
 
   get change(): ChangeUnderWay | undefined {
     return this.#ring.keeper?.underWay;
+  }
+
+  get format(): FormatView | undefined {
+    return this.#ring.format;
   }
 
   get writeRefusal(): string | undefined {
@@ -198,6 +204,7 @@ export class RingReport implements RingView {
       ...counters,
       visitedEntries,
       collectedTombstones,
+      pausedWith: antiEntropy.pausedWith,
       ranges: report.map(({ range: { members, number }, equalAt }) => ({
         members,
         equalAt,

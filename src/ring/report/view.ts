@@ -4,6 +4,7 @@
  */
 import type { HistogramCounts } from "../../base/histogram.ts";
 import { formatHostPort } from "../../base/host-port.ts";
+import { LATEST_RING_FORMAT } from "../../base/ring-format.ts";
 import type { DescribedGroup } from "../../group/described-group.ts";
 import type { AgreedCapability } from "../../link/capability.ts";
 import type { LinkCounters } from "../../link/counters.ts";
@@ -17,6 +18,7 @@ import type { MemberCounts, MemberKnowledge } from "../peers/member-links.ts";
 import { type Placement, shareOfKeys, sharesOf } from "../placement/placement.ts";
 import type { Member } from "../placement/topology.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
+import type { FormatBlocker, FormatView } from "../ring-api.ts";
 
 /**
  * The states of a member:
@@ -96,6 +98,8 @@ export interface RepairView {
   readonly repairedThere: number;
   readonly collectedTombstones: number;
   readonly ranges: readonly RangeView[];
+  /** The connected replicas whose release cannot compare ranges with this node. */
+  readonly pausedWith?: readonly Member[];
 }
 
 /** The state of a backend that rejects commands. */
@@ -134,6 +138,8 @@ export interface RingView {
   readonly isCutOff: boolean;
   /** The membership change in progress, if any. */
   readonly change?: ChangeUnderWay | undefined;
+  /** The ring format. Undefined if the data is stored in backends. */
+  readonly format?: FormatView | undefined;
   /** Returns all members, including this node, ordered by index. */
   members(): readonly MemberView[];
   /**
@@ -182,9 +188,30 @@ export interface RingDescription {
   readonly change?: ChangeUnderWay | undefined;
   /** The reason why anti-entropy repair is disabled. Empty if repair is enabled. */
   readonly repairOff: string;
+  /**
+   * The indexes of the replicas with which repair is paused, because they run a different release.
+   * Omitted if there are none.
+   */
+  readonly repairPausedWith?: readonly number[] | undefined;
   readonly ranges: readonly RangeDescription[];
+  /** The ring format. Omitted by older releases, and if the data is stored in backends. */
+  readonly format?: FormatDescription | undefined;
   /** The Raft group of the strict databases. Omitted if there are no strict databases. */
   readonly strict?: DescribedGroup | undefined;
+}
+
+export interface FormatDescription {
+  /** The format in use. */
+  readonly current: number;
+  /** The newest format that the reporting node supports. */
+  readonly latest: number;
+  /** The members that prevent the switch to the newest format, by index. */
+  readonly blockers: readonly {
+    readonly member: number;
+    readonly reason: FormatBlocker["reason"];
+  }[];
+  /** What an operator must do for the cluster to switch. Empty after the switch. */
+  readonly pending: string;
 }
 
 export interface RangeDescription {
@@ -245,6 +272,7 @@ export function describeRing(view: RingView): RingDescription {
   const repairs = view.repairs();
   const members = view.members();
   const isOff = typeof repairs === "string";
+  const paused = isOff ? [] : (repairs.pausedWith ?? []);
   const down = new Set(members.flatMap(({ member, state }) => (state === "down" ? [member] : [])));
   return {
     cluster: topology.cluster,
@@ -292,12 +320,23 @@ export function describeRing(view: RingView): RingDescription {
       }),
     ),
     ...(view.change && { change: view.change }),
+    ...(view.format && { format: describeFormat(view.format) }),
     repairOff: isOff ? repairs : "",
+    ...(paused.length > 0 && { repairPausedWith: paused.map(({ index }) => index) }),
     ranges: (isOff ? [] : repairs.ranges).map(({ members, share, equalAt }) => ({
       members: members.map(({ index }) => index),
       share,
       equalAt: equalAt ?? null,
     })),
+  };
+}
+
+function describeFormat({ current, blockers, pending = "" }: FormatView): FormatDescription {
+  return {
+    current,
+    latest: LATEST_RING_FORMAT,
+    blockers: blockers.map(({ member, reason }) => ({ member: member.index, reason })),
+    pending,
   };
 }
 

@@ -6,6 +6,7 @@ import { despiteTrap } from "../../base/despite-trap.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import type { AgreedCapabilities } from "../../link/capability.ts";
 import { FRAME, FRAME_FIRST_OF } from "../../link/frame.ts";
 import type { HelloFacts, LinkEvents, LinkSession } from "../../link/link.ts";
 import type { LinkRequests } from "../../link/requests.ts";
@@ -17,6 +18,7 @@ import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
 import { EndedEpochs } from "../catch-up/ended-epochs.ts";
 import type { Hints } from "../hints/hints.ts";
 import { writeTables } from "../kernel-setup.ts";
+import type { FormatSwitch } from "../peers/format-switch.ts";
 import type { GuardedClock } from "../peers/guarded-clock.ts";
 import type { MemberLinks } from "../peers/member-links.ts";
 import { type NodeState, stateFromJson } from "../peers/node-state.ts";
@@ -45,7 +47,7 @@ export interface PeerEventsParts {
     readonly topology: Topology;
     readonly epoch: string;
     readonly isClosed: boolean;
-    readonly antiEntropy: Pick<AntiEntropy, "hear"> | string;
+    readonly antiEntropy: Pick<AntiEntropy, "hear" | "pausedWith"> | string;
   };
   readonly runtime: Runtime;
   readonly clock: GuardedClock;
@@ -59,6 +61,7 @@ export interface PeerEventsParts {
   readonly catchingUp: CatchingUp;
   readonly readiness: Readiness;
   readonly status: Status;
+  readonly format: FormatSwitch;
   readonly requests: LinkRequests;
   readonly frames: HostFrames;
   /** Where this node keeps its data. */
@@ -133,10 +136,13 @@ export class PeerEvents implements LinkEvents {
     };
   }
 
-  admit(facts: HelloFacts): Admission {
-    const { ring, runtime, settings, keptBy } = this.#parts;
+  admit(facts: HelloFacts, agreed: AgreedCapabilities): Admission {
+    const { ring, runtime, settings, keptBy, format } = this.#parts;
+    const isOfCluster = facts.cluster === ring.topology.cluster;
+    const refusal = isOfCluster ? format.refusalOf(agreed) : undefined;
+    if (refusal !== undefined) return { refusal };
     const visitor = this.#parts.keeper().visitorLink(facts);
-    if (visitor !== undefined && facts.cluster === ring.topology.cluster) return { link: visitor };
+    if (visitor !== undefined && isOfCluster) return { link: visitor };
     return admitPeer(ring.topology, facts, {
       now: runtime.now(),
       maxAheadMs: settings.get("maxStampAheadMs"),
@@ -149,6 +155,12 @@ export class PeerEvents implements LinkEvents {
   opened(session: LinkSession): void {
     const { ring, runtime, store, log, peers, heldBack, catchingUp, readiness, status } =
       this.#parts;
+    // The cluster may have switched since the peer was admitted.
+    const refusal = this.#parts.format.refusalOf(session.agreed);
+    if (refusal !== undefined) {
+      session.close(refusal);
+      return;
+    }
     if (this.#parts.keeper().isVisitor(session)) {
       this.#parts.keeper().visited(session);
       return;
@@ -183,6 +195,12 @@ export class PeerEvents implements LinkEvents {
     status.sayTo(peer);
     this.#parts.keeper().greet(peer);
     log.info("A node of the cluster is up.", { node: memberName(peer.member) });
+    if (typeof ring.antiEntropy !== "string" && ring.antiEntropy.pausedWith.includes(peer.member)) {
+      log.info(
+        "Repair with a member is paused, because it runs a different release. Tombstones are retained until all members run the same release.",
+        { node: memberName(peer.member) },
+      );
+    }
     peers.tell("up", peer.member);
     catchingUp.begin();
   }
@@ -269,6 +287,7 @@ export class PeerEvents implements LinkEvents {
     const { ring, store, peers, catchingUp, status } = this.#parts;
     const before = peer.state;
     peer.state = state;
+    this.#parts.format.heard(peer);
     if (this.#epochs.heard(peer, state)) {
       status.sayToAll();
       this.#parts.touch();

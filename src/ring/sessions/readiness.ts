@@ -20,6 +20,8 @@ export interface ReadinessParts {
   readonly hasTriedAll: () => boolean;
   /** Whether this node is no member any more. */
   readonly hasLeft: () => boolean;
+  /** Returns true if the ring format switch is only waiting for members to connect. */
+  readonly formatAwaitsMembers: () => boolean;
 }
 
 /** Dynomite's words for a node that may not coordinate. */
@@ -110,6 +112,8 @@ export class Readiness {
   #hasGathered({ up, all }: { readonly up: number; readonly all: number }): boolean {
     const { peers, ring } = this.#parts;
     if (peers.someAreOfC && up < all) return false;
+    // In a new cluster, all data types must be available as soon as every member is ready.
+    if (this.#parts.formatAwaitsMembers() && !this.#parts.hasTriedAll()) return false;
     return ring.sets.every((set) => this.#reachesQuorum(set));
   }
 

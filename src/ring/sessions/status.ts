@@ -2,6 +2,7 @@
  * What this node says of itself: to all in the hello, and to each peer in STATUS frames, once in a
  * while and when it changes.
  */
+
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { decodeStatus, encodeStatus } from "../../link/host-frame.ts";
@@ -10,6 +11,7 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
 import { oldestOf } from "../catch-up/oldest.ts";
 import type { Hints } from "../hints/hints.ts";
+import type { FormatSwitch } from "../peers/format-switch.ts";
 import { type NodeState, stateFromJson, stateToJson } from "../peers/node-state.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
 import type { HeldBack } from "../quorum/backpressure.ts";
@@ -27,6 +29,7 @@ export interface StatusParts {
   readonly outboxes: Outboxes;
   readonly catchingUp: Pick<CatchingUp, "startedWith" | "isForgetful">;
   readonly settings: Settings;
+  readonly format: Pick<FormatSwitch, "current" | "isPostponed">;
   /** As NodeState.trouble. */
   trouble(): NodeState["trouble"];
   /** As NodeState.graves. */
@@ -145,6 +148,8 @@ export class Status {
       graves: this.#parts.graves(),
       repairSettleMs: this.#parts.settings.get("repairSettleMs"),
       trouble: this.#parts.trouble(),
+      format: this.#parts.format.current,
+      postponesFormat: this.#parts.format.isPostponed,
     };
   }
 }

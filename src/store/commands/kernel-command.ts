@@ -1,6 +1,7 @@
 // Runs a command of the kernel for the host, with as much room for its reply as it needs.
 
 import { latin1 } from "../../base/latin1.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Arguments } from "../arguments.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { CONNECTION } from "../kernel/kernel.ts";
@@ -21,9 +22,10 @@ export const needsAllTypes =
 
 /** Throws CommandError if the store belongs to a ring that has not switched to all types. */
 export function requireAllTypes(store: EmbeddedStore, types: string): void {
-  if (store.hasAllTypes) return;
+  if (store.tryAllTypes()) return;
+  const reason = store.switchToAllTypes?.();
   throw new CommandError(
-    `ERR this ring has no ${types} yet; nothing was changed. They switch on when every member supports them and none has --format-upgrade postpone. See ringlet status`,
+    `ERR a ring has no ${types} until it has switched to ring format ${RING_FORMAT.allTypes}; nothing was changed${reason === undefined ? "" : `. ${reason}`}`,
   );
 }
 

@@ -10,7 +10,7 @@ import { runRinglet } from "../harness.ts";
 import { until } from "../until.ts";
 import { DnodeClient, REQ, REQ_FORWARD, request } from "./dnode-client.ts";
 import { FakeCNode } from "./fake-c-node.ts";
-import { replacedByC } from "./mixed-ring.ts";
+import { REPLACEABLE, replacedByC } from "./mixed-ring.ts";
 import { SessionKey } from "./session-key.ts";
 
 /** Makes a key, and returns where it is. */
@@ -210,7 +210,7 @@ describe("Dynomite members that encrypt", () => {
       ...confFlags(directory, "all", key),
       ...["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"],
     ];
-    const cluster = await startCluster({ places: places(3), flags });
+    const cluster = await startCluster({ places: places(3), flags: [...flags, ...REPLACEABLE] });
     const [one, two, three] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
     await three.kill();
     const c = await FakeCNode.listen(three.peerPort, pem);
@@ -234,7 +234,7 @@ describe("Dynomite members that encrypt", () => {
     const key = makeKey(directory, 1024);
     const cluster = await startCluster({
       places: [...places(1), ...places(2, 1, "dc2")],
-      flags: confFlags(directory, "all", key),
+      flags: [...confFlags(directory, "all", key), ...REPLACEABLE],
     });
     const { ours, theirs } = await replacedByC(cluster, 1, readFileSync(key, "utf8"));
     const big = "0123456789".repeat(2000);

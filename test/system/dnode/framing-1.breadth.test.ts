@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";
 import { FakeCNode } from "./fake-c-node.ts";
+import { REPLACEABLE } from "./mixed-ring.ts";
 
 const FLAGS = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
 const FRAMING_1 = [...FLAGS, "--link-framing", "1"];
@@ -87,7 +88,10 @@ describe("three racks over version 1 frames", () => {
 
 describe("a node and two of Dynomite", () => {
   it("counts equal replies, and asks again where they differ", async () => {
-    const { members } = await startCluster({ places: places(3), flags: FLAGS });
+    const { members } = await startCluster({
+      places: places(3),
+      flags: [...FLAGS, ...REPLACEABLE],
+    });
     const [one, ...others] = members as [ClusterMember, ...ClusterMember[]];
     const theirs: FakeCNode[] = [];
     for (const member of others) {

@@ -3,6 +3,9 @@ import type { Cluster, ClusterMember } from "../cluster-harness.ts";
 import { until } from "../until.ts";
 import { FakeCNode } from "./fake-c-node.ts";
 
+/** Flags for a cluster whose members are replaced later. A cluster that has switched refuses that. */
+export const REPLACEABLE = ["--format-upgrade", "postpone"];
+
 export interface MixedRing {
   readonly ours: readonly ClusterMember[];
   readonly theirs: readonly FakeCNode[];

@@ -14,7 +14,7 @@ import {
 import { until } from "../until.ts";
 import { DnodeClient, REQ, REQ_FORWARD, request } from "./dnode-client.ts";
 import { FakeCNode } from "./fake-c-node.ts";
-import { argsOf, replacedByC, sees } from "./mixed-ring.ts";
+import { argsOf, REPLACEABLE, replacedByC, sees } from "./mixed-ring.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
 
@@ -27,7 +27,7 @@ async function mixed(
   from: number,
   flags: readonly string[] = QUORUM,
 ): Promise<{ cluster: Cluster; ours: readonly ClusterMember[]; theirs: readonly FakeCNode[] }> {
-  const cluster = await startCluster({ places: all, flags });
+  const cluster = await startCluster({ places: all, flags: [...flags, ...REPLACEABLE] });
   return { cluster, ...(await replacedByC(cluster, from)) };
 }
 
@@ -365,7 +365,7 @@ describe("one node among those of Dynomite", () => {
       [places(4), QUORUM, "4 racks"],
       [places(3), [...QUORUM, "--hash", "murmur3"], "hash is murmur3"],
     ] as const) {
-      const cluster = await startCluster({ places: all, flags });
+      const cluster = await startCluster({ places: all, flags: [...flags, ...REPLACEABLE] });
       const last = cluster.members.at(-1)!;
       await last.kill();
       const c = await FakeCNode.listen(last.peerPort);

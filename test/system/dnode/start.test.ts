@@ -1,11 +1,11 @@
 // Tests what clients see when a node replaces a Dynomite node while its neighbours keep running.
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
-import { replacedByC } from "./mixed-ring.ts";
+import { REPLACEABLE, replacedByC } from "./mixed-ring.ts";
 
 it("answers the first commands after its start", async () => {
   const flags = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
-  const cluster = await startCluster({ places: places(3), flags });
+  const cluster = await startCluster({ places: places(3), flags: [...flags, ...REPLACEABLE] });
   const { ours, theirs } = await replacedByC(cluster, 1);
   const [one] = ours as [ClusterMember];
   await one.kill();

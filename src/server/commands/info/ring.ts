@@ -1,6 +1,7 @@
 // INFO ring: the cluster as this node sees it.
 
 import { formatHostPort } from "../../../base/host-port.ts";
+import { LATEST_RING_FORMAT } from "../../../base/ring-format.ts";
 import type { ClientsRing } from "../../ring-keyspace.ts";
 import type { Line, Section } from "./section.ts";
 
@@ -33,8 +34,24 @@ export function ringLines(driver: ClientsRing): readonly Line[] {
     ["fenced", driver.isFenced ? 1 : 0],
     ["coordinating", driver.refusal === undefined ? 1 : 0],
     ["epoch", driver.epoch],
+    ...formatLines(driver),
     ...hintLines(driver),
     ...capabilityLines(driver),
+  ];
+}
+
+/** Returns the ring format, and a line for each member that prevents the switch to a newer one. */
+function formatLines({ format }: ClientsRing): Line[] {
+  if (format === undefined) return [];
+  return [
+    ["ring_format", format.current],
+    ["ring_format_latest", LATEST_RING_FORMAT],
+    ...format.blockers.map(
+      ({ member, reason }): Line => [
+        `ring_format_blocker_${member.index}`,
+        `member=${formatHostPort(member.address)},reason=${reason}`,
+      ],
+    ),
   ];
 }
 

@@ -22,6 +22,8 @@ const STATE: NodeState = {
   floors: [{ database: 1, stamp: 1n << 63n, node: 2 }],
   graves: { 4711: "99" },
   repairSettleMs: 60_000,
+  format: 2,
+  postponesFormat: true,
 };
 
 const asSent = (state: Record<string, unknown>): unknown => JSON.parse(JSON.stringify(state));
@@ -37,9 +39,15 @@ test("of one that does not say why it is fenced: it lost its memory", () => {
   }
 });
 
+test("a release without ring formats uses the initial format", () => {
+  const { format: _, postponesFormat: __, ...rest } = stateToJson(STATE);
+  expect(stateFromJson(asSent(rest))).toMatchObject({ format: 1, postponesFormat: false });
+});
+
 test.each([
   ["forgetful", "yes"],
   ["fenced", 1],
+  ["format", "2"],
   ["stamp", -1],
   ["known", { 1: 2 }],
   ["floors", [[16, "1", 0]]],

@@ -27,6 +27,7 @@ function start(wall: () => number = () => 0) {
     clock,
     hasTriedAll: () => true,
     hasLeft: () => false,
+    formatAwaitsMembers: () => false,
   });
   readiness.considerPeers();
   return {
@@ -96,6 +97,7 @@ describe("a member of a set that starts its members in the order of their names"
       clock,
       hasTriedAll: () => true,
       hasLeft: () => false,
+      formatAwaitsMembers: () => false,
     });
     const reach = (...numbers: number[]) => {
       for (const { member: other } of peers.all) {

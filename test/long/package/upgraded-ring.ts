@@ -1,0 +1,61 @@
+/** A ring of three members with data directories, each of which can be restarted as any release. */
+import { rmSync, symlinkSync } from "node:fs";
+import { dirname, join } from "node:path";
+import {
+  type Cluster,
+  type ClusterMember,
+  places,
+  startCluster,
+} from "../../system/cluster-harness.ts";
+import { newDirectory } from "../../system/killed-under-load.ts";
+
+/** The program of this build. */
+export const CURRENT = join(import.meta.dirname, "../../../dist/cli/main.js");
+
+export interface UpgradedRing {
+  readonly cluster: Cluster;
+  readonly members: readonly [ClusterMember, ClusterMember, ClusterMember];
+  readonly folders: readonly string[];
+  /** Selects the program for the next start of a member. */
+  install(member: ClusterMember, main: string): void;
+  /** Stops a member if it runs, starts it as `main`, and waits until the cluster is connected. */
+  restart(member: ClusterMember, main: string): Promise<void>;
+}
+
+/** Starts all members as `main`. Older releases ignore the variables of `env` that they do not know. */
+export async function startUpgradedRing(
+  main: string,
+  flags: readonly string[],
+  envOf: (index: number) => Record<string, string> = () => ({}),
+): Promise<UpgradedRing> {
+  const folders = await Promise.all([1, 2, 3].map(newDirectory));
+  const programs = dirname(await newDirectory());
+  const link = (index: number, program: string): string => {
+    const path = join(programs, `member-${index}.js`);
+    rmSync(path, { force: true });
+    symlinkSync(program, path);
+    return path;
+  };
+  const cluster = await startCluster({
+    places: places(3),
+    flags,
+    flagsOf: (index) => ["--data", folders[index]!],
+    runOf: (index) => ({ main: link(index, main), env: envOf(index) }),
+  });
+  await cluster.ready();
+  const members = cluster.members as UpgradedRing["members"];
+  const install = (member: ClusterMember, program: string) =>
+    void link(members.indexOf(member), program);
+  return {
+    cluster,
+    members,
+    folders,
+    install,
+    async restart(member, program) {
+      if (member.runs) await member.stop();
+      install(member, program);
+      await member.start();
+      await cluster.ready();
+    },
+  };
+}

@@ -1,0 +1,270 @@
+/** Upgrades a ring of the release 1eb10f76 one member at a time, and tests the format switch. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { ClusterMember, freePorts, places, startCluster } from "../system/cluster-harness.ts";
+import { runRinglet, startNode } from "../system/harness.ts";
+import { until } from "../system/until.ts";
+import { decodeReply } from "../unit/store/decode-reply.ts";
+import { releasedMain } from "./package/released.ts";
+import { CURRENT, startUpgradedRing } from "./package/upgraded-ring.ts";
+
+const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
+const FLAGS = [...QUORUM, "--counters", "count:*"];
+const SWITCHED = "has switched to ring format 2";
+const REFUSED = /permanently switched to ring format 2, .* only format 1; upgrade that node/;
+/** An expiry time that no test reaches, in ms since the Unix epoch. */
+const FAR = 4_000_000_000_000;
+
+const ask = async (member: ClusterMember, ...command: string[]) =>
+  decodeReply((await member.send(command))[0]!);
+const askLocally = async (member: ClusterMember, ...command: string[]) =>
+  decodeReply((await member.sendAtOne(command))[0]!);
+
+async function fieldsAt(member: ClusterMember, key: string): Promise<Map<string, string>> {
+  const flat = (await askLocally(member, "HGETALL", key)) as string[];
+  return new Map(flat.flatMap((field, i) => (i % 2 === 0 ? [[field, flat[i + 1]!] as const] : [])));
+}
+
+async function statusOf(member: ClusterMember): Promise<string> {
+  const { stdout } = await runRinglet(["status", "--stats", new URL(member.statsUrl).host]);
+  return stdout.replace(/\s+/g, " ");
+}
+
+/** Writes through every member, and records which writes were acknowledged. */
+class Load {
+  readonly #present = new Set<string>();
+  readonly #removed = new Set<string>();
+  readonly #increments = { acknowledged: 0, sent: 0 };
+  readonly #rounds: number[];
+  readonly #clients: Promise<void>[];
+  #isStopped = false;
+
+  constructor(members: readonly ClusterMember[]) {
+    this.#rounds = members.map(() => 0);
+    this.#clients = members.map(async (member, at) => {
+      for (let number = 0; !this.#isStopped; number++) {
+        if (member.runs && (await this.#round(member, `${at}-${number}`))) this.#rounds[at]!++;
+        await new Promise((resolve) => setTimeout(resolve, 10));
+      }
+    });
+  }
+
+  async #round(member: ClusterMember, id: string): Promise<boolean> {
+    this.#increments.sent++;
+    const replies = await member
+      .send(
+        ["HSET", "load", id, id, `gone ${id}`, "x"],
+        ["HDEL", "load", `gone ${id}`],
+        ["INCR", "count:load"],
+      )
+      .catch(() => []);
+    const [added, removed, counted] = replies.map((reply) => reply.startsWith(":"));
+    if (added) this.#present.add(id);
+    if (added && removed) this.#removed.add(`gone ${id}`);
+    if (counted) this.#increments.acknowledged++;
+    return added === true && removed === true && counted === true;
+  }
+
+  /** Waits until each of the members has acknowledged more writes. */
+  async continues(at = [0, 1, 2]): Promise<void> {
+    const before = [...this.#rounds];
+    await until(() => at.every((index) => this.#rounds[index]! >= before[index]! + 5));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#clients);
+  }
+
+  /** Describes the acknowledged writes that a member's own copy does not reflect. */
+  async lossesAt(member: ClusterMember): Promise<string[]> {
+    const fields = await fieldsAt(member, "load");
+    const count = Number(await askLocally(member, "GET", "count:load"));
+    const { acknowledged, sent } = this.#increments;
+    return [
+      ...[...this.#present].filter((id) => fields.get(id) !== id),
+      ...[...this.#removed].filter((id) => fields.has(id)),
+      ...(count >= acknowledged && count <= sent ? [] : [`${count} of ${acknowledged} increments`]),
+    ];
+  }
+}
+
+/** Writes hashes with removed fields and expiry times, strings, and a counter with three shares. */
+async function seed(members: readonly ClusterMember[]): Promise<void> {
+  const large = Array.from({ length: 3000 }, (_, i) => [`f${i}`, `v${i}`]).flat();
+  await members[0]!.send(
+    ["HSET", "small", "a", "1", "b", "2", "c", "3"],
+    ["HDEL", "small", "b"],
+    ["PEXPIREAT", "small", `${FAR}`],
+    ["HSET", "large", ...large],
+    ["HDEL", "large", "f7", "f8"],
+    ["HSET", "emptied", "a", "1"],
+    ["HDEL", "emptied", "a"],
+    ["HSET", "expired", "a", "1"],
+    ["PEXPIRE", "expired", "1"],
+    ["SET", "string", "value", "PXAT", `${FAR}`],
+  );
+  for (const member of members) await member.send(["INCRBY", "count:seed", "10"]);
+}
+
+/** Checks the data of seed(), at a quorum. */
+async function expectSeed(member: ClusterMember): Promise<void> {
+  const replies = await member.send(
+    ["HMGET", "small", "a", "b", "c"],
+    ["PEXPIRETIME", "small"],
+    ["HLEN", "large"],
+    ["HMGET", "large", "f7", "f2999"],
+    ["EXISTS", "emptied", "expired"],
+    ["GET", "string"],
+    ["PEXPIRETIME", "string"],
+    ["GET", "count:seed"],
+  );
+  const wanted = [["1", null, "3"], FAR, 2998, [null, "v2999"], 0, "value", FAR, "30"];
+  expect(replies.map((reply) => decodeReply(reply))).toEqual(wanted);
+}
+
+it("loses nothing under load, then switches and refuses the release", async (context) => {
+  const released = releasedMain(context, "1eb10f76");
+  const ring = await startUpgradedRing(released, FLAGS);
+  const { members, cluster } = ring;
+  const [first, second, last] = members;
+  await seed(members);
+  const load = new Load(members);
+  context.onTestFinished(() => load.stop());
+  await load.continues();
+
+  // The release stores hints for the second member, and this build delivers them.
+  await second.kill();
+  await first.send(["HSET", "hinted", "a", "1", "b", "2"], ["HDEL", "hinted", "b"]);
+  await load.continues([0, 2]);
+  await first.stop();
+  ring.install(first, CURRENT);
+  await first.start();
+  await ring.restart(second, released);
+  await load.continues();
+  for (const member of members) await expectSeed(member);
+
+  await ring.restart(second, CURRENT);
+  await load.continues();
+  for (const member of members) await expectSeed(member);
+  const older = `run an older release: 127.0.0.1:${last.peerPort}`;
+  expect((await first.send(["ZADD", "board", "1", "a"]))[0]).toMatch(
+    new RegExp(`^-ERR .*${older}`),
+  );
+  expect(await statusOf(first)).toMatch(
+    new RegExp(`${older}.*Repair with 127.0.0.1:${last.peerPort} is paused`),
+  );
+  expect(first.log + second.log).not.toContain(SWITCHED);
+
+  await ring.restart(last, CURRENT);
+  for (const member of members) await member.logs(SWITCHED);
+  await load.continues();
+  await load.stop();
+  await cluster.equal();
+  for (const [index, member] of members.entries()) {
+    await expectSeed(member);
+    expect(await load.lossesAt(member)).toEqual([]);
+    expect(await askLocally(member, "HGETALL", "hinted")).toEqual(["a", "1"]);
+    expect(await ask(member, "ZADD", "board", "1", `m${index}`)).toBe(1);
+  }
+  // The checker's negative control.
+  await first.send(["DEL", "load"]);
+  expect(await load.lossesAt(first)).not.toEqual([]);
+
+  // The release refuses the directory, and leaves the data files as they are.
+  await last.stop();
+  const filesOf = (folder: string) =>
+    readdirSync(folder)
+      .filter((name) => /^(table|changes|manifest)/.test(name))
+      .map((name) => [name, readFileSync(join(folder, name), "latin1")]);
+  const before = filesOf(ring.folders[2]!);
+  ring.install(last, released);
+  await expect(last.start()).rejects.toThrow(/written by a later release.*nothing was changed/);
+  expect(filesOf(ring.folders[2]!)).toEqual(before);
+  await ring.restart(last, CURRENT);
+  expect(await askLocally(last, "ZCARD", "board")).toBe(3);
+});
+
+it("can be rolled back while the switch is postponed", async (context) => {
+  const released = releasedMain(context, "1eb10f76");
+  const ring = await startUpgradedRing(CURRENT, FLAGS, () => ({
+    RINGLET_FORMAT_UPGRADE: "postpone",
+  }));
+  const { members, cluster } = ring;
+  await seed(members);
+  // One directory has a table file, and the others only have changes.
+  expect(await ask(members[0], "SAVE")).toBe("OK");
+  const load = new Load(members);
+  context.onTestFinished(() => load.stop());
+  await load.continues();
+  await load.stop();
+  await cluster.equal();
+
+  // All members stop, so that the release can get the data only from the directories.
+  for (const member of members) await member.stop();
+  for (const member of members) ring.install(member, released);
+  await Promise.all(members.map((member) => member.start()));
+  await cluster.ready();
+  for (const member of members) {
+    expect(member.log).not.toMatch(/damaged/);
+    expect(await load.lossesAt(member)).toEqual([]);
+    await expectSeed(member);
+  }
+});
+
+it("refuses a member and a joining node of the release after the switch", async (context) => {
+  const released = releasedMain(context, "1eb10f76");
+  const run = { main: CURRENT };
+  const cluster = await startCluster({ places: places(3), runOf: () => run });
+  await cluster.ready();
+  const [first, , last] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  await first.logs(SWITCHED);
+  await last.kill();
+
+  const seeds = cluster.members.map(({ peerPort }, i) => `127.0.0.1:${peerPort}:r${i + 1}:dc1:0`);
+  const flagsAt = (port: number) => [
+    "--cluster-name",
+    "tested",
+    "--dyn-listen",
+    `127.0.0.1:${port}`,
+  ];
+  const place = ["--datacenter", "dc1", "--rack", "r3", "--tokens", "0"];
+  const old = new ClusterMember(0, last.peerPort, {
+    main: released,
+    flags: [...flagsAt(last.peerPort), ...place, "--dyn-seeds", seeds.join()],
+  });
+  await old.start();
+  await old.logs(REFUSED);
+  await first.logs(REFUSED);
+  await until(async () => REFUSED.test(await statusOf(first)));
+
+  const [port] = await freePorts(1);
+  const joined = await runRinglet(
+    [
+      "serve",
+      "--listen",
+      "127.0.0.1:0",
+      ...flagsAt(port!),
+      "--join",
+      `127.0.0.1:${first.peerPort}`,
+    ],
+    { main: released },
+  );
+  expect([joined.code, joined.stderr]).toEqual([2, expect.stringMatching(REFUSED)]);
+});
+
+it("a founder without a data directory admits the older members that had joined it", async (context) => {
+  const released = releasedMain(context, "1eb10f76");
+  const [founderPort, joinerPort] = (await freePorts(2)) as [number, number];
+  const flags = ["--tokens", "0", "--dyn-listen", `127.0.0.1:${founderPort}`];
+  const before = await startNode({ main: released, flags });
+  await startNode({
+    main: released,
+    flags: ["--dyn-listen", `127.0.0.1:${joinerPort}`, "--join", `127.0.0.1:${founderPort}`],
+  });
+  await before.stop();
+  const founder = await startNode({ flags });
+  await until(() => founder.stderr.includes(`run an older release: 127.0.0.1:${joinerPort}`));
+  expect(founder.stderr).not.toContain(SWITCHED);
+});
