@@ -124,6 +124,22 @@ export type RequestHandler = (request: {
   readonly deadline: number;
 }) => Uint8Array | Promise<Uint8Array>;
 
+/** A member that prevents the switch to the newest ring format. */
+export interface FormatBlocker {
+  readonly member: Member;
+  readonly reason: "dynomite" | "older" | "postponed" | "unseen";
+}
+
+/** The ring format and the state of the switch to the newest one (peers/format-switch.ts). */
+export interface FormatView {
+  /** The ring format in use. */
+  readonly current: number;
+  /** The members that prevent the switch. Empty after the switch. */
+  readonly blockers: readonly FormatBlocker[];
+  /** Explains why the cluster has not switched, and what to do. Undefined after the switch. */
+  readonly pending: string | undefined;
+}
+
 export interface RingPort {
   readonly topology: Topology;
   /**
@@ -211,6 +227,8 @@ export interface RingPort {
    * none is.
    */
   readonly hasOlderMembers?: boolean;
+  /** The ring format and the state of the switch. Undefined if the data is stored in backends. */
+  readonly format?: FormatView | undefined;
   /** The replicas of a key. */
   replicasOf(key: Uint8Array): ReplicaSet;
   /**

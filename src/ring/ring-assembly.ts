@@ -25,6 +25,7 @@ import { TopologyKeeper } from "./membership/keeper.ts";
 import { MovingCopies } from "./membership/moving.ts";
 import type { JoinOptions } from "./membership/plans.ts";
 import { ClockWatch } from "./peers/clock-watch.ts";
+import { FormatSwitch } from "./peers/format-switch.ts";
 import { ringLinks } from "./peers/links.ts";
 import { MemberCapabilities } from "./peers/member-capabilities.ts";
 import { MemberLinks } from "./peers/member-links.ts";
@@ -148,7 +149,22 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     if (keeper.version !== 0) foreign.expect();
     return taken.apply(body);
   });
-  const status = new Status({
+  const format: FormatSwitch = new FormatSwitch({
+    topology,
+    peers,
+    runtime,
+    settings,
+    log,
+    stored: parts.memory,
+    isEmbedded: parts.server === undefined,
+    topologyVersion: () => keeper.version,
+    isTopologyStale: () => keeper.newest > keeper.version,
+    use: () => store.enableAllTypes(),
+    announce: () => status.sayToAll(),
+  });
+  if (parts.server === undefined) store.switchToAllTypes = () => format.require();
+  const status: Status = new Status({
+    format,
     ring,
     runtime,
     store,
@@ -169,6 +185,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     clock: clockWatch,
     hasTriedAll: () => hub.hasTriedAll,
     hasLeft: () => keeper.isOut,
+    formatAwaitsMembers: () => format.awaitsUnseen,
   });
   const gossiping = dynomite?.gossipOf({ ...parts, codec: dynomite.codec }, peers, () => hub);
   const sessions = new PeerEvents({
@@ -186,6 +203,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     catchingUp,
     readiness,
     status,
+    format,
     requests,
     touch,
     keptBy: parts.keptBy,
@@ -204,6 +222,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       kernel: dnode,
       heartbeats: () => heartbeats,
       handlers: ring,
+      format,
     }),
     dnodePeers: dynomite?.dialledDnode({
       ...parts,
@@ -212,6 +231,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       peers,
       catchingUp,
       readiness,
+      format,
       kernel: dnode,
     }),
   });
@@ -244,7 +264,6 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   });
   parts.server?.onTrouble(() => status.sayToAll());
   setUpKernel(store, settings, placement);
-  if (parts.server === undefined) store.enableAllTypes();
   writeTables(store, placement, peers);
   const compared = {
     ring,
@@ -365,6 +384,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     frames,
     status,
 
+    format,
     clockWatch,
     readiness,
     gossiping,

@@ -138,7 +138,7 @@ export class RingCommands {
     if (
       found.command.ring?.needsAllTypes &&
       server === undefined &&
-      !this.#context.store.hasAllTypes
+      !this.#context.store.tryAllTypes()
     )
       return undefined;
     if (found.command.ring?.overAll) {
@@ -198,7 +198,7 @@ export class RingCommands {
    */
   #refusalOf(found: KeyspaceCommand, args: readonly Uint8Array[]): Uint8Array | undefined {
     const { commands, local, store } = this.#context;
-    if (commands !== local || store.hasAllTypes || found.command.ring?.needsAllTypes !== true)
+    if (commands !== local || found.command.ring?.needsAllTypes !== true || store.tryAllTypes())
       return undefined;
     return local.run(found, args, NO_CLIENT);
   }

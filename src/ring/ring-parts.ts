@@ -14,6 +14,7 @@ import type { PeerAddress, Transport } from "../transport/transport.ts";
 import type { RecordPages } from "./catch-up/copies.ts";
 import type { Votes } from "./membership/ballots.ts";
 import type { PersistedTopology } from "./membership/persisted.ts";
+import type { StoredFormat } from "./peers/format-switch.ts";
 import type { GuardedClock } from "./peers/guarded-clock.ts";
 import type { StorageKind } from "./peers/peer-admission.ts";
 import type { Placement } from "./placement/placement.ts";
@@ -60,7 +61,7 @@ export interface RingParts {
 }
 
 /** What a member goes on with when its process has ended. */
-export interface RingMemory {
+export interface RingMemory extends StoredFormat {
   /**
    * As it was remembered last; undefined: some of what it held may be gone, or it did not hold its
    * ranges.

@@ -32,6 +32,7 @@ import type { MemberEvent, Peer } from "./peers/peers.ts";
 import type { Placement } from "./placement/placement.ts";
 import { type Member, type ReplicaSet, type Topology, takersOf } from "./placement/topology.ts";
 import type { ReplyGates } from "./quorum/reply-gate.ts";
+import type { FormatView } from "./ring-api.ts";
 import {
   type QuorumOptions,
   type QuorumOutcome,
@@ -330,6 +331,11 @@ export class Ring implements RingDriver {
 
   runIdOf(member: Member): string | undefined {
     return this.#states.runIdOf(member);
+  }
+
+  /** The ring format and the state of the switch. Undefined if the data is stored in backends. */
+  get format(): FormatView | undefined {
+    return this.#parts.server === undefined ? this.#own.format : undefined;
   }
 
   get hasOlderMembers(): boolean {

@@ -202,6 +202,15 @@ export class EmbeddedStore implements Table {
     for (const listener of this.#onAllTypes) listener();
   }
 
+  /** Set by the ring. Switches to all types if the cluster allows it, or else returns the reason. */
+  switchToAllTypes: (() => string | undefined) | undefined;
+
+  /** Returns true if all types are available to a command, after switching if that is possible. */
+  tryAllTypes(): boolean {
+    if (!this.#hasAllTypes) this.switchToAllTypes?.();
+    return this.#hasAllTypes;
+  }
+
   /** Calls `listener` when enableAllTypes() makes the switch. */
   onAllTypes(listener: () => void): void {
     this.#onAllTypes.push(listener);

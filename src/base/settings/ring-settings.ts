@@ -147,6 +147,15 @@ export const RING_SETTINGS = {
     description:
       "Timeout for leaving the cluster with --leave-on-stop. When it expires, the member stops and the other members copy the remaining data from each other.",
   },
+  formatUpgrade: {
+    type: "choice",
+    default: "auto",
+    choices: ["auto", "postpone", "force"],
+    flag: "format-upgrade",
+    atRunTime: true,
+    description:
+      "When the cluster switches to this release's data formats. The switch is permanent and enables all data types in a ring. auto: when every member supports them. postpone: not while any member has this value, so that a rollback remains possible. force: like auto, but a ring does not wait for members that this node has not seen.",
+  },
   hintWindowMs: {
     type: "integer",
     unit: "ms",

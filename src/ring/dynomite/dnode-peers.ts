@@ -2,6 +2,7 @@
 // both directions: serving peers that connect to this node, and handling dialled members that turn
 // out to be Dynomite nodes.
 
+import { fromLatin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -19,6 +20,7 @@ import type { ServeRequest } from "../../link/dnode/served-connection.ts";
 import type { ServedConnectionsOptions } from "../../link/dnode/served-connections.ts";
 import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
 import { errorReply } from "../commands/reply-parts.ts";
+import type { FormatSwitch } from "../peers/format-switch.ts";
 import type { StorageKind } from "../peers/peer-admission.ts";
 import type { Peers } from "../peers/peers.ts";
 import { memberName } from "../placement/member.ts";
@@ -72,6 +74,7 @@ export interface DnodeParts {
   readonly gossip: Gossip | undefined;
   readonly heartbeats: () => Heartbeats;
   readonly handlers: PeerRequestHandlers;
+  readonly format: Pick<FormatSwitch, "dynomiteRefusal">;
   readonly kernel: DnodeKernel;
 }
 
@@ -86,9 +89,12 @@ export function servedDnode(parts: DnodeParts): ServedConnectionsOptions {
   const serve: ServeRequest = ({ payload: request, isForwarded }) => {
     const { onPeerCommand, onPeerItem, onPassedRequest } = handlers;
     if (onPassedRequest !== undefined) return onPassedRequest(request);
+    const refusal = parts.format.dynomiteRefusal;
     if (keptBy === "memcached" || (keptBy === "node" && !isRedisRequest(request))) {
+      if (refusal !== undefined) return fromLatin1(`SERVER_ERROR nothing was done: ${refusal}\r\n`);
       return onPeerItem?.(request, isForwarded) ?? NO_ITEMS;
     }
+    if (refusal !== undefined) return errorReply(`ERR nothing was done: ${refusal}`);
     const args = codec.parseRequests(request).commands[0];
     if (args === undefined || onPeerCommand === undefined) return errorReply(NOT_SERVED);
     return onPeerCommand(args, isForwarded);
@@ -101,6 +107,7 @@ export function servedDnode(parts: DnodeParts): ServedConnectionsOptions {
       heartbeats().received(text, type) || gossip === undefined || gossip.received(text),
     passesOpenings: settings.get("linkFraming") === "1",
     answerMany(input, send) {
+      if (parts.format.dynomiteRefusal !== undefined) return { count: 0, end: 0 };
       const isKernels = keptBy === "node" && handlers.onPeerCommand !== undefined;
       return isKernels ? kernel.answerMany(input, send) : { count: 0, end: 0 };
     },
@@ -143,6 +150,7 @@ export interface DialledParts {
   readonly peers: Peers;
   readonly catchingUp: CatchingUp;
   readonly readiness: Readiness;
+  readonly format: Pick<FormatSwitch, "refuseDynomite">;
   /** Where the keys are stored. The kernel's fast paths apply only if the kernel stores them. */
   readonly keptBy: StorageKind;
   readonly kernel: DnodeKernel;
@@ -171,6 +179,8 @@ export function dialledDnode(parts: DialledParts): DnodePeers {
     farMessagesPerSecond: parts.dnode?.farMessagesPerSecond ?? 0,
     isNear: (link) => datacenterOf(link) === ring.topology.self.datacenter,
     refusal(link) {
+      const switched = parts.format.refuseDynomite(link);
+      if (switched !== undefined) return switched;
       const { datacenters, hash } = ring.topology;
       const datacenter = datacenterOf(link);
       const { racks } = datacenters.find(({ name }) => name === datacenter)!;
