@@ -1,14 +1,15 @@
-// What the outcome of a write depends on.
+// Classifies writes by whether their result depends on the current value.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Command } from "../../store/commands/command.ts";
 
-/** A command as a ring sees it. */
+/** The part of a command's row that the ring uses. */
 type Seen = { readonly command: Pick<Command, "ring"> };
 
 /**
- * Whether a write replaces what is there without looking at it: any replica may run it. HSET and
- * its kind do look: at the type of the key, and for their reply at the fields.
+ * Returns true if a write replaces the current value without reading it, so that any replica may
+ * run the write. HSET and similar commands are not blind: they depend on the key's type, and their
+ * replies depend on its fields.
  */
 export function isBlind({ command: { ring } }: Seen, args: readonly Uint8Array[]): boolean {
   if (ring?.leaves !== "replaced" || ring.looks === true) return false;
@@ -16,10 +17,10 @@ export function isBlind({ command: { ring } }: Seen, args: readonly Uint8Array[]
   return looks === undefined || !args.slice(3).some((one) => looks.includes(wordOf(one)));
 }
 
-/** Whether a write leaves nothing, whatever is there. */
+/** Returns true if a write deletes the key whatever its value. */
 export const isRemoval = ({ command }: Seen): boolean => command.ring?.leaves === "removed";
 
-/** Longest option that a write can have. */
+/** The length of the longest option of a write. */
 const MAX_WORD_BYTES = 16;
 
 function wordOf(argument: Uint8Array): string {

@@ -1,9 +1,9 @@
-/** A command of a client as the ring gets it. */
+/** Types for the client commands that the ring routes. */
 import type { ConsistencyLevel } from "../quorum/levels.ts";
 
 export type KeyFilter = (key: Uint8Array) => boolean;
 
-/** What a client has chosen that its commands depend on. */
+/** The connection settings that affect a client's commands. */
 export interface ClientOptions {
   readonly database: number;
   readonly protocol: 2 | 3;
@@ -13,18 +13,20 @@ export interface ClientOptions {
   readonly writeLevel: ConsistencyLevel;
 }
 
-/** A client's command. */
 export interface ClientCommand {
-  /** In lower case; of a subcommand behind its parent's: "object|encoding". */
+  /** The name in lower case. A subcommand is written as "object|encoding". */
   readonly name: string;
-  /** With the name; copies, since they outlive the call. */
+  /** The arguments, including the name. They are copies, because they outlive the call. */
   readonly args: readonly Uint8Array[];
   readonly client: ClientOptions;
   /**
-   * Resolves when the earlier commands of the client have their replies: it sees what they wrote,
-   * and comes after it.
+   * Resolves when the client's earlier commands have been answered. This command runs after them
+   * and sees their writes.
    */
   readonly after?: Promise<void> | undefined;
-  /** Returns the keys that DBSIZE, KEYS, SCAN and RANDOMKEY cover; undefined: all keys. */
+  /**
+   * Returns a filter for the keys that DBSIZE, KEYS, SCAN and RANDOMKEY cover. Undefined means all
+   * keys.
+   */
   readonly share?: (() => KeyFilter | undefined) | undefined;
 }

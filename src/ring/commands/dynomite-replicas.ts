@@ -1,24 +1,27 @@
+// The interface through which the ring runs commands on keys that have a replica on a Dynomite
+// node.
+
 import type { ReplicaSet } from "../placement/topology.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
 
-/** What runs commands on keys that a Dynomite node holds a replica of, which knows no stamps. */
+/** Runs commands on such keys. Dynomite nodes do not support stamps. */
 export interface DynomiteReplicas {
   /**
-   * Whether a member holds a replica that is known to be a Dynomite node, up or down; for a read,
-   * in this datacenter.
+   * Returns true if a replica is known to be a Dynomite node, whether it is up or down. For a read,
+   * only this datacenter counts.
    */
   concerns(set: ReplicaSet, writes: boolean): boolean;
-  /** Whether a replica in this datacenter is one of ours, and can be reached. */
+  /** Returns true if a Ringlet replica in this datacenter is reachable. */
   hasOurs(set: ReplicaSet): boolean;
   /**
-   * Throws RingletError VERSION_1_PEER, with the reason, for a command that such replicas cannot be
-   * given.
+   * Throws RingletError VERSION_1_PEER, with the reason, if the command cannot be sent to Dynomite
+   * nodes.
    */
   require(command: ReplicaCommand): void;
   /** Throws QuorumFailure. */
   read(command: ReplicaCommand): Promise<Uint8Array>;
-  /** Runs a write here, where this node is a replica, and at all others. Throws QuorumFailure. */
+  /** Runs a write on all replicas, including this node if it is one. Throws QuorumFailure. */
   write(command: ReplicaCommand): Promise<Uint8Array>;
-  /** Gives a command to the Dynomite nodes among replicas, whatever they answer. */
+  /** Sends a command to the replicas that are Dynomite nodes, and ignores their replies. */
   give(set: ReplicaSet, args: readonly Uint8Array[], deadline: number): void;
 }

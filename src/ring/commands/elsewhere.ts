@@ -1,10 +1,12 @@
-// Where a command goes that the server behind this node has not done, or would not do.
+// Redirects commands that this node's backend has refused or would refuse.
 
 import { RingletError } from "../../base/errors.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 
-/** Goes on elsewhere when the server behind this node has not done a command: nothing was done. */
+/**
+ * Returns a rejection handler that calls `elsewhere` if the command was refused without any effect.
+ */
 export function ifNotHere<T>(
   elsewhere: (refusal: Error) => Promise<T>,
 ): (error: unknown) => Promise<T> {
@@ -15,8 +17,8 @@ export function ifNotHere<T>(
 }
 
 /**
- * Whether the server behind this node refuses commands, and that behind another replica does not,
- * as far as is known.
+ * Returns true if this node's backend refuses commands while, as far as is known, the backend of
+ * another replica accepts them.
  */
 export function isOutdone(port: RingPort, { local }: ReplicaSet): boolean {
   if (port.troubleOf?.(port.topology.self) === undefined) return false;
@@ -24,8 +26,8 @@ export function isOutdone(port: RingPort, { local }: ReplicaSet): boolean {
 }
 
 /**
- * Whether commands are answered with -LOADING: this node has not found most of the others yet, or
- * the servers that hold some keys all load.
+ * Returns true if commands are answered with -LOADING. This is the case until this node has found a
+ * majority of the members, and while all backends of some replica set are loading.
  */
 export function isLoading(port: RingPort): boolean {
   if (port.refusal?.startsWith(LOADING) === true) return true;
@@ -36,7 +38,7 @@ export function isLoading(port: RingPort): boolean {
   });
 }
 
-/** What the server behind a replica says that loads; undefined: none does. */
+/** Returns the error text of a replica whose backend is loading, or undefined if there is none. */
 export const loadingOf = (port: RingPort, { local }: ReplicaSet): string | undefined =>
   local.map((member) => loadingAt(port, member)).find((says) => says !== undefined);
 
@@ -47,7 +49,7 @@ function loadingAt(port: RingPort, member: Member): string | undefined {
 
 const LOADING = "LOADING ";
 
-/** Says of a transaction that no server takes that nothing of it was run. */
+/** Rethrows an error. If every backend refused a transaction, the error becomes EXECABORT. */
 export function aborted(error: unknown): never {
   if (!(error instanceof RingletError) || error.code !== "SERVER_TROUBLE") throw error;
   throw new RingletError("TRANSACTION_REFUSED", `EXECABORT nothing was run: ${error.message}`);

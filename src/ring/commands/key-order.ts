@@ -1,15 +1,15 @@
-// Runs works on keys one after the other where they have a key in common, in the order in which
-// they came, and all others at once.
+// Serializes tasks that have a key in common, in the order of their arrival. All other tasks run
+// concurrently.
 
 import { latin1 } from "../../base/latin1.ts";
 
 export class KeyOrder {
-  /** The last work on each key that is under way. */
+  /** The last unfinished task for each key. */
   readonly #last = new Map<string, Promise<unknown>>();
 
   /**
-   * Runs `work` when all that came before on some of its keys is over: at once, within this call,
-   * where nothing is.
+   * Runs `work` after all earlier tasks on any of its keys have finished. If there are none, `work`
+   * starts within this call.
    */
   run<T>(keys: readonly Uint8Array[], work: () => Promise<T>): Promise<T> {
     const names = keys.map((key) => latin1(key));

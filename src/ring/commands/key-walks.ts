@@ -1,5 +1,5 @@
-// Walks through what is at one key (HSCAN and its kind): each replica goes through it in an order
-// of its own, so who has begun a walk goes on with it. Any other would begin it anew.
+// Routes HSCAN and similar iterations. Each replica iterates in its own order, so the member that
+// started an iteration must continue it. Any other member would start again.
 
 import { latin1 } from "../../base/latin1.ts";
 import { Walker } from "../../store/walker.ts";
@@ -7,12 +7,12 @@ import { indexesIn, type Member } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
 
-/** Longest cursor that can be one of ours, in bytes. */
+/** The maximum length of a valid cursor, in bytes. */
 const MAX_CURSOR_BYTES = 20;
 
 /**
- * The other member that has begun the walk which a command goes on with; undefined where there is
- * none that can go on.
+ * Returns the other member that issued the command's cursor. Returns undefined if there is none, or
+ * if that member cannot continue the iteration.
  */
 export function walkerOf(
   { found, args, set }: ReplicaCommand,

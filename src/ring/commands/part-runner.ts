@@ -1,4 +1,4 @@
-// Runs a command whose keys have one replica set: here or at another node.
+// Runs a command whose keys have one replica set, on this node or on another member.
 
 import { mayBeRead } from "../quorum/quorum.ts";
 import type { RingPort } from "../ring-api.ts";
@@ -13,8 +13,8 @@ import { notWithDnode } from "./ring-error.ts";
 
 export interface PartRunnerParts {
   /**
-   * What runs commands on keys that this node is a replica of: the executor, unless a memcached
-   * server keeps items.
+   * Runs commands on the keys that this node is a replica of. This is the executor, unless a
+   * memcached backend stores the data.
    */
   readonly runner: CommandRunner;
   readonly executor: Executor;
@@ -51,7 +51,7 @@ export class PartRunner {
         forwarding.read(request, set, deadline, { first, refusal });
       const here = () => runner.read(command);
       if (!isReplica || !mayBeRead(port, self)) return elsewhere();
-      // What the server behind this node refuses is missing there, too.
+      // A backend that refuses commands also lacks the writes that it has refused.
       if (first !== undefined || isOutdone(port, set)) return elsewhere().catch(here);
       return here().catch(ifNotHere(elsewhere));
     }

@@ -1,9 +1,9 @@
-// What a node remembers of the writes that others had it run: a write that is sent again is
-// answered, not run again.
+// Caches the results of the writes that other members forwarded to this node, so that a write that
+// is sent again is answered without running twice.
 
 import { outcomeUnknown } from "./ring-error.ts";
 
-/** Bytes of replies that an executor remembers, however few writes they are of. */
+/** The maximum total size of the cached replies. */
 export const MAX_REMEMBERED_BYTES = 16 * 1024 * 1024;
 
 interface Remembered {
@@ -17,11 +17,14 @@ export class RememberedWrites {
   readonly #most: () => number;
   readonly #maxBytes: number;
   readonly #byId = new Map<string, Remembered>();
-  /** By asker: the newest write of it that was forgotten. */
+  /** For each sender, the highest counter of a write that has been evicted. */
   readonly #forgotten = new Map<string, bigint>();
   #bytes = 0;
 
-  /** `most`: how many writes are remembered; `maxBytes`: of their replies. */
+  /**
+   * `most` returns the maximum number of cached writes. `maxBytes` limits the size of their
+   * replies.
+   */
   constructor(most: () => number, maxBytes = MAX_REMEMBERED_BYTES) {
     this.#most = most;
     this.#maxBytes = maxBytes;
@@ -32,9 +35,9 @@ export class RememberedWrites {
   }
 
   /**
-   * The result of a write: of `run`, or of the time when it was run. `asker`: the node and its run;
-   * its writes have ascending counters. Rejects as `run` does, or with OUTCOME_UNKNOWN for a write
-   * that was sent again and may have been forgotten.
+   * Returns the cached result of a write, or else calls `run`. `asker` identifies the sender's
+   * process, whose writes have ascending counters. Rejects as `run` does, or with OUTCOME_UNKNOWN
+   * for a retry whose result may have been evicted.
    */
   once(
     asker: string,
@@ -68,7 +71,7 @@ export class RememberedWrites {
     this.#trim();
   }
 
-  /** Forgets the oldest while there are too many. */
+  /** Evicts the oldest results until both limits are met. */
   #trim(): void {
     for (const [id, { asker, counter, bytes }] of this.#byId) {
       if (this.#byId.size <= this.#most() && this.#bytes <= this.#maxBytes) return;

@@ -1,4 +1,4 @@
-/** What the parts that run commands in a ring share. */
+/** The dependencies that the classes which run commands in a ring share. */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -14,11 +14,11 @@ export interface RingContext {
   readonly log: Logger;
   readonly local: LocalCommands;
   readonly embedded: EmbeddedCopy;
-  /** This node's copy of the keys: the same, or that of the server behind it. */
+  /** This node's copy of the keys: `embedded`, or the backend in proxy mode. */
   readonly own: OwnCopy;
   /** The commands that clients may send. */
   readonly commands: CommandTable;
-  /** How long a request may take, in ms. */
+  /** Returns the request timeout in ms. */
   readonly requestTimeoutMs: () => number;
   readonly waitMs: () => number;
 }

@@ -1,11 +1,11 @@
 /**
- * A short text that differs where lists of texts differ, for comparing configurations. No
- * protection against those who want it to.
+ * Computes a short digest of lists of strings, for comparing configurations. It is not
+ * cryptographically secure.
  */
 
 const ENCODER = new TextEncoder();
 
-/** Sixteen hexadecimal digits. */
+/** Returns sixteen hexadecimal digits. */
 export function digestOf(rows: readonly (readonly string[])[]): string {
   let low = 0x811c9dc5;
   let high = 0x9747b28c;

@@ -1,9 +1,9 @@
 /**
- * A set of the leaves of a range, as a bit for each, which is how the kernel takes it. On the wire
- * whichever is shorter:
+ * A set of the leaves of a range's digest tree. In memory it is a bitmap, which is the form that
+ * the kernel takes. On the wire it has the shorter of two forms:
  *
- *   0 u16 how many leaves   then a u16 for each
- *   0 u16 65535             then a bit for each of 2^bits
+ *   0 u16 number of leaves   then a u16 for each leaf
+ *   0 u16 65535              then a bitmap of 2^bits bits
  */
 export interface LeafSet {
   readonly bits: number;
@@ -37,7 +37,10 @@ export function encodeLeaves({ bits, bitmap, size }: LeafSet): Uint8Array {
   return bytes;
 }
 
-/** Reads a set at `at`: it and where it ends; undefined where there is none. */
+/**
+ * Decodes the set at offset `at`, and returns it with its end offset. Returns undefined if the
+ * bytes are malformed.
+ */
 export function decodeLeaves(
   bytes: Uint8Array,
   at: number,

@@ -1,51 +1,54 @@
 /**
- * Which members hold a key: the readable statement of what the kernel routes by
- * (assembly/kernel/ring/coordinate/route.ts), and the source of its tables.
+ * Computes which members hold a key. The kernel routes by tables that are derived from this
+ * placement (assembly/kernel/ring/coordinate/route.ts).
  *
- * Each rack holds every key once. With "vnode" a key belongs to the first token of the rack at or
- * after its own, wrapping to the first; with "random_slicing" to the slice that its point lies in.
- * The places where an owner changes in any rack cut the ring into intervals; every key of an
- * interval has the same replicas.
+ * Each rack holds every key once. With "vnode", a key belongs to the rack's first token at or after
+ * the key's token, wrapping around to the first. With "random_slicing", a key belongs to the slice
+ * that contains its point. The positions at which the owner changes in any rack divide the ring
+ * into intervals, and all keys of an interval have the same replicas.
  */
 import { HASH_NAMES, type HashName, wordsOf } from "../../codec/hash.ts";
 import type { Token } from "../../codec/token.ts";
 import { lastPosition, ringPosition } from "./position.ts";
 import type { Datacenter, Member, Rack, ReplicaSet, Topology } from "./topology.ts";
 
-/** The positions behind the interval before up to `end`, inclusive. */
+/** The positions after the previous interval, up to and including `end`. */
 export interface Interval {
   readonly end: bigint;
-  /** Position of its replicas in Placement.sets. */
+  /** The index of the interval's replicas in Placement.sets. */
   readonly set: number;
 }
 
 export interface Placement {
   readonly topology: Topology;
-  /** Ascending, without gaps; the last one ends at the hash function's last position. */
+  /**
+   * In ascending order and without gaps. The last interval ends at the hash function's last
+   * position.
+   */
   readonly intervals: readonly Interval[];
-  /** Each set of replicas in each order once. */
+  /** The distinct replica sets. The same members in another order are a separate set. */
   readonly sets: readonly ReplicaSet[];
-  /** The replicas of a key: one of the sets. */
+  /** Returns the element of `sets` that holds a key. */
   replicasOf(key: Uint8Array): ReplicaSet;
-  /** The range of the ring that a key lies in: one of the intervals. */
+  /** Returns the element of `intervals` that contains a key. */
   rangeOf(key: Uint8Array): Interval;
 }
 
-/** Hashes a key, as the codec does. */
+/** Hashes a key as the codec does. */
 export type HashKey = (name: HashName, key: Uint8Array) => Token;
 
 /**
- * Ranges of a datacenter for each of its racks, from which on they are left whole. Where there are
- * fewer, each range is cut into as many parts as there are racks, each with another first replica:
- * so every member is the executor of about the same share of the keys, also where all racks have
- * the same few tokens.
+ * The number of ranges per rack from which a datacenter's ranges are not subdivided. With fewer,
+ * each range is divided into one part per rack, and each part has a different first replica. Until
+ * the cluster switches to the current format, the first replica is the executor, so every member
+ * executes about the same share of the keys even if all racks have the same few tokens.
  */
 export const WHOLE_RANGES_FROM = 16;
 
 export function buildPlacement(topology: Topology, hashKey: HashKey): Placement {
   const last = lastPosition(topology.hash);
   const home = topology.datacenters.find(({ name }) => name === topology.self.datacenter)!;
-  // A rack that comes, or has gone, has no owners.
+  // A rack that is joining or has left has no owners.
   const ownedIn = ({ racks }: Datacenter) =>
     racks.filter(({ members }) => members.some(({ tokens }) => tokens.length > 0));
   const homeRacks = ownedIn(home);
@@ -105,7 +108,7 @@ export function buildPlacement(topology: Topology, hashKey: HashKey): Placement 
   };
 }
 
-/** The number of the set that holds a token. */
+/** Returns the index of the set that holds a token. */
 export function setOfToken(intervals: readonly Interval[], token: Token): number {
   return rangeOfToken(intervals, token).set;
 }
@@ -123,8 +126,8 @@ function rangeOfToken(intervals: readonly Interval[], token: Token): Interval {
 }
 
 /**
- * The part of a key that is hashed: what lies between the first opening byte and the first closing
- * byte behind it; the whole key where one of them is missing or nothing lies between them.
+ * Returns the part of a key that is hashed: the bytes between the first opening byte and the next
+ * closing byte. Returns the whole key if either is missing or if nothing lies between them.
  */
 export function hashedPart(key: Uint8Array, tag: Topology["hashTag"]): Uint8Array {
   if (tag === undefined) return key;
@@ -134,8 +137,7 @@ export function hashedPart(key: Uint8Array, tag: Topology["hashTag"]): Uint8Arra
 }
 
 /**
- * The share of all positions that each member owns in its rack, from 0 to 1; those of a rack add up
- * to 1.
+ * Returns the fraction of all positions that each member owns. The fractions of a rack add up to 1.
  */
 export function sharesOf({ topology }: Placement): ReadonlyMap<Member, number> {
   const last = lastPosition(topology.hash);
@@ -155,7 +157,7 @@ export function sharesOf({ topology }: Placement): ReadonlyMap<Member, number> {
   return shares;
 }
 
-/** The share of all keys whose replicas are as asked, from 0 to 1. */
+/** Returns the fraction of all keys whose replica set matches a predicate. */
 export function shareOfKeys(
   { topology, intervals, sets }: Placement,
   isMeant: (set: ReplicaSet) => boolean,
@@ -171,12 +173,14 @@ export function shareOfKeys(
   return share;
 }
 
-/** The kernel's number of a topology's hash function. */
+/** Returns the kernel's number for a topology's hash function. */
 export function hashKind({ hash }: Topology): number {
   return HASH_NAMES.indexOf(hash);
 }
 
-/** A member owns the positions of its rack behind the one before up to `end`. */
+/**
+ * A member that owns its rack's positions after the previous owner's, up to and including `end`.
+ */
 interface Owner {
   readonly end: bigint;
   readonly member: Member;
@@ -194,13 +198,16 @@ function ownersOf(rack: Rack, topology: Topology): Owner[] {
   const owners: Owner[] = [];
   for (const { end, member } of table.slices) {
     const position = positionOfPoint(end, topology.hash);
-    // A slice between two tokens of the hash function owns none of them.
+    // A slice that lies between two consecutive tokens contains no position.
     if (owners.at(-1)?.end !== position) owners.push({ end: position, member });
   }
   return owners;
 }
 
-/** The owners of a datacenter that are not read, by rack, while ranges move. */
+/**
+ * Returns, by rack, the owners in a datacenter that receive writes but serve no reads while ranges
+ * move.
+ */
 function ownersBeside({ racks }: Datacenter, { moving }: Topology): Owner[][] {
   if (moving === undefined) return [];
   return racks
@@ -212,7 +219,7 @@ function ownersBeside({ racks }: Datacenter, { moving }: Topology): Owner[][] {
     .filter(({ length }) => length > 0);
 }
 
-/** A set with those of its other owners that are not replicas, too. */
+/** Adds to a set those of the given owners that are not already replicas. */
 function withBeside(set: ReplicaSet, owners: readonly (readonly Member[])[]): ReplicaSet {
   const beside = owners.map((members, i) => {
     const replicas = i === 0 ? set.local : set.remote[i - 1]!;
@@ -221,7 +228,7 @@ function withBeside(set: ReplicaSet, owners: readonly (readonly Member[])[]): Re
   return beside.every((members) => members.length === 0) ? set : { ...set, beside };
 }
 
-/** The last position that lies in a slice which ends at `point`. */
+/** Returns the last position in a slice that ends at `point`. */
 function positionOfPoint(point: bigint, hash: HashName): bigint {
   switch (wordsOf(hash)) {
     case 1:
@@ -233,7 +240,7 @@ function positionOfPoint(point: bigint, hash: HashName): bigint {
   }
 }
 
-/** Finds the owner of each of a row of ascending positions. */
+/** Returns a function that finds the owner of a position. Call it with ascending positions. */
 function walk(owners: readonly Owner[]): (position: bigint) => Member {
   let at = 0;
   return (position) => {
@@ -242,13 +249,16 @@ function walk(owners: readonly Owner[]): (position: bigint) => Member {
   };
 }
 
-/** Ends of the ranges with the same owners in this datacenter. */
+/** Returns the ends of the ranges that have the same owners in this datacenter. */
 function rangesOf(local: readonly (readonly Owner[])[], last: bigint): bigint[] {
   const ends = local.flat().flatMap(({ end }) => (end <= last ? [end] : []));
   return sortedOnce([...ends, last]);
 }
 
-/** A part of a range, and how far its fixed order of replicas is from that of the racks. */
+/**
+ * A part of a range, and the number of steps by which its replicas are rotated from the order of
+ * the racks.
+ */
 interface Piece {
   readonly end: bigint;
   readonly rotation: number;

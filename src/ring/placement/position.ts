@@ -1,12 +1,13 @@
 /**
- * Places on the ring as one unsigned number of 128 bits, which orders tokens as compareTokens()
- * does: its words, most significant first, to the right; the lowest word alone for hash functions
- * of 32 bits. Configured tokens with a minus sign lie behind all others, where no key does.
+ * Represents positions on the ring as unsigned 128-bit numbers, which order tokens as
+ * compareTokens() does. A token's words are right-aligned, most significant first, so a 32-bit hash
+ * function uses only the lowest word. Configured tokens with a minus sign come after all others,
+ * where no key lies.
  */
 import { type HashName, wordsOf } from "../../codec/hash.ts";
 import { NEGATIVE_SIGNUM, type Token } from "../../codec/token.ts";
 
-/** Where configured tokens with a minus sign begin. */
+/** The first position of the configured tokens that have a minus sign. */
 const NEGATIVE = 1n << 127n;
 
 export function ringPosition({ signum, words }: Token): bigint {
@@ -14,7 +15,7 @@ export function ringPosition({ signum, words }: Token): bigint {
   return signum === NEGATIVE_SIGNUM ? NEGATIVE | value : value;
 }
 
-/** The highest position that a key can have. */
+/** Returns the highest position that a key can have. */
 export function lastPosition(hash: HashName): bigint {
   return (1n << BigInt(32 * wordsOf(hash))) - 1n;
 }

@@ -1,33 +1,32 @@
 /**
- * The ranges of a ring: all keys that the same members are replicas of, in whatever order, are one
- * range. Replicas compare what they hold range by range.
+ * Divides a ring into ranges. A range consists of all keys that have the same replicas, in any
+ * order. Replicas compare their data range by range.
  */
 import type { Placement } from "./placement.ts";
 import { lastPosition } from "./position.ts";
 import type { Member, ReplicaSet } from "./topology.ts";
 
 export interface Range {
-  /** Its number in the digests of this node's kernel. */
+  /** The range's number in the digests of this node's kernel. */
   readonly number: number;
-  /** The same on every node: a hash of who is in it. */
+  /** A hash of the members, which is the same on every node. */
   readonly name: number;
-  /** All replicas, of every datacenter, by their index; this node is one of them. */
+  /** The replicas in all datacenters, ordered by index. This node is one of them. */
   readonly members: readonly Member[];
-  /** Some of them do not hold all of it yet, or not any more. */
+  /** True if some members do not hold the whole range yet, or no longer do. */
   readonly isMoving?: boolean;
 }
 
 export interface Ranges {
-  /** Those that this node is a replica of. */
+  /** The ranges that this node is a replica of. */
   readonly own: readonly Range[];
   /**
-   * The number of each set's range, by the set's place in Placement.sets; NO_RANGE where this node
-   * is no replica.
+   * The range number of each element of Placement.sets, or NO_RANGE if this node is not a replica.
    */
   readonly ofSets: readonly number[];
 }
 
-/** In the place of a range's number: none. */
+/** The range number of keys that this node does not hold. */
 export const NO_RANGE = 0xffff;
 
 export function rangesOf({
@@ -37,7 +36,7 @@ export function rangesOf({
   const own: Range[] = [];
   const known = new Map<string, Range>();
   const ofSets = sets.map((set) => {
-    // Of a thousand members each has a few sets.
+    // In a large cluster each member is in only a few sets, so the others are skipped first.
     const { local, remote, beside = [] } = set;
     const isIn = (replicas: readonly Member[]) => replicas.includes(self);
     if (!isIn(local) && !remote.some(isIn) && !beside.some(isIn)) return NO_RANGE;
@@ -55,9 +54,7 @@ export function rangesOf({
   return { own, ofSets };
 }
 
-/**
- * The share of all positions that each of the ranges of this node has, from 0 to 1, by its number.
- */
+/** Returns the fraction of all positions in each of this node's ranges, indexed by range number. */
 export function sharesOfRanges(placement: Placement): number[] {
   const { own, ofSets } = rangesOf(placement);
   const last = lastPosition(placement.topology.hash);
@@ -71,7 +68,7 @@ export function sharesOfRanges(placement: Placement): number[] {
   return shares;
 }
 
-/** All that take writes of a set, of every datacenter, by their index. */
+/** Returns the members in all datacenters that receive a set's writes, ordered by index. */
 function membersOf({ local, remote, beside = [] }: ReplicaSet): Member[] {
   return [...new Set([...local, ...remote.flat(), ...beside.flat()])].sort(
     (a, b) => a.index - b.index,
@@ -88,8 +85,8 @@ function hashOf(text: string): number {
 }
 
 /**
- * Bits that say in which leaf of its range a key counts, for so many ranges: 2^14 leaves each as
- * long as those of all take no more than 4 MiB for each database.
+ * Returns the number of bits that select a key's leaf within its range. Each range has 2^14 leaves,
+ * unless the leaves of all ranges would take more than 4 MiB per database.
  */
 export function leafBitsFor(ranges: number): number {
   let bits = MAX_LEAF_BITS;

@@ -1,25 +1,25 @@
 /**
- * Members as configuration names them, in the form of Dynomite: `host:port:rack:datacenter:tokens`,
- * an IPv6 address in brackets, tokens separated by commas, and a name for people behind a space,
- * which nothing reads.
+ * Parses seeds, which name members in Dynomite's format: `host:port:rack:datacenter:tokens`. An
+ * IPv6 address is written in brackets, and tokens are separated by commas. An optional name after a
+ * space is ignored.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { PeerAddress } from "../../transport/transport.ts";
 
-/** A member as its seed names it. */
+/** A member as described by its seed. */
 export interface Seed {
   readonly address: PeerAddress;
   readonly rack: string;
   readonly datacenter: string;
-  /** As written. */
+  /** The tokens as they were written. */
   readonly tokens: readonly string[];
 }
 
 const FORM = /^(?:\[([0-9a-f:.]+(?:%\w+)?)\]|([\w.-]+)):(\d{1,5}):([^:]*):([^:]*):([^:]*)$/i;
 
 /**
- * Reads a seed. Throws RingletError BAD_SEED; the names and tokens in it are checked by the
- * topology.
+ * Parses a seed. Throws RingletError BAD_SEED. The names and tokens are validated when the topology
+ * is built.
  */
 export function parseSeed(text: string): Seed {
   const [head = "", ...name] = text.trim().split(/\s+/);
@@ -39,14 +39,14 @@ export function parseSeed(text: string): Seed {
   };
 }
 
-/** The tokens of a text that separates them by commas. */
+/** Splits a comma-separated list of tokens. */
 export function splitTokens(text: string): string[] {
   return text.split(",").map((token) => token.trim());
 }
 
 /**
- * The seeds of a text: a part between commas that has no colon is one more token of the seed before
- * it.
+ * Splits a comma-separated list of seeds. A part without a colon is a further token of the previous
+ * seed.
  */
 export function splitSeeds(text: string): string[] {
   const seeds: string[] = [];
@@ -58,7 +58,7 @@ export function splitSeeds(text: string): string[] {
   return seeds;
 }
 
-/** A user's text in a message: quoted, on one line, not too long. */
+/** Formats a user's text for a message: quoted, on one line, and truncated. */
 export function shown(text: string): string {
   return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
 }

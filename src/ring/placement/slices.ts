@@ -1,20 +1,19 @@
 /**
- * Tables of random slicing: each rack divides 2^64 points among its members in slices without gaps.
- * A 32-bit token is the point token × 2^32, a token of 64 bits a point itself, of one of 128 bits
- * the upper half. A table as text:
+ * Builds the tables for random slicing. Each rack divides 2^64 points among its members, in slices
+ * without gaps. A 32-bit token is the point token × 2^32, a 64-bit token is a point, and of a
+ * 128-bit token the upper half is used. The text form of a table is:
  *
  *   rack:datacenter:token=end,token=end,…
  *
- * `token` is the first token of the member that has the slice; `end` its last point, decimal,
- * ascending; the last one is
- * 18446744073709551615. A member may have several slices, which is how a table changes with few
- *                       moves.
+ * `token` is the first token of the member that owns the slice, and `end` is the slice's last point
+ * in decimal. The ends ascend, and the last one is 18446744073709551615. A member may own several
+ * slices, which lets a table change without moving many keys.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Datacenter, Member, Rack } from "./member.ts";
 import { shown } from "./seed.ts";
 
-/** The points from the one behind the slice before to `end`, inclusive. */
+/** The points after the previous slice, up to and including `end`. */
 export interface Slice {
   readonly end: bigint;
   readonly member: Member;
@@ -29,8 +28,8 @@ export interface RackSlices {
 export const LAST_POINT = (1n << 64n) - 1n;
 
 /**
- * The tables of all racks, in their order: from `texts`, equal slices for racks that have none.
- * Throws RingletError BAD_SLICES.
+ * Returns the tables of all racks, in rack order. A rack that has no table in `texts` gets equal
+ * slices. Throws RingletError BAD_SLICES.
  */
 export function buildSlices(
   texts: readonly string[],

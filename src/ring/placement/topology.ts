@@ -1,4 +1,7 @@
-/** The members of a cluster as configured, and the order that every node gives them. */
+/**
+ * Builds and validates the topology: the members of a cluster, in an order that is the same on
+ * every node.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
 import { nearestOf } from "../../base/nearest.ts";
@@ -23,121 +26,121 @@ import { buildSlices, type RackSlices } from "./slices.ts";
 
 export type { Datacenter, Member, Rack } from "./member.ts";
 
-/** A cluster as configured. */
+/** The configured layout of a cluster. */
 export interface Topology {
   readonly cluster: string;
   readonly hash: HashName;
   /**
-   * The bytes that open and close the part of a key that is hashed; undefined: keys have no such
-   * part.
+   * The bytes that open and close the hashed part of a key. Undefined if the whole key is hashed.
    */
   readonly hashTag: readonly [open: number, close: number] | undefined;
   readonly distribution: Distribution;
-  /** In the order of their numbers, which need not follow each other: the same on every node. */
+  /** Ordered by index, which is the same on every node. The indexes may have gaps. */
   readonly members: readonly Member[];
-  /** Members that have left, the last ones of them. */
+  /** The members that left most recently. */
   readonly former?: readonly Member[] | undefined;
-  /** The member with a number, if there is one; also one that has left lately. */
+  /** Returns the member with an index, including one that has recently left. */
   memberAt(index: number): Member | undefined;
-  /** The same members, by name of datacenter and rack. */
+  /** The members grouped by datacenter and rack, sorted by name. */
   readonly datacenters: readonly Datacenter[];
-  /** Which of them this node is. */
+  /** This node. */
   readonly self: Member;
-  /** The tables of all racks with "random_slicing"; empty with "vnode". */
+  /** The tables of all racks with "random_slicing". Empty with "vnode". */
   readonly slices: readonly RackSlices[];
-  /** Ranges are on their way to other members; undefined: none are. */
+  /** The ranges that are moving to other members. Undefined if there are none. */
   readonly moving?: Moving | undefined;
   /**
-   * Tells topologies apart: equal where cluster name, hash, tag, distribution, slices and the
-   * members' datacenters, racks and tokens are. Addresses do not count: a peer may be reached by
-   * another one from elsewhere.
+   * Identifies the topology. Two digests are equal if the cluster name, hash function, hash tag,
+   * distribution and slices are equal, and so are the members' datacenters, racks and tokens.
+   * Addresses are excluded, because a peer may have different addresses for different members.
    */
   readonly digest: string;
   /**
-   * With hsieh: the digest of the same cluster with hsieh_signed, which is also that of earlier
-   * releases with hsieh.
+   * If the hash function is hsieh, the digest of the same cluster with hsieh_signed. Earlier
+   * releases have that digest for hsieh.
    */
   readonly signedDigest: string | undefined;
-  /** Where members have joined or left since: the digest of the cluster as it was configured. */
+  /** The digest of the originally configured cluster, if members have joined or left since. */
   readonly origin?: string | undefined;
 }
 
-/** What is on its way: while a range moves, both its present and its next owners take writes. */
+/** The moving ranges. While a range moves, both its current and its new owners receive writes. */
 export interface Moving {
   /**
-   * Of the owners that are not read: the next ones at first, the former ones at the end; racks in
-   * which nothing moves are left out. Positions on the ring, ascending.
+   * The ring positions, in ascending order, of the owners that serve no reads: first the new
+   * owners, and later the former ones. Racks in which nothing moves are omitted.
    */
   readonly tokens: ReadonlyMap<Member, readonly bigint[]>;
-  /** Whether this node holds all of what it takes beside the replicas. */
+  /** True if this node holds all data of the ranges for which it is an additional owner. */
   answers: boolean;
 }
 
 /** The replicas of a range of tokens. */
 export interface ReplicaSet {
   /**
-   * Those in this node's datacenter, in the fixed order of the range (this node among them where it
-   * is one).
+   * The replicas in this node's datacenter, including this node if it is one, in the range's fixed
+   * order.
    */
   readonly local: readonly Member[];
-  /** By other datacenter: the replicas there; the first is preferred. */
+  /** The replicas in each other datacenter. The first one is preferred. */
   readonly remote: readonly (readonly Member[])[];
   /**
-   * While the range moves, those that take its writes beside the replicas: in this datacenter, then
-   * by other datacenter. Each adds one to what a write needs there. So a quorum of the present
-   * owners holds it, and one of the next.
+   * The additional owners that receive writes while the range moves: first those in this
+   * datacenter, then those in each other datacenter. Each adds one to the acknowledgements that a
+   * write needs there, so the write reaches a quorum of the current owners and a quorum of the new
+   * ones.
    */
   readonly beside?: readonly (readonly Member[])[] | undefined;
 }
 
 /**
- * Those that take writes of a set beside the replicas in this datacenter, or in another one, from 1
- * on.
+ * Returns a set's additional owners in a datacenter. 0 is this node's datacenter, and the others
+ * start at 1.
  */
 export const besideOf = ({ beside }: ReplicaSet, datacenter = 0): readonly Member[] =>
   beside?.[datacenter] ?? [];
 
-/** All that take writes of a set in this node's datacenter. */
+/** Returns all members in this node's datacenter that receive a set's writes. */
 export function takersOf(set: ReplicaSet): readonly Member[] {
   return set.beside === undefined ? set.local : [...set.local, ...besideOf(set)];
 }
 
 /**
- * By other datacenter: those of whom one is told of writes, for the others. A datacenter that comes
- * has no replicas yet.
+ * Returns, for each other datacenter, the members of which one is sent a write and passes it on. A
+ * joining datacenter has no replicas yet, so its additional owners are used.
  */
 export const receiversOf = (set: ReplicaSet): readonly (readonly Member[])[] =>
   set.beside === undefined
     ? set.remote
     : set.remote.map((replicas, i) => (replicas.length > 0 ? replicas : besideOf(set, i + 1)));
 
-/** The replicas of a set in this node's datacenter alone. */
+/** Returns a set without the other datacenters. */
 export function withinDatacenter({ local, beside }: ReplicaSet): ReplicaSet {
   return { local, remote: [], ...(beside && { beside: beside.slice(0, 1) }) };
 }
 
-/** How many indexes there are up to the last member's: some are free where members have left. */
+/** Returns the highest member index plus 1. Members that have left leave gaps. */
 export const indexesIn = ({ members }: Pick<Topology, "members">): number =>
   members.at(-1)!.index + 1;
 
-/** Most members of a cluster. */
+/** The maximum number of members in a cluster. */
 export const MAX_MEMBERS = 1023;
 /**
- * Most other replicas of a key that one node speaks to: those in its datacenter, and one for each
- * other datacenter.
+ * The maximum number of members that one node sends a write to: the other replicas in its
+ * datacenter, and one member in each other datacenter.
  */
 export const MAX_LINKS_PER_SET = 28;
-/** Most tokens of one member. */
+/** The maximum number of tokens of one member. */
 export const MAX_TOKENS_PER_MEMBER = 1024;
-/** Fewest characters of a cluster's secret. */
+/** The minimum length of a cluster's secret, in characters. */
 export const MIN_SECRET_LENGTH = 16;
-/** Longest name of a cluster, datacenter or rack, in characters. */
+/** The maximum length of the name of a cluster, datacenter or rack, in characters. */
 export const MAX_NAME_LENGTH = 128;
 
 /**
- * The topology that a node's configuration describes. Throws RingletError with what to change:
+ * Builds the topology from a node's configuration. Throws a RingletError that says what to change:
  * BAD_NAME, BAD_HASH, BAD_HASH_TAG, BAD_DISTRIBUTION, BAD_SLICES, BAD_SECRET, BAD_SEED, BAD_TOKEN,
- * DUPLICATE_TOKEN (within a rack), DUPLICATE_ADDRESS, TOO_MANY_MEMBERS, TOO_MANY_TOKENS,
+ * DUPLICATE_TOKEN (within a rack), DUPLICATE_ADDRESS, TOO_MANY_MEMBERS, TOO_MANY_TOKENS or
  * TOO_MANY_REPLICAS.
  */
 export function buildTopology(options: ClusterOptions): Topology {
@@ -158,7 +161,8 @@ export function buildTopology(options: ClusterOptions): Topology {
       `the cluster has ${drafts.length} members, more than ${MAX_MEMBERS}: leave some out`,
     );
   }
-  // Numbered by datacenter, rack and first token: alike on every node that is configured alike.
+  // Members are numbered by datacenter, rack and first token, so equal configurations give equal
+  // indexes.
   const members = drafts.map((draft, index): Member => ({ index, ...draft }));
   checkAddresses(members);
   checkTokens(members);
@@ -188,11 +192,11 @@ export function buildTopology(options: ClusterOptions): Topology {
   };
 }
 
-/** What members of earlier releases call the hash function that is hsieh_signed here. */
+/** The name that earlier releases use for the hash function hsieh_signed. */
 const SIGNED_LABEL = "hsieh";
 /**
- * What digests call hash functions, where that is not their name: who places keys otherwise must
- * have another digest.
+ * The names of hash functions in digests, where they differ from the option values. Nodes that
+ * place keys differently must have different digests.
  */
 const HASH_LABELS: { readonly [name in HashName]?: string } = {
   hsieh: "hsieh unsigned",
@@ -268,7 +272,7 @@ function byPlace(a: Draft, b: Draft): number {
   );
 }
 
-/** By code units: the same order in every locale. */
+/** Compares by code units, so that the order does not depend on the locale. */
 function compareTexts(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
@@ -279,7 +283,7 @@ function compareBigints(a: bigint, b: bigint): number {
   return a < b ? -1 : 1;
 }
 
-/** The racks in the order in which their members come. */
+/** Groups members by datacenter and rack, in order of first appearance. */
 export function groupByPlace(members: readonly Member[]): Datacenter[] {
   const datacenters = new Map<string, Map<string, Member[]>>();
   for (const member of members) {
@@ -295,7 +299,9 @@ export function groupByPlace(members: readonly Member[]): Datacenter[] {
   }));
 }
 
-/** The name of a cluster, datacenter or rack. Throws RingletError BAD_NAME. */
+/**
+ * Validates and returns the name of a cluster, datacenter or rack. Throws RingletError BAD_NAME.
+ */
 export function checkName(what: string, name: string): string {
   if (name.length <= MAX_NAME_LENGTH && /^[^\s:$|,\p{Cc}]+$/u.test(name)) return name;
   throw new RingletError(

@@ -1,9 +1,9 @@
 /**
- * What is not sent over links that cannot take it. A link takes no more requests while too many are
- * unanswered, too much waits to leave, or what is sent would arrive too late; it is not cut for
- * that. What it is not sent is kept as a hint. Where there is no room for that, the peer is told
- * from which stamp on it lacks something, and copies that. It needs no fence: what it was not sent
- * it never acknowledged.
+ * Applies backpressure to links. A link accepts no more requests while too many are unanswered, too
+ * much data is queued, or new data would arrive too late. The link stays open. Writes that are not
+ * sent are stored as hints. If there is no space for hints, the peer is told the range of stamps
+ * that it has missed, and copies those records. The peer need not be fenced, because it never
+ * acknowledged them.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -19,37 +19,40 @@ export interface HeldBackParts {
   readonly store: EmbeddedStore;
   readonly settings: Settings;
   readonly log: Logger;
-  /** A member by its link number, for messages. */
+  /** Returns the name of a link's member, for log messages. */
   nameOf(link: number): string;
-  /** A stamp that is surely older than all of what was sent less than so many ms ago. */
+  /** Returns a stamp that is older than everything sent within the last `ageMs` ms. */
   stampBefore(ageMs: number): bigint;
   /**
-   * Keeps a frame for a member that is not sent it; false: it must be told to copy what the frame
-   * is about.
+   * Stores an unsent frame as a hint. Returns false if the member must be told to copy the records
+   * instead.
    */
   keep(link: number, frame: Uint8Array): boolean;
-  /** Tells a peer that it may lack records with these stamps; resolves when it has heard. */
+  /**
+   * Notifies a peer that it may have missed records with these stamps. Resolves when the peer has
+   * confirmed.
+   */
   tell(session: LinkSession, range: StampRange): Promise<unknown>;
 }
 
-/** One link. */
+/** The state of one link. */
 interface Load {
-  /** When its session opened, in ms of Runtime.monotonic(). */
+  /** The Runtime.monotonic() time at which the session opened. */
   openedAt: number;
-  /** What is sent would arrive too late to be of use. */
+  /** True if new data would arrive too late to be useful. */
   isBehind: boolean;
-  /** It takes any request. */
+  /** True if the link accepts every request. */
   takesAll: boolean;
-  /**
-   * When nothing waited to leave for it last, as far as it was looked at, in ms of
-   * Runtime.monotonic().
-   */
+  /** The Runtime.monotonic() time at which the send queue was last seen empty. */
   emptyAt: number;
-  /** The stamps of what was not sent, in the order in which the peer comes to know of it. */
+  /**
+   * The stamps of unsent writes. A range moves from `missed` to `ripening`, and then to `telling`
+   * while the peer is being notified.
+   */
   missed: StampRange | undefined;
   /**
-   * It is told when what was sent to others before `at`, in ms of Runtime.monotonic(), has surely
-   * reached them.
+   * The peer is notified once everything sent to the other members before `at`, a
+   * Runtime.monotonic() time, is known to have arrived.
    */
   ripening: { readonly range: StampRange; readonly at: number } | undefined;
   telling: StampRange | undefined;
@@ -63,7 +66,7 @@ export class HeldBack {
     this.#parts = parts;
   }
 
-  /** A session has opened, and the kernel's link with it. */
+  /** Resets the state after a session and its kernel link have opened. */
   opened(link: number): void {
     const openedAt = this.#parts.runtime.monotonic();
     Object.assign(this.#loadOf(link), {
@@ -75,9 +78,9 @@ export class HeldBack {
   }
 
   /**
-   * A session is over; the kernel's link is still there. What was not answered may not have
-   * arrived. The peer copies from the others as soon as it has a session again, but those may get
-   * it later than that: so it is told, too.
+   * Handles a closed session whose kernel link still exists. Unanswered writes may not have
+   * arrived. The peer copies from the other members as soon as it reconnects, but they may receive
+   * those writes only later, so the peer is notified as well.
    */
   closed({ link, reachedAt }: LinkSession): void {
     const { runtime, store, stampBefore } = this.#parts;
@@ -88,19 +91,22 @@ export class HeldBack {
     this.lacks(link, stampBefore(sentFor));
   }
 
-  /** Whether what is sent to a peer would arrive too late to be of use. */
+  /** Returns true if data sent to a peer would arrive too late to be useful. */
   isBehind(link: number): boolean {
     return this.#loadOf(link).isBehind;
   }
 
-  /** Whether a link takes any request; if not, perhaps those that somebody waits for. */
+  /**
+   * Returns true if a link accepts every request. Otherwise it may still accept those that a quorum
+   * needs.
+   */
   takesAll(link: number): boolean {
     return this.#loadOf(link).takesAll;
   }
 
   /**
-   * A member was not sent a frame of the host: a record is kept for it, or it lacks that. Of floors
-   * it hears by STATUS.
+   * Records that a frame of the host was not sent to a member, as a hint or as a missed stamp.
+   * Floors need neither, because STATUS frames carry them.
    */
   miss(link: number, frame: Uint8Array): void {
     if (frame[4] === FRAME.read || frame[4] === FRAME.floor) return;
@@ -108,35 +114,39 @@ export class HeldBack {
     this.lacks(link, stampOf(frame));
   }
 
-  /** A member lacks records from this stamp up to what is the newest now, and must copy them. */
+  /**
+   * Records that a member must copy the records with stamps from `since` up to the newest stamp.
+   */
   lacks(link: number, since: bigint): void {
     const load = this.#loadOf(link);
     load.missed = spanOf(load.missed, { since, until: this.#parts.store.newestStamp });
   }
 
-  /** The oldest stamp of what a peer lacks and does not know of for certain. */
+  /** Returns the oldest stamp that a peer has missed and has not yet confirmed knowing about. */
   oldestMissed(link: number): bigint | undefined {
     const { missed, ripening, telling } = this.#loadOf(link);
     return spanOf(missed, ripening?.range, telling)?.since;
   }
 
-  /** To be called before something is sent over a link. */
+  /** Must be called before anything is sent over a link. */
   sending(session: LinkSession): void {
     if (session.bufferedBytes !== 0) return;
     this.#loadOf(session.link).emptyAt = this.#parts.runtime.monotonic();
   }
 
-  /** Looks whether a link takes more requests, after each flush; its LINK_FLAG bits. */
+  /** Decides after a flush whether a link accepts more requests. Returns its LINK_FLAG bits. */
   settle(session: LinkSession): number {
     const { runtime, store, settings } = this.#parts;
     const { link } = session;
     const load = this.#loadOf(link);
-    // Once beyond a bound, half of it must be reached: that it does not begin anew at once.
+    // After a limit is exceeded, the queue must fall to half of it, so that the state does not
+    // flap.
     const queued = session.queuedBytes / settings.get("maxLinkQueueBytes");
     const isFull = queued > (load.takesAll ? 1 : 0.5) * FULL_QUEUE;
     const share = load.isBehind ? 0.5 : 1;
     const lateMs = share * settings.get("requestTimeoutMs");
-    // What comes back late where nothing waits to leave has been held up on its way back.
+    // If responses are late although the queue was recently empty, the delay is in the other
+    // direction.
     const isLate = session.lagMs > lateMs && runtime.monotonic() - load.emptyAt > lateMs;
     this.#setBehind(link, load, isLate || queued > share * LATE_QUEUE);
     const found = (isFull ? LINK_FLAG.full : 0) | (load.isBehind ? LINK_FLAG.behind : 0);
@@ -146,7 +156,10 @@ export class HeldBack {
     return flags;
   }
 
-  /** Tells peers what they lack, as far as it is time. `open`: all sessions. */
+  /**
+   * Notifies peers of the writes that they have missed, where that is due. `open` lists all
+   * sessions.
+   */
   tell(open: readonly LinkSession[]): void {
     for (const link of this.#loads.keys()) this.#takeMissed(link);
     const now = this.#parts.runtime.monotonic();
@@ -160,7 +173,7 @@ export class HeldBack {
       load.ripening = { range: load.missed, at: now };
       load.missed = undefined;
     }
-    // Who holds what it lacks must have got it, or the copy would come too soon.
+    // The other members must have received the writes first, or the peer would copy too early.
     const isRipe = load.ripening !== undefined && reachedAt > load.ripening.at;
     if (!isRipe || !load.takesAll || load.telling !== undefined) return;
     const { range } = load.ripening!;
@@ -189,7 +202,7 @@ export class HeldBack {
     else log.info("Resumed sending requests to a member.", { node });
   }
 
-  /** Takes over what the kernel has not sent. */
+  /** Takes over the oldest stamp that the kernel has not sent. */
   #takeMissed(link: number): void {
     const { kernel, memory } = this.#parts.store;
     const at = (kernel.linkAddress(link) >>> 2) + LINK.missed;
@@ -219,13 +232,13 @@ export class HeldBack {
 }
 
 /**
- * Parts of maxLinkQueueBytes at which a link is full, and behind: answers and what hosts send have
- * room above it.
+ * The fractions of maxLinkQueueBytes at which a link is full and at which it is behind. The rest of
+ * the queue is reserved for answers and host requests.
  */
 const FULL_QUEUE = 0.5;
 const LATE_QUEUE = 0.75;
 
-/** The stamp of a WRITE or BATCH. */
+/** Returns the stamp of a WRITE or BATCH frame. */
 function stampOf(frame: Uint8Array): bigint {
   return new DataView(frame.buffer, frame.byteOffset, frame.length).getBigUint64(8, true);
 }

@@ -1,12 +1,12 @@
-// The answers of this node, as a replica, to the data frames that the kernel leaves to the host.
+// Sends this replica's answers to the data frames that the kernel hands to the host.
 
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { ANSWER } from "../../store/kernel/kernel-ring.ts";
 import type { Outboxes } from "./outboxes.ts";
 
-/** A code of FAIL: something that only a fault of ours explains. */
+/** The FAIL code for an error that only a bug can explain. */
 export const FAIL_INTERNAL = 5;
-/** Longest answer that goes through an outbox. */
+/** The maximum length of an answer that goes through an outbox. */
 const MAX_OUTBOX_FRAME_BYTES = 128 * 1024;
 
 export class FrameAnswers {
@@ -22,7 +22,7 @@ export class FrameAnswers {
     this.#store.kernel.peerAnswer(link, ANSWER.acknowledge, 0, 0);
   }
 
-  /** `code`: of FAIL (assembly/kernel/ring/links/frames.ts). */
+  /** Answers FAIL with one of the codes in assembly/kernel/ring/links/frames.ts. */
   fail(link: number, code: number): void {
     this.#store.kernel.peerAnswer(link, ANSWER.fail, code, 0);
   }

@@ -1,21 +1,23 @@
-// Quorum operations of the host: a slot of the kernel each, whose decision comes back as an event
-// with the slot's tag.
+// Tracks the host's quorum operations. Each has a slot in the kernel, which reports its decision as
+// an event with the slot's tag.
 
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { EVENT, EVENT_KIND } from "../../store/kernel/kernel-ring.ts";
 import type { QuorumOutcome } from "../ring-api.ts";
 
-/** A command of a client that the kernel began and the host must run again. */
+/** A client command that the kernel started and the host must run again. */
 export interface Retry {
-  /** Number of the slot that waits for the reply. */
+  /** The number of the slot that waits for the reply. */
   readonly slot: number;
-  /** No other has it: numbers of slots come again. */
+  /** Identifies this retry, because slot numbers are reused. */
   readonly ticket: number;
-  /** Address of the client's connection in the kernel; 0 when it has gone. */
+  /**
+   * The address of the client's connection in kernel memory, or 0 if the client has disconnected.
+   */
   readonly connection: number;
-  /** Database that the command is for. */
+  /** The database in which the command runs. */
   readonly database: number;
-  /** The command as it came: a RESP array or an inline command. */
+  /** The command as it was received: a RESP array or an inline command. */
   readonly request: Uint8Array;
 }
 
@@ -28,7 +30,7 @@ export class HostQuorums {
     this.#store = store;
   }
 
-  /** A tag for a slot, and the promise of what becomes of it. */
+  /** Returns a tag for a new slot, and a promise of the slot's outcome. */
   open(): { readonly tag: number; readonly outcome: Promise<QuorumOutcome> } {
     const tag = this.#nextTag;
     this.#nextTag = this.#nextTag === MAX_TAG ? 1 : this.#nextTag + 1;
@@ -36,12 +38,12 @@ export class HostQuorums {
     return { tag, outcome };
   }
 
-  /** Takes a tag back: nothing was sent under it. */
+  /** Releases a tag under which nothing was sent. */
   drop(tag: number): void {
     this.#waiting.delete(tag);
   }
 
-  /** Handles the events that the kernel has; returns the commands to run again. */
+  /** Handles the kernel's pending events, and returns the commands to run again. */
   takeEvents(): Retry[] {
     const { kernel, memory } = this.#store;
     const retries: Retry[] = [];
@@ -74,7 +76,7 @@ export class HostQuorums {
     }
   }
 
-  /** How many operations wait. */
+  /** The number of pending operations. */
   get size(): number {
     return this.#waiting.size;
   }

@@ -1,6 +1,6 @@
 /**
- * What this node asks of other members beside data frames: requests of its host (REQUEST_KIND), and
- * commands for Dynomite nodes.
+ * Sends the requests that are not data frames: host requests (REQUEST_KIND), and commands for
+ * Dynomite nodes.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { RingCodec } from "../../codec/ring-codec.ts";
@@ -21,7 +21,7 @@ export interface HostRequestsParts {
 }
 
 /**
- * Requests that clients wait for. A link with too much to send takes none of them, but all others.
+ * The requests that clients wait for. A link that is behind refuses these, but accepts all others.
  */
 const OF_CLIENTS: ReadonlySet<number> = new Set([
   REQUEST_KIND.execute,
@@ -36,7 +36,7 @@ export class HostRequests {
     this.#parts = parts;
   }
 
-  /** As RingPort.request(). */
+  /** Implements RingPort.request(). */
   request(member: Member, kind: number, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const { heldBack, outboxes, peers, requests } = this.#parts;
     const session = peers.of(member.index)?.session;
@@ -49,18 +49,18 @@ export class HostRequests {
         ),
       );
     }
-    // What the same client has written before goes before.
+    // The client's earlier writes must arrive before the request.
     outboxes.flushLink(member.index);
     return requests.request(session, kind, body, timeoutMs);
   }
 
-  /** As RingLinks.tell(). */
+  /** Implements RingLinks.tell(). */
   tell(member: Member, frame: Uint8Array): void {
     const { peers, requests } = this.#parts;
     requests.tellFrame(peers.of(member.index)?.session, frame);
   }
 
-  /** As RingPort.sendDnode(). */
+  /** Implements RingPort.sendDnode(). */
   sendDnode(
     member: Member,
     args: readonly Uint8Array[],

@@ -1,6 +1,6 @@
 /**
- * What goes out over links: the kernel's outbox of each, in one write, and the frames of the host
- * in their place among the kernel's.
+ * Sends each link's outbox in a single write, and inserts the host's frames among the kernel's in
+ * the right order.
  */
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LINK, LINK_FLAG, NO_SLOT } from "../../store/kernel/kernel-ring.ts";
@@ -11,7 +11,7 @@ export interface OutboxesParts {
   readonly store: EmbeddedStore;
   readonly peers: Peers;
   readonly heldBack: HeldBack;
-  /** Something waits to be sent: it leaves at the end of this turn. */
+  /** Schedules a flush at the end of this turn of the event loop. */
   touch(): void;
 }
 
@@ -22,12 +22,12 @@ export class Outboxes {
     this.#parts = parts;
   }
 
-  /** Sends what waits for any peer now. */
+  /** Sends the outboxes of all peers now. */
   flushAll(): void {
     for (const peer of this.#parts.peers.open) this.flush(peer);
   }
 
-  /** Sends what waits for a peer now. */
+  /** Sends a peer's outbox now. */
   flush(peer: Peer): void {
     const { heldBack, store } = this.#parts;
     const { kernel, memory } = store;
@@ -46,15 +46,16 @@ export class Outboxes {
     if ((heldBack.settle(session) & LINK_FLAG.overflow) !== 0) session.close("overflow");
   }
 
-  /** flush() by a link's number. */
+  /** Calls flush() for a link number. */
   flushLink(link: number): void {
     const peer = this.#parts.peers.of(link);
     if (peer !== undefined) this.flush(peer);
   }
 
   /**
-   * Appends one data request to what goes to a link; `slot` waits for its answer. Whether it was
-   * sent: what is not, is kept for the member, or it is told to have missed it.
+   * Queues a data request for a link, and has `slot` wait for its answer. Returns false if the
+   * request was not sent. It is then stored as a hint, or the member is told later that it has
+   * missed the write.
    */
   post(link: number, frame: Uint8Array, slot: number = NO_SLOT): boolean {
     const isSent = this.#append(link, frame, slot);
@@ -63,14 +64,14 @@ export class Outboxes {
   }
 
   /**
-   * As post(), for a repair: what made the peer lack it is known, and the next read repairs it as
-   * well.
+   * Queues a repair. A repair that cannot be sent is dropped, because the original loss is already
+   * recorded and the next read repairs the key again.
    */
   repair(link: number, frame: Uint8Array): void {
     this.#append(link, frame, NO_SLOT);
   }
 
-  /** Sends an answer that is longer than an outbox, in its place. */
+  /** Sends an answer that is longer than an outbox, after the queued frames. */
   sendAnswer(link: number, frame: Uint8Array): void {
     const peer = this.#parts.peers.of(link);
     if (peer === undefined) return;
@@ -88,7 +89,7 @@ export class Outboxes {
     if (kernel.linkRequest(link, pointer, length, slot) !== 0) return true;
     this.flush(peer);
     if (kernel.linkRequest(link, pointer, length, slot) !== 0) return true;
-    // Longer than an outbox: only its place is the kernel's.
+    // The frame is longer than an outbox, so the kernel only records that an answer is expected.
     if (kernel.linkRequest(link, 0, 0, slot) === 0) return false;
     peer.session?.send(frame);
     return true;

@@ -1,16 +1,13 @@
-// Counts the answers of replicas that come as promises.
+// Counts answers of replicas that arrive as promises.
 
 import type { QuorumOutcome } from "../ring-api.ts";
 
-/**
- * What a replica says: it holds what it was asked or told about, holds something newer, or has not
- * said that it has done it.
- */
+/** A replica's answer: it holds the data, it holds newer data, or it has not confirmed anything. */
 export type Said = "held" | "stale" | "failed";
 
 /**
- * Resolves when `need` replicas hold it, or cannot any more. `holds`: one that holds something
- * newer counts. The answers must not reject.
+ * Resolves when `need` replicas hold the data, or when that has become impossible. If `holds` is
+ * set, a replica with newer data counts. The answers must not reject.
  */
 export function quorumOf(
   answers: readonly Promise<Said>[],

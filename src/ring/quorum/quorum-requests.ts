@@ -1,6 +1,6 @@
 /**
- * Asks other replicas for a quorum in the name of the host: through the kernel where it can, and by
- * frames of the host.
+ * Starts the host's quorum operations, in the kernel where possible and otherwise with frames that
+ * the host builds.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -21,11 +21,14 @@ export interface QuorumRequestsParts {
   readonly peers: Peers;
   readonly heldBack: HeldBack;
   readonly outboxes: Outboxes;
-  /** Something waits to be sent: it leaves at the end of this turn. */
+  /** Schedules a flush at the end of this turn of the event loop. */
   touch(): void;
 }
 
-/** What replicate() and readAround() of the kernel answer; anything else: the host must do it. */
+/**
+ * The results of the kernel's replicate() and readAround(). Any other value leaves the operation to
+ * the host.
+ */
 const BEGUN = { yes: 1, outboxFull: 2 } as const;
 
 export class QuorumRequests {
@@ -38,8 +41,8 @@ export class QuorumRequests {
   }
 
   /**
-   * Has the kernel begin RingPort.replicate() or readAround(); undefined when it leaves that to the
-   * host.
+   * Starts RingPort.replicate() or readAround() in the kernel. Returns undefined if the host must
+   * do it.
    */
   byKernel(
     operation: "replicate" | "readAround",
@@ -48,7 +51,7 @@ export class QuorumRequests {
     need: number,
     { among, deadline }: QuorumOptions,
   ): Promise<QuorumOutcome> | undefined {
-    // The kernel asks the replicas that it knows, and no other members.
+    // The kernel can ask only the key's own replicas.
     if (among !== undefined) return undefined;
     const { kernel } = this.#parts.store;
     const { tag, outcome } = this.#quorums.open();
@@ -67,8 +70,9 @@ export class QuorumRequests {
   }
 
   /**
-   * As RingPort.send(), with a frame for each where they differ; `holds`: one that holds something
-   * newer counts. What members that are down do not get, is kept for them.
+   * Implements RingPort.send(). `frame` may be a function that returns a frame for each member. If
+   * `holds` is set, a replica with newer data counts. Frames for members that are down are stored
+   * as hints.
    */
   send(
     members: readonly Member[],
@@ -94,7 +98,7 @@ export class QuorumRequests {
     }
     const up = members.filter((member) => peers.isUp(member));
     const isFree = ({ index }: Member): boolean => heldBack.takesAll(index);
-    // Links beyond their bound are asked where there is no quorum without.
+    // Links that are over their limit are used only if the quorum needs them.
     const needsAll = up.filter(isFree).length < need;
     for (const member of up) {
       if (needsAll || isFree(member)) outboxes.post(member.index, frameFor(member), slot);
@@ -104,14 +108,17 @@ export class QuorumRequests {
     return outcome;
   }
 
-  /** Ends what the kernel has decided; returns the commands of clients to run again. */
+  /**
+   * Resolves the operations that the kernel has decided, and returns the client commands to run
+   * again.
+   */
   takeEvents(): Retry[] {
     return this.#quorums.takeEvents();
   }
 
   /**
-   * How long a request with a deadline has been waiting already, as the kernel counts deadlines, in
-   * ms.
+   * Converts a deadline to the age, in ms, at which the kernel's request timeout expires at that
+   * deadline.
    */
   #ageOf(deadline: number | undefined): number {
     if (deadline === undefined) return 0;

@@ -1,4 +1,6 @@
-/** How many replicas a request needs, whether it can have them, and what is said when it cannot. */
+/**
+ * Checks whether enough replicas are available for a request, and builds the error if they are not.
+ */
 import { RingletError } from "../../base/errors.ts";
 import { UNKNOWN } from "../../base/outcome-texts.ts";
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
@@ -10,18 +12,18 @@ import {
   neededToWrite,
 } from "./levels.ts";
 
-/** A level could not be reached (NO_QUORUM). */
+/** The error NO_QUORUM: a consistency level could not be met. */
 export class QuorumFailure extends RingletError {
   /**
-   * `got` of the `n` configured replicas answered, `need` had to. `unknown`: something has been
-   * written, so that the write may be seen later; without it nothing was.
+   * `got` of the `n` configured replicas answered, and `need` were required. `unknown` is true if
+   * something was written that may become visible later.
    */
   constructor(got: number, need: number, n: number, unknown: boolean) {
     super("NO_QUORUM", quorumText(got, need, n, unknown));
   }
 }
 
-/** The text of the error in Dynomite's words, without its code word. */
+/** Returns the error text in Dynomite's wording, without the error code. */
 export function quorumText(got: number, need: number, n: number, unknown: boolean): string {
   const tail = unknown ? UNKNOWN : "";
   const counts = `(${need} of ${n} needed, ${got} answered)`;
@@ -29,13 +31,13 @@ export function quorumText(got: number, need: number, n: number, unknown: boolea
   return `Peer: Peer Node ${unknown ? "refused connection" : "is not connected"} ${counts}${tail}`;
 }
 
-/** Who of the replicas can take part: reachable ones. */
+/** Returns true if a replica can take part in a request. */
 export type Usable = (member: Member) => boolean;
 
 /**
- * Throws QuorumFailure when too few of the configured replicas can take part, before anything has
- * been sent: only `self` has answered then, where it is one of them. The levels count in this
- * node's datacenter; DC_EACH_SAFE_QUORUM counts in every one.
+ * Throws QuorumFailure if too few of the configured replicas can take part. Nothing has been sent
+ * at this point, so only `self` counts as having answered. DC_EACH_SAFE_QUORUM checks every
+ * datacenter, and the other levels only this node's.
  */
 export function requireReach(
   set: ReplicaSet,
@@ -44,7 +46,7 @@ export function requireReach(
   isUsable: Usable,
 ): void {
   for (const [i, group] of groupsOf(set, level).entries()) {
-    // A datacenter that comes or has gone.
+    // The datacenter is joining or has left.
     if (i > 0 && group.length === 0) continue;
     const need = neededReplicas(level, group.length);
     const usable = group.filter(isUsable);
@@ -53,7 +55,9 @@ export function requireReach(
   }
 }
 
-/** The same for a write, which members beside the replicas take, too, while its range moves. */
+/**
+ * Like requireReach(), but for a write, which also goes to the additional owners of a moving range.
+ */
 export function requireTakers(
   set: ReplicaSet,
   level: ConsistencyLevel,
@@ -72,8 +76,8 @@ export function requireTakers(
 }
 
 /**
- * Whether a member may be asked to read: it can be reached. Whether it is fenced it knows best
- * itself, and refuses then; this node asks itself for nothing while it is.
+ * Returns true if a member may be asked to read. Another member only has to be reachable, because
+ * it knows best whether it is fenced and then refuses. This node must also not be fenced.
  */
 export function mayBeRead(
   port: Pick<RingPort, "topology" | "isUp" | "isFenced">,
@@ -82,7 +86,7 @@ export function mayBeRead(
   return port.isUp(member) && !(member === port.topology.self && port.isFenced);
 }
 
-/** The replicas that a level counts, by datacenter, this node's own first. */
+/** Returns the replicas that a level counts, by datacenter. This node's datacenter comes first. */
 export function groupsOf(set: ReplicaSet, level: ConsistencyLevel): readonly (readonly Member[])[] {
   return countsEveryDatacenter(level) ? [set.local, ...set.remote] : [set.local];
 }

@@ -1,22 +1,23 @@
-// The replies of clients that wait for acknowledgements: the typed face of the kernel's streams.
+// Holds back client replies that wait for acknowledgements. This is the TypeScript interface of the
+// kernel's reply streams.
 
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Retry } from "./host-quorums.ts";
 
 /**
- * Who sends replies that need not wait any more, by the address of the client's connection in the
- * kernel.
+ * Sends the replies that have been released. `connection` is the address of the client's connection
+ * in kernel memory.
  */
 export interface ReplySink {
-  /** The bytes are there until this returns. */
+  /** The bytes are valid only during the call. */
   release(connection: number, bytes: Uint8Array): void;
-  /** No reply of the connection waits any more. */
+  /** Called when no reply of the connection is waiting any longer. */
   released(connection: number): void;
 }
 
 /**
- * Pages that replies of the host go through on their way into a stream, and that released ones are
- * gathered in.
+ * The size of the buffer through which the host's replies enter a stream, and in which released
+ * replies are collected.
  */
 const AREA_PAGES = 4;
 const AREA_BYTES = AREA_PAGES * 65536;
@@ -25,7 +26,7 @@ export class ReplyGates {
   readonly #store: EmbeddedStore;
   readonly #area: number;
   readonly #sinks: ReplySink[] = [];
-  /** Who waits until no reply of a connection does. */
+  /** The callers of settled(), by connection. */
   readonly #waiters = new Map<number, (() => void)[]>();
 
   constructor(store: EmbeddedStore) {
@@ -35,19 +36,22 @@ export class ReplyGates {
   }
 
   /**
-   * Tells `sink` of all replies that are released: each sink sends those of the connections that it
-   * knows.
+   * Registers a sink. Every sink receives all released replies, and sends those of its own
+   * connections.
    */
   onRelease(sink: ReplySink): void {
     this.#sinks.push(sink);
   }
 
-  /** Whether replies of a connection wait, so that whatever it is sent must go behind them. */
+  /**
+   * Returns true if replies of a connection are waiting, so that further replies must be queued
+   * after them.
+   */
   isGated(connection: number): boolean {
     return this.#store.kernel.connectionGated(connection) !== 0;
   }
 
-  /** Resolves when no reply of a connection waits any more, or the connection is gone. */
+  /** Resolves when no reply of a connection is waiting, or when the connection has closed. */
   settled(connection: number): Promise<void> {
     if (!this.isGated(connection)) return Promise.resolve();
     return new Promise((resolve) => {
@@ -57,7 +61,7 @@ export class ReplyGates {
     });
   }
 
-  /** A connection is gone: nobody waits for it any more. */
+  /** Resolves the pending settled() calls of a connection. */
   forget(connection: number): void {
     const waiters = this.#waiters.get(connection);
     if (waiters === undefined) return;
@@ -65,14 +69,14 @@ export class ReplyGates {
     for (const resolve of waiters) resolve();
   }
 
-  /** Bytes of a connection that wait. */
+  /** Returns the number of reply bytes that are waiting for a connection. */
   waitingBytes(connection: number): number {
     return this.#store.kernel.streamBytes(connection) >>> 0;
   }
 
   /**
-   * Puts reply bytes behind those that wait. Throws OutOfMemory when the kernel has no room for
-   * them.
+   * Queues reply bytes after those that are waiting. Throws OutOfMemory if the kernel has no free
+   * memory for them.
    */
   append(connection: number, bytes: Uint8Array): void {
     const { kernel, memory } = this.#store;
@@ -89,8 +93,8 @@ export class ReplyGates {
   }
 
   /**
-   * Answers a slot that the kernel has left to the host; nothing happens where nobody waits for
-   * that any more.
+   * Supplies the reply for a slot that the kernel handed to the host. Does nothing if the slot no
+   * longer waits.
    */
   fulfil({ slot, ticket }: Pick<Retry, "slot" | "ticket">, reply: Uint8Array): void {
     const { kernel, memory } = this.#store;
@@ -99,7 +103,10 @@ export class ReplyGates {
     kernel.slotFulfil(slot, ticket, key, reply.length);
   }
 
-  /** Sends everything that need not wait. Call it when the frames of the turn have been sent. */
+  /**
+   * Sends all replies that no longer have to wait. Call it after the frames of the turn have been
+   * sent.
+   */
   release(): void {
     const { kernel, memory } = this.#store;
     for (;;) {
