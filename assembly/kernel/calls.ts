@@ -56,6 +56,20 @@ function countError(command: u32, letter: u32): void {
   increment(failed, command);
 }
 
+/** Subtracts a call that was counted when it was forwarded, but did not run. */
+export function uncountCall(command: u32): void {
+  const counter = calls + (command << 3);
+  // The statistics may have been reset in the meantime.
+  if (load<u64>(counter) != 0) store<u64>(counter, load<u64>(counter) - 1);
+}
+
+/** Turns a call that was counted when it was forwarded into one that replied with an error. */
+export function failCall(command: u32, letter: u32): void {
+  if (command >= COMMANDS) return;
+  uncountCall(command);
+  countError(command, letter);
+}
+
 // @ts-ignore: decorator
 @inline
 function increment(counters: usize, command: u32): void {

@@ -44,6 +44,10 @@ export const CONNECTION_READS: u32 = 64;
 export const GATE_READY: u32 = 1;
 /** Its replies wait for the turn's outboxes to be flushed. */
 export const GATE_TURN: u32 = 2;
+/** The executor did not run the connection's next command, which must go through the host. */
+export const GATE_HOST_NEXT: u32 = 4;
+/** The client has written through an executor, so its reads at DC_ONE prefer the executor. */
+export const GATE_EXECUTED: u32 = 8;
 
 /** A level of no client of the ring. */
 export const NO_LEVEL: u32 = 255;

@@ -55,6 +55,12 @@ export const CTX_MARKS_LEFT: u32 = 112;
 export const CTX_TAKEN: u32 = 116;
 export const CTX_MARKS: u32 = 4096;
 
+/** Set by gatherRun(): the run's number of commands, its group, its level, and 1 if it writes. */
+export const CTX_RUN_COMMANDS: u32 = 128;
+export const CTX_RUN_GROUP: u32 = 132;
+export const CTX_RUN_LEVEL: u32 = 136;
+export const CTX_RUN_WRITES: u32 = 140;
+
 // What only the kernel uses.
 export const CTX_INDEX: u32 = 64;
 export const CTX_END: u32 = 68;

@@ -81,8 +81,9 @@ import { OUTPUT_BYTES } from "./commands/get";
 import { hashed, run } from "./generated/commands";
 import { sameBytesOfEach } from "./memory/bytes";
 import { identify } from "./names";
-import { clientBegin, clientEnd, PEERS } from "./ring/coordinate/client";
+import { clientBegin, clientEnd, FORWARD, leaveToHost, PEERS } from "./ring/coordinate/client";
 import { coordinate } from "./ring/coordinate/coordinate";
+import { startsRun } from "./ring/coordinate/forward";
 import { ringOn } from "./ring/coordinate/route";
 import { MIN_ROOM, outEnd, outNext, replyErrorByte, replyErrorWith, setOutput, setProtocol } from "./reply";
 import { keyHash } from "./records/key-hash";
@@ -114,6 +115,11 @@ export const STATUS_OUTBOX_FULL: i32 = 6;
  * The last command has written keys that clients wait at: the host must see to these, and resume.
  */
 export const STATUS_READY: i32 = 7;
+/**
+ * The command at CTX_CONSUMED must run at its executor. The host calls gatherRun() or stops here. It
+ * must not call resume().
+ */
+export const STATUS_FORWARD: i32 = 8;
 
 /** A part of a command that is shorter than this is simply read again when the rest has come. */
 const REREAD_BYTES: u32 = 16 * 1024;
@@ -314,6 +320,10 @@ function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
     if (outcome == FULL || outcome == PEERS) {
       store<u32>(context, next, CTX_BATCH_NEXT);
       return outcome == FULL ? STATUS_OUTPUT_FULL : STATUS_OUTBOX_FULL;
+    }
+    if (RING && outcome == FORWARD) {
+      if (startsRun(command, argv, argc, load<u32>(context, CTX_CONSUMED), load<u32>(entry, BATCH_END))) return STATUS_FORWARD;
+      outcome = leaveToHost();
     }
     next++;
     if (outcome != LARGE) store<u32>(context, load<u32>(entry, BATCH_END), CTX_CONSUMED);

@@ -20,6 +20,24 @@ export interface LateWrite {
   (reply: RespWriter): void;
   /** The remaining parts of the reply. Absent if this is the last part. */
   readonly rest?: RestOfReply | undefined;
+  /** Returns requests that were consumed but did not run. Feed them before the remaining input. */
+  readonly unrun?: (() => Uint8Array) | undefined;
+}
+
+/** Consecutive commands of a ring client that must run at the executor of their keys. */
+export interface ForwardedRun {
+  /** The address of the client's connection in kernel memory, and its flags and database. */
+  readonly connection: number;
+  readonly flags: number;
+  readonly database: number;
+  /** The requests as the client sent them. The bytes are valid only during the call. */
+  readonly requests: Uint8Array;
+  /** The number of requests. */
+  readonly commands: number;
+  /** The index of the keys' replica set, and the number of the consistency level. */
+  readonly group: number;
+  readonly level: number;
+  readonly writes: boolean;
 }
 
 /** The result of running a command on the host. Undefined if the reply has already been written. */
@@ -63,6 +81,8 @@ export interface FeedClient {
   readonly protocol: 2 | 3;
   /** Runs one command. Writes its reply, returns a promise of it, or returns ComesAgain. */
   execute(args: Arguments, reply: RespWriter): Outcome;
+  /** Forwards a run and returns its replies. Required for the clients of a ring. */
+  forward?(run: ForwardedRun): LaterReply;
   /** Whether the connection is closing, in which case no further commands run. */
   readonly closing: boolean;
   /** Whether buffered replies must be flushed before this client may get a large reply. */
@@ -191,6 +211,9 @@ export class KernelDriver {
           if (client.mustWait) return this.#stop(client, input);
           this.#sendLarge(client);
           break;
+        case STATUS.forward:
+          if (client.mustWait) return this.#stop(client, input);
+          return this.#forward(client, input);
         case STATUS.ready:
           this.#store.waits.serve();
           break;
@@ -274,6 +297,26 @@ export class KernelDriver {
     this.#outcome.again = requestOf(args);
     this.#outcome.stopped = true;
     return true;
+  }
+
+  /** Ends the feed with the run that starts at the current command as its deferred reply. */
+  #forward(client: FeedClient, input: number): FeedOutcome {
+    const start = this.#field(CONTEXT.consumed);
+    this.#kernel.gatherRun(this.#context);
+    const outcome = this.#finish(client, input);
+    const { bytes, words } = this.#memory;
+    const connection = client.kernelConnection;
+    outcome.later = client.forward!({
+      connection,
+      flags: words[connection >>> 2]!,
+      database: words[(connection >>> 2) + 1]!,
+      requests: bytes.subarray(start, this.#field(CONTEXT.consumed)),
+      commands: this.#field(CONTEXT.runCommands),
+      group: this.#field(CONTEXT.runGroup),
+      level: this.#field(CONTEXT.runLevel),
+      writes: this.#field(CONTEXT.runWrites) !== 0,
+    });
+    return outcome;
   }
 
   #runOnHost(client: FeedClient): void {
@@ -378,8 +421,11 @@ export function encodeRequest(command: readonly Uint8Array[]): Uint8Array {
 
 /** Wraps the promise of an encoded reply as a LaterReply. A long reply is written in parts. */
 export function laterBytes(bytes: Promise<Uint8Array>): LaterReply {
-  return bytes.then((reply) => partFrom(reply, 0));
+  return bytes.then(lateBytes);
 }
+
+/** Returns a function that writes encoded replies. Long replies are written in parts. */
+export const lateBytes = (replies: Uint8Array): LateWrite => partFrom(replies, 0);
 
 /** The size of one part of a long reply. */
 const PART_BYTES = 192 * 1024;

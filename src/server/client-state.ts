@@ -133,7 +133,9 @@ export class ClientState implements Client {
   }
   set writtenSet(index: number) {
     const number = Math.min(index + 1, LAST_NUMBER);
-    this.#store.memory.bytes[this.kernelConnection + WRITTEN_SET] = number;
+    const { bytes } = this.#store.memory;
+    bytes[this.kernelConnection + WRITTEN_SET] = number;
+    bytes[this.kernelConnection + GATE]! |= GATE_EXECUTED;
   }
 
   /** Keeps commands on strict databases away from the node's kernel, which does not store them. */
@@ -270,6 +272,10 @@ export class ClientState implements Client {
  */
 const WRITTEN_SET = 19;
 const LAST_NUMBER = 255;
+
+/** The byte offset of the GATE_ flags, and the flag that directs reads to the executor. */
+const GATE = 18;
+const GATE_EXECUTED = 8;
 
 export interface SessionLevels {
   readonly read: ConsistencyLevel;

@@ -5,6 +5,7 @@ import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { SessionClient } from "../../engine/client.ts";
 import type {
   FeedOutcome,
+  ForwardedRun,
   LaterReply,
   LateWrite,
   Outcome,
@@ -171,6 +172,12 @@ export class RespConnection
 
   execute(args: Arguments, reply: RespWriter): Outcome {
     return this.#door.dispatcher.execute(this.session, args, reply);
+  }
+
+  forward(run: ForwardedRun): LaterReply {
+    const { commands, ring } = this.#door.dispatcher.ring!;
+    const after = this.#isGated() ? ring.replies.settled(this.kernelConnection) : undefined;
+    return commands.runs.add(run, after);
   }
 
   mayReplyMuch(args: Arguments): boolean {
@@ -371,6 +378,7 @@ export class RespConnection
     if (this.isClosed || this.session.closing) write.rest?.abandon();
     if (this.isClosed) return;
     this.#door.writeLate(this, write);
+    if (write.unrun !== undefined) this.#pending.begin(write.unrun());
     this.#rest = this.session.closing ? undefined : write.rest;
     if (this.#rest !== undefined) {
       this.#replyOn(this.#rest);

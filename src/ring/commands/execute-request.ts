@@ -1,11 +1,16 @@
-// The body of an "execute" request: a client's command for the node that is to run it.
+// Encodes the body of an "execute" request, which carries a client's commands to the member that
+// runs them.
 //
-//   u8 kind (1 read, 2 write, 3 transaction, 4 versions)   u8 database   u8 level   u8 flags (1 RESP 3, 2 no touch, 4 retry, 8 own datacenter)
-//   kinds 2 and 3: u64 counter, text epoch of the asker, text epoch that the executor is to have; the asker is known by its link
-//   kinds 1 and 2: the arguments       kind 3: the watched keys (key, version, database), the commands (database, arguments)
-//   kind 4: the keys
-// The answer: of kinds 1 and 2 the reply in RESP; of 3 a byte (1: run) and the replies; of 4 the
-// versions.
+//   u8 kind   u8 database   u8 level   u8 FLAG bits, and the number of relays in bits 4 and 5
+//   kinds that write: u64 counter   text run ID of the sender   text expected run ID of the executor
+//
+//   kind             the rest of the request                          the response
+//   1 read, 2 write  the arguments                                    the reply in RESP
+//   3 transaction    the watched keys (database, key, version),       u8 1 if it ran, the replies
+//                    the commands (database, arguments)
+//   4 versions       the keys                                         the versions
+//   5 readRuns,      a batch (run-format.ts)                          a result (run-format.ts)
+//   6 writeRuns
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -18,6 +23,8 @@ export interface RequestOptions extends RunOptions {
   readonly level: ConsistencyLevel;
   /** What it writes goes to no other datacenter: it came from one. */
   readonly isOfDatacenter?: boolean | undefined;
+  /** How many members have passed the request on to the holder of the claim. Default: 0. */
+  readonly relays?: number | undefined;
 }
 
 /** Names a write, so that its executor runs it once however often it is sent. */
@@ -54,9 +61,24 @@ export type ExecuteRequest =
       readonly kind: "versions";
       readonly options: RequestOptions;
       readonly keys: readonly Uint8Array[];
+    }
+  | {
+      readonly kind: "readRuns";
+      readonly options: RequestOptions;
+      readonly runs: Uint8Array;
+    }
+  | {
+      readonly kind: "writeRuns";
+      readonly options: RequestOptions;
+      readonly id: RequestId;
+      readonly runs: Uint8Array;
     };
 
-const KINDS = ["", "read", "write", "transaction", "versions"] as const;
+/** The highest number of relays that a request can hold. */
+export const MAX_RELAYS = 3;
+const RELAYS_SHIFT = 4;
+
+const KINDS = ["", "read", "write", "transaction", "versions", "readRuns", "writeRuns"] as const;
 const FLAG = { resp3: 1, noTouch: 2, retry: 4, isOfDatacenter: 8 } as const;
 
 export function encodeExecute(request: ExecuteRequest): Uint8Array {
@@ -70,6 +92,7 @@ export function encodeExecute(request: ExecuteRequest): Uint8Array {
       (options.protocol === 3 ? FLAG.resp3 : 0) |
         (options.noTouch ? FLAG.noTouch : 0) |
         (options.isOfDatacenter ? FLAG.isOfDatacenter : 0) |
+        ((options.relays ?? 0) << RELAYS_SHIFT) |
         (id?.isRetry ? FLAG.retry : 0),
     );
   if (id !== undefined) writer.u64(id.counter).text(id.epoch).text(id.executorEpoch);
@@ -87,6 +110,9 @@ export function encodeExecute(request: ExecuteRequest): Uint8Array {
       return writer.done();
     case "versions":
       return writer.list(request.keys).done();
+    case "readRuns":
+    case "writeRuns":
+      return writer.bytes(request.runs).done();
   }
 }
 
@@ -98,12 +124,14 @@ export function decodeExecute(body: Uint8Array): ExecuteRequest {
   const level = LEVELS[reader.u8()];
   const flags = reader.u8();
   if (kind === undefined || kind === "" || level === undefined || database > 15) throw malformed();
+  const relays = (flags >> RELAYS_SHIFT) & MAX_RELAYS;
   const options: RequestOptions = {
     database,
     level,
     protocol: flags & FLAG.resp3 ? 3 : 2,
     noTouch: (flags & FLAG.noTouch) !== 0,
     ...((flags & FLAG.isOfDatacenter) !== 0 && { isOfDatacenter: true }),
+    ...(relays !== 0 && { relays }),
   };
   const request = readRest(reader, kind, options, (flags & FLAG.retry) !== 0);
   reader.end();
@@ -139,6 +167,10 @@ function readRest(
     }
     case "versions":
       return { kind, options, keys: reader.list() };
+    case "readRuns":
+      return { kind, options, runs: reader.bytes() };
+    case "writeRuns":
+      return { kind, options, id: readId(reader, isRetry), runs: reader.bytes() };
   }
 }
 

@@ -7,10 +7,12 @@ import { REQUEST_KIND } from "../ring-api.ts";
 import { ownersOfAll, partsOf } from "./command-keys.ts";
 import { decodeExecute, type ExecuteRequest, type RequestId } from "./execute-request.ts";
 import type { Executor } from "./executor.ts";
+import type { Forwarding } from "./forwarding.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
 import type { RememberedWrites } from "./remembered-writes.ts";
 import type { RingContext } from "./ring-context.ts";
 import { notHere, outcomeUnknown } from "./ring-error.ts";
+import type { RunExecutor } from "./run-executor.ts";
 import { encodeReplies, joinSets, runTransaction, versionsFor } from "./transactions.ts";
 
 /**
@@ -24,23 +26,30 @@ export interface CommandRunner {
 
 const TEXT = new TextEncoder();
 
+export interface ExecuteServerParts {
+  /** Runs single commands. This is the executor, unless a memcached backend stores the data. */
+  readonly runner: CommandRunner;
+  readonly executor: Executor;
+  readonly runs: RunExecutor;
+  readonly forwarding: Forwarding;
+  readonly remembered: RememberedWrites;
+}
+
 export class ExecuteServer {
   readonly #context: RingContext;
   readonly #executor: Executor;
   readonly #runner: CommandRunner;
+  readonly #runs: RunExecutor;
+  readonly #forwarding: Forwarding;
   readonly #remembered: RememberedWrites;
 
-  /** `runner`: what runs commands; `executor`: what transactions and watched keys work with. */
-  constructor(
-    context: RingContext,
-    runner: CommandRunner,
-    executor: Executor,
-    remembered: RememberedWrites,
-  ) {
+  constructor(context: RingContext, parts: ExecuteServerParts) {
     this.#context = context;
-    this.#runner = runner;
-    this.#executor = executor;
-    this.#remembered = remembered;
+    this.#runner = parts.runner;
+    this.#executor = parts.executor;
+    this.#runs = parts.runs;
+    this.#forwarding = parts.forwarding;
+    this.#remembered = parts.remembered;
     context.port.onRequest(REQUEST_KIND.execute, ({ link, body, deadline }) =>
       this.#serve(link, decodeExecute(body), deadline),
     );
@@ -55,16 +64,33 @@ export class ExecuteServer {
       case "read":
         return this.#read(request, deadline);
       case "write":
-        return this.#once(link, request.id, () =>
+        return this.#once(link, request, deadline, () =>
           this.#runner.write(this.#commandOf(request, deadline)),
         );
       case "transaction":
         this.#requireKeys();
-        return this.#once(link, request.id, () => this.#transaction(request, deadline));
+        return this.#once(link, request, deadline, () => this.#transaction(request, deadline));
       case "versions":
         this.#requireKeys();
         return this.#versions(request, deadline);
+      case "readRuns":
+        this.#requireReadable();
+        return this.#executeRuns(request, deadline);
+      case "writeRuns":
+        return this.#once(link, request, deadline, () => this.#executeRuns(request, deadline));
     }
+  }
+
+  #executeRuns(
+    { kind, options, runs }: ExecuteRequest & { readonly runs: Uint8Array },
+    deadline: number,
+  ): Promise<Uint8Array> {
+    return this.#runs.execute({
+      runs,
+      writes: kind === "writeRuns",
+      level: options.level,
+      deadline,
+    });
   }
 
   async #read(
@@ -107,14 +133,20 @@ export class ExecuteServer {
   }
 
   /** Runs a write that may come more than once. */
-  #once(link: number, id: RequestId, run: () => Promise<Uint8Array>): Promise<Uint8Array> {
+  #once(
+    link: number,
+    request: Extract<ExecuteRequest, { readonly id: RequestId }>,
+    deadline: number,
+    run: () => Promise<Uint8Array>,
+  ): Promise<Uint8Array> {
+    const { id } = request;
     if (id.isRetry && id.executorEpoch !== this.#context.port.runId) {
       return Promise.reject(outcomeUnknown("the executor restarted"));
     }
     const asker = `${link}:${id.epoch}`;
     return this.#remembered.once(asker, id.counter, id.isRetry, async () => {
       this.#requireReadable();
-      return run();
+      return this.#forwarding.hereOrRelay(request, deadline, run);
     });
   }
 
@@ -164,6 +196,9 @@ export class ExecuteServer {
       throw notHere("the backend of the target node does not answer");
     }
     if (port.isFenced) throw notHere("the target node is still copying its data");
+    if (port.claims?.hasResigned(port.topology.self)) {
+      throw notHere("the target node is shutting down");
+    }
     if (port.refusal !== undefined) throw notHere("the target node cannot coordinate requests now");
   }
 }

@@ -2,9 +2,10 @@
 // what they changed sent to the other replicas.
 
 import { RingletError } from "../../base/errors.ts";
+import { concat } from "../../codec/concat.ts";
 import { troubleIn } from "../../store/backend/server-trouble.ts";
 import { NOT_TOLD } from "../../store/kernel/kernel-ring.ts";
-import type { Effect } from "../../store/replication/effect.ts";
+import { type Effect, effectFrame } from "../../store/replication/effect.ts";
 import {
   besideOf,
   type Member,
@@ -23,38 +24,43 @@ import {
   groupsOf,
   mayBeRead,
   QuorumFailure,
+  type Reach,
   requireReach,
   requireTakers,
 } from "../quorum/quorum.ts";
 import { framesOf } from "../quorum/replication-frames.ts";
 import type { QuorumOutcome } from "../ring-api.ts";
 import { isBlind } from "./blind-writes.ts";
+import { Claims } from "./claims.ts";
 import { elementsOf } from "./command-keys.ts";
 import type { DynomiteReplicas } from "./dynomite-replicas.ts";
+import { keyListOf } from "./key-lists.ts";
+import { LookingExecutor } from "./looking-executor.ts";
 import type { OwnCopy, PlacedKey, ReplicaCommand, Run } from "./own-copy.ts";
 import type { RingContext } from "./ring-context.ts";
 import { outcomeUnknown, refusedByServer, saidByServer } from "./ring-error.ts";
 
-/**
- * The replicas that an operation is about, how many of them, and until when, in ms of
- * Runtime.monotonic().
- */
-export interface Reach {
-  readonly set: ReplicaSet;
-  readonly level: ConsistencyLevel;
-  readonly deadline: number;
-}
+export type { Reach };
 
 export class Executor {
   readonly #context: RingContext;
   readonly #own: OwnCopy;
   /** What concerns keys with a replica at a Dynomite node. */
   readonly dnode: DynomiteReplicas;
+  /** Runs work with looks and claims. Undefined if the data is stored in a backend. */
+  readonly looking: LookingExecutor | undefined;
 
   constructor(context: RingContext, own: OwnCopy, dnode: DynomiteReplicas) {
     this.#context = context;
     this.#own = own;
     this.dnode = dnode;
+    const { claims } = context.port;
+    this.looking = claims instanceof Claims ? new LookingExecutor(context, claims) : undefined;
+  }
+
+  /** Returns `looking` if the members of a set use looks and claims. */
+  #lookingAt(set: ReplicaSet): LookingExecutor | undefined {
+    return this.looking?.claims.isOn && !this.dnode.concerns(set, true) ? this.looking : undefined;
   }
 
   /**
@@ -66,6 +72,9 @@ export class Executor {
   async read(command: ReplicaCommand): Promise<Uint8Array> {
     const keys = placedKeys(command);
     const reach = reachOf(command);
+    const looking = this.#lookingAt(reach.set);
+    if (looking !== undefined)
+      return looking.read(keyListOf(keys), reach, () => this.#own.read(command));
     for (;;) {
       await this.#askNewest(keys, reach);
       const read = this.#own.read(command);
@@ -85,6 +94,8 @@ export class Executor {
    * holds it. Throws QuorumFailure.
    */
   async readNewest(keys: readonly PlacedKey[], reach: Reach): Promise<void> {
+    const looking = this.#lookingAt(reach.set);
+    if (looking !== undefined) return looking.read(keyListOf(keys), reach, () => {});
     await this.#askNewest(keys, reach);
     if (isSafe(reach.level)) requireAll(await this.#hold(keys, reach), false);
   }
@@ -108,28 +119,66 @@ export class Executor {
       this.#mayAcknowledge(member, options.level),
     );
     const reach = reachOf(command);
-    const isRepeatable = isBlind(found, args);
-    if (options.level !== "DC_ONE" && !isRepeatable) {
-      await this.readNewest(placedKeys(command), {
-        ...reach,
-        level: readLevelOfWrite(options.level),
+    const write = () => this.#own.write(command);
+    if (!isBlind(found, args)) {
+      const keys = placedKeys(command);
+      return this.runOnce(keys, reach, () => {
+        const run = write();
+        return run instanceof Promise ? run : this.#requireDone(run, keys);
       });
     }
-    const run = this.#own.write(command);
-    const { result, effects } = run instanceof Promise ? await run : run;
-    if (effects.length === 0) this.#requireDone(result);
-    await this.settle(effects, reach, isRepeatable ? () => this.#own.write(command) : undefined);
+    const run = write();
+    const { result, effects } = run instanceof Promise ? await run : this.#requireDone(run, []);
+    await this.settle(effects, reach, write);
     return result;
   }
 
   /**
-   * Throws NOT_HERE where this node's own table has refused a write for want of memory, or of a
-   * disk: another replica may have both.
+   * Runs work whose result depends on the current values of keys, and replicates its effects. Above
+   * DC_ONE, the newest values of a quorum are read first. A write that turns out to be newer was
+   * therefore concurrent, and may replace these effects. Throws QuorumFailure, and HeldElsewhere
+   * before the work has run. On the embedded store, `work` must be synchronous.
    */
-  #requireDone(reply: Uint8Array): void {
+  async runOnce<T>(
+    keys: readonly PlacedKey[],
+    reach: Reach,
+    work: () => Run<T> | Promise<Run<T>>,
+  ): Promise<T> {
+    const looking = this.#lookingAt(reach.set);
+    if (looking === undefined) {
+      const running = this.#runWithoutClaim(keys, reach, work);
+      return this.looking?.claims.track(running) ?? running;
+    }
+    return looking.write(keyListOf(keys), reach, () => {
+      const { result, effects } = work() as Run<T>;
+      return { result, frames: concat(effects.map((effect) => effectFrame(effect))) };
+    });
+  }
+
+  async #runWithoutClaim<T>(
+    keys: readonly PlacedKey[],
+    reach: Reach,
+    work: () => Run<T> | Promise<Run<T>>,
+  ): Promise<T> {
+    if (reach.level !== "DC_ONE") {
+      await this.readNewest(keys, { ...reach, level: readLevelOfWrite(reach.level) });
+    }
+    const run = work();
+    const { result, effects } = run instanceof Promise ? await run : run;
+    await this.settle(effects, reach);
+    return result;
+  }
+
+  /**
+   * Throws NOT_HERE if this node's table refused a write because its memory or its disk is full.
+   * The claim for `keys` is released, so that another replica can try.
+   */
+  #requireDone(run: Run<Uint8Array>, keys: readonly PlacedKey[]): Run<Uint8Array> {
     const { own, embedded } = this.#context;
-    const says = own === embedded ? troubleIn(reply) : undefined;
-    if (says !== undefined) throw refusedByServer(says);
+    const says = own === embedded && run.effects.length === 0 ? troubleIn(run.result) : undefined;
+    if (says === undefined) return run;
+    this.looking?.claims.release(keyListOf(keys));
+    throw refusedByServer(says);
   }
 
   /**

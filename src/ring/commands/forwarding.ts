@@ -3,19 +3,25 @@
 
 import { RingletError } from "../../base/errors.ts";
 import type { Timer } from "../../base/runtime.ts";
+import { executorOrder } from "../placement/executors.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { neededReplicas } from "../quorum/levels.ts";
 import { mayBeRead, QuorumFailure } from "../quorum/quorum.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import { loadingOf } from "./elsewhere.ts";
-import { type ExecuteRequest, encodeExecute, type RequestId } from "./execute-request.ts";
+import {
+  type ExecuteRequest,
+  encodeExecute,
+  MAX_RELAYS,
+  type RequestId,
+} from "./execute-request.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
 import type { RingContext } from "./ring-context.ts";
-import { allRefuse, noAnswer, outcomeUnknown, saidByServer } from "./ring-error.ts";
+import { allRefuse, HeldElsewhere, noAnswer, outcomeUnknown, saidByServer } from "./ring-error.ts";
 
 /** A request that changes nothing. */
-type ReadRequest = Extract<ExecuteRequest, { readonly kind: "read" | "versions" }>;
+type ReadRequest = Extract<ExecuteRequest, { readonly kind: "read" | "readRuns" | "versions" }>;
 /** A request that changes something, before it has its name. */
 type WriteRequest = Extract<ExecuteRequest, { readonly id: RequestId }>;
 export type UnnamedWrite = WriteRequest extends infer Each
@@ -24,8 +30,20 @@ export type UnnamedWrite = WriteRequest extends infer Each
     : never
   : never;
 
+export interface ReadOptions {
+  /** The member to ask before all others. */
+  readonly first?: Member | undefined;
+  /** The reason why this node could not run the read itself. */
+  readonly refusal?: Error | undefined;
+  /** Runs the read on this node. If set, this node takes its turn among the replicas. */
+  readonly here?: (() => Promise<Uint8Array>) | undefined;
+}
+
 /** How long to wait before looking again whether a link is back, in ms. */
 const LINK_PAUSE_MS = 50;
+
+/** How often a write is offered to the holder of a claim before this node gives up. */
+const RELAY_ATTEMPTS = 3;
 
 export class Forwarding {
   readonly #context: RingContext;
@@ -46,15 +64,17 @@ export class Forwarding {
     request: ReadRequest,
     set: ReplicaSet,
     deadline: number,
-    {
-      first,
-      refusal,
-    }: { readonly first?: Member | undefined; readonly refusal?: Error | undefined } = {},
+    { first, refusal, here }: ReadOptions = {},
   ): Promise<Uint8Array> {
-    const { runtime } = this.#context;
-    const body = encodeExecute(request);
+    const { port, runtime } = this.#context;
+    let body: Uint8Array | undefined;
+    const ask = (member: Member): Promise<Uint8Array> => {
+      if (member === port.topology.self) return here!();
+      body ??= encodeExecute(request);
+      return this.#ask(member, body, deadline);
+    };
     const waitMs = this.#context.waitMs();
-    const others = this.#byNearness(set).filter((member) => member !== first);
+    const others = this.#readOrder(set, here !== undefined).filter((member) => member !== first);
     const left = first === undefined ? others : [first, ...others];
     return new Promise((resolve, reject) => {
       let waiting = 0;
@@ -74,7 +94,7 @@ export class Forwarding {
         }
         waiting++;
         next = runtime.after(waitMs, askNext);
-        this.#ask(member, body, deadline).then(
+        ask(member).then(
           (reply) => {
             end();
             resolve(reply);
@@ -140,33 +160,17 @@ export class Forwarding {
     refusal?: Error,
   ): Promise<Uint8Array> {
     const { port, own } = this.#context;
-    const counter = ++this.#writes;
     const refused = new Set<Member>(refusal === undefined ? [] : [port.topology.self]);
     let says = refusal && saidByServer(refusal);
     for (;;) {
-      const executor = this.#executorOf(set, refused);
+      const executor = this.executorOf(set, refused);
       if (executor === undefined) throw this.#nobodyAnswers(request, set, says);
-      if (executor === port.topology.self) {
-        try {
-          return await here();
-        } catch (error) {
-          if (codeOf(error) !== "NOT_HERE") throw error;
-          says ??= saidByServer(error as Error);
-          refused.add(executor);
-          continue;
-        }
-      }
-      // What a client has written here before must be there when this runs.
-      const answered = own.answered?.(executor, keys);
-      if (answered !== undefined) await answered;
-      const id: RequestId = {
-        counter,
-        epoch: port.runId,
-        executorEpoch: port.runIdOf(executor) ?? "",
-        isRetry: false,
-      };
       try {
-        return await this.#send(executor, { ...request, id }, deadline);
+        if (executor === port.topology.self) return await this.hereOrRelay(request, deadline, here);
+        // The client's earlier writes must have reached the executor before this one runs.
+        const answered = own.answered?.(executor, keys);
+        if (answered !== undefined) await answered;
+        return await this.#send(executor, request, deadline);
       } catch (error) {
         if (!WAS_NOT_RUN.has(codeOf(error))) throw error;
         says ??= saidByServer(error as Error);
@@ -176,26 +180,61 @@ export class Forwarding {
   }
 
   /**
-   * The replica that runs what depends on what is there: the first of the fixed order that answers
-   * reads and whose server refuses nothing, as far as this node knows; where it knows of none, the
-   * first that may. Undefined: all that can be reached are among `refused`.
+   * Runs a write on this node. If another member holds the claim, passes the write on to that
+   * member, or to a replica that can reach it. Throws NOT_HERE if nothing was done.
    */
-  #executorOf({ local }: ReplicaSet, refused: ReadonlySet<Member>): Member | undefined {
+  async hereOrRelay(
+    request: UnnamedWrite,
+    deadline: number,
+    here: () => Promise<Uint8Array>,
+  ): Promise<Uint8Array> {
+    const relays = (request.options.relays ?? 0) + 1;
+    for (let attempt = 1; ; attempt++) {
+      let held: HeldElsewhere;
+      try {
+        return await here();
+      } catch (error) {
+        if (!(error instanceof HeldElsewhere) || relays > MAX_RELAYS) throw error;
+        held = error;
+      }
+      try {
+        const options = { ...request.options, relays };
+        return await this.#send(held.via, { ...request, options }, deadline);
+      } catch (error) {
+        // The holder may have given up its claim in the meantime.
+        if (!WAS_NOT_RUN.has(codeOf(error))) throw error;
+        if (attempt === RELAY_ATTEMPTS) throw held;
+      }
+    }
+  }
+
+  /**
+   * Returns the member that this node chooses as the executor of a set: the first replica in the
+   * order that serves reads and whose backend accepts commands. If there is none, returns the first
+   * that might. Returns undefined if all reachable replicas are in `refused`.
+   */
+  executorOf({ local }: ReplicaSet, refused?: ReadonlySet<Member>): Member | undefined {
     const { port } = this.#context;
-    const left = local.filter((member) => !refused.has(member) && mayBeRead(port, member));
+    const order = port.claims?.isOn ? executorOrder(local) : local;
+    const left = order.filter((member) => !refused?.has(member) && mayBeRead(port, member));
     const readable = left.filter((member) => port.isReadable(member));
-    return (
-      readable.find((member) => port.troubleOf?.(member) === undefined) ?? readable[0] ?? left[0]
-    );
+    const isFit = (member: Member) =>
+      port.troubleOf?.(member) === undefined && !port.claims?.hasResigned(member);
+    return readable.find(isFit) ?? readable[0] ?? left[0];
   }
 
   /**
    * Sends a write to its executor, and again to the same run of it when the link is lost in
    * between.
    */
-  async #send(executor: Member, request: WriteRequest, deadline: number): Promise<Uint8Array> {
+  async #send(executor: Member, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
     const { port, runtime, requestTimeoutMs } = this.#context;
-    let { id } = request;
+    let id: RequestId = {
+      counter: ++this.#writes,
+      epoch: port.runId,
+      executorEpoch: port.runIdOf(executor) ?? "",
+      isRetry: false,
+    };
     for (;;) {
       const left = deadline - runtime.monotonic();
       const body = encodeExecute({ ...request, id });
@@ -237,17 +276,22 @@ export class Forwarding {
     }
   }
 
-  /** The other replicas, in the order in which they are asked to read. */
-  #byNearness({ local }: ReplicaSet): Member[] {
+  /**
+   * Returns the replicas in the order in which they are asked to read. After the switch the executor
+   * comes first, because it has the client's forwarded writes before the other replicas do. Before
+   * the switch, the replica in this node's rack comes first.
+   */
+  #readOrder({ local }: ReplicaSet, withSelf: boolean): Member[] {
     const { port } = this.#context;
     const { self } = port.topology;
+    const byExecutor = port.claims?.isOn === true;
     const distance = (member: Member): number =>
       (port.isReadable(member) ? 0 : 8) +
       (port.isDoubted(member) ? 4 : 0) +
       (port.troubleOf?.(member) === undefined ? 0 : 2) +
-      (member.rack === self.rack ? 0 : 1);
-    return local
-      .filter((member) => member !== self)
+      (byExecutor || member.rack === self.rack ? 0 : 1);
+    return (byExecutor ? executorOrder(local) : local)
+      .filter((member) => member !== self || (withSelf && mayBeRead(port, self)))
       .sort((one, other) => distance(one) - distance(other));
   }
 }

@@ -1,13 +1,30 @@
 // What goes wrong with commands in a ring, as errors with codes and as the text that clients get.
 
 import { RingletError } from "../../base/errors.ts";
+import type { Logger } from "../../base/logger.ts";
 import { UNKNOWN } from "../../base/outcome-texts.ts";
+import { errorText } from "../../engine/error-text.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
 
 /** The text of an error reply, its code word first. */
 export function ringErrorText(error: RingletError): string {
   return HAS_CODE_WORD.has(error.code) ? error.message : `ERR ${error.message}`;
+}
+
+/** Returns the text of the error reply for anything that a command threw. Logs unexpected errors. */
+export function failureText(error: unknown, command: string, log: Logger): string {
+  return error instanceof RingletError ? ringErrorText(error) : errorText(error, { command, log });
+}
+
+/** Signals that another member is the executor, and is reached through `via`. Nothing was done. */
+export class HeldElsewhere extends RingletError {
+  readonly via: Member;
+
+  constructor(via: Member) {
+    super("NOT_HERE", "Dynomite: another member is the executor of the keys; nothing was done");
+    this.via = via;
+  }
 }
 
 /** Errors whose message begins with a code word of Redis already. */

@@ -5,7 +5,6 @@ import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
 import { withoutStamp } from "../../store/replication/versions.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
-import { readLevelOfWrite } from "../quorum/levels.ts";
 import { requireTakers } from "../quorum/quorum.ts";
 import type { RingPort } from "../ring-api.ts";
 import { elementsOf, isSameSet, partsOf, type Route } from "./command-keys.ts";
@@ -65,12 +64,9 @@ export async function runTransaction(
     }),
   ];
   requireTakers(set, options.level, port.topology.self, (member) => port.isUp(member));
-  const level = readLevelOfWrite(options.level);
-  await executor.readNewest(once(keys), { set, level, deadline });
-  const run = own.transaction({ commands, watched, options, set });
-  const { result, effects } = run instanceof Promise ? await run : run;
-  await executor.settle(effects, { set, level: options.level, deadline });
-  return result;
+  return executor.runOnce(once(keys), { set, level: options.level, deadline }, () =>
+    own.transaction({ commands, watched, options, set }),
+  );
 }
 
 /**

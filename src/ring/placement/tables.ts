@@ -4,9 +4,9 @@
  * table's start):
  *
  *   0   u32 hash kind   4 u32 opening byte of hash tags   8 u32 closing byte (0: no tags)   12 u32 intervals   16 u32 sets
- *   20  u32 offset of the intervals   24 u32 offset of the sets   28 u32 0
+ *   20  u32 offset of the intervals   24 u32 offset of the sets   28 u32 groups
  *   intervals: 24 bytes each, ascending
- *   0   u64 high and 8 u64 low half of the last position   16 u32 number of the set   20 u32 0
+ *   0   u64 high and 8 u64 low half of the last position   16 u32 number of the set   20 u32 group << 10 | index of its first executor
  *   sets: 64 bytes each
  *   0   u8 flags (SELF_ below), the number of links to members beside the replicas in its upper half
  *   1   u8 replicas in this datacenter   2 u8 local links   3 u8 remote links
@@ -16,6 +16,7 @@
  *   8   u16 × 28: the other local replicas in the fixed order, those beside them, then one link for each other datacenter (0xffff: none)
  */
 
+import { executorOrder, groupsOfSets } from "./executors.ts";
 import type { Member } from "./member.ts";
 import { hashKind, type Placement } from "./placement.ts";
 import { rangesOf } from "./ranges.ts";
@@ -36,6 +37,8 @@ export const SELF_IS_BESIDE = 2;
 /** It is none, and holds what they do. */
 export const SELF_ANSWERS = 4;
 const BESIDE_SHIFT = 4;
+/** The position of the group number in the last word of an interval. */
+const GROUP_SHIFT = 10;
 /** Position of what is not there. */
 export const NO_POSITION = 255;
 /** Link to a datacenter that no link leads to. */
@@ -64,11 +67,15 @@ export function writeRingTables(
     setsAt,
   ];
   for (const [i, word] of header.entries()) view.setUint32(4 * i, word, true);
+  const groups = groupsOfSets(sets);
+  view.setUint32(28, new Set(groups).size, true);
   let at = HEADER_BYTES;
   for (const { end, set } of intervals) {
     view.setBigUint64(at, end >> 64n, true);
     view.setBigUint64(at + 8, BigInt.asUintN(64, end), true);
     view.setUint32(at + 16, set, true);
+    const executor = executorOrder(sets[set]!.local)[0]?.index ?? 0;
+    view.setUint32(at + 20, groups[set]! * 2 ** GROUP_SHIFT + executor, true);
     at += INTERVAL_BYTES;
   }
   const { ofSets } = rangesOf(placement);

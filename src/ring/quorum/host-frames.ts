@@ -10,18 +10,21 @@ import {
   decodeWrite,
   encodeStale,
   FRAME,
+  FRAME_BYTES,
   FRAME_FLAG,
   frameHead,
 } from "../../link/frame.ts";
 import type { Key } from "../../store/database.ts";
-import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { NOT_TOLD } from "../../store/kernel/kernel-ring.ts";
+import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
+import { NOT_TOLD, RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import { type Applied, applyFrame } from "../../store/replication/apply.ts";
+import { RecordFeed } from "../../store/replication/record-feed.ts";
 import { recordFrames, recordStamp } from "../../store/replication/record-frames.ts";
 import { stateFrames } from "../../store/replication/state-frames.ts";
 import { type Member, receiversOf, takersOf } from "../placement/topology.ts";
 import type { QuorumOptions, QuorumOutcome, RingPort } from "../ring-api.ts";
 import { floorIn } from "../stamps/floors.ts";
+import { ballotOf } from "./executed-frames.ts";
 import { FAIL_INTERNAL, FrameAnswers } from "./frame-answers.ts";
 import type { Outboxes } from "./outboxes.ts";
 import type { QuorumRequests } from "./quorum-requests.ts";
@@ -46,6 +49,7 @@ type Outcome = Applied | "malformed";
 const FAIL_FENCED = 1;
 const FAIL_NO_MEMORY = 2;
 const FAIL_TOO_FAR_AHEAD = 3;
+const FAIL_NOT_PROMISED = 7;
 /** The node of the newest write that may have a stamp. */
 const ANY_NODE = 0xffff;
 /** What a tombstone takes beside its frame, about. */
@@ -60,6 +64,7 @@ export class HostFrames {
   readonly #outboxes: Outboxes;
   readonly #answers: FrameAnswers;
   readonly #reads: ReadFrames;
+  readonly #feed: RecordFeed;
 
   constructor(parts: HostFramesParts) {
     const { store, outboxes } = parts;
@@ -67,6 +72,7 @@ export class HostFrames {
     this.#ring = parts.ring;
     this.#store = store;
     this.#outboxes = outboxes;
+    this.#feed = new RecordFeed(store, parts.refused);
     this.#answers = new FrameAnswers(store, outboxes);
     this.#reads = new ReadFrames(store, outboxes, this.#answers, (link, key) => {
       const member = this.#ring.topology.memberAt(link);
@@ -161,7 +167,6 @@ export class HostFrames {
   #answerWrite(link: number, frame: Uint8Array, outcome: Outcome): void {
     switch (outcome) {
       case "applied":
-
       case "equal":
         this.#held(link, frame);
         return;
@@ -193,34 +198,69 @@ export class HostFrames {
     else this.#answers.answer(link, encodeStale({ stamp: forgotten, node: ANY_NODE }, frame));
   }
 
-  /**
-   * Applies the records of a BATCH: none where one cannot be, all but those that are held in a
-   * newer version otherwise.
-   */
+  /** Applies the records of a BATCH, except those of which this node holds a newer version. */
   #batch(link: number, frame: Uint8Array): void {
+    const ballot = ballotOf(frame);
+    if (ballot !== 0) {
+      this.#executed(link, frame, ballot);
+      return;
+    }
     const writes = writesOf(frame);
     if (writes === undefined) {
       this.#answers.fail(link, FAIL_INTERNAL);
       return;
     }
-    let refusal: { write: Uint8Array; outcome: Outcome } | undefined;
-    // What some of them remove makes room for the others; what remains of a deletion may be added
-    // at any time.
+    const [refusal] = this.#applyEach(writes);
+    if ((frameHead(frame).flags & FRAME_FLAG.spread) !== 0) this.passOn(frame);
+    if (refusal === undefined) this.#held(link, writes[0] ?? frame);
+    else this.#answerWrite(link, refusal.write, refusal.outcome);
+  }
+
+  /**
+   * Applies an executor's BATCH, and acknowledges it if its ballot is still promised. The look has
+   * shown the executor every earlier write of a quorum. A newer record here is therefore concurrent,
+   * and does not prevent the acknowledgement.
+   */
+  #executed(link: number, frame: Uint8Array, ballot: number): void {
+    const writes = frame.subarray(FRAME_BYTES.batch);
+    const refusal = this.#applyInKernel(writes)
+      ? undefined
+      : this.#applyEach(writesOf(frame) ?? []).find(({ outcome }) => outcome !== "stale");
+    if ((frameHead(frame).flags & FRAME_FLAG.spread) !== 0) this.passOn(frame);
+    if (refusal !== undefined) this.#answerWrite(link, refusal.write, refusal.outcome);
+    else if (this.#ring.forgotten === NOT_TOLD) this.#answers.fail(link, FAIL_FENCED);
+    else if (this.#ring.claims?.acknowledges(writes, link, ballot)) this.#answers.acknowledge(link);
+    else this.#answers.fail(link, FAIL_NOT_PROMISED);
+  }
+
+  /** Applies consecutive WRITE frames in one call. Returns false if any of them was refused. */
+  #applyInKernel(writes: Uint8Array): boolean {
+    const { kernel } = this.#store;
+    const refusedBefore = kernel.ringCounter(RING_COUNTER.refusedAhead);
+    try {
+      return (
+        this.#feed.apply(writes) && kernel.ringCounter(RING_COUNTER.refusedAhead) === refusedBefore
+      );
+    } catch (error) {
+      if (error instanceof OutOfMemory) return false;
+      throw error;
+    }
+  }
+
+  /** Applies WRITE frames one at a time, and returns those that were not applied. */
+  #applyEach(writes: readonly Uint8Array[]): { write: Uint8Array; outcome: Outcome }[] {
+    // Deletions go first, because they free memory for the other writes. Their tombstones must not
+    // count against that memory, because a deletion is always accepted.
     const removals = writes.filter(isRemoval);
     const { kernel } = this.#store;
     kernel.holdRoom(removals.reduce((sum, { length }) => sum + length + TOMBSTONE_BYTES, 0));
     try {
-      for (const write of [...removals, ...writes.filter((one) => !isRemoval(one))]) {
-        const outcome = this.apply(write);
-        const isHeld = outcome === "applied" || outcome === "equal";
-        if (!isHeld) refusal ??= { write, outcome };
-      }
+      return [...removals, ...writes.filter((one) => !isRemoval(one))]
+        .map((write) => ({ write, outcome: this.apply(write) }))
+        .filter(({ outcome }) => outcome !== "applied" && outcome !== "equal");
     } finally {
       kernel.holdRoom(-1);
     }
-    if ((frameHead(frame).flags & FRAME_FLAG.spread) !== 0) this.passOn(frame);
-    if (refusal === undefined) this.#held(link, writes[0] ?? frame);
-    else this.#answerWrite(link, refusal.write, refusal.outcome);
   }
 
   /** Applies a WRITE or FLOOR frame that another node has sent. */

@@ -26,6 +26,7 @@ export interface HostRequestsParts {
 const OF_CLIENTS: ReadonlySet<number> = new Set([
   REQUEST_KIND.execute,
   REQUEST_KIND.gather,
+  REQUEST_KIND.look,
   REQUEST_KIND.hash,
 ]);
 

@@ -12,6 +12,13 @@ import {
   neededToWrite,
 } from "./levels.ts";
 
+/** The replicas of an operation, its consistency level, and its Runtime.monotonic() deadline. */
+export interface Reach {
+  readonly set: ReplicaSet;
+  readonly level: ConsistencyLevel;
+  readonly deadline: number;
+}
+
 /** The error NO_QUORUM: a consistency level could not be met. */
 export class QuorumFailure extends RingletError {
   /**

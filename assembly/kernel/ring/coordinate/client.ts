@@ -6,6 +6,7 @@
 import { CONNECTION_END, CONNECTION_READ_LEVEL, CONNECTION_WRITE_LEVEL, CONNECTION_WRITTEN } from "../../connection";
 import { DONE, HOST } from "../../commands/command";
 import { outNext, replyError, setOutput } from "../../reply";
+import { hasAllTypes } from "../../ring-format";
 import { COMMANDS_LEFT, incrementCounter, QUORUMS_REFUSED, SLOTS_REFUSED } from "../counters";
 import { replyNoQuorum } from "../waiting/reply-replacement";
 import { slotsLeave } from "../waiting/release";
@@ -17,6 +18,8 @@ import { holdForTurn, isGated, markReady, streamPut } from "../waiting/streams";
  * frames; nothing was done.
  */
 export const PEERS: i32 = 4;
+/** A further outcome: the command must run at the executor of its keys. Nothing was done. */
+export const FORWARD: i32 = 5;
 
 /** Its connection, and its levels. */
 export let client: u32 = 0;
@@ -84,6 +87,11 @@ export function noteWritten(set: u32): void {
 export function leaveToHost(): i32 {
   incrementCounter(COMMANDS_LEFT, 1);
   return HOST;
+}
+
+/** Leaves the command to the executor. Before the switch, only the host can reach the executor. */
+export function leaveToExecutor(): i32 {
+  return hasAllTypes ? FORWARD : leaveToHost();
 }
 
 /** Too few replicas are up: nothing was written. */

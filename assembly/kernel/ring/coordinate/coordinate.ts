@@ -27,14 +27,14 @@ import { hasAllTypes } from "../../ring-format";
 import { coordinateDnode } from "../dynomite/dnode-coordinate";
 import { COMMANDS_COORDINATED, incrementCounter } from "../counters";
 import { countAtOnce } from "../latency";
-import { SELF_COORDINATING, SELF_FENCED, SELF_WITH_DNODE, selfFlags } from "../limits";
-import { leaveToHost, readLevel, writeLevel } from "./client";
+import { isFenced, SELF_COORDINATING, SELF_WITH_DNODE, selfFlags } from "../limits";
+import { FORWARD, leaveToExecutor, leaveToHost, readLevel, writeLevel } from "./client";
 import { hasCounter } from "./counters";
 import { runHere } from "./here";
 import { overtakesRead } from "../waiting/earlier-reads";
 import { LEVEL_ONE, LEVEL_QUORUM, LEVEL_SAFE } from "./levels";
 import { blind, effect, read } from "./one-key";
-import { routeMembers, setHasSelf } from "./route";
+import { routeMembers, setHasSelf, setReplicas } from "./route";
 import { readMany, writeMany } from "./several-keys";
 
 /**
@@ -44,11 +44,16 @@ export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply:
   const kind = <u32>load<u8>(ringKinds + command);
   if (kind == KEYLESS) return runHere(command, argv, argc, hash);
   if (hasCounter(command, argv, argc, kind >= READ_MANY)) return leaveToHost();
-  if (command > LAST_COORDINATED) return kind == READ ? readHere(command, argv, argc, hash) : leaveToHost();
   const reads = kind == READ || kind == READ_MANY;
-  if (!reads && overtakesRead(command, argv, argc, kind >= READ_MANY)) return leaveToHost();
   const level = reads ? readLevel : writeLevel;
-  if ((selfFlags & SELF_COORDINATING) == 0 || level > LEVEL_SAFE) {
+  const isCoordinating = (selfFlags & SELF_COORDINATING) != 0 && level <= LEVEL_SAFE;
+  if (command > LAST_COORDINATED) {
+    if (!isCoordinating || !hasAllTypes) return leaveToHost();
+    return kind == READ ? readHere(command, argv, argc, hash, level) : FORWARD;
+  }
+  // A run starts after the earlier reads have been answered, and so does the host.
+  if (!reads && overtakesRead(command, argv, argc, kind >= READ_MANY)) return isCoordinating && kind == EFFECT ? leaveToExecutor() : leaveToHost();
+  if (!isCoordinating) {
     if ((selfFlags & SELF_WITH_DNODE) != 0 && level <= LEVEL_QUORUM) return coordinateDnode(command, argv, argc, hash, reply, level);
     return leaveToHost();
   }
@@ -57,12 +62,12 @@ export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply:
   return outcome;
 }
 
-/** Runs a read that has no quorum path in the kernel, if the local replica may answer it alone. */
-function readHere(command: u32, argv: u32, argc: u32, hash: u32): i32 {
-  const isLocal = hasAllTypes && readLevel == LEVEL_ONE && (selfFlags & (SELF_COORDINATING | SELF_FENCED)) == SELF_COORDINATING;
-  if (!isLocal || !setHasSelf(routeMembers(argument(argv, 1), argumentLength(argv, 1)))) return leaveToHost();
+/** Runs a read that has no quorum path here, if this replica may answer it alone. */
+function readHere(command: u32, argv: u32, argc: u32, hash: u32, level: u32): i32 {
+  const set = routeMembers(argument(argv, 1), argumentLength(argv, 1));
+  if (!setHasSelf(set) || isFenced() || (level != LEVEL_ONE && setReplicas(set) > 1)) return FORWARD;
   const outcome = runHere(command, argv, argc, hash);
-  if (outcome == DONE) countAtOnce(LEVEL_ONE, false);
+  if (outcome == DONE) countAtOnce(level, false);
   return outcome;
 }
 
@@ -90,8 +95,8 @@ function coordinateKeys(
       return readMany(command, argv, argc, reply, level);
     case DELETE:
       if (argc == 2) return blind(command, argv, argc, hashOf(argv, 1), reply, level);
-      // The counts of several keys, each of the newest of a quorum, are put together by the host.
-      if (level != LEVEL_ONE) return leaveToHost();
+      // The reply counts the keys that exist in a quorum, which needs a look.
+      if (level != LEVEL_ONE) return leaveToExecutor();
   }
   if (command == MSET && argc == 3) return blind(SET, argv, argc, hashOf(argv, 1), reply, level);
   return writeMany(command, argv, argc, reply, level);

@@ -38,6 +38,10 @@ function findCounter(command: u32, argv: u32, argc: u32, several: bool): bool {
   return false;
 }
 
+export function isDeclaredCounter(key: u32, keyLength: u32): bool {
+  return names != 0 && isCounter(key, keyLength);
+}
+
 function isCounter(key: u32, keyLength: u32): bool {
   let at = names + 4;
   for (let left = load<u32>(names); left != 0; left--) {

@@ -6,6 +6,8 @@ import { mintStamp, nodeIndex } from "../../clock";
 import { argument, argumentLength, database, DONE } from "../../commands/command";
 import { DELETE, GET, PSETEX, PTTL, ringKinds, SET, SETEX, TTL } from "../../generated/commands";
 import { expiryRead, readBlindExpiry } from "../../commands/set";
+import { CONNECTION_GATE, GATE_EXECUTED } from "../../connection";
+import { hasAllTypes } from "../../ring-format";
 import { floorNode, floorStamp } from "../../records/floors";
 import { outNext, replyInteger, replyNull, replyOk } from "../../reply";
 import { client, gate, leaveToHost, noteWritten, PEERS, place, refuse, refuseMore } from "./client";
@@ -20,7 +22,7 @@ import { keyMark, slotSetMark } from "../waiting/marks";
 import { writeBytes } from "../links/record-frames";
 import { frameRead, outboxRoom } from "../links/outbox";
 import { requestOf } from "../waiting/requests";
-import { setBeside, setLocal, setLocals, setPreferred, setReplicas, setSelfBeside } from "./route";
+import { executionLink, routeExecution, setBeside, setLocal, setLocals, setPreferred, setReplicas, setSelfBeside } from "./route";
 import { SLOT_CAREFUL, SLOT_WRITE, slotAttach, slotOf } from "../waiting/slot";
 import { slotExpects, slotOpenFor, slotsHaveRoom } from "../waiting/slots";
 
@@ -34,7 +36,7 @@ export function readElsewhere(command: u32, argv: u32, argc: u32, hash: u32, set
   const replicas = setReplicas(set);
   if (replicas == 0 || level == LEVEL_SAFE || keyLength > MAX_RECORD_BYTES) return leaveToHost();
   const bytes = writeBytes(keyLength, 0);
-  const one = level == LEVEL_ONE ? nearest(set) : NO_SLOT;
+  const one = level == LEVEL_ONE ? chooseReplica(set, key, keyLength) : NO_SLOT;
   const need: u32 = level == LEVEL_ONE ? 1 : (replicas >> 1) + 1;
   if (level != LEVEL_ONE) {
     const up = readableLinks(set, bytes);
@@ -63,6 +65,18 @@ export function readElsewhere(command: u32, argv: u32, argc: u32, hash: u32, set
   frameRead(one, database, floorStamp(database), floorNode(database), key, keyLength);
   slotExpects(handle, 1);
   return DONE;
+}
+
+/**
+ * Returns the link to the replica that answers a read at DC_ONE. The executor has a client's
+ * forwarded writes before the other replicas do, so such a client reads from the executor.
+ */
+function chooseReplica(set: u32, key: u32, keyLength: u32): u32 {
+  if (hasAllTypes && load<u8>(client, CONNECTION_GATE) & GATE_EXECUTED) {
+    const link = executionLink(routeExecution(key, keyLength));
+    if (linkIsReadable(link) && (linkFlags(link) & LINK_DOUBTED) == 0) return link;
+  }
+  return nearest(set);
 }
 
 /**

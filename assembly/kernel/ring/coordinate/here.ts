@@ -32,9 +32,14 @@ export function hasObject(argv: u32, index: u32, hash: u32): bool {
 
 /** What has no room here may have it at another replica: the host looks for that one. */
 export function unlessFull(outcome: i32, reply: u32): i32 {
-  if (outcome != DONE || outNext - reply < 4 || load<u32>(reply) != OOM) return outcome;
+  if (outcome != DONE || !isOutOfMemory(reply)) return outcome;
   setOutput(reply, outEnd);
   return leaveToHost();
+}
+
+/** Returns true if the last reply, which starts at `reply`, is an OOM error. */
+export function isOutOfMemory(reply: u32): bool {
+  return outNext - reply >= 4 && load<u32>(reply) == OOM;
 }
 
 /** "-OOM", with which the error begins. */

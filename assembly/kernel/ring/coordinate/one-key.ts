@@ -6,6 +6,7 @@ import { commandSet } from "../../commands/set";
 import { DECR, DECRBY, DELETE, GETDEL, GETSET, INCR, INCRBY, ringKinds, SET, SETNX } from "../../generated/commands";
 import { isMerged, recordBodyLength } from "../../records/record";
 import { outNext } from "../../reply";
+import { hasAllTypes } from "../../ring-format";
 import { writtenRecord } from "../../table/written";
 import { countAtOnce } from "../latency";
 import { isFenced, NO_SLOT } from "../limits";
@@ -28,7 +29,7 @@ import { keyMark, slotSetMark } from "../waiting/marks";
 import { requestOf } from "../waiting/requests";
 import { SLOT_SAFE, SLOT_SELF, SLOT_WRITE, slotAttach, slotOf } from "../waiting/slot";
 import { slotExpects, slotOpenFor, slotsHaveRoom } from "../waiting/slots";
-import { client, gate, gateForTurn, leaveToHost, noteWritten, PEERS, place, refuse, refuseMore } from "./client";
+import { client, FORWARD, gate, gateForTurn, leaveToExecutor, leaveToHost, noteWritten, PEERS, place, refuse, refuseMore } from "./client";
 import { readElsewhere, writeElsewhere } from "./elsewhere";
 import { hasObject, othersToWrite, ownShare, refuseWrite, runHere, unlessFull } from "./here";
 import { LEVEL_ONE, LEVEL_SAFE } from "./levels";
@@ -46,7 +47,8 @@ export function read(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, 
     countAtOnce(level, false);
     return runHere(command, argv, argc, hash);
   }
-  if (keyLength > MAX_RECORD_BYTES || hasObject(argv, 1, hash)) return leaveToHost();
+  if (keyLength > MAX_RECORD_BYTES) return leaveToHost();
+  if (hasObject(argv, 1, hash)) return leaveToExecutor();
   const up = readableLinks(set, writeBytes(keyLength, 0));
   if (up == NO_ROOM) return PEERS;
   if (up < need) return refuse(need + 1, replicas, 1);
@@ -126,6 +128,7 @@ export function blind(command: u32, argv: u32, argc: u32, hash: u32, reply: u32,
  * replace an acknowledged write that this node has missed with a newer stamp: the host reads it.
  */
 export function effect(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, level: u32): i32 {
+  if (hasAllTypes) return FORWARD;
   const key = argument(argv, 1);
   const keyLength = argumentLength(argv, 1);
   const set = routeSet(key, keyLength);

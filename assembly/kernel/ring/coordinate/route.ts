@@ -2,8 +2,8 @@
 // search in them. Offsets are from the tables' start; everything is little-endian.
 //
 //   0 u32 hash kind (codec/token.ts)   4 u32 opening byte of hash tags   8 u32 closing byte (0: no tags)   12 u32 intervals
-//   16 u32 sets   20 u32 offset of the intervals   24 u32 offset of the sets   28 u32 0
-//   interval, 24 bytes, ascending:  0 u64 high, 8 u64 low half of its last position   16 u32 number of its set   20 u32 0
+//   16 u32 sets   20 u32 offset of the intervals   24 u32 offset of the sets   28 u32 groups
+//   interval, 24 bytes, ascending:  0 u64 high, 8 u64 low half of its last position   16 u32 number of its set   20 u32 group << 10 | its first executor
 //   set, 64 bytes:
 //     0 u8 flags (SELF_ below), and in the upper half how many links there are to members *beside* the replicas
 //     1 u8 replicas in this datacenter   2 u8 local links   3 u8 remote links
@@ -27,6 +27,9 @@ const INTERVALS: u32 = 12;
 const SETS: u32 = 16;
 const INTERVALS_OFFSET: u32 = 20;
 const SETS_OFFSET: u32 = 24;
+const GROUPS: u32 = 28;
+const INTERVAL_EXECUTION: u32 = 20;
+const GROUP_SHIFT: u32 = 10;
 const INTERVAL_BYTES: u32 = 24;
 const SET_BYTES: u32 = 64;
 const SET_RANGE: u32 = 6;
@@ -257,6 +260,27 @@ export function setNumber(set: u32): u32 {
 export function ringRoute(key: u32, length: u32): i32 {
   const set = routeSet(key, length);
   return set == 0 ? -1 : <i32>setNumber(set);
+}
+
+/** Returns the set with a number. */
+export function setAt(number: u32): u32 {
+  return sets + number * SET_BYTES;
+}
+
+/** Returns a word that describes where a key's commands are executed. Read it with the functions below. */
+export function routeExecution(key: u32, length: u32): u32 {
+  const interval: u32 = load<u32>(tables, GROUPS) > 1 ? routeInterval(key, length) : 0;
+  return load<u32>(tables + load<u32>(tables, INTERVALS_OFFSET) + interval * INTERVAL_BYTES, INTERVAL_EXECUTION);
+}
+
+/** Returns the key's group: the number of the first set that has the same members in any order. */
+export function executionGroup(execution: u32): u32 {
+  return execution >> GROUP_SHIFT;
+}
+
+/** Returns the link to the member that is the key's executor while all members are up. */
+export function executionLink(execution: u32): u32 {
+  return execution & ((1 << GROUP_SHIFT) - 1);
 }
 
 function searchSet(key: u32, length: u32): u32 {

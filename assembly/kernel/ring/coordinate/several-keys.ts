@@ -25,7 +25,7 @@ import { keyMark, marksOf, putMark } from "../waiting/marks";
 import { keyIsAlive, keysOf } from "../waiting/requests";
 import { PART, SLOT_CAREFUL, SLOT_MULTI, SLOT_SELF, SLOT_WRITE, slotAttach, slotOf } from "../waiting/slot";
 import { slotExpects, slotOpenFor, slotsHaveRoom } from "../waiting/slots";
-import { client, gate, gateForTurn, leaveToHost, noteWritten, PEERS, place, refuse, refuseMore } from "./client";
+import { client, gate, gateForTurn, leaveToExecutor, leaveToHost, noteWritten, PEERS, place, refuse, refuseMore } from "./client";
 import { hasObject, othersToWrite, ownShare, refuseWrite, runHere, unlessFull } from "./here";
 import { LEVEL_ONE, LEVEL_SAFE } from "./levels";
 import { haveSameMembers, routeMembers, setBeside, setHasSelf, setReplicas } from "./route";
@@ -59,7 +59,7 @@ export function readMany(command: u32, argv: u32, argc: u32, reply: u32, level: 
     return runHere(command, argv, argc, 0);
   }
   if (manyBytes > MAX_COMMAND_BYTES) return leaveToHost();
-  if (hasStates) for (let i: u32 = 1; i < argc; i++) if (hasObject(argv, i, hashOf(argv, i))) return leaveToHost();
+  if (hasStates) for (let i: u32 = 1; i < argc; i++) if (hasObject(argv, i, hashOf(argv, i))) return leaveToExecutor();
   const up = readableLinks(set, <u32>manyBytes);
   if (up == NO_ROOM) return PEERS;
   if (up < need) return refuse(need + 1, replicas, 1);

@@ -6,6 +6,7 @@
 //   WRITE 0x10    8 u64 stamp   16 u64 expiry << 16 | node   24 u32 key length   28 key, value (FRAME_TAGGED: its tag last)
 //   READ  0x11    8 u64 stamp   16 u64 node (of what the asker holds, 0 and 0: nothing)   24 u32 key length   28 key
 //   BATCH 0x12    8 u64 stamp   16 u64 node   24 u32 count   28 that many WRITE frames
+//                 (an executor's has a ballot above the node: src/ring/quorum/executed-frames.ts)
 //   FLOOR 0x13    8 u64 stamp   16 u64 node
 //   ACKS  0x18    8 u32 count: the next so many requests are acknowledged
 //   STALE 0x19    8 u64 stamp   16 u64 node (of what the replica holds, or has held)   24 the WRITE frame that it refuses
@@ -73,6 +74,7 @@ export const FAIL_NOT_A_REPLICA: u32 = 4;
 export const FAIL_INTERNAL: u32 = 5;
 /** The answer may be long, and would come too late: so much waits for the asker already. */
 export const FAIL_BEHIND: u32 = 6;
+// The host sends the code 7 for an executor's BATCH whose ballot is not promised.
 /** Given to slotFailed() for a link that is gone; never sent. */
 export const FAIL_LINK_DOWN: u32 = 0;
 

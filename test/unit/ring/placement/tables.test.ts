@@ -59,10 +59,10 @@ describe("the tables", () => {
       open: 123,
       close: 125,
       intervals: [
-        { end: 1073741823n, set: 0, rest: 0 },
-        { end: 2147483647n, set: 1, rest: 0 },
-        { end: 3221225471n, set: 2, rest: 0 },
-        { end: 4294967295n, set: 3, rest: 0 },
+        { end: 1073741823n, set: 0, group: 0, executor: 2 },
+        { end: 2147483647n, set: 1, group: 0, executor: 2 },
+        { end: 3221225471n, set: 2, group: 2, executor: 1 },
+        { end: 4294967295n, set: 3, group: 2, executor: 1 },
       ],
       sets: [
         { flags: 1, n: 2, local: 1, remote: 1, position: 0, near: 0, links: [2, 3] },

@@ -1,0 +1,8 @@
+// The kernel's exports for forwarding and executing runs. src/ring/commands/run-kernel.ts has their
+// TypeScript interface.
+
+export { failCall } from "../../calls";
+export { countRunFailed, gatherRun, returnRun } from "../coordinate/forward";
+export { countLatency } from "../latency";
+export { executeRun } from "./execute";
+export { compareVersions, fillVersions, findGroups, listRunKeys } from "./key-lists";

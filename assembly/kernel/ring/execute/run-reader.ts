@@ -1,0 +1,50 @@
+// Reads the commands of a run. A run is a sequence of consecutive requests of one client, in RESP
+// as the client sent them, that is forwarded to the executor of their keys.
+
+import { parseRequest, REQUEST_COMPLETE, requestArgc, requestPos, requestResume } from "../../../codec/resp-request";
+import { EFFECT, hashed, KEYLESS, MSET, READ, READ_MANY, ringKinds } from "../../generated/commands";
+import { identify } from "../../names";
+
+/** The first byte of a RESP array. */
+export const ARRAY_MARKER: u32 = 42;
+
+/** The maximum number of arguments of a command in a run. Longer commands go through the host. */
+export const MAX_RUN_ARGUMENTS: u32 = 512;
+
+/** The arguments of the command that readCommand() returned, and the address after it. */
+export const commandArgv: u32 = <u32>memory.data(512 * 8, 8);
+export let commandArgc: u32 = 0;
+export let commandEnd: u32 = 0;
+
+/**
+ * Parses the request at `at` and returns its command number. Returns 0 unless the request is a
+ * complete array that names a kernel command with keys. Inline commands are excluded because
+ * parsing modifies them.
+ */
+export function readCommand(at: u32, end: u32): u32 {
+  if (at >= end || <u32>load<u8>(at) != ARRAY_MARKER) return 0;
+  const argv = commandArgv;
+  requestResume(at, 0);
+  if (parseRequest(end, argv, MAX_RUN_ARGUMENTS, false) != REQUEST_COMPLETE || requestArgc == 0) return 0;
+  commandArgc = requestArgc;
+  commandEnd = requestPos;
+  const command = identify(load<u32>(argv), load<u32>(argv, 4), commandArgc);
+  return <u32>load<u8>(ringKinds + command) == KEYLESS ? 0 : command;
+}
+
+export function isRead(command: u32): bool {
+  const kind = <u32>load<u8>(ringKinds + command);
+  return kind == READ || kind == READ_MANY;
+}
+
+/** Returns the index after the last argument that is a key. The first key is argument 1. */
+export function keysEnd(command: u32, argc: u32): u32 {
+  if (hashed(command)) return 2;
+  // LMOVE and RPOPLPUSH have a source and a destination.
+  return <u32>load<u8>(ringKinds + command) == EFFECT ? 3 : argc;
+}
+
+/** Returns the distance between the keys in a command's arguments. */
+export function keyStep(command: u32): u32 {
+  return command == MSET ? 2 : 1;
+}

@@ -1,0 +1,132 @@
+// Runs work on this node's table after a look, and replicates what it writes under the executor's
+// claim. Batches of kernel commands, host commands, transactions and scripts all go through here
+// once the cluster has switched to the current format.
+
+import { executorOrder } from "../placement/executors.ts";
+import { besideOf, type ReplicaSet, receiversOf, withinDatacenter } from "../placement/topology.ts";
+import { executedFrames, NO_BALLOT } from "../quorum/executed-frames.ts";
+import {
+  countsEveryDatacenter,
+  isSafe,
+  neededReplicas,
+  neededToWrite,
+  readLevelOfWrite,
+} from "../quorum/levels.ts";
+import { groupsOf, QuorumFailure, type Reach, requireTakers } from "../quorum/quorum.ts";
+import { type Claims, TRY_AGAIN } from "./claims.ts";
+import { groupsOfKeys } from "./key-lists.ts";
+import { Looks } from "./looks.ts";
+import type { RingContext } from "./ring-context.ts";
+
+/** The result of work that may write, and the FLOOR and WRITE frames of what it wrote. */
+export interface Written<T> {
+  readonly result: T;
+  readonly frames: Uint8Array;
+}
+
+export class LookingExecutor {
+  readonly claims: Claims;
+  readonly #context: RingContext;
+  readonly #looks: Looks;
+
+  constructor(context: RingContext, claims: Claims) {
+    this.#context = context;
+    this.claims = claims;
+    this.#looks = new Looks(context, claims);
+  }
+
+  /**
+   * Calls `work` when this node holds the newest data of a quorum for a key list. At the safe
+   * levels, a quorum must also hold the data that `work` saw, so the look follows the work, and both
+   * are repeated if the look brings newer data. Throws QuorumFailure.
+   */
+  async read<T>(keys: Uint8Array, reach: Reach, work: () => T | Promise<T>): Promise<T> {
+    const { level, deadline } = reach;
+    if (level === "DC_ONE" || keys.length === 0) return work();
+    if (!isSafe(level)) {
+      await this.#looks.look(keys, reach);
+      return work();
+    }
+    for (;;) {
+      // Work that takes several turns replies as of its first turn.
+      const [result, outcome] = await Promise.all([work(), this.#looks.look(keys, reach)]);
+      if (outcome === "stable") return result;
+      if (this.#context.runtime.monotonic() < deadline) continue;
+      const n = reach.set.local.length;
+      throw new QuorumFailure(1, neededReplicas(level, n), n, false);
+    }
+  }
+
+  /**
+   * Calls `work` once, and resolves when the replicas that the level requires have acknowledged its
+   * frames. Above DC_ONE, the work runs under the claim and after a look at the key list. Throws
+   * HeldElsewhere before the work has run, and QuorumFailure before or after.
+   */
+  async write<T>(keys: Uint8Array, reach: Reach, work: () => Written<T>): Promise<T> {
+    const { port } = this.#context;
+    const { level, deadline } = reach;
+    requireTakers(reach.set, level, port.topology.self, (member) => port.isUp(member));
+    if (level === "DC_ONE" || keys.length === 0) {
+      return this.claims.track(this.#commit(reach, NO_BALLOT, work));
+    }
+    return this.claims.run(keys, deadline, async (claim) => {
+      const set = this.#currentSet(keys, reach.set);
+      const lookReach = { set, level: readLevelOfWrite(level), deadline };
+      const outcome = await this.#looks.look(keys, lookReach, claim);
+      if (outcome === "refused" || !claim.isValid()) return TRY_AGAIN;
+      return this.#commit({ set, level, deadline }, claim.ballot, work);
+    });
+  }
+
+  /** Returns the present replicas of the keys, whose range may have moved since the command came. */
+  #currentSet(keys: Uint8Array, before: ReplicaSet): ReplicaSet {
+    const { port, store } = this.#context;
+    if (port.version === undefined) return before;
+    const set = port.sets[groupsOfKeys(store, keys)[0]!]!;
+    return before.remote.length === 0 ? withinDatacenter(set) : set;
+  }
+
+  /** Runs the work and queues its frames in one step, so that no later look overtakes them. */
+  async #commit<T>(
+    { set, level, deadline }: Reach,
+    ballot: number,
+    work: () => Written<T>,
+  ): Promise<T> {
+    const { port, runtime, store } = this.#context;
+    const { self } = port.topology;
+    const [clock, seen] = [BigInt(Math.floor(runtime.now())) << 16n, store.newestStamp];
+    const origin = { since: clock > seen ? clock : seen, node: self.index };
+    const { result, frames } = work();
+    if (frames.length === 0) return result;
+    if (!countsEveryDatacenter(level)) {
+      for (const members of receiversOf(set)) {
+        // The executor of that datacenter sees the write first, so its looks find nothing newer.
+        const order = executorOrder(members);
+        const receiver = order.find((member) => port.isUp(member)) ?? order[0];
+        if (receiver === undefined) continue;
+        for (const frame of executedFrames(frames, {
+          ...origin,
+          ballot: NO_BALLOT,
+          spread: true,
+        })) {
+          void port.send([receiver], frame, 0);
+        }
+      }
+    }
+    const sent = groupsOf(set, level).flatMap((replicas, datacenter) => {
+      const beside = besideOf(set, datacenter);
+      const all = [...replicas, ...beside];
+      const others = all.filter((member) => member !== self);
+      if (others.length === 0) return [];
+      const own = all.length - others.length;
+      const need = neededToWrite(level, replicas.length, beside.length);
+      const header = { ...origin, ballot: datacenter === 0 ? ballot : NO_BALLOT, spread: false };
+      return executedFrames(frames, header).map(async (frame) => {
+        const { ok, got } = await port.send(others, frame, need - own, { deadline });
+        if (!ok) throw new QuorumFailure(got + own, need, all.length, true);
+      });
+    });
+    await Promise.all(sent);
+    return result;
+  }
+}

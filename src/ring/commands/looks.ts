@@ -1,0 +1,190 @@
+// Implements the look: the quorum read that precedes a batch of commands above DC_ONE. The executor
+// sends its version of each key, and each replica answers with the keys whose versions differ. Only
+// those keys are reconciled, so a look costs the same for a collection of any size. Links deliver in
+// order, so a key that only the executor writes is equal however busy it is.
+//
+//   request   u8 1 if tombstones count   u64 ballot (0 for a read)   bytes: a key list
+//   answer    u8 ANSWER flags   u64 the highest promised ballot   u64 the replica's newest stamp
+//             u32 count   that many u32 offsets of the entries that differ
+
+import { areEqualBytes } from "../../base/compare-bytes.ts";
+import { RingletError } from "../../base/errors.ts";
+import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import { latin1 } from "../../base/latin1.ts";
+import type { Member } from "../placement/member.ts";
+import { besideOf } from "../placement/topology.ts";
+import { isSafe, neededReplicas } from "../quorum/levels.ts";
+import { groupsOf, mayBeRead, QuorumFailure, type Reach, requireReach } from "../quorum/quorum.ts";
+import { quorumOf, type Said } from "../quorum/quorum-of.ts";
+import { REQUEST_KIND } from "../ring-api.ts";
+import type { Claim, Claims } from "./claims.ts";
+import { differingEntries, groupsOfKeys, keyAt, withVersions } from "./key-lists.ts";
+import type { PlacedKey } from "./own-copy.ts";
+import type { RingContext } from "./ring-context.ts";
+
+const ANSWER = { compared: 1, promised: 2 } as const;
+
+/** The number of keys that one look reconciles with one replica at a time. */
+const PARALLEL_KEYS = 32;
+
+/**
+ * - stable: a quorum holds exactly what this node held when the look began.
+ * - updated: this node holds at least what a quorum held, and may have received newer data.
+ * - refused: too few replicas promised the ballot.
+ */
+export type LookOutcome = "stable" | "updated" | "refused";
+
+/** The state of one look. */
+interface Look {
+  readonly list: Uint8Array;
+  readonly withRemoved: boolean;
+  readonly deadline: number;
+  readonly claim: Claim | undefined;
+  isRefused: boolean;
+  hasReconciled: boolean;
+  isDecided: boolean;
+}
+
+export class Looks {
+  readonly #context: RingContext;
+  readonly #claims: Claims;
+  /** The replicas that are being repaired after a look that did not need their answer. */
+  readonly #repairing = new Set<Member>();
+
+  constructor(context: RingContext, claims: Claims) {
+    this.#context = context;
+    this.#claims = claims;
+    context.port.onRequest(REQUEST_KIND.look, ({ link, body }) => this.#answer(link, body), true);
+  }
+
+  /** Compares a list of keys with the replicas that the level requires. Throws QuorumFailure. */
+  async look(
+    keys: Uint8Array,
+    { set, level, deadline }: Reach,
+    claim?: Claim,
+  ): Promise<LookOutcome> {
+    const { port, store, runtime } = this.#context;
+    const { self } = port.topology;
+    requireReach(set, level, self, (member) => mayBeRead(port, member));
+    store.setNow(runtime.now());
+    const withRemoved = isSafe(level);
+    const list = withVersions(store, keys, withRemoved);
+    const look: Look = {
+      list,
+      withRemoved,
+      deadline,
+      claim,
+      isRefused: false,
+      hasReconciled: false,
+      isDecided: false,
+    };
+    const counts = groupsOf(set, level).map(async (replicas, datacenter) => {
+      // Claims apply only within the executor's datacenter.
+      const ballot = datacenter === 0 ? (claim?.ballot ?? 0) : 0;
+      const body = new FieldWriter()
+        .u8(withRemoved ? 1 : 0)
+        .integer(ballot)
+        .bytes(list)
+        .done();
+      const ask = (members: readonly Member[]) =>
+        members
+          .filter((member) => member !== self && port.isUp(member))
+          .map((member) => this.#ask(member, body, look));
+      // Members that receive a moving range cannot be read yet, but acknowledge the writes.
+      if (ballot !== 0) ask(besideOf(set));
+      const own = replicas.includes(self) ? 1 : 0;
+      const need = replicas.length === 0 ? 0 : neededReplicas(level, replicas.length);
+      const { ok, got } = await quorumOf(ask(replicas), need - own);
+      return ok ? undefined : new QuorumFailure(got + own, need, replicas.length, false);
+    });
+    const failure = (await Promise.all(counts)).find((one) => one !== undefined);
+    look.isDecided = true;
+    if (failure !== undefined) {
+      if (look.isRefused) return "refused";
+      throw failure;
+    }
+    const isStable =
+      !look.hasReconciled || areEqualBytes(list, withVersions(store, keys, withRemoved));
+    return isStable ? "stable" : "updated";
+  }
+
+  /** Resolves to "held" when this node and the member hold the same data for the keys. */
+  async #ask(member: Member, body: Uint8Array, look: Look): Promise<Said> {
+    const { port, runtime, store } = this.#context;
+    try {
+      const timeoutMs = look.deadline - runtime.monotonic();
+      const reader = new FieldReader(
+        await port.request(member, REQUEST_KIND.look, body, timeoutMs),
+      );
+      const [flags, promised, stamp] = [reader.u8(), reader.integer(), reader.u64()];
+      if ((flags & ANSWER.promised) === 0) {
+        look.isRefused = true;
+        look.claim?.refused(promised);
+        return "failed";
+      }
+      if ((flags & ANSWER.compared) === 0) return "failed";
+      // The batch must be stamped later than every write that the replica has acknowledged.
+      if (store.kernel.isTooFarAhead(stamp) === 0) store.kernel.observeStamp(stamp);
+      const differing = new Map<string, PlacedKey>();
+      for (let left = reader.u32(); left > 0; left--) {
+        const placed = keyAt(look.list, reader.u32());
+        differing.set(`${placed.database} ${latin1(placed.key)}`, placed);
+      }
+      if (differing.size === 0) return "held";
+      if (look.isDecided) await this.#repair(member, [...differing.values()], look);
+      else {
+        look.hasReconciled = true;
+        await this.#reconcileAll(member, [...differing.values()], look);
+      }
+      return "held";
+    } catch (error) {
+      if (error instanceof RingletError) return "failed";
+      throw error;
+    }
+  }
+
+  /** Performs read repair. A replica that lags is not sent a repair for every look. */
+  async #repair(member: Member, keys: PlacedKey[], look: Look): Promise<void> {
+    if (this.#repairing.has(member)) return;
+    this.#repairing.add(member);
+    try {
+      await this.#reconcileAll(member, keys, look);
+    } finally {
+      this.#repairing.delete(member);
+    }
+  }
+
+  async #reconcileAll(member: Member, keys: PlacedKey[], look: Look): Promise<void> {
+    while (keys.length > 0) {
+      const some = keys.splice(0, PARALLEL_KEYS);
+      await Promise.all(some.map((key) => this.#reconcile(member, key, look)));
+    }
+  }
+
+  async #reconcile(member: Member, key: PlacedKey, { deadline, withRemoved }: Look): Promise<void> {
+    const { embedded } = this.#context;
+    const options = { among: [member], deadline };
+    const isRead = (await embedded.readAround(key, 1, options)).ok;
+    if (isRead && (!withRemoved || (await embedded.replicate(key, 1, options)).ok)) return;
+    throw new RingletError("NO_ANSWER", "a replica could not be read");
+  }
+
+  #answer(link: number, body: Uint8Array): Uint8Array {
+    const { port, runtime, store } = this.#context;
+    const reader = new FieldReader(body);
+    const [withRemoved, ballot, list] = [reader.u8() === 1, reader.integer(), reader.bytes()];
+    const { promises } = this.#claims;
+    const groups = ballot === 0 ? [] : groupsOfKeys(store, list);
+    const isPromised = promises.promise(groups, link, ballot);
+    const highest = Math.max(0, ...groups.map((group) => promises.of(group).highest));
+    store.setNow(runtime.now());
+    const differing = port.isFenced ? undefined : differingEntries(store, list, withRemoved);
+    const writer = new FieldWriter()
+      .u8((differing === undefined ? 0 : ANSWER.compared) | (isPromised ? ANSWER.promised : 0))
+      .integer(highest)
+      .u64(store.newestStamp)
+      .u32(differing?.length ?? 0);
+    for (const offset of differing ?? []) writer.u32(offset);
+    return writer.done();
+  }
+}

@@ -1,0 +1,177 @@
+// Executes a batch of runs at a replica of its keys. The kernel does the work for each command, and
+// the batch as a whole needs one look and one replicated frame.
+
+import { GrowingBytes } from "../../base/growing-bytes.ts";
+import { Arguments } from "../../store/arguments.ts";
+import { OutOfMemory } from "../../store/embedded-store.ts";
+import { CONNECTION, CONTEXT } from "../../store/kernel/kernel.ts";
+import { replyTooLong } from "../../store/reply.ts";
+import type { ConsistencyLevel } from "../quorum/levels.ts";
+import { groupsOfKeys } from "./key-lists.ts";
+import type { LookingExecutor } from "./looking-executor.ts";
+import { errorReply, isError } from "./reply-parts.ts";
+import type { RingContext } from "./ring-context.ts";
+import { notHere } from "./ring-error.ts";
+import { RunContext } from "./run-context.ts";
+import { endRunResult, RESULT_HEADER_BYTES, type RunPlace, runsOf } from "./run-format.ts";
+import { EXECUTE, runKernelOf } from "./run-kernel.ts";
+
+/** A batch of runs with the same replicas and level, in the format of run-format.ts. */
+export interface RunBatch {
+  readonly runs: Uint8Array;
+  readonly writes: boolean;
+  readonly level: ConsistencyLevel;
+  /** The Runtime.monotonic() time by which the batch must be answered. */
+  readonly deadline: number;
+}
+
+/**
+ * No further commands of a batch run once its replies have this many bytes. The client's member
+ * sends them again when the client has read the earlier replies.
+ */
+const MAX_RESULT_BYTES = 4 * 1024 * 1024;
+
+/** The largest ratio between the size of a key list and the size of its runs. */
+const KEY_LIST_FACTOR = 5;
+
+export class RunExecutor {
+  readonly #kernelContext: RunContext;
+  readonly #context: RingContext;
+  readonly #executor: LookingExecutor | undefined;
+  readonly #args: Arguments;
+
+  constructor(context: RingContext, executor: LookingExecutor | undefined) {
+    this.#context = context;
+    this.#executor = executor;
+    this.#kernelContext = new RunContext(context.store);
+    this.#args = new Arguments(context.store.memory);
+  }
+
+  /** Resolves to the encoded result. Rejects with RingletError. */
+  async execute({ runs: batch, writes, level, deadline }: RunBatch): Promise<Uint8Array> {
+    const { port, store } = this.#context;
+    const runs = runsOf(batch);
+    const executor = this.#executor;
+    // The sender may know of the switch, or of a membership change, before this node does.
+    if (executor === undefined || !store.hasAllTypes) return allReturned(runs);
+    const keys = this.#keysOf(batch, runs);
+    const [group, other] = keys === undefined ? [] : groupsOfKeys(store, keys);
+    if (keys === undefined || group === undefined || other !== undefined) return allReturned(runs);
+    const set = port.sets[group]!;
+    if (!set.local.includes(port.topology.self)) {
+      throw notHere("the target node is not a replica of the keys");
+    }
+    const reach = { set, level, deadline };
+    const run = () => this.#runAll(batch, runs, writes);
+    if (!writes) return executor.read(keys, reach, run);
+    return executor.write(keys, reach, () => {
+      let result: Uint8Array;
+      let frames: Uint8Array;
+      store.beginEffects(false);
+      try {
+        result = run();
+      } finally {
+        frames = store.endFrames();
+      }
+      store.afterCommand();
+      return { result, frames };
+    });
+  }
+
+  /** Returns the key list of a batch, or undefined if there is no memory for it. */
+  #keysOf(batch: Uint8Array, runs: readonly RunPlace[]): Uint8Array | undefined {
+    const { store } = this.#context;
+    const kernel = runKernelOf(store);
+    try {
+      const input = this.#kernelContext.place(batch);
+      const list = store.reserveScratch(batch.length * KEY_LIST_FACTOR);
+      let out = list;
+      for (const { database, start, end } of runs) {
+        out = kernel.listRunKeys(database, input + start, input + end, out) >>> 0;
+      }
+      return store.memory.bytes.slice(list, out);
+    } catch (error) {
+      if (error instanceof OutOfMemory) return undefined;
+      throw error;
+    }
+  }
+
+  #runAll(batch: Uint8Array, runs: readonly RunPlace[], writes: boolean): Uint8Array {
+    const { runtime, store } = this.#context;
+    store.setNow(runtime.now());
+    const input = this.#kernelContext.place(batch);
+    const result = new GrowingBytes(batch.length);
+    const failures: number[] = [];
+    for (const run of runs) this.#run(run, input, writes, result, failures);
+    if (failures.length > 0) result.add(Uint8Array.from(failures));
+    // The result of a write is cached, and must not keep the larger buffer alive.
+    return result.taken.slice();
+  }
+
+  /** Executes as much of a run as possible, and appends the outcome to `result` and `failures`. */
+  #run(
+    run: RunPlace,
+    input: number,
+    writes: boolean,
+    result: GrowingBytes,
+    failures: number[],
+  ): void {
+    const { store } = this.#context;
+    const context = this.#kernelContext;
+    const kernel = runKernelOf(store);
+    const header = result.take(RESULT_HEADER_BYTES);
+    const [start, end] = [input + run.start, input + run.end];
+    let at = start;
+    // The kernel does not generate keyspace notifications.
+    let toHost = store.watch !== undefined;
+    while (at < end && !toHost && result.length < MAX_RESULT_BYTES) {
+      const status = kernel.executeRun(context.address, run.database, run.flags, at, end);
+      const output = context.field(CONTEXT.output);
+      result.add(store.memory.bytes.subarray(output, output + context.field(CONTEXT.outLength)));
+      at = context.field(CONTEXT.consumed);
+      if (status === EXECUTE.stopped) break;
+      const command = context.field(CONTEXT.command);
+      if (status === EXECUTE.failed) {
+        failures.push(command, store.memory.bytes[context.field(CONTEXT.large) + 1]!);
+        continue;
+      }
+      const reply = status === EXECUTE.host ? this.#runOnHost(run, writes) : undefined;
+      toHost = reply === undefined;
+      if (reply === undefined) break;
+      at = context.field(CONTEXT.large);
+      result.add(reply);
+      if (isError(reply)) failures.push(command, reply[1]!);
+    }
+    endRunResult(result, header, at - start, toHost);
+  }
+
+  /**
+   * Runs a write that the kernel has handed to the host. Returns undefined for a read, which may be
+   * long enough to need time slices.
+   */
+  #runOnHost({ database, flags }: RunPlace, writes: boolean): Uint8Array | undefined {
+    const { local, store } = this.#context;
+    const context = this.#kernelContext;
+    const args = this.#args.point(context.field(CONTEXT.argv), context.field(CONTEXT.argc)).copy();
+    const found = local.find(args);
+    if (!writes || !found?.writes) return undefined;
+    const reply = local.run(found, args, {
+      database,
+      protocol: flags & CONNECTION.resp3 ? 3 : 2,
+      noTouch: (flags & CONNECTION.noTouch) !== 0,
+    });
+    const limitBytes = store.replyLimitBytes;
+    const isTooLong = reply.length > limitBytes && reply[0] !== DOLLAR;
+    return isTooLong ? errorReply(replyTooLong({ limitBytes })) : reply;
+  }
+}
+
+/** The first byte of a single value, which is sent whatever its length. */
+const DOLLAR = 36;
+
+/** Returns the result of a batch whose commands must all go through the host. */
+function allReturned(runs: readonly RunPlace[]): Uint8Array {
+  const result = new GrowingBytes();
+  for (const _ of runs) endRunResult(result, result.take(RESULT_HEADER_BYTES), 0, true);
+  return result.taken;
+}

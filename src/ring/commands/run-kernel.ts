@@ -1,0 +1,34 @@
+// The TypeScript interface of the kernel's functions for runs and looks
+// (assembly/kernel/ring/execute/exports.ts). All addresses are in linear memory.
+
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+
+export interface RunKernelExports {
+  /** Runs the commands from `at` to `end`. Returns one of EXECUTE. */
+  executeRun(context: number, database: number, flags: number, at: number, end: number): number;
+  /** Appends the keys of a run to the key list that ends at `out`. Returns the new end. */
+  listRunKeys(database: number, at: number, end: number, out: number): number;
+  /** Writes this node's version of each key into a key list. */
+  fillVersions(list: number, length: number, withRemoved: boolean): void;
+  /**
+   * Replaces a key list with the offsets (u32) of the entries whose versions differ from this
+   * node's. Returns their number, or -1 if this node cannot compare the list.
+   */
+  compareVersions(list: number, length: number, withRemoved: boolean): number;
+  /** Replaces a key list or WRITE frames with the groups (u32) of the keys. Returns their number. */
+  findGroups(frames: number, length: number): number;
+  /** Counts a call as failed with an error whose code starts with the byte `letter`. */
+  failCall(command: number, letter: number): void;
+  /** Calls failCall() for every command of a run. */
+  countRunFailed(at: number, end: number, letter: number): void;
+  /** Prepares a connection to feed the commands from `at` to `end` again. */
+  returnRun(connection: number, at: number, end: number, toHost: boolean): void;
+  /** Adds `times` requests that took `units` / 64 ms to the latency histogram `kind`. */
+  countLatency(kind: number, units: number, times: number): void;
+}
+
+/** The statuses of executeRun(). See assembly/kernel/ring/execute/execute.ts. */
+export const EXECUTE = { stopped: 0, returned: 1, host: 2, failed: 3 } as const;
+
+export const runKernelOf = ({ kernel }: EmbeddedStore): RunKernelExports =>
+  kernel as unknown as RunKernelExports;

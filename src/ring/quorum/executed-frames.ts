@@ -1,0 +1,61 @@
+// The BATCH frames in which an executor replicates what it has written after a look. The 48 bits
+// above the node number, which are 0 in other BATCH frames, hold the executor's ballot. The writes
+// may have different stamps, and the stamp in the header is not later than any of them.
+
+import { FRAME, FRAME_BYTES, FRAME_FLAG, frameLength, newFrame, view } from "../../link/frame.ts";
+import { MAX_BATCH_BYTES } from "./replication-frames.ts";
+
+/** The ballot of a batch that needs no claim: at DC_ONE, or in another datacenter. */
+export const NO_BALLOT = 1;
+
+const BALLOT_AT = 18;
+
+export interface ExecutedHeader {
+  /** A stamp that is not later than any of the writes. */
+  readonly since: bigint;
+  readonly node: number;
+  readonly ballot: number;
+  /** True if the receiver must pass the frames on to the other replicas in its datacenter. */
+  readonly spread: boolean;
+}
+
+/** Packs consecutive FLOOR and WRITE frames for sending. A FLOOR frame is sent by itself. */
+export function executedFrames(frames: Uint8Array, header: ExecutedHeader): Uint8Array[] {
+  const packed: Uint8Array[] = [];
+  for (let start = 0; start < frames.length; ) {
+    let end = start + frameLength(frames, start);
+    let count = 1;
+    const isFloor = frames[start + 4] === FRAME.floor;
+    while (!isFloor && end < frames.length && frames[end + 4] === FRAME.write) {
+      const next = end + frameLength(frames, end);
+      if (next - start > MAX_BATCH_BYTES) break;
+      end = next;
+      count++;
+    }
+    const frame = isFloor
+      ? frames.slice(start, end)
+      : batchOf(frames.subarray(start, end), count, header);
+    if (header.spread) frame[5]! |= FRAME_FLAG.spread;
+    packed.push(frame);
+    start = end;
+  }
+  return packed;
+}
+
+function batchOf(writes: Uint8Array, count: number, header: ExecutedHeader): Uint8Array {
+  const frame = newFrame(FRAME_BYTES.batch + writes.length, FRAME.batch);
+  const data = view(frame);
+  data.setBigUint64(8, header.since, true);
+  data.setUint16(16, header.node, true);
+  data.setUint16(BALLOT_AT, header.ballot % 0x1_0000, true);
+  data.setUint32(BALLOT_AT + 2, Math.floor(header.ballot / 0x1_0000), true);
+  data.setUint32(24, count, true);
+  frame.set(writes, FRAME_BYTES.batch);
+  return frame;
+}
+
+/** Returns the ballot of a BATCH frame, or 0 if the frame was not made by executedFrames(). */
+export function ballotOf(batch: Uint8Array): number {
+  const data = view(batch);
+  return data.getUint32(BALLOT_AT + 2, true) * 0x1_0000 + data.getUint16(BALLOT_AT, true);
+}

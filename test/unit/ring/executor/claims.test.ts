@@ -1,0 +1,147 @@
+// Tests that a replica set has one acknowledged executor, through restarts and partial partitions.
+
+import { describe, expect, it } from "vitest";
+import { Promises } from "../../../../src/ring/commands/promises.ts";
+import type { Placement } from "../../../../src/ring/placement/placement.ts";
+import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
+import type { Reply } from "../../../../src/sim/client/replies.ts";
+import type { SimNode } from "../../../../src/sim/cluster.ts";
+import { type RingOptions, type SimulatedRing, startRing } from "./simulated-ring.ts";
+
+/** Has clients at each of the nodes increment one key until the returned function is called. */
+async function increment(ring: SimulatedRing, nodes: readonly SimNode[]) {
+  const replies: Reply[] = [];
+  let isOver = false;
+  const connections = [];
+  for (const node of nodes) connections.push(await ring.connect(node), await ring.connect(node));
+  const clients = connections.map(async (send, i) => {
+    // Kernel commands, and transactions, which take the host's path.
+    const commands = i % 2 === 0 ? [["INCR", "n"]] : [["MULTI"], ["INCR", "n"], ["EXEC"]];
+    while (!isOver) replies.push(...[(await send(...commands)).at(-1)!].flat());
+  });
+  return async () => {
+    isOver = true;
+    await ring.finish(Promise.all(clients));
+    const numbers = replies.filter((reply) => typeof reply === "number");
+    const errors = replies.filter((reply) => typeof reply !== "number");
+    return { numbers, errors, repeated: numbers.length - new Set(numbers).size };
+  };
+}
+
+const SLOW: RingOptions = { latencyMs: () => 5 };
+
+it("hands the claim over and back in a rolling restart without any error", async () => {
+  const ring = await startRing(SLOW);
+  const [executor, ...others] = ring.replicasOf("n") as [SimNode, ...SimNode[]];
+  const stop = await increment(ring, others);
+  for (let round = 0; round < 3; round++) {
+    await ring.world.advance(300 + round * 7);
+    await ring.finish(executor.served!.node.close());
+    executor.crash("process");
+    await ring.world.advance(300);
+    executor.start();
+    await ring.whole();
+  }
+  await ring.world.advance(300);
+  const { numbers, errors, repeated } = await stop();
+  expect({ errors, repeated }).toEqual({ errors: [], repeated: 0 });
+  expect(await ring.ask(executor, ["GET", "n"])).toEqual([String(numbers.length)]);
+});
+
+it("repeats no reply when the executor crashes", async () => {
+  const ring = await startRing({ ...SLOW, settings: { requestTimeoutMs: 500 } });
+  const [executor, ...others] = ring.replicasOf("n") as [SimNode, ...SimNode[]];
+  const stop = await increment(ring, others);
+  for (let round = 0; round < 5; round++) {
+    await ring.world.advance(200 + round * 7);
+    executor.crash("process");
+    await ring.world.advance(round * 200);
+    executor.start();
+    await ring.whole();
+  }
+  const { numbers, errors, repeated } = await stop();
+  expect(repeated).toBe(0);
+  expect(numbers.length).toBeGreaterThan(100);
+  for (const error of errors) expect(error).toEqual({ error: expect.stringContaining("unknown") });
+});
+
+describe("a member that cannot reach the executor", () => {
+  async function race(options: RingOptions) {
+    const ring = await startRing({ ...SLOW, ...options });
+    const [executor, second] = ring.replicasOf("n") as [SimNode, SimNode];
+    await ring.ask(executor, ["SET", "n", "0", "NX"]);
+    ring.separate(executor, second);
+    await ring.world.advance(100);
+    const stop = await increment(ring, ring.nodes);
+    await ring.world.advance(2000);
+    return { ...(await stop()), total: (await ring.ask(second, ["INCRBY", "n", "0"]))[0] };
+  }
+
+  /** Makes every member answer that nobody holds the claim, so that two executors compete. */
+  const neverNegotiate: NonNullable<RingOptions["sabotage"]>["ring"] = (ring) =>
+    ring.onRequest(REQUEST_KIND.claim, () => new Uint8Array(11));
+
+  it("goes through a replica that can", async () => {
+    const { numbers, errors, repeated, total } = await race({});
+    expect({ errors, repeated, total }).toEqual({ errors: [], repeated: 0, total: numbers.length });
+  });
+
+  it("is not acknowledged together with the executor if they compete", async () => {
+    const { numbers, repeated } = await race({ sabotage: { ring: neverNegotiate } });
+    expect(numbers.length).toBeGreaterThan(0);
+    expect(repeated).toBe(0);
+  });
+
+  it("repeats replies without promises (negative control)", async () => {
+    const { repeated } = await race({
+      sabotage: {
+        ring(ring) {
+          neverNegotiate(ring);
+          Object.assign(ring.claims.promises, { promise: () => true, covers: () => true });
+        },
+      },
+    });
+    expect(repeated).toBeGreaterThan(0);
+  });
+});
+
+describe("promises", () => {
+  /** Returns a placement whose intervals end at the given positions and have one replica each. */
+  const placementOf = (...ends: number[]) =>
+    ({
+      intervals: ends.map((end, set) => ({ end: BigInt(end), set })),
+      sets: ends.map((_, index) => ({ local: [{ index }], remote: [] })),
+    }) as unknown as Placement;
+
+  it("refuse ballots from before the start, and ballots that were overbid", () => {
+    const promises = new Promises(placementOf(9), 100);
+    expect(promises.promise([0], 1, 100)).toBe(false);
+    expect(promises.promise([0], 1, 101)).toBe(true);
+    expect(promises.promise([0], 2, 101)).toBe(false);
+    expect(promises.promise([0], 2, 102)).toBe(true);
+    expect(promises.promise([0], 1, 103)).toBe(true);
+    expect(promises.promise([0], 1, 104)).toBe(true);
+    const covered = [101, 102, 103, 104, 105].filter((ballot) => promises.covers([0], 1, ballot));
+    expect(covered).toEqual([103, 104]);
+  });
+
+  it("follow their keys through a membership change", () => {
+    const placement = placementOf(3, 6, 9);
+    const promises = new Promises(placement, 100);
+    promises.promise([0], 1, 110);
+    promises.promise([1], 2, 120);
+    Object.assign(placement, placementOf(2, 5, 6, 9));
+    expect([0, 1, 2, 3].map((group) => promises.covers([group], 1, 110))).toEqual([
+      true,
+      false,
+      false,
+      false,
+    ]);
+    expect([0, 1, 2, 3].map((group) => promises.covers([group], 2, 120))).toEqual([
+      false,
+      true,
+      true,
+      false,
+    ]);
+  });
+});
