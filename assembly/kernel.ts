@@ -45,6 +45,7 @@ import { setMaxBulkBytes } from "./codec/resp-request";
 import { goneInit } from "./kernel/types/gone-members";
 
 export * from "./kernel/type-exports";
+export * from "./kernel/ring/execute/exports";
 export { holdExpiry } from "./kernel/table/entries";
 export {
   collectedTombstones,

@@ -111,6 +111,10 @@ export const REQUEST_KIND = {
   libraries: 58,
   /** Stores a script that a client has loaded on another member. */
   loadScript: 59,
+  /** Compares the versions of keys before the executor runs commands (commands/looks.ts). */
+  look: 40,
+  /** Negotiates which member is the executor of a replica set (commands/claims.ts). */
+  claim: 41,
 } as const;
 
 /**
@@ -140,7 +144,19 @@ export interface FormatView {
   readonly pending: string | undefined;
 }
 
+/** The claims that let only one executor be acknowledged. See commands/claims.ts. */
+export interface ExecutorClaims {
+  /** True once executors use looks and claims. */
+  readonly isOn: boolean;
+  /** Returns true if the member, which may be this node, is shutting down. */
+  hasResigned(member: Member): boolean;
+  /** Returns true if this replica may acknowledge an executor's WRITE frames. */
+  acknowledges(writes: Uint8Array, executor: number, ballot: number): boolean;
+}
+
 export interface RingPort {
+  /** Absent if the data is stored in backends. */
+  readonly claims?: ExecutorClaims | undefined;
   readonly topology: Topology;
   /**
    * Of the topology, once it has changed: another one means other replicas. Left out, or undefined:

@@ -2,10 +2,8 @@
  * The commands of clients that the host runs in a ring: finds who is to run each, and has it run.
  */
 
-import { RingletError } from "../base/errors.ts";
 import { FieldReader } from "../base/fields.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
-import { errorText } from "../engine/error-text.ts";
 import type { QueuedCommand, WatchedKey } from "../engine/transaction.ts";
 import { CommandError } from "../store/commands/command.ts";
 import { Slicer } from "../store/slices/slicer.ts";
@@ -38,18 +36,21 @@ import { errorReply } from "./commands/reply-parts.ts";
 import type { RingContext } from "./commands/ring-context.ts";
 import {
   crossOwner,
+  failureText,
   noAnswer,
   notCoordinating,
   notInTransaction,
   notWithDnode,
   outcomeUnknown,
-  ringErrorText,
 } from "./commands/ring-error.ts";
 import { RingScripts } from "./commands/ring-scripts.ts";
+import { RunBatches } from "./commands/run-batches.ts";
+import { RunExecutor } from "./commands/run-executor.ts";
 import { decodeReplies, joinSets, runTransaction, watchedFor } from "./commands/transactions.ts";
 import { DnodeReplicas } from "./dynomite/dnode-replicas.ts";
 import { PeerCommands } from "./dynomite/peer-commands.ts";
 import { StartGate } from "./peers/start-gate.ts";
+import type { Member } from "./placement/member.ts";
 import { indexesIn, type ReplicaSet } from "./placement/topology.ts";
 import { mayBeRead } from "./quorum/quorum.ts";
 import type { RingCommandsParts } from "./ring-commands-parts.ts";
@@ -58,6 +59,8 @@ import type { ServerKeys } from "./server-interfaces.ts";
 const UTF8 = new TextDecoder();
 
 export class RingCommands {
+  /** Forwards the commands that the kernel has gathered for an executor. */
+  readonly runs: RunBatches;
   readonly #context: RingContext;
   readonly #executor: Executor;
   readonly #parts: PartRunner;
@@ -108,7 +111,15 @@ export class RingCommands {
       dnode,
     });
     const remembered = new RememberedWrites(rememberedWrites);
-    new ExecuteServer(this.#context, runner, this.#executor, remembered);
+    const runs = new RunExecutor(this.#context, this.#executor.looking);
+    this.runs = new RunBatches(this.#context, runs, this.#forwarding);
+    new ExecuteServer(this.#context, {
+      runner,
+      executor: this.#executor,
+      runs,
+      forwarding: this.#forwarding,
+      remembered,
+    });
     const runUnmodified: ServerKeys["runUnmodified"] | undefined =
       server && ((args, written) => server.runUnmodified(args, written));
     this.#ofPeers = new PeerCommands(
@@ -201,6 +212,11 @@ export class RingCommands {
     if (commands !== local || found.command.ring?.needsAllTypes !== true || store.tryAllTypes())
       return undefined;
     return local.run(found, args, NO_CLIENT);
+  }
+
+  /** Returns the member that this node currently chooses as the executor of a set. */
+  executorOf(set: ReplicaSet): Member | undefined {
+    return this.#forwarding.executorOf(set);
   }
 
   /** Whether a command works on keys. */
@@ -433,8 +449,7 @@ export class RingCommands {
    * The text of an error reply for what running `name` threw. What nothing should throw is logged.
    */
   textOf(error: unknown, name: string): string {
-    if (error instanceof RingletError) return ringErrorText(error);
-    return errorText(error, { command: name, log: this.#context.log });
+    return failureText(error, name, this.#context.log);
   }
 }
 

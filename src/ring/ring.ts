@@ -3,6 +3,7 @@
  * them. What is asked goes on to the parts that ring-assembly.ts makes; ring-life.ts begins, ticks
  * and ends them.
  */
+
 import { DEFAULT_MBUF_BYTES } from "../codec/dnode-cipher.ts";
 import type { LinkCounters } from "../link/counters.ts";
 import { maxRelayedBytes } from "../link/dnode/peer-security.ts";
@@ -14,6 +15,7 @@ import type { Key } from "../store/database.ts";
 import type { Listener } from "../transport/stream.ts";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
 import { PATIENT_MS } from "./catch-up/catch-up-driver.ts";
+import { Claims } from "./commands/claims.ts";
 import { maxDnodeKeyBytes } from "./dynomite/dnode-commands.ts";
 import type {
   PeerCommandHandler,
@@ -32,6 +34,7 @@ import type { MemberEvent, Peer } from "./peers/peers.ts";
 import type { Placement } from "./placement/placement.ts";
 import { type Member, type ReplicaSet, type Topology, takersOf } from "./placement/topology.ts";
 import type { ReplyGates } from "./quorum/reply-gate.ts";
+import { waitMs } from "./quorum/speculative-retry.ts";
 import type { FormatView } from "./ring-api.ts";
 import {
   type QuorumOptions,
@@ -55,6 +58,7 @@ export class Ring implements RingDriver {
   readonly startedAt: number;
   readonly replies: ReplyGates;
   readonly hub: LinkHub;
+  readonly claims: Claims | undefined;
   /** What is agreed on with each member. */
   readonly capabilities: MemberCapabilities;
   readonly #parts: AssemblyParts;
@@ -93,6 +97,8 @@ export class Ring implements RingDriver {
     this.heartbeats = own.heartbeats;
     this.antiEntropy = own.antiEntropy;
     this.#states = new MemberStates(this, own.peers, parts.server);
+    const claims = { ...parts, ring: this, waitMs: () => waitMs(parts.settings) };
+    this.claims = parts.server === undefined ? new Claims(claims) : undefined;
     this.#life = new RingLife(this, parts, own);
     own.readiness.considerPeers();
     own.readiness.publish();
@@ -146,8 +152,12 @@ export class Ring implements RingDriver {
     return this.#life.isClosed;
   }
 
-  close(): Promise<void> {
-    return this.#life.close();
+  async close(): Promise<void> {
+    try {
+      if (!this.isClosed && this.claims?.isOn) await this.claims.resign();
+    } finally {
+      await this.#life.close();
+    }
   }
 
   /** Whether this node keeps a copy of a key. */

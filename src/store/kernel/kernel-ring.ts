@@ -4,6 +4,8 @@
  * they may lie above 2 GiB.
  */
 export interface RingKernelExports {
+  /** Consumes the run that starts after STATUS.forward, and sets the `run` fields of CONTEXT. */
+  gatherRun(context: number): void;
   /**
    * A region for the ring's tables, which the host fills as
    * assembly/kernel/ring/coordinate/route.ts draws them; 0: no memory.

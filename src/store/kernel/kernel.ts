@@ -182,6 +182,7 @@ export const STATUS = {
   noMemory: 5,
   outboxFull: 6,
   ready: 7,
+  forward: 8,
 } as const;
 
 /** What listingNext() says (assembly/kernel/table/listing.ts). */
@@ -210,6 +211,10 @@ export const CONTEXT = {
   outputBytes: 13,
   marksLeft: 28,
   taken: 29,
+  runCommands: 32,
+  runGroup: 33,
+  runLevel: 34,
+  runWrites: 35,
   marks: 1024,
 } as const;
 
