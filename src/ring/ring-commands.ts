@@ -2,6 +2,7 @@
  * The commands of clients that the host runs in a ring: finds who is to run each, and has it run.
  */
 
+import type { RingletError } from "../base/errors.ts";
 import { FieldReader } from "../base/fields.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { QueuedCommand, WatchedKey } from "../engine/transaction.ts";

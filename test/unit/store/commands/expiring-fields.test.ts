@@ -176,7 +176,7 @@ it("DUMP and RESTORE keep expiries, as Valkey writes them", () => {
   const ring = new Harness({ tombstones: true });
   ring.store.valueFormat = redisValues;
   expect(ring.raw("restore", "h", 0, payload)).toMatch(
-    /^-ERR this ring has no hash fields that expire yet/,
+    /^-ERR a ring has no hash fields that expire until/,
   );
 });
 
@@ -210,7 +210,7 @@ it("hashes that have only fields that expire are not evicted as keys that do", (
 it("a ring refuses them until it has switched to all types, and says what to do", () => {
   const ring = new Harness({ tombstones: true });
   expect(ring.raw("hexpire", "h", 10, "fields", 1, "a")).toMatch(
-    /^-ERR this ring has no hash fields that expire yet; nothing was changed.*every member/,
+    /^-ERR a ring has no hash fields that expire until it has switched.*nothing was changed/,
   );
 });
 

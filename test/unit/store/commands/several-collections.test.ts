@@ -202,7 +202,7 @@ it("a ring refuses them until it has switched to all types", () => {
   ]) {
     expect(harness.run(...command)).toMatchObject({
       error: expect.stringMatching(
-        /^ERR this ring has no .* yet; nothing was changed. They switch on when every member/,
+        /^ERR a ring has no .* until it has switched to ring format 2; nothing was changed/,
       ),
     });
   }
