@@ -44,7 +44,7 @@ import {
   stateSetPassed,
 } from "../records/state";
 import { isNewer } from "../ring/links/frames";
-import { noteDeath, refusedBy } from "../table/graves";
+import { isSettled, noteDeath, noteMerged, refusedBy } from "../table/graves";
 import { makeRoom, makeRoomInPlace } from "../table/room";
 import { completeWrite, raiseToDatabaseFloor, stateChanged, stateEmpty } from "../table/states";
 import { slotRecord, tableFind } from "../table/table";
@@ -54,6 +54,7 @@ import { walkFrom, walkOn } from "../types/walk";
 import { findByName, openByAddress, putItem, removeFound } from "./by-name";
 import { flushJournal } from "./effects";
 import { encodedClear, encodedTake, encodedTruncate } from "./frame-writer";
+import { noteRevived } from "./revived";
 import {
   COUNT_AT,
   EXPIRY_NODE_AT,
@@ -85,6 +86,8 @@ export let winnerNode: u32 = 0;
 let digestBefore: u64 = 0;
 let versionBefore: u64 = 0;
 let wasHidden: bool = false;
+/** The expiry that had been applied before the merge, or 0. */
+let passedBefore: u64 = 0;
 
 function lose(stamp: u64, node: u32): i32 {
   winnerStamp = stamp;
@@ -160,6 +163,7 @@ function beginMerge(held: u32): void {
   const hasState = held != 0 && isMerged(held);
   digestBefore = hasState ? stateDigest(stateOf(held)) ^ recordStamp(held) : 0;
   versionBefore = hasState ? stateLiveVersion(stateOf(held)) : 0;
+  passedBefore = hasState && stateHasPassed(stateOf(held)) ? stateExpiry(stateOf(held)) : 0;
   wasHidden = held == 0 || (recordFlags(held) & FLAG_TOMBSTONE) != 0;
 }
 
@@ -175,6 +179,7 @@ function endMerge(database: u32): bool {
   const held = size() == 0 ? stateEmpty(database, record) : record;
   const state = stateOf(held);
   if ((stateDigest(state) ^ recordStamp(held)) == digestBefore) return false;
+  if (stateFloor(state) >> 16 < passedBefore && !stateHasPassed(state)) noteRevived(held);
   const isHidden = sizeAt(held) == 0;
   const isVisible = isHidden != wasHidden || (!isHidden && stateLiveVersion(state) != versionBefore);
   stateChanged(database, held, isVisible ? KEY_VISIBLE : 0);
@@ -191,7 +196,10 @@ function mergeHeader(database: u32, value: u32, stamp: u64, node: u32, expiry: u
   const expiryNode = <u32>load<u16>(value, EXPIRY_NODE_AT);
   const isOvertaken = isNewer(stateExpiryStamp(state), stateExpiryNode(state), expiryStamp, expiryNode);
   const isNews = isNewer(expiryStamp, expiryNode, stateExpiryStamp(state), stateExpiryNode(state));
-  if (isNews && !isBelowFloor(state, expiryStamp, expiryNode)) stateSetExpiry(state, expiry, expiryStamp, expiryNode);
+  if (isNews && !isBelowFloor(state, expiryStamp, expiryNode)) {
+    stateSetExpiry(state, expiry, expiryStamp, expiryNode);
+    noteMerged(recordKey(record), recordKeyLength(record), expiryStamp);
+  }
   const newest = recordStamp(record);
   if (isNewer(stamp, node, newest, recordNode(record))) recordSetStamp(record, stamp, node);
   // An expiry has passed if a write has a later time. The clock is left to look-ups, so that a
@@ -207,7 +215,11 @@ function raiseFloor(database: u32, stamp: u64, node: u32, isDeletion: bool): voi
   const state = stateOf(record);
   const isRaised = stateRaiseFloor(state, stamp, node);
   if (!raiseToDatabaseFloor(state, database) && !isRaised) return;
-  if (isRaised && (isDeletion || size() != 0)) noteDeath(recordKey(record), recordKeyLength(record), stamp);
+  const key = recordKey(record);
+  const keyLength = recordKeyLength(record);
+  if (isRaised && (isDeletion || size() != 0)) noteDeath(key, keyLength, stamp);
+  // A floor below the horizon is no news: this replica had it, and has freed it with the record.
+  if (isRaised && !isSettled(key, keyLength, stamp)) noteMerged(key, keyLength, stamp);
   dropOlder(database, stateFloor(state), stateFloorNode(state), recordStamp(record));
 }
 
@@ -250,6 +262,7 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
   const state = stateOf(record);
   if (isBelowFloor(state, itemStamp, itemNode)) return MERGE_STALE;
   if (stateHasPassed(state) && itemStamp >> 16 < stateExpiry(state)) return MERGE_EQUAL;
+  const writtenAt = itemIsLive ? itemStamp : max(itemStamp, itemExpiry << 16);
   const isLive = findByName(itemName, itemNameLength);
   const isRemoved = !isLive && findRemoved(state, itemName, itemNameLength);
   if (isLive || isRemoved) {
@@ -258,7 +271,11 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
     if (elementStamp() == itemStamp && elementNode() == itemNode && (isRemoved || itemIsLive)) return MERGE_EQUAL;
   } else if (isBuried) {
     return itemIsLive ? MERGE_STALE : MERGE_EQUAL;
+  } else if (!itemIsLive && isSettled(key, keyLength, writtenAt)) {
+    // This replica has freed the tombstone, and the sender will do so too.
+    return MERGE_EQUAL;
   }
+  noteMerged(key, keyLength, writtenAt);
   if (itemIsLive) {
     if (!putItem(isLive)) return MERGE_NO_MEMORY;
     if (isRemoved && findRemoved(stateOf(record), itemName, itemNameLength)) dropRemoved(stateOf(record));
@@ -266,7 +283,7 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
     if (isLive) removeFound(itemName, itemNameLength);
     if (!addRemoved(state, itemName, itemNameLength, itemStamp, itemNode, itemExpiry)) return MERGE_NO_MEMORY;
     setNoted(changesOn);
-    noteDeath(key, keyLength, itemStamp);
+    noteDeath(key, keyLength, writtenAt);
   }
   if (changesOn && journalKey(record, 0)) journalElement(ENTRY_NAME, itemName, itemNameLength);
   return MERGE_CHANGED;
