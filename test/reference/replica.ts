@@ -21,7 +21,7 @@ const TOMBSTONE = 0x10;
 const OBJECT = 0x40;
 const TAGGED = 0x80;
 
-/** A record or a tombstone. The value of a host object is unknown. */
+/** A record or a tombstone. The value of a collection is not modelled. */
 export interface SlowRecord {
   readonly stamp: bigint;
   readonly node: number;
@@ -119,8 +119,7 @@ export class SlowReplica {
     }
     const before = this.#held(frame);
     const outcome = this.#apply(frame);
-    if (outcome === "object") this.#hosts(frame);
-    else if (outcome === "no memory") this.#answer("fail 2");
+    if (outcome === "no memory") this.#answer("fail 2");
     else if (outcome === "stale") {
       const { stamp, node } = before;
       this.#answer(`stale ${stamp}/${node} ${hex(frame.bytes)}`);
@@ -147,7 +146,7 @@ export class SlowReplica {
     else this.#answer(`prior ${before.stamp}/${before.node} ${before.alive ? 1 : 0}`);
   }
 
-  #apply(frame: PeerFrame): "applied" | "equal" | "stale" | "object" | "no memory" {
+  #apply(frame: PeerFrame): "applied" | "equal" | "stale" | "no memory" {
     const floor = this.#floors.get(frame.database) ?? NOTHING;
     if (!isNewer(frame, floor)) {
       const isFloor = frame.stamp === floor.stamp && frame.node === floor.node;
@@ -156,7 +155,7 @@ export class SlowReplica {
     const record = this.records.get(keyOf(frame));
     if (record !== undefined && !isNewer(frame, record)) {
       if (record.stamp === frame.stamp && record.node === frame.node) return "equal";
-      return record.kind === "object" ? "object" : "stale";
+      return "stale";
     }
     const { stamp, node, expiry, value } = frame;
     const dead = (frame.flags & TOMBSTONE) !== 0;

@@ -78,14 +78,16 @@ export function peerFramesTarget(deliver = (part: Uint8Array): Uint8Array => par
     if (settings.full) kernel.setMaxMemory(1, 0);
     for (let i = 0; i < settings.pending; i++) kernel.linkRequest(PEER, 0, 0, 0xffffffff);
     // Behave like the host of the reference replica.
-    let handle = 0;
+
     fast.onHost = (link, bytes) => {
       const frame = readPeerFrames(bytes).messages[0]!;
       if (frame.name === "floor") {
         kernel.setFloor(frame.database, BigInt.asIntN(64, frame.stamp), frame.node);
       } else if ((frame.name === "write" || frame.name === "newer") && (frame.flags & 0x40) !== 0) {
         if (installs(fast, frame)) {
-          fast.object(frame.key, ++handle, frame.stamp, frame.node, frame.database);
+          kernel.setMaxMemory(0, 0);
+          fast.object(frame.key, frame.stamp, frame.node, frame.database);
+          if (settings.full) kernel.setMaxMemory(1, 0);
         }
       }
       if (frame.type >= 0x10 && frame.type < 0x18) kernel.peerAnswer(link, 0, 0, 0);

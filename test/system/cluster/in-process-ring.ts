@@ -1,9 +1,6 @@
 /** Starts rings whose members run in the test's process, and can be restarted. */
-import {
-  type CreateNodeOptions,
-  createNode,
-  type Node,
-} from "../../../src/runtime/node/create-node.ts";
+import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
+import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { freePorts, type Place } from "../cluster-harness.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { linked } from "../linked.ts";

@@ -222,25 +222,24 @@ describe("floors", () => {
   });
 });
 
-describe("objects of the host", () => {
-  test("give way to a newer string or tombstone, and are released", () => {
+describe("collections", () => {
+  test("give way to a newer string or tombstone", () => {
     for (const value of ["string", undefined]) {
       const peer = new PeerKernel({ kernel });
-      peer.object("key", 42, stampAt(1));
+      peer.object("key", stampAt(1));
       const flags = value === undefined ? FRAME_FLAG.tombstone : 0;
       expect(peer.apply("key", value ?? "", stampAt(2), { flags })).toBe(APPLIED.applied);
-      expect(kernel.takeReleased()).toBe(42);
-      expect(kernel.takeReleased()).toBe(-1);
+
       expect(peer.get("key")).toBe(value);
       expect(peer.held("key")).toMatchObject({ stamp: stampAt(2), node: 1 });
     }
   });
 
-  test("are the host's to merge with what is older, and so is an encoded object", () => {
+  test("outlast an older string or tombstone, and a malformed state goes to the host", () => {
     const peer = new PeerKernel({ kernel });
-    peer.object("key", 42, stampAt(2));
-    expect(peer.apply("key", "value", stampAt(1))).toBe(APPLIED.object);
-    expect(peer.apply("key", "", stampAt(1), { flags: FRAME_FLAG.tombstone })).toBe(APPLIED.object);
+    peer.object("key", stampAt(2));
+    expect(peer.apply("key", "value", stampAt(1))).toBe(APPLIED.stale);
+    expect(peer.apply("key", "", stampAt(1), { flags: FRAME_FLAG.tombstone })).toBe(APPLIED.stale);
     expect(peer.apply("other", "state", stampAt(9), { flags: FRAME_FLAG.object })).toBe(
       APPLIED.object,
     );

@@ -205,7 +205,7 @@ describe("copyWalk", () => {
 
   test("leaves out the values of objects and of what takes more than all its room, and asks for room for long keys", () => {
     const peer = new PeerKernel({ kernel });
-    peer.object("object", 42, stampAt(3), 5);
+    peer.object("object", stampAt(3), 5);
     peer.apply("large", "v".repeat(100_000), stampAt(2));
     peer.apply("k".repeat(20_000), "v", stampAt(1));
     peer.apply("small", "v", stampAt(1));

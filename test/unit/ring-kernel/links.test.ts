@@ -195,7 +195,7 @@ describe("a slot of the host", () => {
     const readAround = (key: string) =>
       peer.at(key, (at, length) => kernel.readAround(0, at, length, 1, 1, 0));
     peer.apply("string", "value", stampAt(1));
-    peer.object("object", 42, stampAt(2));
+    peer.object("object", stampAt(2));
     expect(readAround("string")).toBe(1);
     expect(readAround("missing")).toBe(1);
     expect(readAround("object")).toBe(0);

@@ -200,13 +200,13 @@ describe("WRITE", () => {
     }
   });
 
-  test("of an object, or older than one, goes to the host, whose answer keeps its place", () => {
+  test("of a malformed state goes to the host, whose answer keeps its place", () => {
     const peer = open();
-    peer.object("object", 42, stampAt(5));
+    peer.object("object", stampAt(5));
     const kinds = [ANSWER.acknowledge, ANSWER.fail];
     peer.onHost = () => expect(kernel.peerAnswer(PEER, kinds.shift()!, 5, 0)).toBe(1);
     const encoded = bytes.write("other", "state", stampAt(6), { flags: FRAME_FLAG.object });
-    const old = bytes.write("object", "string", stampAt(4));
+    const old = bytes.write("object", "state", stampAt(4), { flags: FRAME_FLAG.object });
     expect(
       answers(
         peer,
@@ -338,7 +338,7 @@ describe("READ", () => {
 
   test("of an object, with bytes behind the key, or with an answer that no outbox takes goes to the host", () => {
     const peer = open();
-    peer.object("object", 42, stampAt(5));
+    peer.object("object", stampAt(5));
     answers(peer, bytes.write("large", "v".repeat(300_000), stampAt(1)));
     const digest = concat([bytes.read("key"), new Uint8Array(8)]);
     new DataView(digest.buffer).setUint32(0, digest.length, true);

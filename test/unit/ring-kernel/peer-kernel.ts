@@ -237,18 +237,22 @@ export class PeerKernel {
     };
   }
 
-  /** Stores a host object at a key, with a stamp. */
-  object(key: string, handle: number, stamp: bigint, node = 1, database = 0): void {
-    this.at(key, (at, length) =>
-      this.kernel.hostInstall(
-        ...([database, at, length, handle, 100, 0] as const),
-        BigInt.asIntN(64, stamp),
-        BigInt(node),
-        1n,
-      ),
-    );
+  /** Stores a hash with one field at a key, with a stamp. */
+  object(key: string, stamp: bigint, node = 1, database = 0): number {
+    const state = Buffer.alloc(28 + 20 + 1);
+    state.writeUInt8(1, 0);
+    state.writeUInt32LE(1, 24);
+    state.writeBigUInt64LE(stamp, 28);
+    state.writeUInt16LE(node, 36);
+    state.writeUInt8(1, 38);
+    state.writeUInt32LE(1, 40);
+    state.write("f", 48);
+    return this.apply(key, state.toString("latin1"), stamp, { node, database, flags: STATE_FRAME });
   }
 }
+
+/** The frame flag of a state frame. */
+const STATE_FRAME = 0x40;
 
 /** The number of poison bytes after an input. No frame may depend on them. */
 const POISON_BYTES = 64;

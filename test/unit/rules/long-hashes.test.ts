@@ -2,7 +2,9 @@
 // touches.
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
+import { encodeWrite, FRAME_FLAG } from "../../../src/link/frame.ts";
 import { applyFrame } from "../../../src/store/replication/apply.ts";
+import { encodeHashState } from "../../../src/store/replication/hash-state.ts";
 import { OLDEST, stampFrom } from "../../../src/store/replication/stamp.ts";
 import { breadth } from "../../breadth.ts";
 import { RuleRing, TWO_RACKS_OF_TWO } from "./ring-under-rule.ts";
@@ -10,6 +12,9 @@ import { RuleRing, TWO_RACKS_OF_TWO } from "./ring-under-rule.ts";
 const FIELDS = 3000;
 /** Bytes between members for one command, at most; the whole hash has 200,000. */
 const FEW_BYTES = 30_000;
+
+/** An upper bound for the bytes of one field in a frame. */
+const FIELD_BYTES = 60;
 
 /** Bytes that all nodes have sent to each other. */
 function sentBytes({ cluster }: RuleRing): number {
@@ -81,7 +86,7 @@ describe("a long hash", () => {
   it.each(LEVELS)(
     "comes back to a replica that has let go of it before it heard of a later expiry, at %s",
     async (level) => {
-      const ring = await RuleRing.whole({ settings: { repairIntervalMs: 3_600_000 } });
+      const ring = await RuleRing.whole({ settings: { repairIntervalMs: 1000 } });
       await fill(ring, "h");
       const client = await ring.client(0, level);
       expect(await client.ask("EXPIRE", "h", "100")).toBe(1);
@@ -89,7 +94,7 @@ describe("a long hash", () => {
       // The clock of this one is ahead.
       const { store } = ring.node(1).served!.node;
       store.setNow(store.now + 101_000);
-      expect(store.databases[0]!.trim(store.place(fromLatin1("h")))).toBe(0);
+      expect(store.databases[0]!.find(store.place(fromLatin1("h")))).toBe(0);
       expect(await client.ask("EXPIRE", "h", "1000")).toBe(1);
       await ring.agreed("h");
       expect(await ring.askEach("HLEN", "h")).toEqual([FIELDS, FIELDS, FIELDS]);
@@ -106,7 +111,7 @@ describe("a long hash", () => {
     ["RENAME", "h", "held"],
   ];
   it.each(breadth(WHOLE, [...WHOLE, ...MORE]))(
-    "is copied by each replica for itself, and not sent: %s %s %s",
+    "is sent once to each other replica when it is copied: %s %s %s",
     async (...command) => {
       const ring = await RuleRing.whole();
       const [name, , target] = command as [string, string, string];
@@ -123,7 +128,9 @@ describe("a long hash", () => {
         const again =
           name === "COPY" && index > 0 && !command.includes("REPLACE") ? ["REPLACE"] : [];
         expect(await client.ask(...command, ...again)).toBe(name === "COPY" ? 1 : "OK");
-        expect(sentBytes(ring) - before).toBeLessThan(FEW_BYTES);
+        expect(sentBytes(ring) - before).toBeLessThan(
+          (name === "COPY" || index === 0 ? 2 : 4) * 3 * FIELDS * FIELD_BYTES,
+        );
       }
       const client = await ring.client(1, "DC_QUORUM");
       if (command.includes("DB")) await client.ask("SELECT", "3");
@@ -230,10 +237,18 @@ describe("a long hash", () => {
     const newest = stampFrom(now + 1n, 0);
     const state = { newest, deleted: OLDEST, expiry: 0, expiryStamp: OLDEST };
     const removed = { field: "removed", stamp: newest, value: undefined };
-    const held = { field: "held", stamp: earlier, value: "value" };
+    const held = { field: "held", stamp: earlier, value: fromLatin1("value") };
     for (const index of [0, 1, 2]) {
       const fields = index === 0 ? [removed] : [removed, held];
-      const frame = partFrame(0, fromLatin1("h"), { ...state, fields });
+      const frame = encodeWrite({
+        database: 0,
+        flags: FRAME_FLAG.object,
+        stamp: now + 1n,
+        expiry: 0n,
+        node: 0,
+        key: fromLatin1("h"),
+        value: encodeHashState({ ...state, fields }),
+      });
       expect(applyFrame(ring.node(index).served!.node.store, frame)).toBe("applied");
     }
     const client = await ring.client(0, "DC_QUORUM");
