@@ -1,107 +1,94 @@
-/**
- * What the ring's driver offers to the code that runs requests of the host: the coordinator, the
- * executor, catch-up.
- */
+/** The interface that the ring offers to the host's coordinator, executor and catch-up code. */
 import type { Key } from "../store/database.ts";
 import type { Member, ReplicaSet, Topology } from "./placement/topology.ts";
 
-/** How a quorum operation ended. */
+/** The result of a quorum operation. */
 export interface QuorumOutcome {
-  /** Whether `need` replicas have acknowledged in time. */
+  /** True if `need` replicas acknowledged in time. */
   readonly ok: boolean;
-  /** Acknowledgements of other replicas that came, and how many were needed. */
+  /** The number of acknowledgements received from other replicas, and the number required. */
   readonly got: number;
   readonly need: number;
-  /** Whether a replica refused because it holds something newer. */
+  /** True if a replica refused the write because it holds a newer version. */
   readonly stale: boolean;
-  /**
-   * Whether `need` replicas may hold it though they have not acknowledged it: their answers were
-   * lost.
-   */
+  /** True if `need` replicas may hold the write, although their acknowledgements were lost. */
   readonly mayBeHeld: boolean;
 }
 
-/** What a quorum operation may differ in. */
+/** Options of a quorum operation. */
 export interface QuorumOptions {
-  /** These members, and no others, instead of the other replicas in this datacenter. */
+  /** The members to ask, instead of the other replicas in this datacenter. */
   readonly among?: readonly Member[] | undefined;
-  /**
-   * When it fails at the latest, in ms of Runtime.monotonic(); `requestTimeoutMs` from now by
-   * default.
-   */
+  /** The deadline, in ms of Runtime.monotonic(). Defaults to `requestTimeoutMs` from now. */
   readonly deadline?: number | undefined;
-  /** The fields that it is about, where there is a hash; left out: all that is at the key. */
+  /** The hash fields that the operation concerns. Defaults to the whole key. */
   readonly elements?: ReadonlySet<string> | undefined;
 }
 
-/** Kinds of host requests between nodes (REQUEST frames). */
+/** The kinds of requests between the hosts of two members (REQUEST frames). */
 export const REQUEST_KIND = {
-  /** Runs a client's command at the receiver, its executor or a replica to read from. */
+  /** Runs a client's command on the receiver, which is its executor or a replica to read from. */
   execute: 1,
-  /** A page of records for catch-up. */
+  /** Fetches a page of records for catch-up. */
   copy: 2,
-  /** A part of what a command over all owners asks: SCAN, KEYS, DBSIZE, RANDOMKEY. */
+  /** Runs one member's part of SCAN, KEYS, DBSIZE or RANDOMKEY. */
   gather: 3,
-  /** What a node says of itself: ring and status of operators. */
+  /** Fetches a member's description of itself, for `ringlet ring` and `ringlet status`. */
   describe: 4,
   /**
-   * Tells the receiver from which stamp on it lacks records that could not be sent to it: a u64.
-   * The answer is empty.
+   * Reports the oldest stamp (u64) of the writes that could not be sent to the receiver. The
+   * response is empty.
    */
   missed: 5,
-  /** Data frames for a replica with a server behind it. */
+  /** Carries data frames to a replica that stores its data in a backend. */
   data: 6,
   /**
-   * A command of a version 1 peer that the receiver runs by itself: a list of its arguments. The
-   * answer is its reply.
+   * Runs a Dynomite peer's command on the receiver alone. The body lists the arguments, and the
+   * response is the reply.
    */
   peerCommand: 7,
-  /** Entries or the digest of the cluster-wide map (members/map-messages.ts). */
+  /** Carries entries or the digest of the cluster-wide map (members/map-messages.ts). */
   map: 8,
-  /** Items of the memcached servers behind replicas. */
+  /** Reads and writes items in the memcached backends of replicas. */
   items: 9,
-  /** The newest stamp that the receiver has minted or seen: a u64. The request is empty. */
+  /** Fetches the newest stamp (u64) that the receiver has issued or seen. The body is empty. */
   newestStamp: 10,
-  /**
-   * Packets of groups (group/packets.ts), each behind the name of its group. They get no answer.
-   */
+  /** Carries Raft packets (group/packets.ts), each after the name of its group. One-way. */
   group: 11,
   /**
-   * What was kept for the receiver while it could not be sent to it: WRITE and BATCH frames. The
-   * answer, when all are applied, is empty.
+   * Delivers hints, as WRITE and BATCH frames. The response is empty, and is sent once all are
+   * applied.
    */
   hints: 12,
-  /** Compares the ranges that both hold (anti-entropy/messages.ts). */
+  /** Compares the ranges that both members hold (anti-entropy/messages.ts). */
   compare: 13,
   /**
-   * Commands that each member has its server run as they came (redis-servers/server-wide.ts):
-   * PUBLISH, SCRIPT KILL … The answer is its reply.
+   * Runs a command such as PUBLISH or SCRIPT KILL unchanged on the receiver's backend
+   * (redis-servers/server-wide.ts). The response is the reply.
    */
   everywhere: 14,
-  /** The functions of these servers (redis-servers/server-functions.ts). */
+  /** Exchanges the function libraries of backends (redis-servers/server-functions.ts). */
   functions: 15,
   /**
-   * Floors that a member's server is to let go of everything below (redis-servers/server-flush.ts).
+   * Carries floors, below which the receiver's backend must delete everything
+   * (redis-servers/server-flush.ts).
    */
   flush: 16,
-  /** What the server of a member holds of keys (redis-servers/server-holders.ts). */
+  /** Fetches the stamps of keys in the receiver's backend (redis-servers/server-holders.ts). */
   stamps: 17,
-  /** What changes of keys that the asker does not hold (changes/messages.ts). */
+  /** Follows changes to keys that the sender does not hold (changes/messages.ts). */
   changes: 18,
-  /**
-   * Whether the receiver holds the same of a long hash, and what may differ
-   * (quorum/long-hashes.ts).
-   */
+  /** Compares a large hash. Only members of earlier releases send it. */
   hash: 19,
-  /** Has the receiver copy a long hash that both hold (commands/long-moves.ts). */
+  /** Copies a large hash on the receiver. Only members of earlier releases send it. */
   copyHash: 20,
-  /** Messages of clients, and who listens to them (messages/records.ts). They get no answer. */
+  /** Carries Pub/Sub messages and subscriptions (messages/records.ts). One-way. */
   messages: 21,
-  /** Who the members are, and votes on it (membership/messages.ts). */
+  /** Exchanges the membership, and votes on changes to it (membership/messages.ts). */
   topology: 22,
-  /** Whether the receiver holds what a client has written (server/write-holders.ts). */
+  /** Checks whether the receiver holds a client's writes (server/write-holders.ts). */
   holds: 23,
-  /** Has the receiver forget its scripts (server/commands/script/ring-flush.ts). */
+  /** Clears the receiver's script cache (server/commands/script/ring-flush.ts). */
   flushScripts: 24,
   /** Queues and wakes blocked clients (blocking/messages.ts). One-way. */
   blocked: 52,
@@ -118,13 +105,13 @@ export const REQUEST_KIND = {
 } as const;
 
 /**
- * Answers a host request: body of the response. Throws RingletError: its code and message reach the
- * asker.
+ * Handles a request and returns the body of the response. If it throws RingletError, the sender
+ * receives the code and the message.
  */
 export type RequestHandler = (request: {
   readonly link: number;
   readonly body: Uint8Array;
-  /** When the asker stops waiting, in ms of Runtime.monotonic(). */
+  /** The time at which the sender stops waiting, in ms of Runtime.monotonic(). */
   readonly deadline: number;
 }) => Uint8Array | Promise<Uint8Array>;
 
@@ -159,72 +146,81 @@ export interface RingPort {
   readonly claims?: ExecutorClaims | undefined;
   readonly topology: Topology;
   /**
-   * Of the topology, once it has changed: another one means other replicas. Left out, or undefined:
-   * it is as it was configured.
+   * The version of the topology, which changes whenever the replicas change. Undefined while the
+   * topology is the configured one.
    */
   readonly version?: number | undefined;
-  /** Every replica set; replicasOf() answers one of these. */
+  /** All replica sets. replicasOf() returns one of them. */
   readonly sets: readonly ReplicaSet[];
-  /** Identity of what this node holds: another one when that was lost. */
+  /** Identifies this node's data. It changes when the data is lost. */
   readonly epoch: string;
-  /** Identity of its process. */
+  /** Identifies this node's process. */
   readonly runId: string;
-  /** Whether this node may coordinate now; else why not, as the text of an error. */
+  /** The reason why this node cannot coordinate requests, as an error text. Undefined if it can. */
   readonly refusal: string | undefined;
-  /** Whether it may not because it has only just started, and looks for the others. */
+  /**
+   * True if that reason is that the node has just started and is still looking for the other
+   * members.
+   */
   readonly isStarting: boolean;
-  /** Whether this node lacks its last store epoch: it takes writes and answers no read. */
+  /**
+   * True if this node has lost the data of its last epoch. It accepts writes but serves no reads.
+   */
   readonly isFenced: boolean;
   /**
-   * The newest stamp that this node may have acknowledged before it lost its memory: it
-   * acknowledges no write at or below. 0n: it has lost none; NOT_TOLD: what the others would tell
-   * is not known yet, and its own share of a write counts for nothing.
+   * The newest stamp that this node may have acknowledged before it lost its data. It acknowledges
+   * no write at or below this stamp. 0n means that it has lost nothing. NOT_TOLD means that the
+   * other members have not reported the stamp yet, so this node does not count towards a write
+   * quorum.
    */
   readonly forgotten: bigint;
   /**
-   * Whether a session with a member is open; of this node, whether the server behind it answers, if
-   * it has one.
+   * Returns true if a session with the member is open. For this node, returns true unless its
+   * backend is down.
    */
   isUp(member: Member): boolean;
   /**
-   * Whether a member answers reads, as far as this node knows: of another one it may hear a moment
-   * later than that one answers, so it decides whom to ask first, and never that nobody can be
-   * asked.
+   * Returns true if the member is known to serve reads. This knowledge can lag, so use it to choose
+   * which member to ask first, never to conclude that no member can be asked.
    */
   isReadable(member: Member): boolean;
   /**
-   * Why the server behind a member refuses commands, its code word first, as far as this node
-   * knows: that member is asked last, and counts as before. Left out where there are no servers.
+   * Returns the known reason why a member's backend refuses commands, starting with the error code.
+   * Such a member is asked last, but still counts towards quorums. Absent without backends.
    */
   troubleOf?(member: Member): string | undefined;
   /**
-   * Whether a member does not answer, as the failure detector finds: it is asked last, and counts
-   * as before.
+   * Returns true if the failure detector suspects the member. Such a member is asked last, but
+   * still counts towards quorums.
    */
   isDoubted(member: Member): boolean;
-  /** Identity of a member's process, as it says in its open session; this node's own. */
+  /**
+   * Returns the process identity that a member has reported in its open session, or this node's
+   * own.
+   */
   runIdOf(member: Member): string | undefined;
   /**
-   * Names what a member holds and the order in which it goes through it: another one after a loss
-   * or a restart, "" where it has said nothing.
+   * Identifies a member's data and the order in which it scans that data. The result changes after
+   * a data loss or a restart, and is "" if the member has not reported it.
    */
   holdingOf(member: Member): string;
   /**
-   * Whether a member has shown itself to be a Dynomite node, and whether it is connected;
-   * undefined: it has not.
+   * Returns the connection state of a member that has turned out to be a Dynomite node, and
+   * undefined for any other member.
    */
   dnode(member: Member): "up" | "down" | undefined;
   /**
-   * Whether such a member gives nothing that it is sent to other racks. Left out where there is
-   * none of them.
+   * Returns true if such a member does not forward writes to other racks. Absent if there are no
+   * such members.
    */
   spreadsNothing?(member: Member): boolean;
-  /** Longest key that such members take, in bytes. */
+  /** The longest key that Dynomite members accept, in bytes. */
   readonly dnodeKeyBytes: number;
   /**
-   * Sends such a member a command, REQ or REQ_FORWARD; resolves to its reply in RESP 2. Rejects
-   * with RingletError LINK_DOWN (it was not sent), LINK_LOST or DEADLINE (whether it ran is
-   * unknown). `writes`, which it is by default: it has more time before the connection is given up.
+   * Sends a command to a Dynomite member, as REQ or REQ_FORWARD, and resolves to its RESP2 reply.
+   * Rejects with RingletError LINK_DOWN if it was not sent, and with LINK_LOST or DEADLINE if its
+   * outcome is unknown. With `writes`, the default, the connection has more time before it is
+   * closed.
    */
   sendDnode(
     member: Member,
@@ -234,31 +230,28 @@ export interface RingPort {
     writes?: boolean,
   ): Promise<Uint8Array>;
   /**
-   * Arguments with more bytes than these a Dynomite node loses when it is to spread them: where it
-   * encrypts for its peers what has come encrypted.
+   * The most argument bytes that a Dynomite node can forward. It loses longer requests when it has
+   * to decrypt them and encrypt them again for its peers.
    */
   readonly maxRelayedBytes: number;
-  /**
-   * Whether a member that this node is linked with is of a release without PART_READS; left out:
-   * none is.
-   */
+  /** True if a connected member runs a release without PART_READS. */
   readonly hasOlderMembers?: boolean;
   /** The ring format and the state of the switch. Undefined if the data is stored in backends. */
   readonly format?: FormatView | undefined;
-  /** The replicas of a key. */
+  /** Returns the replicas of a key. */
   replicasOf(key: Uint8Array): ReplicaSet;
   /**
-   * Sends a host request and resolves to the response's body. Rejects with RingletError: LINK_DOWN
-   * (it was not sent), LINK_LOST (it was sent; whether it ran is unknown), DEADLINE (the same), or
-   * the peer's own code.
+   * Sends a request and resolves to the body of the response. Rejects with RingletError LINK_DOWN
+   * if it was not sent, with LINK_LOST or DEADLINE if its outcome is unknown, or with the peer's
+   * own code.
    */
   request(member: Member, kind: number, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
-  /** `isBrief`: the handler needs the body until it returns; left out: it may keep it. */
+  /** Registers a handler. With `isBrief`, the body is valid only until the handler returns. */
   onRequest(kind: number, handler: RequestHandler, isBrief?: boolean): void;
   /**
-   * Sends the record of a key, or its tombstone, to the other replicas (and on to the other
-   * datacenters); resolves when `need` of those in this datacenter hold it, or something newer, or
-   * cannot any more.
+   * Sends the record or tombstone of a key to the other replicas, including those in other
+   * datacenters. Resolves when `need` replicas in this datacenter hold that version or a newer one,
+   * or when that has become impossible.
    */
   replicate(
     database: number,
@@ -267,8 +260,9 @@ export interface RingPort {
     quorumOptions?: QuorumOptions,
   ): Promise<QuorumOutcome>;
   /**
-   * Has `need` other replicas tell whether they hold something newer, which is merged into the
-   * table before it resolves. All that are up are asked: one that is fenced refuses.
+   * Asks the other replicas for a newer version of a key, and resolves when `need` have answered
+   * and their versions are merged into the table. Every connected replica is asked, and a fenced
+   * one refuses.
    */
   readAround(
     database: number,
@@ -277,8 +271,9 @@ export interface RingPort {
     quorumOptions?: QuorumOptions,
   ): Promise<QuorumOutcome>;
   /**
-   * Sends one data request (a whole frame, see link/frame.ts) to each of `members`; resolves when
-   * `need` have acknowledged it, which one that holds something newer does not, or cannot any more.
+   * Sends one data frame (link/frame.ts) to each of `members`. Resolves when `need` have
+   * acknowledged it, or when that has become impossible. A member that holds a newer version does
+   * not acknowledge it.
    */
   send(
     members: readonly Member[],

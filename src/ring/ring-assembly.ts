@@ -1,4 +1,4 @@
-/** Makes the parts of the ring's driver, and gives each what it needs of the others. */
+/** Creates the parts of a ring member and connects them to each other. */
 
 import { RingletError } from "../base/errors.ts";
 import { requiresAuth } from "../base/settings/requires-auth.ts";
@@ -46,33 +46,35 @@ import { Readiness } from "./sessions/readiness.ts";
 import { Status } from "./sessions/status.ts";
 import { type RetryHandler, Turns } from "./turns.ts";
 
-/** The ring's driver, as its parts see it. */
+/** The ring, as its parts see it. */
 export interface RingDriver extends RingPort, PeerRequestHandlers {
   readonly startedAt: number;
   readonly placement: Placement;
   readonly isClosed: boolean;
   readonly antiEntropy: AntiEntropy | string;
-  /** What this node held may be gone. */
+  /** Reports that this node may have lost its data. */
   lose(reason: string): void;
   holds(key: Uint8Array): boolean;
-  /** Sends a member what was kept for it; resolves when it has applied all of it. */
+  /** Sends hints to a member, and resolves when the member has applied all of them. */
   deliver(link: number, frames: Uint8Array): Promise<unknown>;
-  /** This node answers no reads any more, or answers them again. */
+  /** Called when this node stops or resumes serving reads. */
   readonly fenceChanged: (fenced: boolean) => void;
-  /** What runs commands again that the kernel cannot end; undefined: nothing does yet. */
+  /**
+   * Returns the handler that reruns the commands that the kernel cannot complete, once it is set.
+   */
   readonly retryHandler: () => RetryHandler | undefined;
 }
 
 export interface AssemblyParts extends RingParts {
-  /** Speaks with Dynomite nodes; left out: this program cannot. */
+  /** Support for Dynomite peers. Absent in builds that do not include it. */
   readonly dynomite?: DynomitePeers | undefined;
 }
 
 export type RingAssembly = ReturnType<typeof assembleRing>;
 
 /**
- * The parts neither listen nor dial yet. Until this returns, they may only ask `ring` for its
- * topology and epoch, and have it note handlers of requests.
+ * Creates the parts, which do not listen or dial yet. Until this function returns, they may use
+ * `ring` only to read its topology and epoch, and to register request handlers.
  */
 export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: AssemblyParts) {
   const { runtime, store, settings, placement, log, dynomite } = parts;
@@ -145,7 +147,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   });
   const taken = new TakenHints({ store, refused, passOn: (frame) => frames.passOn(frame) });
   requests.onRequest(REQUEST_KIND.hints, ({ body }) => {
-    // It may have been kept for a range that is no longer this node's.
+    // The hints may be for a range that this node no longer owns.
     if (keeper.version !== 0) foreign.expect();
     return taken.apply(body);
   });
@@ -335,7 +337,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
         "This node does not have enough memory for its share of the data, and is cancelling the membership change.",
         { reason },
       );
-      // It may be too late for that, or somebody else was faster.
+      // It may be too late to cancel, or another member may have cancelled already.
       keeper.memberRequests.cancel().catch((error: unknown) => {
         if (!(error instanceof RingletError)) throw error;
       });
@@ -349,7 +351,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       keeper.messenger.sayToAll();
     },
   });
-  // Others may know of a change before this node does.
+  // Other members may learn of a membership change before this node does.
   if (parts.server === undefined) store.kernel.ringTakeAll(1);
   if (parts.persisted?.topology !== undefined) {
     foreign.expect();
@@ -409,14 +411,14 @@ function heldBy(store: EmbeddedStore, placement: Placement): HeldData {
   };
 }
 
-/** Why a node cannot join whose strict databases are others; undefined: they are the same. */
+/** Returns the reason for refusing a joining node whose strict databases differ, or undefined. */
 function otherStrict({ settings }: RingParts, { strict = "" }: JoinOptions): string | undefined {
   const here = strictNameOf(settings.get("strictDatabases"));
   if (strict === here) return undefined;
   return `the new node was started with --strict ${strict || "off"}, and the members with --strict ${here || "off"} (numbers of databases): all need the same`;
 }
 
-/** Why members cannot join or leave while such a cluster runs; undefined: they can. */
+/** Returns the reason why this cluster cannot change its members while it runs, or undefined. */
 function unavailableReasonIn({ server, placement }: RingParts): string | undefined {
   if (server !== undefined) return "the data is stored in backends";
   const { distribution } = placement.topology;

@@ -1,4 +1,4 @@
-/** What the ring of one node is made of: what it is lent by the node and its runtime. */
+/** The dependencies that a node and its runtime pass to the ring. */
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
@@ -20,12 +20,12 @@ import type { StorageKind } from "./peers/peer-admission.ts";
 import type { Placement } from "./placement/placement.ts";
 import type { RingPort } from "./ring-api.ts";
 
-/** What a ring is made of. */
+/** The dependencies of a ring member. */
 export interface RingParts {
   readonly runtime: Runtime;
-  /** The time that stamps and expiries have. */
+  /** The clock for stamps and expiry times. */
   readonly clock: GuardedClock;
-  /** A store with tombstones. */
+  /** A store that keeps tombstones. */
   readonly store: EmbeddedStore;
   readonly settings: Settings;
   readonly log: Logger;
@@ -33,66 +33,69 @@ export interface RingParts {
   readonly codec: RingCodec;
   readonly crypto: LinkCrypto;
   readonly placement: Placement;
-  /** Where peers are listened for. */
+  /** The address on which to listen for peers. */
   readonly listen: PeerAddress;
-  /** What all nodes of the cluster know and nobody else. */
+  /** The secret that all members of the cluster share. */
   readonly secret: string | undefined;
-  /** Encryption as Dynomite has it. */
+  /** Dynomite-compatible encryption. */
   readonly security: PeerSecurity | undefined;
-  /** The capabilities of the program, which links agree on besides their own. */
+  /** The application's capabilities, which links negotiate in addition to their own. */
   readonly program?: readonly Capability<unknown>[] | undefined;
-  /** How Dynomite members are spoken to; its defaults where it says nothing. */
+  /** Options for Dynomite members. Missing options have their defaults. */
   readonly dnode?: DnodeOptions | undefined;
-  /** What it remembers of itself from one process to the next; undefined: nothing. */
+  /** The state that survives a restart. Undefined without persistence. */
   readonly memory?: RingMemory | undefined;
-  /** Where this node keeps the data. A server is of use to other members only as KeyServer. */
+  /** Where this node stores its data. Other members can use a backend only through `server`. */
   readonly keptBy: StorageKind;
-  /** Where what is to outlive the process is kept; undefined: nowhere. */
+  /** Storage for metadata that must survive a restart. Undefined without persistence. */
   readonly persistence?: Persistence | undefined;
   /**
-   * Who the members are, and what this one has voted, as its last process knew it; undefined: they
-   * are those that were configured.
+   * The membership and this node's votes, as the previous process stored them. Undefined if the
+   * configured members apply.
    */
   readonly persisted?:
     | { readonly topology: PersistedTopology | undefined; readonly votes: Votes | undefined }
     | undefined;
-  /** The server that holds the keys in place of the store. */
+  /** The backend that holds the keys instead of the store. */
   readonly server?: KeyServer | undefined;
 }
 
-/** What a member goes on with when its process has ended. */
+/** The state with which a member resumes after a restart. */
 export interface RingMemory extends StoredFormat {
   /**
-   * As it was remembered last; undefined: some of what it held may be gone, or it did not hold its
+   * The last stored state. Undefined if data may have been lost, or if the member did not hold its
    * ranges.
    */
   readonly state: HeldState | undefined;
   /**
-   * Remembers it, behind all that the store has taken in and before anything else leaves the node.
+   * Stores the state, after all writes that the store has accepted and before anything else leaves
+   * the node.
    */
   remember(state: HeldState | undefined): void;
 }
 
-/** Of a member that holds its ranges. */
+/** The state of a member that holds its ranges. */
 export interface HeldState {
-  /** Its store epoch. */
+  /** The member's store epoch. */
   readonly epoch: string;
-  /** The oldest stamp that it may lack. */
+  /** The oldest stamp that the member may be missing. */
   readonly since: bigint;
 }
 
-/** A server behind the node, as the ring sees it. */
+/** A backend, as the ring sees it. */
 export interface KeyServer {
-  /** Whether it answers reads. */
+  /** True if the backend serves reads. */
   readonly isUp: boolean;
-  /** Why it refuses commands; undefined: it does not, as far as is known. */
+  /** The known reason why the backend refuses commands, or undefined. */
   readonly trouble: ServerTrouble | undefined;
-  /** Whether it is time to copy to it what it lacks. */
+  /** True if the backend is ready to receive the records that it is missing. */
   readonly takesRecords: boolean;
-  /** Calls `listener` when the trouble is another one, or over. */
+  /** Calls `listener` when `trouble` changes. */
   onTrouble(listener: () => void): void;
-  /** Why nothing can be copied to or from it; undefined: what this node lacks is copied. */
+  /**
+   * The reason why records cannot be copied to or from the backend. Undefined if catch-up works.
+   */
   readonly catchUpOff?: string;
-  /** Its records, page by page. */
+  /** Returns the backend's records in pages. */
   pages(ring: RingPort): RecordPages;
 }

@@ -1,7 +1,7 @@
 /**
- * The ring of one node, as the rest of the node sees it: how the members are, and what is asked of
- * them. What is asked goes on to the parts that ring-assembly.ts makes; ring-life.ts begins, ticks
- * and ends them.
+ * The ring as the rest of a node sees it: the state of the members, and requests to them. Calls are
+ * delegated to the parts that ring-assembly.ts creates. ring-life.ts starts, ticks and stops those
+ * parts.
  */
 
 import { DEFAULT_MBUF_BYTES } from "../codec/dnode-cipher.ts";
@@ -54,12 +54,12 @@ import type { RetryHandler } from "./turns.ts";
 export class Ring implements RingDriver {
   epoch: string;
   readonly runId: string;
-  /** When it began, in ms since the epoch. */
+  /** The start time, in ms since the epoch. */
   readonly startedAt: number;
   readonly replies: ReplyGates;
   readonly hub: LinkHub;
   readonly claims: Claims | undefined;
-  /** What is agreed on with each member. */
+  /** The capabilities negotiated with each member. */
   readonly capabilities: MemberCapabilities;
   readonly #parts: AssemblyParts;
   readonly #placement: Placement;
@@ -67,15 +67,15 @@ export class Ring implements RingDriver {
   readonly #own: RingAssembly;
   readonly #states: MemberStates;
   readonly #life: RingLife;
-  /** Keeps the replicas equal; a text: why nothing does. */
+  /** Keeps the replicas equal. A string is the reason why anti-entropy is off. */
   readonly antiEntropy: AntiEntropy | string;
   readonly hints: Hints;
-  /** What members tell by heartbeats that have no session with this node. */
+  /** Heartbeats from members that have no session with this node. */
   readonly heartbeats: Heartbeats;
-  /** Runs the commands that the kernel cannot end; set by what runs the host's commands. */
+  /** Reruns the commands that the kernel cannot complete. Set by the host's command runner. */
   onRetry: RetryHandler | undefined;
   readonly retryHandler = () => this.onRetry;
-  /** Run what version 1 peers ask; set by what runs it for clients. */
+  /** Handlers for the requests of Dynomite peers. Set by the code that runs them for clients. */
   onPeerCommand: PeerCommandHandler | undefined;
   onPeerItem: PeerItemHandler | undefined;
   onPassedRequest: PeerRequestHandlers["onPassedRequest"];
@@ -104,32 +104,32 @@ export class Ring implements RingDriver {
     own.readiness.publish();
   }
 
-  /** Listens for peers and dials them; resolves when it listens. */
+  /** Listens for peers and dials them. Resolves when the listener is open. */
   start(): Promise<void> {
     return this.#life.start();
   }
 
-  /** What is told to and by Dynomite members; undefined: nothing. */
+  /** Gossip with Dynomite members. Undefined if it is off. */
   get gossip(): Gossip | undefined {
     return this.#own.gossiping?.gossip;
   }
 
-  /** What is known of the members beside the links to them. */
+  /** Gossip and failure detection over the links. */
   get members(): MemberLinks {
     return this.#own.members;
   }
 
-  /** Who the members are and what they own, as it is now. */
+  /** The current members and the ranges that they own. */
   get placement(): Placement {
     return this.#placement;
   }
 
-  /** Who the members are, as they have agreed on it, and changes of that. */
+  /** The agreed membership, and changes to it. */
   get keeper(): TopologyKeeper {
     return this.#own.keeper;
   }
 
-  /** As RingPort.version. */
+  /** See RingPort.version. */
   get version(): number | undefined {
     return this.#own.keeper.version === 0 ? undefined : this.#own.keeper.version;
   }
@@ -142,12 +142,12 @@ export class Ring implements RingDriver {
     return this.#placement.sets;
   }
 
-  /** Where peers are listened for, once started. */
+  /** The listener for peers, once the ring has started. */
   get listener(): Listener | undefined {
     return this.#life.listener;
   }
 
-  /** Whether it has begun to close. */
+  /** True once close() has been called. */
   get isClosed(): boolean {
     return this.#life.isClosed;
   }
@@ -160,35 +160,32 @@ export class Ring implements RingDriver {
     }
   }
 
-  /** Whether this node keeps a copy of a key. */
+  /** Returns true if this node stores a replica of the key. */
   holds(key: Uint8Array): boolean {
     return takersOf(this.replicasOf(key)).includes(this.topology.self);
   }
 
   /**
-   * Records with at least this stamp came here from outside of the ring: the others of the
-   * datacenter copy what they lack of them.
+   * Reports that records with stamps from `oldest` on were imported here, so that the other members
+   * of the datacenter copy those that they are missing.
    */
   brought(oldest: bigint): void {
     this.#own.status.noteBrought(oldest);
   }
 
-  // ---- What doors and the node's housekeeping call
-  // -------------------------------------------------------------------
+  // ---- Called by listeners and by the node's periodic work
 
-  /**
-   * Something has run: what waits for other nodes and for clients leaves at the end of this turn.
-   */
+  /** Schedules the pending output to peers and clients for the end of this event loop turn. */
   touch(): void {
     this.#own.turns.touch();
   }
 
-  /** Sends what waits for other nodes now. */
+  /** Sends the pending output to peers now. */
   flushLinks(): void {
     this.#own.turns.flush();
   }
 
-  /** The work of every tick: deadlines, clocks, copies. */
+  /** Does the periodic work: deadlines, clocks and copies. */
   tick(): void {
     this.#life.tick();
   }
@@ -196,7 +193,7 @@ export class Ring implements RingDriver {
   readonly fenceChanged = (fenced: boolean): void => this.#life.fenceChanged(fenced);
 
   /**
-   * What this node held may be gone: it is another store from now on, and answers no reads before
+   * Reports that this node may have lost its data. It starts a new epoch, and serves no reads until
    * it has copied its ranges.
    */
   lose(reason: string): void {
@@ -206,7 +203,7 @@ export class Ring implements RingDriver {
     this.#own.catchingUp.begin();
   }
 
-  /** A member lacks what could not be sent to it, and is told so. */
+  /** Records that a frame could not be sent to a member, which is then notified. */
   noteMissed(link: number, frame: Uint8Array): void {
     this.#own.heldBack.miss(link, frame);
   }
@@ -216,13 +213,12 @@ export class Ring implements RingDriver {
     return this.#requests.request(session, REQUEST_KIND.hints, frames, PATIENT_MS);
   }
 
-  /** This node may lack what it refused. */
+  /** Records that this node may be missing a write that it refused. */
   noteRefusedStamp(stamp: bigint): void {
     this.#own.catchingUp.noteRefusedStamp(stamp);
   }
 
-  // ---- How this node and the others are
-  // ------------------------------------------------------------------------------
+  // ---- The state of this node and the other members
 
   get refusal(): string | undefined {
     return this.#own.readiness.refusal;
@@ -240,42 +236,42 @@ export class Ring implements RingDriver {
     return this.#own.catchingUp.forgotten;
   }
 
-  /** Whether it copies what it lacks or may have missed. */
+  /** True while this node copies data that it is missing or may have missed. */
   get isCatchingUp(): boolean {
     return this.#own.catchingUp.isBusy;
   }
 
   /**
-   * Whether this node has just started and has not reached a quorum of the replicas of every range
-   * yet: what a client asks of those ranges would fail, though their replicas may only have to be
-   * dialled. It gives that up after GATHERING_MS.
+   * True if this node has just started and has not yet reached a quorum of the replicas of every
+   * range. Requests for those ranges would fail, although their replicas may only need to be
+   * dialled. It becomes false after GATHERING_MS at the latest.
    */
   get isGathering(): boolean {
     return this.#own.readiness.isGathering;
   }
 
-  /** Whether it lacks other members only because they start after it. */
+  /** True if the only missing members are those that start after this one. */
   get awaitsLater(): boolean {
     return this.#own.readiness.awaitsLater;
   }
 
   /**
-   * Whether this node reaches a quorum of the replicas of no range: what needs one fails here, and
-   * may succeed elsewhere.
+   * True if this node cannot reach a quorum for any range. Requests that need a quorum fail here,
+   * but may succeed on another member.
    */
   get isCutOff(): boolean {
     return this.#own.readiness.isCutOff;
   }
 
   /**
-   * Resolves when this node coordinates requests, answers reads and has gathered its peers; at once
-   * when it does.
+   * Resolves as soon as this node coordinates requests, serves reads and has connected to its
+   * peers.
    */
   whenReady(): Promise<void> {
     return this.#own.readiness.whenReady();
   }
 
-  /** Calls `listener` when a member changes; returns what ends that. */
+  /** Calls `listener` when a member's state changes. Returns a function that unsubscribes. */
   onMembers(listener: (event: MemberEvent) => void): () => void {
     return this.#own.peers.onChange(listener);
   }
@@ -298,8 +294,8 @@ export class Ring implements RingDriver {
   }
 
   /**
-   * How the server behind this node is that refuses commands; undefined: it does not, or there is
-   * none.
+   * The reason why this node's backend refuses commands. Undefined if it accepts them, or if there
+   * is no backend.
    */
   get serverTrouble(): ServerTrouble | undefined {
     return this.#parts.server?.trouble;
@@ -364,7 +360,7 @@ export class Ring implements RingDriver {
     return this.hub.counters;
   }
 
-  /** Records that were copied from other members, and pages of records that were served to them. */
+  /** The number of records copied from other members, and the number of pages served to them. */
   get copiedRecords(): number {
     return this.#own.catchingUp.copiedRecords;
   }
@@ -373,8 +369,7 @@ export class Ring implements RingDriver {
     return this.#own.catchingUp.servedPages;
   }
 
-  // ---- What is asked of others
-  // ---------------------------------------------------------------------------------------
+  // ---- Requests to other members
 
   replicasOf(key: Uint8Array): ReplicaSet {
     return this.placement.replicasOf(key);
@@ -384,12 +379,12 @@ export class Ring implements RingDriver {
     return this.#own.hostRequests.request(member, kind, body, timeoutMs);
   }
 
-  /** As RingLinks.tell(). */
+  /** See RingLinks.tell(). */
   tell(member: Member, frame: Uint8Array): void {
     this.#own.hostRequests.tell(member, frame);
   }
 
-  /** The open session with a member; undefined: there is none. */
+  /** Returns the open session with a member, or undefined. */
   linkTo({ index }: Member): LinkSession | undefined {
     return this.#own.peers.of(index)?.session;
   }

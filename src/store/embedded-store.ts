@@ -1,3 +1,5 @@
+// The store that keeps a node's data in the kernel's memory.
+
 import { RingletError } from "../base/errors.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
 import { UNKNOWN } from "../base/outcome-texts.ts";
@@ -26,19 +28,21 @@ import type { Unfinished } from "./slices/steps.ts";
 import { KeyWaits } from "./waits/key-waits.ts";
 import { Walker } from "./walker.ts";
 
-/** Limits of the embedded store; each has a default. */
+/** The limits of the embedded store. All are optional. */
 export interface EmbeddedStoreOptions {
-  /** Bytes the data may take, 0 for no limit but the ceiling. */
+  /** The memory limit for data, in bytes. With 0, only the ceiling applies. */
   readonly maxMemoryBytes?: number;
-  /** What happens at maxMemoryBytes: "noeviction" refuses writes. */
+  /** What to do at maxMemoryBytes. "noeviction" refuses writes. */
   readonly maxMemoryPolicy?: MaxMemoryPolicy;
-  /** Bytes of linear memory, all told: at most 4,293,918,720 (wasm32). */
+  /** The limit for all linear memory, in bytes. At most 4,293,918,720 (wasm32). */
   readonly ceilingBytes?: number;
-  /** Memory that it has together with other nodes. */
+  /** A memory budget that is shared with other nodes. */
   readonly share?: MemoryShare | undefined;
-  /** Longest argument and longest string value, in bytes. */
+  /** The maximum length of an argument and of a string value, in bytes. */
   readonly maxBulkBytes?: number;
-  /** Whether removals leave tombstones: a replicated table needs them, a single node does not. */
+  /**
+   * True if deletions leave tombstones. A ring member needs them, and a standalone node does not.
+   */
   readonly tombstones?: boolean;
 }
 
@@ -48,18 +52,15 @@ export interface PackedLimits {
   readonly valueBytes: number;
 }
 
-/** Most bytes of linear memory by default: nearly all that wasm32 can address. */
+/** The default limit for linear memory, in bytes: nearly all that wasm32 can address. */
 export const DEFAULT_CEILING_BYTES = 4_293_918_720;
-/** Longest argument and string value by default, in bytes. */
+/** The default maximum length of an argument and of a string value, in bytes. */
 export const DEFAULT_MAX_BULK_BYTES = 64 * 1024 * 1024;
 
-/** A write that was refused for want of memory; nothing was changed. */
+/** A write was refused for lack of memory. Nothing was changed. */
 export class OutOfMemory extends RingletError {}
 
-/**
- * The embedded store: the kernel's table, with the objects of the host that its entries point to.
- * One instance of `kernel.wasm` belongs to it alone.
- */
+/** The kernel's key table and its databases. Each store has a kernel instance of its own. */
 export class EmbeddedStore implements Table {
   readonly kernel: KernelExports;
   readonly memory: KernelMemory;
@@ -67,55 +68,53 @@ export class EmbeddedStore implements Table {
   readonly types: TypesKernelExports;
   readonly hasRingKernel: boolean;
   readonly replicated: boolean;
-  /** What changes in the table, for its disk and for those who follow it. */
+  /** The changes to the table, for persistence and change streams. */
   readonly changes: ChangeFeed;
   readonly fieldEvents = new FieldEvents(this);
-  /** The keys that are declared counters; undefined: none. */
+  /** The keys that are declared counters. Undefined if there are none. */
   counters: CounterKeys | undefined;
   /**
-   * What runs scripts, a ScriptRunner (commands/scripting/script-runner.ts); undefined: nothing
-   * does.
+   * A ScriptRunner (commands/scripting/script-runner.ts). Undefined if scripts are not available.
    */
   scripts: unknown;
   /**
-   * What reads and writes values in Redis's own format, a ValueFormat (rdb/value-format.ts);
-   * undefined: nothing does.
+   * A ValueFormat (rdb/value-format.ts), which reads and writes values in Redis's serialization
+   * format. Undefined if it is not available.
    */
   valueFormat: unknown;
   /** See packedLimits(). */
   readonly #packed = new Map<number, PackedLimits>();
-  /** Who wants to know what commands do to keys; undefined: nobody. */
+  /** The observer of the keys that commands read and write, if there is one. */
   watch: CommandWatch<EmbeddedStore> | undefined;
 
-  /** Up to which size lists are "listpack": list-max-listpack-size of Redis. */
+  /** Redis's list-max-listpack-size: the largest list that reports the "listpack" encoding. */
   listListpackSize = -2;
-  /** Up to how many bytes a HyperLogLog is sparse. */
+  /** The largest HyperLogLog that uses the sparse representation, in bytes. */
   sparseSketchBytes = 3000;
-  /** Most bytes of a reply with several values: client-output-buffer-limit. */
+  /** The maximum size of a reply with several values, in bytes (client-output-buffer-limit). */
   replyLimitBytes = MAX_REPLY_BYTES;
-  /** Whether Database.find() counts as an access (CLIENT NO-TOUCH). */
+  /** True if Database.find() counts as an access. False with CLIENT NO-TOUCH. */
   countsAccesses = true;
   /**
-   * Whether look-ups count as hits and misses of the keyspace: while a command that reads runs on
-   * the host.
+   * True if lookups count as keyspace hits and misses, which is while the host runs a read command.
    */
   countsHits = false;
-  /** Those that were counted on the host. */
+  /** The hits and misses that the host has counted. */
   hostHits = 0;
   hostMisses = 0;
   readonly databases: readonly Database[];
   /**
-   * What nobody sees yet, or any more: see slices/staging-key.ts. Only a node that is alone has it.
+   * Hidden keys, for collections that are being built or taken apart. See slices/staging-key.ts.
    */
   readonly staging: Database;
-  /** Keys that there have been in it. */
+  /** The number of staging keys created so far. */
   stagingKeys = 0;
-  /** Who waits until a key has something. */
+  /** The clients that are blocked on keys. */
   readonly waits = new KeyWaits(this);
-  /** The listing of keys that is under way in the kernel, which has one at a time. */
+  /** The key listing in progress. The kernel runs one at a time. */
   listing: Unfinished | undefined;
   #walker: Walker | undefined;
-  /** Where Database.walk() has the kernel write. */
+  /** The address at which the kernel writes the results of Database.walk(). */
   readonly walkArea: number;
   #scratch = 0;
   #scratchPages = 0;
@@ -133,7 +132,7 @@ export class EmbeddedStore implements Table {
   readonly #share: MemoryShare | undefined;
   readonly #onRefusal: (() => void)[] = [];
 
-  /** `secret`: 16 random bytes for the hash of the table. */
+  /** `secret` is 16 random bytes, the seed of the table's hash function. */
   constructor(kernel: KernelExports, secret: Uint8Array, options: EmbeddedStoreOptions = {}) {
     this.kernel = kernel;
     this.types = kernel as unknown as TypesKernelExports;
@@ -175,7 +174,7 @@ export class EmbeddedStore implements Table {
     this.types.setLogVersion(version);
   }
 
-  /** Who leads clients through this store; of a member of a ring, see joinRing(). */
+  /** Encodes and decodes the scan cursors of this store. For a ring member, see joinRing(). */
   get walker(): Walker {
     this.#walker ??= new Walker(this.randomBelow(RUNS));
     this.#walker.usesLongName = this.logVersion < LOG_VERSION.deterministicScripts;
@@ -183,7 +182,8 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * It is that of a member of a ring: one of `members`, by its number. `isNameless`: see Walker.
+   * Makes scan cursors identify this store as number `member` of `members`. For `isNameless`, see
+   * Walker.
    */
   joinRing(member: number, members: number, isNameless?: () => boolean): void {
     this.#walker = new Walker(this.randomBelow(RUNS), member, members, isNameless);
@@ -216,18 +216,16 @@ export class EmbeddedStore implements Table {
     this.#onAllTypes.push(listener);
   }
 
-  /** The time the kernel works with, in ms since the epoch. */
+  /** The kernel's current time, in ms since the epoch. */
   get now(): number {
     return this.#now;
   }
 
-  /**
-   * Lets time pass: sets the clock of expiry, stamps and access. To be called before anything runs.
-   */
+  /** Sets the clock for expiry, stamps and access times. Call it before running any command. */
   setNow(milliseconds: number): void {
     this.changes.expect();
     if (this.#share !== undefined) this.#takeShare(this.#share);
-    // Many clients are heard within a millisecond.
+    // Requests of many clients arrive within one millisecond.
     if (milliseconds === this.#now) return;
     this.#now = milliseconds;
     this.kernel.setNow(milliseconds);
@@ -247,11 +245,11 @@ export class EmbeddedStore implements Table {
     this.types.setLoading(isLoading ? 1 : 0);
   }
 
-  /** Takes no more than the others leave. */
+  /** Limits the linear memory to what the other nodes leave of the shared budget. */
   #takeShare(share: MemoryShare): void {
     const valueBytes =
       this.counter("usedBytes") - this.counter("liveBytes") - this.counter("indexBytes");
-    // The kernel has a page more than it takes.
+    // The kernel's memory is one page larger than its ceiling.
     const room = share.linearBudget(valueBytes) - PAGE_BYTES;
     this.kernel.setCeiling(
       Math.max(0, Math.min(room, this.#ceilingBytes)),
@@ -259,7 +257,7 @@ export class EmbeddedStore implements Table {
     );
   }
 
-  /** The newest stamp that was minted here, or seen in what came from others. */
+  /** The newest stamp that this node has issued or received. */
   get newestStamp(): bigint {
     return BigInt.asUintN(64, this.kernel.lastStampSeen());
   }
@@ -272,7 +270,7 @@ export class EmbeddedStore implements Table {
     return this.#maxMemoryPolicy;
   }
 
-  /** Sets the limit in bytes (0: none but the ceiling) and what happens at it. */
+  /** Sets the memory limit in bytes, and the eviction policy. With 0, only the ceiling applies. */
   setMaxMemory(bytes: number, policy: MaxMemoryPolicy): void {
     this.#maxMemoryBytes = bytes;
     this.#maxMemoryPolicy = policy;
@@ -283,27 +281,27 @@ export class EmbeddedStore implements Table {
     return this.#maxBulkBytes;
   }
 
-  /** Sets the longest argument and string value, in bytes. */
+  /** Sets the maximum length of an argument and of a string value, in bytes. */
   setMaxBulk(bytes: number): void {
     this.#maxBulkBytes = bytes;
     this.kernel.setLimits(bytes);
   }
 
   /**
-   * Up to which size a kind of collection (KIND) calls itself "listpack"; 0: how many elements an
-   * "intset" has.
+   * Returns the largest collection of a KIND that reports the "listpack" encoding. Kind 0 stands
+   * for "intset".
    */
   packedLimits(kind: number): PackedLimits {
     return this.#packed.get(kind)!;
   }
 
-  /** Sets that, on a node that has them in the kernel. */
+  /** Sets the limits that packedLimits() returns. */
   setPacked(kind: number, entries: number, valueBytes: number): void {
     this.#packed.set(kind, { entries, valueBytes });
     this.types.setPacked(kind, entries, valueBytes);
   }
 
-  /** One figure of the kernel; hits and misses are those of the host too. */
+  /** Returns one of the kernel's counters. Hits and misses include those of the host. */
   counter(name: keyof typeof COUNTER): number {
     const counter = this.kernel.counter(COUNTER[name]);
     if (name === "hits") return counter + this.hostHits;
@@ -311,36 +309,39 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * Makes sure that `bytes` more can be written, evicting as the policy says; false: the write must
-   * be refused.
+   * Makes sure that `bytes` more can be written, evicting keys if the policy allows it. Returns
+   * false if the write must be refused.
    */
   makeRoom(bytes: number): boolean {
     return this.kernel.makeRoom(bytes) !== 0;
   }
 
-  /** Why nothing may be written now, as an error reply; undefined: it may. */
+  /** The error reply with which writes are refused. Undefined if writes are accepted. */
   get refusal(): string | undefined {
     return this.#refusal;
   }
 
-  /** Refuses all writes with this error reply, or, undefined, takes them again. */
+  /** Refuses all writes with an error reply. Pass undefined to accept them again. */
   refuseWrites(refusal: string | undefined): void {
     this.#refusal = refusal;
     this.kernel.refuseWrites(refusal === undefined ? 0 : 1);
     for (const listener of this.#onRefusal) listener();
   }
 
-  /** Calls `listener` when writes are refused, and when they are taken again. */
+  /** Calls `listener` when the store starts or stops refusing writes. */
   onRefusal(listener: () => void): void {
     this.#onRefusal.push(listener);
   }
 
-  /** A whole number from 0 to `bound` - 1 at random, `bound` at most 2^32 - 1; not for secrets. */
+  /**
+   * Returns a random integer from 0 to `bound` - 1. `bound` is at most 2^32 - 1. Not suitable for
+   * secrets.
+   */
   randomBelow(bound: number): number {
     return this.kernel.randomBelow(bound) >>> 0;
   }
 
-  /** The error of a write that did not fit. */
+  /** Returns the error for a write that does not fit. */
   outOfMemory(): OutOfMemory {
     if (this.#refusal !== undefined) {
       const [code = "", ...words] = this.#refusal.split(" ");
@@ -354,9 +355,8 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * Has all that is written from now on, until this is called with false, be one change to the
-   * disk, to those who follow changes and to those who wait for keys, though it goes over several
-   * turns.
+   * While `isHeld` is true, all writes form a single change for the disk, for change streams and
+   * for blocked clients, even if they span several event loop turns.
    */
   hold(isHeld: boolean): void {
     this.#isHeld = isHeld;
@@ -365,8 +365,8 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * Writes bytes that did not come with the command into linear memory, as a key. Valid until the
-   * next place().
+   * Copies bytes into linear memory, for a key that is not an argument of the command. The result
+   * is valid until the next place().
    */
   place(bytes: Uint8Array): Key {
     this.reserveScratch(bytes.length);
@@ -375,7 +375,7 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * Room for `length` bytes in linear memory, valid until the next place(): its address. Throws
+   * Returns the address of `length` bytes of linear memory, valid until the next place(). Throws
    * OutOfMemory.
    */
   reserveScratch(length: number): number {
@@ -430,8 +430,8 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * The work of a quiet moment: compacts a bounded part, frees one of what was flushed, and removes
-   * what has expired in another, if `expiring`. Call it several times a second.
+   * Does a bounded amount of background work: compacts, frees flushed data and, if `expiring`,
+   * removes expired keys. Call it several times a second.
    */
   tick(expiring = true): void {
     this.kernel.tick(expiring ? TICK_SLOTS : 0, TICK_COMPACT_BYTES);
@@ -441,8 +441,8 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * Frees a bounded part of what was flushed, or evicts one of what is over the limit; whether
-   * there is more.
+   * Frees a bounded part of the flushed data, or evicts some keys while the data is over the limit.
+   * Returns true if there is more to do.
    */
   free(): boolean {
     const { kernel } = this;
@@ -450,8 +450,8 @@ export class EmbeddedStore implements Table {
   }
 
   /**
-   * Sets the floor of a database: all that was written at or before this stamp is gone, also what
-   * comes later.
+   * Sets the floor of a database. Everything written at or before this stamp is deleted, including
+   * writes that arrive later.
    */
   setFloor(database: number, stamp: bigint, node: number): void {
     this.kernel.setFloor(database, stamp, node);
@@ -464,14 +464,14 @@ export class EmbeddedStore implements Table {
 }
 
 const PAGE_BYTES = 65536;
-/** More than a cursor can tell apart. */
+/** More runs than a cursor can distinguish. */
 const RUNS = 2 ** 31;
 /**
- * Slots of the index that one tick() looks at for entries that have expired: well under a
+ * The number of index slots that one tick() checks for expired keys, which takes well under a
  * millisecond.
  */
 const TICK_SLOTS = 65536;
-/** Bytes of records that one tick() compacts at most. */
+/** The maximum number of record bytes that one tick() compacts. */
 const TICK_COMPACT_BYTES = 256 * 1024;
-/** Keys that one free() evicts at most: about a millisecond. */
+/** The maximum number of keys that one free() evicts, which takes about a millisecond. */
 const FREE_KEYS = 1000;

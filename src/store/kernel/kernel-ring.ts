@@ -1,34 +1,33 @@
 /**
- * The typed face of the ring in `kernel.wasm` (assembly/kernel/ring/): routing, links, slots and
- * the streams of clients. Addresses are u32 in the module and come out signed: `>>> 0` them where
- * they may lie above 2 GiB.
+ * The ring exports of `kernel.wasm` (assembly/kernel/ring/): routing, links, slots for pending
+ * requests, and the reply streams of clients. Addresses are u32 in the module but are returned
+ * signed, so apply `>>> 0` if they may lie above 2 GiB.
  */
 export interface RingKernelExports {
   /** Consumes the run that starts after STATUS.forward, and sets the `run` fields of CONTEXT. */
   gatherRun(context: number): void;
   /**
-   * A region for the ring's tables, which the host fills as
-   * assembly/kernel/ring/coordinate/route.ts draws them; 0: no memory.
+   * Allocates a region for the routing tables, whose layout is in
+   * assembly/kernel/ring/coordinate/route.ts. Returns 0 if there is no memory.
    */
   ringReserve(bytes: number): number;
-  /** Turns the ring on with the tables at `address`, or replaces them; frees those before. */
+  /** Activates the routing tables at `address`, and frees the previous ones. */
   ringInstall(address: number): void;
-  /** Flags of this node: SELF_. */
+  /** Sets this node's SELF_FLAG bits. */
   ringSetSelf(flags: number): void;
   /**
-   * Declares the names of counters, which lie at `address` as
-   * assembly/kernel/ring/coordinate/counters.ts draws them.
+   * Sets the names of the declared counters. Their layout at `address` is in
+   * assembly/kernel/ring/coordinate/counters.ts.
    */
   ringSetCounters(address: number): void;
   /**
-   * The newest stamp that this node may have acknowledged before it lost its memory: it
-   * acknowledges no write at or below. 0: it has lost none; NOT_TOLD: what the others would tell is
-   * not known yet.
+   * Sets the newest stamp that this node may have acknowledged before it lost its data. See
+   * RingPort.forgotten.
    */
   ringSetForgotten(stamp: bigint): void;
   /**
-   * Bounds: age of a slot in ms, how far a stamp may be ahead in ms, slots at most, unanswered
-   * requests of a link at which it takes no more.
+   * Sets the request timeout, how far ahead a stamp may be, the maximum number of slots, and the
+   * number of unanswered requests at which a link accepts no more.
    */
   ringSetLimits(
     requestTimeoutMs: number,
@@ -37,81 +36,80 @@ export interface RingKernelExports {
     maxLinkPending: number,
   ): void;
   /**
-   * Sets how long a read waits for the one replica that it was sent to before it is handed over, in
-   * ms.
+   * Sets how long a read that was sent to a single replica waits before it is handed to the host,
+   * in ms.
    */
   ringSetRetryDelay(milliseconds: number): void;
-  /** Sets the clock of the deadlines: milliseconds that never go back, from any start. */
+  /** Sets the monotonic clock for deadlines, in ms. */
   ringSetClock(milliseconds: number): void;
-  /** Position of a key's replica set in the tables, -1 without a ring. */
+  /** Returns the position of a key's replica set in the routing tables, or -1 without a ring. */
   ringRoute(key: number, length: number): number;
 
   /**
-   * Has records kept from now on for members that take no requests or are gone: hints, one behind
-   * the other at hintsAddress(), each u32 link, u32 number of the key's interval, and a WRITE
-   * frame. 0: no memory.
+   * Starts to collect hints for members that are down or accept no requests. The hints are
+   * consecutive at hintsAddress(), each a u32 link, the u32 number of the key's interval, and a
+   * WRITE frame. Returns 0 if there is no memory.
    */
   hintsKeep(): number;
   hintsAddress(): number;
-  /** Bytes of hints that there are now; hintsTaken() empties them. */
+  /** Returns the bytes of collected hints. hintsTaken() discards them. */
   hintsLength(): number;
   hintsTaken(): void;
 
   /**
-   * Makes a link ready, with an empty outbox and nothing expected; its address, 0: no memory. Not
-   * up yet.
+   * Prepares a link with an empty outbox and no pending requests. The link is not up yet. Returns
+   * its address, or 0 if there is no memory.
    */
   linkOpen(link: number): number;
-  /** Sets LINK_FLAG.up, fenced and doubted as they are in `flags`. */
+  /** Copies LINK_FLAG.up, fenced and doubted from `flags`. */
   linkSetFlags(link: number, flags: number): void;
   /**
-   * Looks whether a link takes requests, after each flush. `found`: LINK_FLAG.full or behind as the
-   * host finds it. Returns its LINK_FLAG bits: full also when too many requests are unanswered.
+   * Updates whether a link accepts requests, after each flush. `found` has LINK_FLAG.full and
+   * behind as the host sees them. Returns the link's flags, which include `full` if too many
+   * requests are unanswered.
    */
   linkSettle(link: number, found: number): number;
-  /**
-   * The link is gone: every request that waits for its answer on it fails; its outbox is dropped.
-   */
+  /** Fails every pending request of a link that has closed, and drops its outbox. */
   linkDown(link: number): void;
   /**
-   * The member of a link has lost its memory: what it may have acknowledged at least `ageMs` ago,
-   * and waits for others, counts no more.
+   * Reports that a link's member has lost its data. Acknowledgements that it may have given at
+   * least `ageMs` ago no longer count towards pending quorums.
    */
   slotsDoubt(link: number, ageMs: number): void;
   /**
-   * Completes the outbox (pending acknowledgements too); its length. The host sends it, then calls
-   * linkFlushed().
+   * Completes the outbox, including pending acknowledgements, and returns its length. The host
+   * sends it and then calls linkFlushed().
    */
   linkSeal(link: number): number;
   linkFlushed(link: number): void;
   /**
-   * Reads the frames in `length` bytes at `input` (in the context's input) that came over a link,
-   * as far as they are whole. Returns a PEER_STATUS.
+   * Processes the complete frames in `length` bytes that arrived on a link. `input` lies in the
+   * context's input buffer. Returns a PEER_STATUS.
    */
   peerFeed(context: number, link: number, input: number, length: number): number;
-  /** Goes on after PEER_STATUS.host or PEER_STATUS.outboxFull. */
+  /** Continues after PEER_STATUS.host or PEER_STATUS.outboxFull. */
   peerResume(context: number): number;
   /**
-   * Answers the data request that peerFeed() has handed to the host; one that is not answered
-   * before peerResume() fails. `kind`: ANSWER; `frame`: of ANSWER.frame the address of the answer,
-   * of ANSWER.fail its code. 0: the outbox lacks room (flush it and call again), or nothing is
-   * owed.
+   * Answers the data request that peerFeed() has handed to the host. A request that is not answered
+   * before peerResume() fails. `kind` is an ANSWER. `frame` is the address of the answer for
+   * ANSWER.frame, and the error code for ANSWER.fail. Returns 0 if no answer is owed, or if the
+   * outbox is full, in which case flush it and call again.
    */
   peerAnswer(link: number, kind: number, frame: number, length: number): number;
 
   /**
-   * Makes the link ready to a member in this datacenter that is a Dynomite node; its address, 0: no
-   * memory.
+   * Prepares the link to a Dynomite node in this datacenter. Returns its address, or 0 if there is
+   * no memory.
    */
   dnodeOpen(link: number): number;
-  /** The connection to such a member is gone: requests of the kernel on it fail. */
+  /** Fails the kernel's pending requests on a Dynomite link that has closed. */
   dnodeClose(link: number): void;
-  /** The next request of the kernel on such a link has this id; further ones follow it. */
+  /** Sets the id of the kernel's next request on a Dynomite link. Later ids are consecutive. */
   dnodeNextId(link: number, id: bigint): void;
   /**
-   * Takes answers to requests of the kernel: frames of version 1 in their usual form, in `length`
-   * bytes at `input` (in the context's input, with 64 bytes behind them); up to `most`, the first
-   * with the id `first`. How many; CONTEXT.consumed is behind them.
+   * Processes up to `most` dnode answers in their usual form, the first of which has the id
+   * `first`. `input` lies in the context's input buffer, with 64 spare bytes after `length`.
+   * Returns the number processed, and sets CONTEXT.consumed to their end.
    */
   dnodeAnswers(
     context: number,
@@ -121,33 +119,40 @@ export interface RingKernelExports {
     first: bigint,
     most: number,
   ): number;
-  /** The answer to the kernel's oldest request on a link; `length` 0: there will be none. */
+  /**
+   * Passes the answer to the kernel's oldest request on a link. A `length` of 0 means that there
+   * will be no answer.
+   */
   dnodeAnswer(link: number, payload: number, length: number): void;
   /**
-   * Runs requests of a version 1 peer, as dnodeAnswers() reads answers, as far as they are GET and
-   * SET and their answers fit the context's output. How many; CONTEXT.consumed is behind them.
+   * Runs the requests of a Dynomite peer while they are GET or SET and their answers fit in the
+   * context's output. The input is as for dnodeAnswers(). Returns the number run, and sets
+   * CONTEXT.consumed to their end.
    */
   dnodeRequests(context: number, input: number, length: number): number;
 
   /**
-   * Opens a slot of the host's own: `tag` comes back with its decision; `need` more
-   * acknowledgements decide it. `age`: how long its request has been waiting already, in ms;
-   * `holds` 1: who refuses for something newer counts. Its number.
+   * Opens a slot for the host, which `need` acknowledgements decide, and returns its number. `tag`
+   * is returned with the decision. `age` is how long the request has already waited, in ms. If
+   * `holds` is 1, a replica that holds a newer version counts as an acknowledgement.
    */
   slotOpen(tag: number, need: number, age?: number, holds?: number): number;
   /**
-   * Appends a data request of the host to a link's outbox; `slot`: who waits for its answer,
-   * NO_SLOT: nobody. With `length` 0 only the waiting is noted: the host sends a frame larger than
-   * an outbox itself, right behind the flushed outbox. 0: no room, or the link is not up, or takes
-   * no requests.
+   * Appends a data request of the host to a link's outbox. `slot` waits for the answer, or is
+   * NO_SLOT. If `length` is 0, the request is only registered, and the host sends the oversized
+   * frame itself, directly after the flushed outbox. Returns 0 if the outbox is full, or the link
+   * is down or accepts no requests.
    */
   linkRequest(link: number, frame: number, length: number, slot: number): number;
-  /** All requests of a slot of the host are out: it fails when they cannot decide it. */
+  /**
+   * Reports that all requests of a host's slot have been sent. The slot fails if they are too few
+   * to decide it.
+   */
   slotSeal(slot: number): void;
   /**
-   * Sends the record (or tombstone) of a key to its other replicas, as after a write; `need` that
-   * hold it, or something newer, decide. `age` as for slotOpen(). 0: it must go by the host (an
-   * object, too long, not there); 2: an outbox lacks room.
+   * Sends the record or tombstone of a key to its other replicas. The slot is decided when `need`
+   * of them hold that version or a newer one. `age` is as for slotOpen(). Returns 0 if the host
+   * must send it (a collection, an oversized record or a missing key), and 2 if an outbox is full.
    */
   replicate(
     database: number,
@@ -158,8 +163,8 @@ export interface RingKernelExports {
     age: number,
   ): number;
   /**
-   * Asks the other replicas for something newer than the record of a key, which is merged as it
-   * comes. Answers as replicate().
+   * Asks the other replicas for a newer version of a key, and merges their answers. The result is
+   * as for replicate().
    */
   readAround(
     database: number,
@@ -169,7 +174,10 @@ export interface RingKernelExports {
     need: number,
     age: number,
   ): number;
-  /** Applies a record by stamp: an APPLIED code. `expiryAndNode` as in a record. */
+  /**
+   * Applies a record by its stamp, and returns an APPLIED code. `expiryAndNode` is packed as in a
+   * record.
+   */
   hostApply(
     database: number,
     key: number,
@@ -180,26 +188,26 @@ export interface RingKernelExports {
     expiryAndNode: bigint,
     flags: number,
   ): number;
-  /** A stamp larger than every one minted or seen. */
+  /** Returns a stamp that is newer than every stamp issued or seen. */
   hostMint(): bigint;
   observeStamp(stamp: bigint): void;
-  /** Raises the floor of a database and removes at once what is at or below it. */
+  /** Raises the floor of a database, and immediately removes everything at or below it. */
   setFloor(database: number, stamp: bigint, node: number): void;
   isTooFarAhead(stamp: bigint): number;
-  /** The floor of a database, 0 and 0 for none. */
+  /** Return the stamp and the node of a database's floor. Both are 0 if there is none. */
   floorOf(database: number): bigint;
   floorNodeOf(database: number): number;
   lastStampSeen(): bigint;
-  /** Longest frame that a peer may send; a longer one breaks its link. */
+  /** Sets the longest frame that a peer may send. A longer frame closes the link. */
   ringSetMaxFrame(bytes: number): void;
-  /** Address of a link's words (LINK), the same for good. */
+  /** Returns the address of a link's fields (LINK), which never changes. */
   linkAddress(link: number): number;
   /**
-   * Writes records with stamps from `minStamp` to `maxStamp` (those of objects may be later) as
-   * WRITE frames to `out`, from `cursor` (0 first) on; `link`: only those that this peer in the own
-   * datacenter is a replica of, ANY_LINK: all. Frames with AUX_LEFT_OUT have no value: objects, and
-   * what takes more than all of `room`; the host puts its own in the place. Returns the next
-   * cursor, 0 at the end.
+   * Writes records with stamps from `minStamp` to `maxStamp` to `out` as WRITE frames. Collections
+   * with later stamps are included. Start with cursor 0. `link` selects the keys of which that peer
+   * in this datacenter is a replica, and ANY_LINK selects all keys. For collections, and records
+   * larger than `room`, the frame has AUX_LEFT_OUT and no value, and the host replaces it. Returns
+   * the next cursor, or 0 at the end.
    */
   copyWalk(
     database: number,
@@ -211,32 +219,36 @@ export interface RingKernelExports {
     room: number,
   ): number;
   /**
-   * Has copyWalk() write only records with one of `count` elements at `elements`, u64 in ascending
-   * order, in the leaves whose bits are set among the 2^`bits` at `leaves`, until it is called with
-   * zeros.
+   * Restricts copyWalk() to the records whose digest is among `count` ascending u64 values at
+   * `elements`, in the leaves selected by the bitmap of 2^`bits` bits at `leaves`. Call it with
+   * zeros to lift the restriction.
    */
   copyChoose(leaves: number, bits: number, elements: number, count: number): void;
   /**
-   * Has copyWalk() write only records with stamps of one node, and objects of the host, until it is
-   * called with ANY_NODE.
+   * Restricts copyWalk() to collections and to records stamped by one node. ANY_NODE lifts the
+   * restriction.
    */
   copyOnlyBy(node: number): void;
-  /**
-   * Has copyWalk() write only what its peer takes beside the replicas, until it is called with 0.
-   */
+  /** Restricts copyWalk() to the keys that are moving to its peer. 0 lifts the restriction. */
   copyMoving(only: number): void;
-  /** Has this node take writes of any key, or, with 0, only of those that it is to hold. */
+  /**
+   * With 1, this node accepts writes for any key. With 0, it accepts only the keys that it holds or
+   * will hold.
+   */
   ringTakeAll(all: number): void;
   /**
-   * Drops records of keys that this node neither holds nor is to hold, in about `slots` slots of a
-   * database from `hash` on; the hash to go on from, 0 at the end.
+   * Drops the records of keys that this node neither holds nor will hold, in about `slots` slots of
+   * a database from `hash` on. Returns the hash at which to continue, or 0 at the end.
    */
   dropForeign(database: number, hash: number, slots: number): number;
-  /** Records that have gone so. */
+  /** Returns the number of records that dropForeign() has dropped. */
   droppedForeign(): number;
-  /** Bytes that the last copyWalk() wrote. */
+  /** Returns the number of bytes that the last copyWalk() wrote. */
   copiedBytes(): number;
-  /** Not 0: the last copyWalk() wrote nothing and must be called with so much room. */
+  /**
+   * Returns the buffer size that copyWalk() needs if its last call could write nothing, and
+   * otherwise 0.
+   */
   copyNeeds(): number;
   /**
    * Returns a digest of the live entries of a database: keys, strings and expiries. `covers` adds
@@ -245,64 +257,65 @@ export interface RingKernelExports {
   digest(database: number, covers: number): bigint;
 
   /**
-   * The next event for the host: address of an EVENT, 0 when there is none. Valid until the next
-   * call.
+   * Returns the address of the next EVENT for the host, or 0 if there is none. It is valid until
+   * the next call.
    */
   nextEvent(): number;
-  /**
-   * Answers a slot that was handed to the host by an event with this ticket: `bytes` are the reply.
-   */
+  /** Passes the reply for a slot that an event with this ticket has handed to the host. */
   slotFulfil(slot: number, ticket: number, bytes: number, length: number): void;
   /**
-   * Fails every slot that is too old, and hands reads over whose one replica keeps them waiting;
-   * how many of both.
+   * Fails the slots that have timed out, and hands to the host the reads whose single replica is
+   * slow. Returns the number of both.
    */
   expireSlots(): number;
 
-  /** Whether replies of a connection must go through its stream now. */
+  /** Returns 1 if a connection's replies must currently go through its stream. */
   connectionGated(connection: number): number;
-  /** Appends reply bytes to a connection's stream. False: no memory. */
+  /** Appends reply bytes to a connection's stream. Returns 0 if there is no memory. */
   streamAppend(connection: number, bytes: number, length: number): number;
   /**
-   * The next connection that has replies to send, 0 when there is none. Call after the turn's
-   * outboxes were flushed.
+   * Returns the next connection with replies to send, or 0. Call it after this turn's outboxes have
+   * been flushed.
    */
   nextReady(): number;
-  /** Moves up to `room` bytes of released replies to `out`; how many. */
+  /** Moves up to `room` bytes of released replies to `out`, and returns their number. */
   streamTake(connection: number, out: number, room: number): number;
-  /** Bytes that wait in a connection's stream. */
+  /** Returns the number of bytes queued in a connection's stream. */
   streamBytes(connection: number): number;
-  /** The turn's outboxes are flushed: what waited only for that is released. */
+  /** Releases the replies that waited only for this turn's outboxes to be flushed. */
   turnFlushed(): void;
   /**
-   * Sets the read and write level of a connection, as LEVEL numbers; a connection has those of
-   * connectionOpen(): none (255: not a client of the ring).
+   * Sets the read and write consistency levels of a connection, as LEVEL numbers. A new connection
+   * has level 255, which means that it is not a client of the ring.
    */
   connectionLevels(connection: number, read: number, write: number): void;
   ringCounter(index: number): number;
   /**
-   * A cell of the histograms of how long requests waited: at (level · 2 + (1 for writes)) · 20, 19
-   * counts (base/histogram.ts) and the sum in µs.
+   * Returns a cell of the request latency histograms. Each histogram starts at (level · 2 + (1 for
+   * writes)) · 20, and has 19 counts (base/histogram.ts) and the sum in µs.
    */
   ringLatency(index: number): number;
 }
 
-/** In ringSetForgotten(): not known yet. */
+/** The argument of ringSetForgotten() while the stamp is not known. */
 export const NOT_TOLD = 0xffff_ffff_ffff_ffffn;
 
-/** Flags of this node. */
+/** The flags of this node. */
 export const SELF_FLAG = {
   coordinating: 1,
   fenced: 2,
-  /** Without `coordinating`: it coordinates what concerns Dynomite nodes alone. */
+  /**
+   * Without `coordinating`, the node coordinates only requests that concern Dynomite nodes alone.
+   */
   withDnode: 4,
 } as const;
 
 /**
- * State of a link. overflow: there was no memory for one more request, so that it must close; full:
- * so much waits that it takes only what a quorum cannot do without; behind: what is sent would
- * arrive too late, so that it takes no requests; doubted: the member may not answer, and is asked
- * last where one is enough.
+ * The state of a link.
+ * - overflow: there was no memory for another request, so the link must close.
+ * - full: so much is queued that the link accepts only requests that a quorum needs.
+ * - behind: requests would arrive too late, so the link accepts none.
+ * - doubted: the member may be down, and is asked last when one replica is enough.
  */
 export const LINK_FLAG = {
   up: 1,
@@ -313,50 +326,52 @@ export const LINK_FLAG = {
   doubted: 64,
 } as const;
 
-/** Words of a link, from its address on. */
+/** The fields of a link, as indexes of 32-bit words. */
 export const LINK = {
   flags: 0,
   outbox: 1,
   outLength: 2,
   pending: 3,
-  /** The newest stamp that the member minted itself and that came over this link (two words). */
+  /** The newest stamp received on this link that the member issued itself (two words). */
   newest: 8,
-  /** Bytes of frames that came, and that were flushed (two words each). */
+  /** The bytes of frames received and flushed (two words each). */
   bytesIn: 12,
   bytesOut: 14,
   /**
-   * The oldest stamp of what was not sent because the link took no requests; 0: nothing (two words;
-   * the host clears them).
+   * The oldest stamp that was not sent because the link accepted no requests, or 0 (two words). The
+   * host clears it.
    */
   missed: 16,
-  /** Of version 1: requests in the outbox. */
+  /** The number of requests in the outbox of a Dynomite link. */
   unsent: 18,
 } as const;
 
 /** Why peerFeed() or peerResume() returned. */
 export const PEER_STATUS = {
-  /** All whole frames are done; CONTEXT.consumed and CONTEXT.wanted as with feed(). */
+  /**
+   * All complete frames are processed. CONTEXT.consumed and CONTEXT.wanted are set as by feed().
+   */
   done: 0,
-  /** A frame for the host lies at CONTEXT.large, CONTEXT.largeLength long. */
+  /** The host must handle the frame of CONTEXT.largeLength bytes at CONTEXT.large. */
   host: 1,
-  /** The outbox of link CONTEXT.argc must be sealed, sent and flushed before going on. */
+  /** The outbox of link CONTEXT.argc must be sealed, sent and flushed before continuing. */
   outboxFull: 2,
-  /** What came is no frame, or answers nothing: the link must close. */
+  /** The input is not a valid frame, or is an answer without a request. The link must close. */
   broken: 3,
-  /** Only with NO_LINK: no memory for the record at CONTEXT.consumed. */
+  /** Only with NO_LINK: there is no memory for the record at CONTEXT.consumed. */
   noMemory: 4,
 } as const;
 
-/** Kinds of peerAnswer(). */
+/** The kinds of answer for peerAnswer(). */
 export const ANSWER = {
   acknowledge: 0,
   frame: 1,
   fail: 2,
-  /** The host has sent the answer itself, right behind the flushed outbox. */
+  /** The host has sent the answer itself, directly after the flushed outbox. */
   sent: 3,
 } as const;
 
-/** Codes of hostApply(). */
+/** The results of hostApply(). */
 export const APPLIED = {
   applied: 0,
   equal: 1,
@@ -366,7 +381,7 @@ export const APPLIED = {
   object: 5,
 } as const;
 
-/** Words of an event. */
+/** The fields of an event, as indexes of 32-bit words. */
 export const EVENT = {
   kind: 0,
   slot: 1,
@@ -382,27 +397,27 @@ export const EVENT = {
 } as const;
 
 /**
- * Kinds of events: a slot of the host is decided or has failed; a client's request must be run
- * again by the host.
+ * The kinds of event: a host's slot is decided or has failed, or the host must rerun a client's
+ * request.
  */
 export const EVENT_KIND = { decided: 1, failed: 2, retry: 3 } as const;
 
-/** Stands for no slot in linkRequest(). */
+/** The `slot` argument of linkRequest() when nothing waits for the answer. */
 export const NO_SLOT = 0xffffffff;
-/** Stands for no link in peerFeed(): WRITE frames of a copy are applied, and nobody is answered. */
+/** The `link` argument of peerFeed() that applies the WRITE frames of a copy without answering. */
 export const NO_LINK = 0xffffffff;
-/** The latest stamp that there can be. */
+/** The largest possible stamp. */
 export const LATEST_STAMP = 0xffff_ffff_ffff_ffffn;
-/** Stands for any node in copyOnlyBy(). */
+/** Selects all nodes in copyOnlyBy(). */
 export const ANY_NODE = 0x1_0000;
-/** Stands for any peer in copyWalk(). */
+/** Selects all keys in copyWalk(). */
 export const ANY_LINK = 0xffff;
-/** In the u16 at 6 of a frame that copyWalk() has written: its value is left out. */
+/** Marks a frame from copyWalk() whose value is left out, in the u16 at offset 6. */
 export const AUX_LEFT_OUT = 1;
 
-/** Numbers of ringCounter() (assembly/kernel/ring/counters.ts). */
+/** The indexes of ringCounter() (assembly/kernel/ring/counters.ts). */
 export const RING_COUNTER = {
-  /** Frames that came and that were written, by type: at this number, plus the type less 0x10. */
+  /** Frames received and written. Add the frame type minus 0x10 to the index. */
   framesIn: 0,
   framesOut: 16,
   bytesIn: 32,
@@ -435,8 +450,8 @@ export const RING_COUNTER = {
   unsentRecords: 59,
   refusedBehind: 60,
   /**
-   * What is there now: requests that wait, room for them, bytes of their replies, and pages for
-   * those.
+   * Gauges: pending requests, the capacity for them, the bytes of their replies, and the pages that
+   * hold those.
    */
   pendingSlots: 64,
   slotRoom: 65,

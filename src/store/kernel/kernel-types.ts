@@ -1,9 +1,9 @@
 /**
- * What `types.wasm` exports, the kernel of a node that is alone, beside what both kernels do
- * (assembly/kernel/collections/).
+ * The kernel's exports for data types (assembly/kernel/collections/ and types/). Those that serve
+ * only standalone nodes and strict databases are missing from `kernel.wasm`.
  */
 export interface TypesKernelExports {
-  /** 1: nothing expires until it is called with 0. */
+  /** With 1, nothing expires until it is called with 0. */
   setLoading(loading: number): void;
   /** Selects the rules that commands follow, one of LOG_VERSION. */
   setLogVersion(version: number): void;
@@ -13,18 +13,23 @@ export interface TypesKernelExports {
   randomState(): bigint;
   /** Returns a number from 0 to `bound` - 1 from the replicated generator. */
   replicatedRandomBelow(bound: number): number;
-  /** Until it is called with 0, keys that are removed are counted and told as evicted. */
+  /** With 1, removed keys are counted and reported as evicted, until it is called with 0. */
   setEvicting(evicting: number): void;
-  /** The entry that a policy (POLICIES) would evict next, by samples; 0: it may evict none. */
+  /**
+   * Returns the record that a policy (POLICIES) would evict next, chosen by sampling, or 0 if it
+   * may evict none.
+   */
   leastLikedRecord(policy: number): number;
-  /** Has the next stamp follow this one, as on the node that the table comes from. */
+  /**
+   * Makes the next stamp follow this one, as it would on the node that the table was copied from.
+   */
   followStamp(stamp: bigint): void;
   /**
-   * Has the part of a database's index that a hash belongs to split in two, though it is not full;
-   * 0 at the ceiling.
+   * Splits the index segment that a hash belongs to, even though it is not full. Returns 0 at the
+   * ceiling.
    */
   tableDeepen(database: number, hash: number): number;
-  /** Runs a command for the host, and writes its reply to `out`: one of RAN. */
+  /** Runs a command for the host and writes its reply to `out`. Returns one of RAN. */
   runFor(
     database: number,
     flags: number,
@@ -33,24 +38,27 @@ export interface TypesKernelExports {
     out: number,
     room: number,
   ): number;
-  /** Bytes of its reply, and where the value is that it replies instead. */
+  /**
+   * Return the length of that reply, and the location of the value that stands in for a large
+   * reply.
+   */
   ranLength(): number;
   ranLarge(): number;
   ranLargeLength(): number;
 
   /**
-   * After RAN.host: the address of a number that the host must read, 0 for none, and what it is:
+   * After RAN.host, return the address of a number that the host must parse (or 0), and its kind,
    * one of UNREAD.
    */
   unreadNumber(): number;
   unreadKind(): number;
 
-  /** Has two databases change places with all that is in them. */
+  /** Swaps the contents of two databases. */
   hostExchange(one: number, other: number): void;
 
   /**
-   * Opens what is at a key: one of KIND, 0 for nothing. It stays open until the next command or
-   * write.
+   * Opens the value at a key, and returns its KIND, or 0 if the key is missing. It stays open until
+   * the next command or write.
    */
   collectionOpen(database: number, key: number, length: number): number;
   collectionSize(): number;
@@ -59,86 +67,98 @@ export interface TypesKernelExports {
    * is read in ascending order.
    */
   collectionRead(rank: number, count: number, to: number, room: number, inOrder: number): number;
-  /** Members of the open sorted set with lower scores. */
+  /** Returns the number of members of the open sorted set that have a lower score. */
   collectionBelow(score: number): number;
   /**
-   * Moves elements of the open collection, a large one that has more, to a key aside; of a set,
-   * random ones. 0: there is no memory.
+   * Moves some, but not all, elements of the open large collection to a staging key. For a set,
+   * they are chosen at random. Returns 0 if there is no memory.
    */
   collectionTakeOut(rank: number, count: number, key: number, length: number): number;
-  /**
-   * Forgets some scores of members that are gone from the open sorted set; 0: there are no more.
-   */
+  /** Drops some scores of removed members from the open sorted set. Returns 0 if none are left. */
   collectionForget(): number;
-  /** Writes the element with a name; 0: there is none, or no room. */
+  /** Writes the element with a name. Returns 0 if it is missing or does not fit. */
   collectionFind(name: number, length: number, to: number, room: number): number;
-  /** Has arguments of any length be read, whatever setLimits() has said of values. */
+  /** Accepts arguments of any length. The limit that setLimits() set for values still applies. */
   readAnyLength(): void;
-  /** Bytes that the next element needs; 0: there was room for all. */
+  /** Returns the bytes that the next element needs, or 0 if all elements fitted. */
   collectionNeeds(): number;
-  /** Writes the next few elements of a walk; the cursor to go on from, 0 at the end. */
+  /** Writes the next few elements of a scan. Returns the next cursor, or 0 at the end. */
   collectionStep(cursor: number, to: number, room: number): number;
-  /** How many. */
+  /** Returns the number of elements that collectionStep() wrote. */
   collectionStepped(): number;
   /**
-   * Has the collection that is open stay as it is for a reader in steps: the address of its root, 0
-   * where that cannot be.
+   * Preserves the current contents of the open collection for an incremental reader. Returns the
+   * address of its root, or 0 if that is not possible.
    */
   collectionHold(): number;
   collectionRootBytes(): number;
-  /** How often such readers have lost what they read. */
+  /** Returns how often incremental readers have lost their preserved contents. */
   collectionLosses(): number;
-  /** Opens a copy of that root to read it; 0: it is lost. `after`: the losses when it was held. */
+  /**
+   * Opens a copy of a held root for reading. `after` is collectionLosses() at the time it was held.
+   * Returns 0 if the contents are lost.
+   */
   collectionReopen(root: number, bytes: number, after: number): number;
   collectionRelease(after: number): void;
-  /** Ends a change of the collection that is open. */
+  /** Completes a change to the open collection. */
   collectionSettle(): void;
   /**
-   * When a field of the open hash goes by itself, in ms since the epoch; 0: never, -1: there is no
-   * such field.
+   * Returns the expiry time of a field of the open hash, in ms since the epoch. Returns 0 if it
+   * never expires, and -1 if the field is missing.
    */
   fieldExpiry(name: number, length: number): number;
-  /** Has a field, which is there, go at such a time, or never, 0; 0: there is no memory. */
+  /**
+   * Sets the expiry time of an existing field, or removes it with 0. Returns 0 if there is no
+   * memory.
+   */
   fieldExpire(name: number, length: number, expiry: number): number;
   /** The queue of hashes whose fields have expired: see field-events.ts. */
   fieldEventsEnable(enabled: number): void;
   fieldEventsLength(): number;
   fieldEventsTake(): number;
-  /** Hashes of a database with fields that expire. */
+  /** Returns the number of hashes in a database that have fields with an expiry. */
   withFieldsCount(database: number): number;
   /**
-   * The rank of the next element of the open list that is equal to a value, among `most` from a
-   * rank on, or backwards; -1: there is none.
+   * Searches up to `most` elements of the open list for a value, forwards or backwards from a rank.
+   * Returns the rank of the match, or -1.
    */
   listSearch(rank: number, isBackwards: number, most: number, at: number, length: number): number;
-  /** Puts an element in front of the one with a rank, or behind all; 0: there is no memory. */
+  /**
+   * Inserts an element before the one at a rank, or at the end. Returns 0 if there is no memory.
+   */
   listInsert(rank: number, at: number, length: number): number;
   listRemove(rank: number): void;
-  /** Makes an empty stream at the key that is open, which has nothing; 0: there is no memory. */
+  /**
+   * Creates an empty stream at the open key, which must be missing. Returns 0 if there is no
+   * memory.
+   */
   streamMake(bytes: number): number;
   /**
-   * Gives an element of the open stream its value, whatever it had; 0: there is no memory. Names
-   * have at least 16 bytes.
+   * Adds or replaces an element of the open stream. Names have at least 16 bytes. Returns 0 if
+   * there is no memory.
    */
   streamPut(name: number, length: number, value: number, bytes: number): number;
-  /** Elements in front of a name. */
+  /** Returns the number of elements before a name. */
   streamRank(name: number, length: number): number;
-  /** Removes `count` elements from a name on, which are there. */
+  /** Removes `count` existing elements, starting at a name. */
   streamRemove(name: number, length: number, count: number): void;
   /**
-   * Writes RESP of elements of the open collection, as far as there is room, up to toldEnd(); how
-   * many.
+   * Writes elements of the open collection as RESP while they fit, and returns their number.
+   * toldEnd() returns the end of the output.
    */
   collectionTell(rank: number, count: number, what: number, to: number, room: number): number;
   toldEnd(): number;
   /**
-   * After a reply that was too long: 0 the rank of its first element, 1 how many they are, 2 what
-   * is told of each.
+   * Describes a reply that was too long. Index 0 is the rank of its first element, 1 the number of
+   * elements, and 2 the parts of each element to send.
    */
   tellingOf(index: number): number;
-  /** Bytes that the collection of a record takes beside the record. */
+  /** Returns the bytes that a record's collection takes outside the record. */
   collectionBytes(record: number): number;
-  /** Copies a collection with its expiry: 1, 0 where there is none, -1 without memory. */
+  /**
+   * Copies a collection with its expiry. Returns 1, 0 if the source is missing, or -1 if there is
+   * no memory.
+   */
   collectionCopy(
     database: number,
     key: number,
@@ -148,13 +168,16 @@ export interface TypesKernelExports {
     toLength: number,
   ): number;
   /**
-   * The same in steps, of a long collection that is held and open. Copies the nodes of its tree, 0,
-   * or of that of its scores, 1: the top, 0 without memory.
+   * Starts an incremental copy of the open, held collection, by copying the inner nodes of its
+   * element tree (0) or score tree (1). Returns the top node, or 0 if there is no memory.
    */
   copyNodes(tree: number): number;
-  /** Adds copies of some leaves, from a rank on; the next rank, 0 without memory. */
+  /** Copies some leaves, starting at a rank. Returns the next rank, or 0 if there is no memory. */
   copyLeaves(tree: number, top: number, rank: number, most: number): number;
-  /** Gives the copies to a key, with all else that the first one has: as collectionCopy(). */
+  /**
+   * Stores the copied trees at a key, with the source's other properties. The result is as for
+   * collectionCopy().
+   */
   copyEnd(
     database: number,
     key: number,
@@ -165,13 +188,16 @@ export interface TypesKernelExports {
     elements: number,
     scores: number,
   ): number;
-  /** Frees a copy that is not needed. */
+  /** Frees an unfinished copy. */
   copyDrop(top: number): void;
-  /** Takes in a WRITE frame with elements: one of TAKEN. */
+  /** Applies a WRITE frame with elements, and returns one of TAKEN. */
   collectionTake(frame: number): number;
-  /** Has copyWalk() write collections whole, for a disk of this release; else the host does. */
+  /**
+   * With 1, copyWalk() writes whole collections in this release's disk format. With 0, the host
+   * writes them.
+   */
   copyCollections(whole: number): void;
-  /** Bytes of the frame that tells the whole collection of a record, and writing it. */
+  /** Measure and write the frame that holds a record's whole collection. */
   collectionFrameBytes(record: number): number;
   collectionFrame(to: number, bytes: number, record: number): void;
   /**
@@ -183,60 +209,63 @@ export interface TypesKernelExports {
   contentWorkLeft(): number;
   /** Returns the digest of the keys and values in a slice. */
   contentDigest(database: number, first: bigint, last: bigint, since: bigint, area: number): bigint;
-  /** What awaitHash() takes of a key. */
+  /** Returns the hash of a key, for awaitHash(). */
   hashOfKey(key: number, length: number): number;
   /**
-   * Somebody waits at one more key of this hash (`by` 1), or at one less (-1): these are noted when
-   * they are written (assembly/kernel/table/awaited.ts).
+   * Adds (`by` 1) or removes (-1) a blocked key with this hash. Writes to such keys are recorded
+   * (assembly/kernel/table/awaited.ts).
    */
   awaitHash(hash: number, by: number): void;
   /**
-   * How many have been noted since this was asked last, more than READY.room: any may have been
-   * written.
+   * Returns the number of such writes since the last call. If it exceeds READY.room, any key may
+   * have been written.
    */
   takeReady(): number;
-  /** Where they are: database and hash, u32 each. */
+  /** Returns the address of the recorded writes, each a u32 database and a u32 hash. */
   readyKeys(): number;
-  /** Up to which size a kind calls itself "listpack"; kind 0: how many elements an "intset" has. */
+  /**
+   * Sets the largest collection of a kind that reports the "listpack" encoding. Kind 0 stands for
+   * "intset".
+   */
   setPacked(kind: number, elements: number, bytes: number): void;
 }
 
 /**
- * What runFor() answers: done, for the host, and with a value for a reply; unknown: the kernel does
- * not have the command.
+ * The results of runFor(): the command is done, the host must run it, its reply is a large value,
+ * or the kernel does not implement it.
  */
 export const RAN = { done: 0, host: 1, large: 3, unknown: -1 } as const;
 
-/** Of runFor(): numbers may stand as a 0 and their 8 bytes. */
+/** A flag of runFor(): an argument may be a binary number, a zero byte followed by 8 bytes. */
 export const GIVEN_NUMBERS = 0x100;
 
 /**
- * Of runFor(): SADD, ZADD or RPUSH makes the collection anew, and what was at the key goes with the
- * same change.
+ * A flag of runFor(): SADD, ZADD or RPUSH creates a new collection, which replaces the key's value
+ * in the same change.
  */
 export const ANEW = 0x200;
 
 /**
- * What a number is that the kernel has left to the host: a value, or a bound of a range, of which
- * more is allowed.
+ * The kind of number that the host must parse: a value, or the bound of a range, which has more
+ * valid forms.
  */
 export const UNREAD = { value: 1, bound: 2 } as const;
 
-/** Keys that takeReady() tells one by one. */
+/** The number of keys that takeReady() can report individually. */
 export const READY = { room: 1024 } as const;
 
-/** What collectionTake() answers. */
+/** The results of collectionTake(). */
 export const TAKEN = { done: 0, stale: 1, noMemory: 2, broken: 3, equal: 4 } as const;
 
-/** Kinds of what is at a key (assembly/kernel/collections/kinds.ts). */
+/** The kinds of value at a key (assembly/kernel/collections/kinds.ts). */
 export const KIND = { hash: 1, set: 2, zset: 3, list: 4, stream: 5, string: 15 } as const;
 
-/** Redis's names of the types, by kind; none is 0. */
+/** Redis's type names, by kind. Index 0 is for values that are not collections. */
 export const TYPE_NAMES = ["string", "hash", "set", "zset", "list", "stream"] as const;
 
 /**
- * The first byte of a collection's value: its kind, flags of its encoding, and whether it is a
- * large one.
+ * The first byte of a collection's value holds its kind, its encoding flags, and whether it is
+ * large.
  */
 export const COLLECTION = {
   kindMask: 0x07,
@@ -246,14 +275,14 @@ export const COLLECTION = {
   spread: 1,
   numbers: 2,
   /**
-   * Of a large one: where its number of elements is, and the tree of scores, or of the fields that
-   * expire; 0: there is none.
+   * Offsets in a large collection: the number of elements, and the tree of scores or field expiry
+   * times, which is 0 if there is none.
    */
   size: 12,
   scores: 20,
 } as const;
 
-/** Redis's name of how the collection whose value begins at an address is represented. */
+/** Returns Redis's name for the encoding of the collection whose value starts at an address. */
 export function encodingOf(bytes: Uint8Array, value: number): string {
   const kind = bytes[value]! & COLLECTION.kindMask;
   const flags = (bytes[value]! >>> COLLECTION.flagsShift) & COLLECTION.flagsMask;
@@ -262,10 +291,13 @@ export function encodingOf(bytes: Uint8Array, value: number): string {
   return flags === COLLECTION.spread ? SPREAD_NAMES[kind]! : "listpack";
 }
 
-/** The bytes that list-max-listpack-size means by -1, -2 … */
+/** The sizes in bytes for which list-max-listpack-size uses -1, -2 and so on. */
 const LIST_BYTES = [4096, 8192, 16384, 32768, 65536];
 
-/** The same of a list with so many elements, which take so many bytes, about. */
+/**
+ * Returns Redis's name for the encoding of a list with this many elements and about this many
+ * bytes.
+ */
 export function listEncoding(elements: number, bytes: number, limit: number): string {
   const isCount = limit >= 0;
   const most = LIST_BYTES[isCount ? 1 : Math.min(-limit, LIST_BYTES.length) - 1]!;

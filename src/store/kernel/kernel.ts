@@ -1,11 +1,13 @@
+// The TypeScript view of the kernel: its exports, the layout of a context, and the constants that
+// assembly/kernel/ defines.
+
 import type { DiskKernelExports } from "./kernel-disk.ts";
 import type { MergeKernelExports } from "./kernel-merge.ts";
 import type { RingKernelExports } from "./kernel-ring.ts";
 
 /**
- * The typed face of `kernel.wasm`: its exports, the layout of a context, and the numbers that
- * assembly/kernel/ defines. Addresses are u32 in the module and come out signed: `>>> 0` them where
- * they may lie above 2 GiB.
+ * The exports of the kernel. Addresses are u32 in the module but are returned signed, so apply `>>>
+ * 0` if they may lie above 2 GiB.
  */
 export interface KernelExports extends RingKernelExports, MergeKernelExports, DiskKernelExports {
   readonly memory: WebAssembly.Memory;
@@ -21,24 +23,24 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   isSharedFull(): number;
   makeRoom(bytes: number): number;
   /**
-   * Evicts so many keys at most while the data takes more than the limit; whether there may be
-   * more.
+   * Evicts up to `most` keys while the data is over the limit. Returns 1 if more may have to be
+   * evicted.
    */
   evictSome(most: number): number;
   makeRoomInPlace(bytes: number, growth: number): number;
-  /**
-   * Frees and compacts until the pages in use take at most `bytes`, and returns whether they do.
-   */
+  /** Frees and compacts until the pages in use take at most `bytes`. Returns 1 on success. */
   shrinkTo(bytes: number): number;
   refuseWrites(refused: number): void;
-  /** Lets in what adds no more than so many bytes, at the limit, too; less than 0: no more. */
+  /**
+   * Admits writes that add up to `bytes`, even at the memory limit. A negative number ends this.
+   */
   holdRoom(bytes: number): void;
   heldBytes(): number;
   counter(index: number): number;
   volatileCount(database: number): number;
   /**
-   * When the entries that expire do so in the mean, in ms since the epoch, as the last sweep found;
-   * 0: not known.
+   * Returns the mean expiry time of a database's volatile keys as of the last sweep, in ms since
+   * the epoch, or 0 if it is unknown.
    */
   meanExpiry(database: number): number;
   tombstoneCount(database: number): number;
@@ -79,18 +81,18 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   hostSetExpiry(database: number, key: number, length: number, expiry: number): number;
   hostChanged(record: number): void;
   /**
-   * Has one more watch a missing key (`by` 1), or one less (-1); how often it has been made
-   * meanwhile, -1 at the ceiling.
+   * Adds (`by` 1) or removes (-1) a watcher of a missing key. Returns how often the key has been
+   * created while watched, or -1 at the ceiling.
    */
   hostWatch(database: number, key: number, length: number, by: number): number;
   /**
-   * Begins a listing of a database's keys (assembly/kernel/table/listing.ts), the only one at a
-   * time; 0 at the ceiling.
+   * Starts a listing of a database's keys (assembly/kernel/table/listing.ts). Only one can run at a
+   * time. Returns 0 at the ceiling.
    */
   listingBegin(database: number): number;
   /**
-   * Tells keys in `room` bytes at `out`, as LISTED says, until it has looked at about `most`
-   * entries; a LISTING.
+   * Writes keys to `room` bytes at `out`, in the layout of LISTED, until it has visited about
+   * `most` entries. Returns one of LISTING.
    */
   listingNext(out: number, room: number, most: number): number;
   hostWalk(database: number, cursor: number, out: number): number;
@@ -105,25 +107,25 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   hostObserve(stamp: bigint): number;
   hostNode(): number;
   /**
-   * Prepares digests of so many ranges, 0: none, with 2^`bits` leaves each; digestsBuild() begins
-   * to count.
+   * Prepares the digests of `ranges` ranges, with 2^`bits` leaves each. 0 ranges turns digests off.
+   * digestsBuild() computes them.
    */
   digestsOpen(ranges: number, bits: number): void;
   /**
-   * Brings the digests up to date for a look at them, about `slots` slots at a time: 1, 0 when not
-   * all is counted yet, -1 when there is no memory. Writes are counted for a while afterwards, and
-   * no more when counting anew is less work.
+   * Brings the digests up to date, about `slots` slots per call. Returns 1 when done, 0 if more
+   * calls are needed, and -1 if there is no memory. Writes then update the digests incrementally,
+   * until rebuilding them would be less work.
    */
   digestsBuild(slots: number): number;
   /**
-   * Writes the sums of a range to `out`, 2^`bits` × u64, and returns the sum of them all. Two
-   * replicas hold the same when, and but for chance only when, theirs are the same.
+   * Writes the 2^`bits` u64 sums of a range to `out`, and returns their total. Two replicas that
+   * hold the same data have the same sums, and the converse holds except by chance.
    */
   digestsRead(range: number, bits: number, out: number): bigint;
   /**
-   * Writes element and stamp, u64 each, of entries of a range to `out`, with room for `room` of
-   * them: of the leaves whose bits are set among the 2^`bits` at `leaves`. Returns the next cursor,
-   * 0 at the end.
+   * Writes the digest and the stamp (u64 each) of up to `room` entries of a range to `out`, for the
+   * leaves selected by the bitmap of 2^`bits` bits at `leaves`. Returns the next cursor, or 0 at
+   * the end.
    */
   digestsList(
     database: number,
@@ -134,41 +136,44 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
     out: number,
     room: number,
   ): number;
-  /** How many the last digestsList() wrote. */
+  /** Returns the number of entries that the last digestsList() wrote. */
   digestsListed(): number;
-  /** Entries that digestsList() has looked at since the kernel began. */
+  /** Returns the total number of entries that digestsList() has visited. */
   digestsVisited(): number;
   holdExpiry(held: number): void;
   tick(slots: number, bytes: number): number;
   /**
-   * Keeps track of the tombstones of so many ranges; deletions older than `lateMs` are late when
-   * they come. 0: no memory.
+   * Starts to track the tombstones of `ranges` ranges. A deletion that is older than `lateMs` when
+   * it arrives counts as late. Returns 0 if there is no memory.
    */
   gravesOpen(ranges: number, lateMs: number): number;
-  /** Up to this stamp what is dead in a range may go. */
+  /** Allows the tombstones of a range to be freed up to this stamp. */
   settleRange(range: number, stamp: bigint): void;
-  /** That stamp. */
+  /** Returns the stamp that settleRange() has set. */
   horizonOf(range: number): bigint;
   /**
-   * The newest stamp of what has gone: what is not newer and comes for a key that is not there is
-   * refused.
+   * Returns the grave of a range: the newest stamp of a freed tombstone. A write for a missing key
+   * is refused unless it is newer.
    */
   graveOf(range: number): bigint;
-  /** The same stamp of another replica: this one's is at least that. */
+  /** Raises the grave of a range to that of another replica. */
   noteGrave(range: number, stamp: bigint): void;
-  /** When a deletion came late to a range, in ms since the epoch; 0: never. */
+  /**
+   * Returns when a late deletion last arrived in a range, in ms since the epoch, or 0 if none has.
+   */
   lateAt(range: number): number;
   /**
-   * Drops what is dead and may go, in `slots` slots of a database from `hash` on; returns the hash
-   * to go on from, 0 at the end.
+   * Frees the settled tombstones in `slots` slots of a database, from `hash` on. Returns the hash
+   * at which to continue, or 0 at the end.
    */
   collectTombstones(database: number, hash: number, slots: number): number;
   collectedTombstones(): number;
   /**
-   * From `on` = 1 to 0, what is applied comes from replicas that hold it, and no grave refuses it.
+   * While `on` is 1, applied records come from replicas that hold them, so graves do not refuse
+   * them.
    */
   trustRecords(on: number): void;
-  /** The grave that refuses a record of a key that is not there, 0 for none. */
+  /** Returns the grave that refuses a write for a missing key, or 0 if the write is accepted. */
   refusedBy(key: number, length: number, stamp: bigint): bigint;
 }
 
@@ -185,12 +190,12 @@ export const STATUS = {
   forward: 8,
 } as const;
 
-/** What listingNext() says (assembly/kernel/table/listing.ts). */
+/** The results of listingNext() (assembly/kernel/table/listing.ts). */
 export const LISTING = { more: 0, full: 1, end: 2, anew: 3 } as const;
 
 /**
- * What it leaves at `out`, in words: the bytes of the bulk strings behind these, how many keys have
- * been told, and the record of the last one.
+ * The output of listingNext(), as indexes of 32-bit words: the length of the bulk strings, the
+ * number of keys, the record of the last key, and the start of the bulk strings.
  */
 export const LISTED = { bytes: 0, keys: 1, last: 2, strings: 3 } as const;
 
@@ -219,7 +224,8 @@ export const CONTEXT = {
 } as const;
 
 /**
- * Flags of a connection (assembly/kernel/connection.ts); word 0 of it, and word 1 is the database.
+ * The flags of a connection (assembly/kernel/connection.ts). They are its word 0, and word 1 is the
+ * database.
  */
 export const CONNECTION = {
   host: 1,
@@ -230,8 +236,8 @@ export const CONNECTION = {
 } as const;
 
 /**
- * Flags of a record, and its offsets in the kernel of rings (assembly/kernel/records/record.ts);
- * record-layout.ts has those of either.
+ * The flags of a record, and its offsets in the ring's kernel (assembly/kernel/records/record.ts).
+ * record-layout.ts has the offsets for both kernels.
  */
 export const RECORD = {
   stamp: 8,
@@ -243,16 +249,16 @@ export const RECORD = {
   object: 0x10,
   tombstone: 0x20,
   raw: 0x40,
-  /** Of a string: TAG_BYTES behind the value are its tag. */
+  /** A string whose value is followed by a tag of TAG_BYTES. */
   tagged: 0x80,
-  /** The bits of the flags that are the number of the database. */
+  /** The bits of the flags that hold the database number. */
   database: 0x0f,
 } as const;
 
-/** Bytes of a tag. */
+/** The length of a tag. */
 export const TAG_BYTES = 4;
 
-/** Numbers of counter() (assembly/kernel.ts). */
+/** The indexes of counter() (assembly/kernel.ts). */
 export const COUNTER = {
   usedBytes: 0,
   liveBytes: 1,
@@ -267,15 +273,15 @@ export const COUNTER = {
   wrongTypeErrors: 11,
   outOfMemoryErrors: 12,
   changes: 13,
-  /** What the entries take in the index, as usedBytes counts it. */
+  /** The bytes that entries take in the index, as counted in usedBytes. */
   indexBytes: 14,
-  /** Fields of hashes that have expired. */
+  /** The number of hash fields that have expired. */
   expiredFields: 15,
   /** The number of element tombstones. Only the kernel of a ring has it. */
   removedElements: 16,
 } as const;
 
-/** What happens at the memory limit, by Redis's names (assembly/kernel/table/room.ts). */
+/** The eviction policies, by their Redis names (assembly/kernel/table/room.ts). */
 export const POLICIES = {
   noeviction: 0,
   "allkeys-lru": 1,
@@ -285,13 +291,10 @@ export const POLICIES = {
   "volatile-ttl": 5,
 } as const;
 
-/** Name of a policy at the memory limit. */
+/** The name of an eviction policy. */
 export type MaxMemoryPolicy = keyof typeof POLICIES;
 
-/** Databases of a table. */
+/** The number of databases. */
 export const DATABASES = 16;
-/**
- * The number of the index for what nobody sees, of a node that is alone
- * (assembly/kernel/table/table.ts).
- */
+/** The database number of the hidden staging keys (assembly/kernel/table/table.ts). */
 export const STAGING = 96;
