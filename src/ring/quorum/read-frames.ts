@@ -74,9 +74,15 @@ export class ReadFrames {
     const about = { database, flags: 0, key, stamp, node };
     const digest = held?.digest ?? 0n;
     const whole = encodeRead({ ...about, digest });
-    if (elements === undefined || digest === 0n) return () => whole;
+    if (digest === 0n) return () => whole;
+    const { legacyDigests } = this.#store;
+    const wholeFor = ({ index }: Member) =>
+      legacyDigests.links.has(index)
+        ? encodeRead({ ...about, digest: legacyDigests.of(database, key) })
+        : whole;
+    if (elements === undefined) return wholeFor;
     const ofPart = encodeRead({ ...about, digest, elements: [...elements].map(fromLatin1) });
-    return (member) => (knowsParts(member) ? ofPart : whole);
+    return (member) => (knowsParts(member) ? ofPart : wholeFor(member));
   }
 
   /** Answers a READ. */
@@ -97,7 +103,7 @@ export class ReadFrames {
       return;
     }
     const isSame = held.stamp === asked.stamp && held.node === asked.node;
-    if (isSame && (asked.digest === undefined || held.digest === asked.digest)) {
+    if (isSame && this.#hasDigest(link, asked, held)) {
       this.#answers.acknowledge(link);
       return;
     }
@@ -112,6 +118,17 @@ export class ReadFrames {
     }
     for (const part of others) this.#outboxes.repair(link, part);
     this.#answers.answer(link, asNewer(first));
+  }
+
+  /** Returns true if a READ has no digest, or the digest of the record that this node holds. */
+  #hasDigest(link: number, asked: ReadFrame, held: HeldRecord): boolean {
+    const { database, key, digest, elements } = asked;
+    if (digest === undefined || digest === held.digest) return true;
+    const { legacyDigests } = this.#store;
+    // Sending a few elements is cheaper than reading the whole hash for its digest.
+    if (elements !== undefined || held.digest === 0n || !legacyDigests.links.has(link))
+      return false;
+    return digest === legacyDigests.of(database, key);
   }
 
   /**

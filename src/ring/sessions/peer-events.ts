@@ -4,12 +4,14 @@
  */
 import { despiteTrap } from "../../base/despite-trap.ts";
 import type { Logger } from "../../base/logger.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { AgreedCapabilities } from "../../link/capability.ts";
 import { FRAME, FRAME_FIRST_OF } from "../../link/frame.ts";
 import type { HelloFacts, LinkEvents, LinkSession } from "../../link/link.ts";
 import type { LinkRequests } from "../../link/requests.ts";
+import { FORMAT } from "../../link/ringlet-capabilities.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LINK_FLAG } from "../../store/kernel/kernel-ring.ts";
 import { strictNameOf } from "../../store/strict-setting.ts";
@@ -181,6 +183,9 @@ export class PeerEvents implements LinkEvents {
     if (before !== undefined && before.epoch !== state.epoch)
       this.#parts.hints.forget(session.link);
     peers.opened(peer, session, runtime.now());
+    const { links } = store.legacyDigests;
+    if (session.agreed.get(FORMAT) === RING_FORMAT.initial) links.add(session.link);
+    else links.delete(session.link);
     store.kernel.observeStamp(state.stamp);
     status.helloHeard(session.link);
     heldBack.opened(session.link);

@@ -38,10 +38,15 @@ export function versionOf(store: EmbeddedStore, index: number, key: Key): string
   if (entry === 0) return versionOfMissing(stampOfAbsence(store, index, key));
   const stamp = stampOfRecord(store, entry);
   // Merging another member's writes may change a collection without changing its newest stamp.
-  const digest = database.isMerged(entry)
-    ? BigInt.asUintN(64, store.kernel.keyVersion(index, key.pointer, key.length, 0))
-    : 0n;
+  const digest = database.isMerged(entry) ? digestOf(store, index, key) : 0n;
   return `${stamp.ms}.${stamp.tail}.${digest}`;
+}
+
+function digestOf(store: EmbeddedStore, index: number, { pointer, length }: Key): bigint {
+  if (store.hasAllTypes)
+    return BigInt.asUintN(64, store.kernel.keyVersion(index, pointer, length, 0));
+  // A member of an older release may have made the version that this one is compared with.
+  return store.legacyDigests.of(index, store.memory.bytes.slice(pointer, pointer + length));
 }
 
 /**
