@@ -10,6 +10,7 @@ it.for(["contacted", "joining"] as const)(
     const cluster = await startCluster({
       places: places(1),
       flags: ["--requirepass", "secret"],
+      flagsOf: () => (older === "joining" ? ["--format-upgrade", "postpone"] : []),
       runOf: () => (older === "contacted" ? released : {}),
     });
     await cluster.ready();

@@ -1,9 +1,10 @@
 /** Upgrades a ring of the release 1eb10f76 one member at a time, and tests the format switch. */
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
 import { ClusterMember, freePorts, places, startCluster } from "../system/cluster-harness.ts";
 import { runRinglet, startNode } from "../system/harness.ts";
+import { newDirectory } from "../system/killed-under-load.ts";
 import { until } from "../system/until.ts";
 import { decodeReply } from "../unit/store/decode-reply.ts";
 import { releasedMain } from "./package/released.ts";
@@ -29,6 +30,12 @@ async function fieldsAt(member: ClusterMember, key: string): Promise<Map<string,
 async function statusOf(member: ClusterMember): Promise<string> {
   const { stdout } = await runRinglet(["status", "--stats", new URL(member.statsUrl).host]);
   return stdout.replace(/\s+/g, " ");
+}
+
+/** Returns the sum of the samples whose lines match `name`. Throws if there are none. */
+async function metricAt(member: ClusterMember, name: RegExp): Promise<number> {
+  const lines = (await member.page("/metrics")).split("\n").filter((line) => name.test(line));
+  return lines.map((line) => Number(line.split(" ").at(-1))).reduce((sum, value) => sum + value);
 }
 
 /** Writes through every member, and records which writes were acknowledged. */
@@ -186,6 +193,55 @@ it("loses nothing under load, then switches and refuses the release", async (con
   expect(await askLocally(last, "ZCARD", "board")).toBe(3);
 });
 
+// The index of the older member decides which release executes commands and starts repairs.
+it.for([
+  ["1eb10f76", 0],
+  ["1eb10f76", 1],
+  ["4dfb69c", 0],
+  ["4dfb69c", 1],
+] as const)(
+  "shares a large hash and WATCH with %s as member %i, and does not compare ranges",
+  async ([release, oldIndex], context) => {
+    const released = releasedMain(context, release);
+    const cluster = await startCluster({
+      places: places(2),
+      flags: [...QUORUM, "--repair-interval-ms", "100"],
+      runOf: (index) => (index === oldIndex ? { main: released } : {}),
+    });
+    await cluster.ready();
+    const { members } = cluster;
+    const current = members[1 - oldIndex]!;
+    const fields = Array.from({ length: 5000 }, (_, i) => [`field ${i}`, "v".repeat(100)]).flat();
+    await current.send(
+      ["HSET", "hash", ...fields],
+      ["HDEL", "hash", "field 1"],
+      ["PEXPIREAT", "hash", `${FAR}`],
+    );
+
+    const before = await metricAt(current, /^ringlet_link_bytes/);
+    for (const [index, member] of members.entries()) {
+      const watched = [["WATCH", "hash"], ["MULTI"], ["HINCRBY", "hash", "n", "1"], ["EXEC"]];
+      const replies = await member.send(["HGET", "hash", "field 1"], ...watched, ["HLEN", "hash"]);
+      const wanted = ["$-1\r\n", `*1\r\n:${index + 1}\r\n`, ":5000\r\n"];
+      expect([replies[0], ...replies.slice(-2)]).toEqual(wanted);
+      // A write after WATCH is still noticed.
+      const changed = [watched[0]!, ["HSET", "hash", "field 0", "new"], ...watched.slice(1)];
+      expect((await member.send(...changed)).at(-1)).toBe("*-1\r\n");
+    }
+    const bytes = (await metricAt(current, /^ringlet_link_bytes/)) - before;
+    // The hash has more than 500 kB. 4dfb69c cannot exchange parts of it.
+    if (release === "1eb10f76") expect(bytes).toBeLessThan(100_000);
+    expect(await ask(current, "RENAME", "hash", "renamed")).toBe("OK");
+    for (const member of members) expect(await ask(member, "HLEN", "renamed")).toBe(5000);
+
+    // Tombstones are purged only after a comparison.
+    const { stdout, stderr } = await runRinglet(["repair", "--node", `127.0.0.1:${current.port}`]);
+    expect(stdout + stderr).toMatch(/different\s+release/);
+    for (const member of members) expect(await metricAt(member, /^ringlet_repair_rounds/)).toBe(0);
+    expect(await metricAt(current, /^ringlet_repair_paused_replicas/)).toBe(1);
+  },
+);
+
 it("can be rolled back while the switch is postponed", async (context) => {
   const released = releasedMain(context, "1eb10f76");
   const ring = await startUpgradedRing(CURRENT, FLAGS, () => ({
@@ -267,4 +323,50 @@ it("a founder without a data directory admits the older members that had joined 
   const founder = await startNode({ flags });
   await until(() => founder.stderr.includes(`run an older release: 127.0.0.1:${joinerPort}`));
   expect(founder.stderr).not.toContain(SWITCHED);
+});
+
+it("the release refuses a snapshot that was made after the switch, and imports an earlier one", async (context) => {
+  const released = releasedMain(context, "1eb10f76");
+  const folder = dirname(await newDirectory());
+  for (const name of ["key", "iv"]) writeFileSync(join(folder, name), "sixteen letters.");
+  const key = ["--recon-key-file", join(folder, "key"), "--recon-iv-file", join(folder, "iv")];
+  const [ours, theirs] = (await freePorts(2)) as [number, number];
+  const startOne = async (main: string, port: number, ...flags: string[]) => {
+    const cluster = await startCluster({
+      places: places(1),
+      flags: ["--entropy-listen", `127.0.0.1:${port}`, ...key, ...flags],
+      runOf: () => ({ main }),
+    });
+    await cluster.ready();
+    return cluster.members[0]!;
+  };
+  const source = await startOne(CURRENT, ours, "--format-upgrade", "postpone");
+  const target = await startOne(released, theirs);
+  const transfer = async (name: string) => {
+    const file = ["--file", join(folder, name), ...key];
+    const made = await runRinglet([
+      "snapshot",
+      "export",
+      "--node",
+      `127.0.0.1:${source.port}`,
+      ...file,
+    ]);
+    expect([made.code, made.stderr]).toEqual([0, expect.any(String)]);
+    return runRinglet(["snapshot", "import", "--to", `127.0.0.1:${theirs}`, ...file], {
+      main: released,
+    });
+  };
+
+  await source.send(["HSET", "hash", "a", "1", "b", "2"], ["HDEL", "hash", "b"]);
+  expect((await transfer("before")).code).toBe(0);
+  await source.send(
+    ["CONFIG", "SET", "format-upgrade", "auto"],
+    ["SET", "new", "1"],
+    ["SADD", "set", "a"],
+  );
+  expect((await transfer("after")).code).not.toBe(0);
+  expect([await ask(target, "KEYS", "*"), await ask(target, "HGETALL", "hash")]).toEqual([
+    ["hash"],
+    ["a", "1"],
+  ]);
 });

@@ -93,7 +93,6 @@ export class FormatSwitch implements FormatView {
     return this.#isPending ? explain(this.blockers) : undefined;
   }
 
-  /** True if the switch is only waiting for members that this node has not seen yet. */
   get awaitsUnseen(): boolean {
     const { blockers } = this;
     return blockers.length > 0 && blockers.every(({ reason }) => reason === "unseen");

@@ -64,6 +64,26 @@ it("names a member that has not been started, and switches when it starts", asyn
   ]);
 });
 
+it("a member that restarts without data runs commands that arrive before it has a peer", async () => {
+  const { start, startAll } = await ringOf(3);
+  const nodes = await startAll();
+  await nodes[1]!.close();
+  await nodes[2]!.close();
+  const restarted = await start(2);
+  const popped = restarted.execute(["BLPOP", "queue", "0"]);
+  expect(await zadd(restarted, "a")).toBe(1);
+  await nodes[0]!.execute(["RPUSH", "queue", "job"]);
+  expect(await popped).toHaveLength(2);
+});
+
+it("BLPOP blocks when it is the first command of a ring of one", async () => {
+  const [node] = (await (await ringOf(1)).startAll()) as [Node];
+  const popped = node.execute(["BLPOP", "queue", "0"]);
+  await switched(node);
+  await node.execute(["RPUSH", "queue", "job"]);
+  expect(await popped).toHaveLength(2);
+});
+
 it("format-upgrade force does not wait for unseen members, which learn of the switch later", async () => {
   const { start } = await ringOf(3);
   const [one, two] = await Promise.all([start(0), start(1)]);
