@@ -129,6 +129,8 @@ export interface FormatView {
   readonly blockers: readonly FormatBlocker[];
   /** Explains why the cluster has not switched, and what to do. Undefined after the switch. */
   readonly pending: string | undefined;
+  /** True if the switch is only waiting for members that this node has not seen yet. */
+  readonly awaitsUnseen: boolean;
 }
 
 /** The claims that let only one executor be acknowledged. See commands/claims.ts. */

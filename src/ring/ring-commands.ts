@@ -74,6 +74,8 @@ export class RingCommands {
   readonly #server: ServerKeys | undefined;
   /** Right after the start commands wait for the others of the ring, instead of being refused. */
   readonly #start: StartGate;
+  /** Delays commands that need all types while members of a new cluster are still connecting. */
+  readonly #switch: StartGate;
 
   constructor(parts: RingCommandsParts) {
     const { rememberedWrites, maxFrameBytes, server, items, codeOf, ...shared } = parts;
@@ -89,6 +91,11 @@ export class RingCommands {
     const { port, runtime, requestTimeoutMs } = parts;
     const isReady = () => !port.isStarting;
     this.#start = new StartGate({ runtime, isReady, waitMs: requestTimeoutMs });
+    this.#switch = new StartGate({
+      runtime,
+      isReady: () => port.format?.awaitsUnseen !== true,
+      waitMs: () => Math.min(SWITCH_WAIT_MS, requestTimeoutMs()),
+    });
     const dnode = new DnodeReplicas(this.#context, own);
     this.#executor = new Executor(this.#context, own, dnode);
     const runner = items?.runner ?? this.#executor;
@@ -146,13 +153,12 @@ export class RingCommands {
     const found = this.#context.commands.get(command.name);
     if (found === undefined) return undefined;
     const server = this.#server;
-    // It refuses itself, whoever has its keys.
     if (
       found.command.ring?.needsAllTypes &&
       server === undefined &&
       !this.#context.store.tryAllTypes()
     )
-      return undefined;
+      return this.#runAfterSwitch(found, command);
     if (found.command.ring?.overAll) {
       return this.#answer(found, (deadline) => this.#overAll(found, command, deadline));
     }
@@ -187,10 +193,13 @@ export class RingCommands {
     const { port, commands } = this.#context;
     const found = commands.get(command.name);
     if (found === undefined) return before;
-    const refusal = this.#refusalOf(found, command.args);
+    // A node that has just started may learn of the ring format before EXEC, which waits for that.
+    const mayLearn = port.isStarting && port.format?.awaitsUnseen === true;
+    const refusal = mayLearn ? undefined : this.#refusalOf(found, command.args);
     if (refusal !== undefined) throw new CommandError(latin1(refusal.subarray(1, -2)));
     if (found.command.ring?.overAll) {
       // The cursor of SCAN would not be valid outside the transaction.
+      this.#context.store.tryAllTypes();
       const owners = this.#hasAllTypes && found.name !== "scan" ? ownersOfAll(port) : undefined;
       if (owners === undefined) throw notInTransaction(found.name);
       return before ?? owners;
@@ -354,6 +363,14 @@ export class RingCommands {
     return replies!.at(-1)!;
   }
 
+  /** Runs a command that needs all types if the ring switches shortly, and otherwise refuses it. */
+  async #runAfterSwitch(found: KeyspaceCommand, command: ClientCommand): Promise<Uint8Array> {
+    await this.#switch.wait();
+    const { args } = command;
+    const { local } = this.#context;
+    return this.#refusalOf(found, args) ?? this.run(command) ?? local.run(found, args, NO_CLIENT);
+  }
+
   /** True if the members store the keys themselves, and all of them have every type. */
   get #hasAllTypes(): boolean {
     const { commands, local, store } = this.#context;
@@ -458,6 +475,8 @@ export class RingCommands {
 const SPLIT_BY_KEY: ReadonlySet<string | undefined> = new Set(["first", "streams"]);
 const EXISTS = fromLatin1("EXISTS");
 const NOTHING = new Uint8Array(0);
+/** How long a command that needs all types waits for members that have not connected, in ms. */
+const SWITCH_WAIT_MS = 2000;
 const NO_CLIENT = { database: 0, protocol: 2, noTouch: true } as const;
 
 function optionsOf({ database, protocol, noTouch }: ClientOptions) {

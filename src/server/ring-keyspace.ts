@@ -91,12 +91,14 @@ export class RingKeyspace extends LocalKeyspace {
   readonly holders: WriteHolders;
   /** The clients of this member that are in a blocking command. */
   readonly waiters: Waiters;
+  readonly #hasBackend: boolean;
   readonly #parts: RingKeyspaceParts;
 
   constructor(parts: RingKeyspaceParts) {
     super(parts);
     const { ring, settings } = parts;
     const hasBackend = parts.server !== undefined || parts.items !== undefined;
+    this.#hasBackend = hasBackend;
     const events = wantedEvents(settings.get("keyspaceEvents"));
     if (hasBackend && parts.strict === undefined && wantsCommands(events)) {
       throw new SettingError("keyspaceEvents", UNSUPPORTED_IN_RING);
@@ -173,7 +175,7 @@ export class RingKeyspace extends LocalKeyspace {
   ): LaterReply | undefined {
     const words = args.copy();
     const after = this.#earlier(client);
-    const blocking = inTransaction || !this.store.hasAllTypes ? undefined : readBlocking(row, args);
+    const blocking = inTransaction || this.#hasBackend ? undefined : readBlocking(row, args);
     const firstKey = blocking?.keys[0] ?? (row.facts.keys.first || FIRST_KEY_OF_SCRIPT);
     if (row.write) this.#noteWritten(client, words[firstKey]);
     if (blocking !== undefined) return this.#block(client, row, words, blocking, after);

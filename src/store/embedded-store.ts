@@ -22,6 +22,7 @@ import { KernelMemory } from "./kernel/memory.ts";
 import { LONE_RECORDS, type RecordLayout, RING_RECORDS } from "./kernel/record-layout.ts";
 import type { Effect } from "./replication/effect.ts";
 import { effectOf } from "./replication/effect.ts";
+import { LegacyDigests } from "./replication/legacy-digest.ts";
 import { splitFrames, takeEncoded } from "./replication/state-frames.ts";
 import { MAX_REPLY_BYTES } from "./reply.ts";
 import type { Unfinished } from "./slices/steps.ts";
@@ -201,6 +202,9 @@ export class EmbeddedStore implements Table {
     this.kernel.setAllTypes(1);
     for (const listener of this.#onAllTypes) listener();
   }
+
+  /** The digests of hashes for members of releases that have only ring format 1. */
+  readonly legacyDigests: LegacyDigests = new LegacyDigests(this);
 
   /** Set by the ring. Switches to all types if the cluster allows it, or else returns the reason. */
   switchToAllTypes: (() => string | undefined) | undefined;

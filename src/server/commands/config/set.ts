@@ -30,9 +30,8 @@ export const set: SessionCommand = subcommand(
       };
     }
     const { keyspaceEvents = "" } = changes;
-    const isLimited =
-      host.ring !== undefined && host.strict === undefined && !host.store.hasAllTypes;
-    if (isLimited && wantsCommands(wantedEvents(keyspaceEvents))) {
+    const isRing = host.ring !== undefined && host.strict === undefined;
+    if (isRing && wantsCommands(wantedEvents(keyspaceEvents)) && !host.store.tryAllTypes()) {
       throw failed("notify-keyspace-events", UNSUPPORTED_IN_RING);
     }
     explained(args.text(2), () => host.settings.setAll(changes));
