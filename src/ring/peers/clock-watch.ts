@@ -1,6 +1,6 @@
 /**
- * Compares the wall clock with those of the other members: whether it is believed after a jump, and
- * whether this node may mint stamps.
+ * Compares this node's wall clock with the clocks of the other members. The result decides whether
+ * the clock is trusted after a jump, and whether this node may generate stamps.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -22,12 +22,12 @@ export class ClockWatch {
     this.#parts = parts;
   }
 
-  /** Why this node may not coordinate with the clock that it has. */
+  /** The reason why this node's clock prevents it from coordinating. Undefined if it does not. */
   get reason(): string | undefined {
     return this.#reason;
   }
 
-  /** Looks at the clocks; whether `reason` has changed. */
+  /** Compares the clocks. Returns true if `reason` has changed. */
   consider(): boolean {
     const { clock, settings, log, peers } = this.#parts;
     const mostMs = settings.get("maxStampAheadMs");

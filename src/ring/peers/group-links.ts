@@ -1,6 +1,6 @@
 /**
- * The links of a ring as groups use them: packets that are sent together for a member go in one
- * request, which gets no answer.
+ * Carries the packets of Raft groups over the ring's links. All packets that are flushed together
+ * for one member are sent in a single request, which has no response.
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { KnownNames } from "../../base/known-names.ts";
@@ -21,7 +21,9 @@ interface Listening {
   readonly isBrief: boolean;
 }
 
-/** A member, and the frame that goes to it with the next flush(), in memory that is used again. */
+/**
+ * A destination member, and the reusable buffer for the frame that the next flush() sends to it.
+ */
 interface Way {
   readonly name: string;
   readonly member: Member;
@@ -29,7 +31,10 @@ interface Way {
 }
 
 const NOTHING = new Uint8Array(0);
-/** Memory that is kept for each member, in bytes: a turn in which a state is given has a few MB. */
+/**
+ * The largest buffer that is retained for each member, in bytes. Sending a snapshot takes a few MB
+ * per turn.
+ */
 const MAX_KEPT_BYTES = 4 * 1024 * 1024;
 
 export class RingGroupLinks implements GroupLinks {
@@ -37,11 +42,11 @@ export class RingGroupLinks implements GroupLinks {
   readonly #ring: RingLinks;
   readonly #crypto: LinkCrypto;
   readonly #listeners = new Map<string, Listening>();
-  /** To the members as they were when one was looked up last. */
+  /** The member list from which the two maps below were built. */
   #members: readonly Member[] = [];
   readonly #byName = new Map<string, Way>();
   readonly #byMember = new Map<Member, Way>();
-  /** Those on which something waits. */
+  /** The destinations that have unsent packets. */
   readonly #waiting: Way[] = [];
   readonly #groups = new KnownNames();
   #onUnknown: (group: string) => void = () => undefined;
@@ -87,13 +92,13 @@ export class RingGroupLinks implements GroupLinks {
       write(writer, packet);
       writer.endBytes(begun);
     } catch (error) {
-      // Other groups have their packets in the same frame.
+      // Discard only this packet, because the frame also holds packets of other groups.
       writer.clear(before);
       throw error;
     }
   }
 
-  /** What takes the next packet for a member; undefined: there is no such member. */
+  /** Returns the writer for the next packet to a member, or undefined if the member is unknown. */
   #writerTo(name: string): FieldWriter | undefined {
     this.#followMembers();
     const way = this.#byName.get(name);
@@ -122,10 +127,10 @@ export class RingGroupLinks implements GroupLinks {
     for (let way = this.#waiting.shift(); way !== undefined; way = this.#waiting.shift()) {
       const writer = way.writer!;
       const frame = writer.done();
-      // A link that breaks now may have groups send more.
+      // If the link breaks during the send, groups may write more packets, which need a new buffer.
       way.writer = undefined;
       writeRequestHead(frame, REQUEST_KIND.group);
-      // What does not arrive is sent again by those who miss it.
+      // Raft retransmits packets that are lost.
       this.#ring.tell(way.member, frame);
       if (frame.length <= MAX_KEPT_BYTES) way.writer ??= writer.clear();
     }
@@ -157,7 +162,7 @@ export class RingGroupLinks implements GroupLinks {
   }
 }
 
-/** Who the members are, and the change of them that is under way. */
+/** The ring's members and the membership change in progress. */
 export interface ChangingMembers {
   readonly topology: Topology;
   readonly keeper: {
@@ -175,7 +180,10 @@ export interface ChangingMembers {
   };
 }
 
-/** The members as groups see them; another object when they have changed. */
+/**
+ * Returns a function that reports the membership to Raft groups. The function returns a new object
+ * after each membership change.
+ */
 export function groupPlaces({ keeper, topology }: ChangingMembers): () => GroupPlaces {
   let places = placesNow();
   keeper.onChange(() => {
@@ -199,8 +207,8 @@ export function groupPlaces({ keeper, topology }: ChangingMembers): () => GroupP
 }
 
 /**
- * All members by name, in the order in which they vote in groups: from as many datacenters and
- * racks as there are, the same on every member.
+ * Returns the names of all members in the order in which groups choose voters. The order spreads
+ * the voters over as many datacenters and racks as possible, and is the same on every member.
  */
 export function votingOrder({ members }: Topology): readonly string[] {
   const placed = members.map((member) => {

@@ -1,10 +1,11 @@
 /**
- * The time that a member works with: its wall clock, as long as that goes on as the monotonic clock
- * does. A wall clock that jumps is not believed before others confirm it: stamps from a wrong
- * future would win over every other write until that time has come.
+ * A wall clock that is checked against the monotonic clock. After a jump, the wall clock is not
+ * trusted until other members confirm the new time, because a stamp from the future would win over
+ * every other write until that time arrives.
  */
 /**
- * A step of the wall clock that is not doubted, in ms: what keeps clocks in time makes small ones.
+ * The largest step of the wall clock that is accepted without confirmation, in ms. Time
+ * synchronization makes smaller steps.
  */
 export const MAX_CLOCK_STEP_MS = 1000;
 
@@ -12,14 +13,14 @@ export class GuardedClock {
   readonly #wall: () => number;
   readonly #monotonic: () => number;
   readonly #maxStepMs: number;
-  /** The wall clock less the monotonic one, as it was last believed. */
+  /** The wall clock minus the monotonic clock, at the last trusted reading. */
   #base = 0;
-  /** What the wall clock said last, if that was believed. */
+  /** The last reading of the wall clock, or NaN if that reading was not trusted. */
   #believed = Number.NaN;
 
   /**
-   * `wall`: ms since the epoch; `monotonic`: ms that never go back; `maxStepMs`: a larger step is
-   * doubted.
+   * `wall` returns ms since the Unix epoch, and `monotonic` returns ms that never decrease. A step
+   * larger than `maxStepMs` is not trusted.
    */
   constructor(wall: () => number, monotonic: () => number, maxStepMs = MAX_CLOCK_STEP_MS) {
     this.#wall = wall;
@@ -29,12 +30,12 @@ export class GuardedClock {
   }
 
   /**
-   * Milliseconds since the epoch: the wall clock, or while it is in doubt what it would be had it
-   * not jumped.
+   * Returns the time in ms since the Unix epoch. While the wall clock is in doubt, returns the time
+   * that it would show if it had not jumped.
    */
   now(): number {
     const wall = this.#wall();
-    // Many clients are heard within a millisecond.
+    // Fast path: this is called for many clients within one millisecond.
     if (wall === this.#believed) return wall;
     const monotonic = this.#monotonic();
     const expected = this.#base + monotonic;
@@ -47,13 +48,13 @@ export class GuardedClock {
     return Math.floor(expected);
   }
 
-  /** Whether the wall clock has jumped, and nobody has confirmed where it is now. */
+  /** True if the wall clock has jumped and no other member has confirmed the new time. */
   get isInDoubt(): boolean {
     this.now();
     return Number.isNaN(this.#believed);
   }
 
-  /** Others confirm the wall clock: it is believed from now on. */
+  /** Trusts the current wall clock. Call this when other members have confirmed it. */
   believe(): void {
     this.#base = this.#wall() - this.#monotonic();
   }

@@ -1,6 +1,6 @@
 /**
- * The links of a ring: the hub that keeps one session with each other member, with the limits that
- * the settings say.
+ * Creates a ring's link hub, which maintains one session with each other member, from the node's
+ * settings.
  */
 import type { Settings } from "../../base/settings/settings.ts";
 import type { PeerSecurity } from "../../link/dnode/peer-security.ts";
@@ -27,7 +27,7 @@ export interface LinksParts
   readonly security: PeerSecurity | undefined;
 }
 
-/** Makes the hub; it neither listens nor dials yet. */
+/** Creates the hub. The hub does not listen or dial until it is started. */
 export function ringLinks(topology: Topology, parts: LinksParts): LinkHub {
   const { settings, security, secret = security?.key.secret, ...others } = parts;
   const hub = new LinkHub({

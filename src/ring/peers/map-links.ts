@@ -1,6 +1,6 @@
 /**
- * The cluster-wide map over the links of a ring: what MapReplication says is sent to the other
- * members, and their answers told to it.
+ * Replicates the cluster-wide map over the ring's links. Sends the messages of MapReplication to
+ * the other members, and passes their responses back to it.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -19,8 +19,8 @@ export interface MapLinksParts {
 }
 
 /**
- * How often a node compares its map with that of one other, and sends again what was not answered,
- * in ms.
+ * The interval at which a node compares its map with one other member's and resends unacknowledged
+ * entries, in ms.
  */
 const TICK_MS = 1000;
 
@@ -41,7 +41,7 @@ export class MapLinks {
     });
     ring.onMembers(({ kind, member }) => {
       if (kind !== "up" && kind !== "down") return;
-      // A Dynomite node has no map.
+      // Dynomite nodes do not have the map.
       if (kind === "up" && ring.dnode(member) !== undefined) return;
       this.#replication[kind](member.index);
       if (kind === "up") this.#sendLater();
@@ -53,12 +53,12 @@ export class MapLinks {
     });
   }
 
-  /** Members that have said that they hold the newest entry of a key. */
+  /** Returns the members that have confirmed that they hold the newest entry for a key. */
   holdersOf(key: string): readonly Member[] {
     return this.#others().filter(({ index }) => this.#replication.isHeldBy(index, key));
   }
 
-  /** Entries that members which are reached have not answered for, by member. */
+  /** Returns the number of unacknowledged entries for each other member. */
   pending(): readonly { readonly member: Member; readonly entries: number }[] {
     return this.#others().map((member) => ({
       member,
@@ -66,7 +66,7 @@ export class MapLinks {
     }));
   }
 
-  /** To be called now and then. */
+  /** Runs the periodic work. Must be called at least once per second. */
   tick(): void {
     const now = this.#parts.runtime.monotonic();
     if (now - this.#tickedAt < TICK_MS) return;
@@ -80,7 +80,7 @@ export class MapLinks {
     return members.filter((member) => member !== self);
   }
 
-  /** What changes in one turn leaves together. */
+  /** Schedules a send at the end of the turn, so that the changes of one turn are batched. */
   #sendLater(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
@@ -118,7 +118,7 @@ export class MapLinks {
 
   #failed(link: number, error: unknown): void {
     if (!(error instanceof RingletError)) throw error;
-    // A node of a version without the map: there is nothing to send to it.
+    // The member runs a release without the map, so stop sending to it.
     if (error.code === "UNKNOWN_KIND") this.#replication.down(link);
     else this.#replication.failed(link);
   }

@@ -1,7 +1,8 @@
 /**
- * Where members are dialled. Each is configured with an address, and says of itself where it is
- * reached; either may be wrong, so one that cannot be reached is looked for at both in turns.
- * Members that have moved are found so by all that know one who knows them.
+ * Chooses the address at which each member is dialled. A member has a configured address, and also
+ * advertises addresses through gossip. Either may be wrong, so an unreachable member is tried at
+ * each address in turn. A member that has moved is therefore found by every node that hears its
+ * gossip.
  */
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -12,22 +13,24 @@ import type { Peers } from "./peers.ts";
 export interface MemberAddressesParts {
   readonly peers: Peers;
   readonly log: Logger;
-  /** In ms of a clock that is never set. */
+  /** Returns the monotonic time in ms. */
   readonly now: () => number;
   readonly recordOf: (member: Member) => MemberRecord | undefined;
-  /** A member is dialled at another address from now on. */
+  /** Called when a member is dialled at a different address from now on. */
   readonly moved: (member: Member) => void;
 }
 
-/** How long a member is looked for at one address before it is at the next, in ms. */
+/** How long one address of a member is tried before the next, in ms. */
 const LOOKED_FOR_MS = 3000;
-/** Whether a host is an address. A name may lead to where a member has gone. */
+/**
+ * Matches a numeric IP address. A host name may still resolve correctly after a member has moved.
+ */
 const NUMBERS = /^[\d.]+$|:/;
 
 export class MemberAddresses {
   readonly #parts: MemberAddressesParts;
   readonly #configured = new Map<Member, HostPort>();
-  /** When a member was lost, or looked for at another address, last. */
+  /** The time at which each member's link was last lost or its address was last changed. */
   readonly #movedAt = new Map<Member, number>();
 
   constructor(parts: MemberAddressesParts) {
@@ -35,12 +38,15 @@ export class MemberAddresses {
     for (const { member } of parts.peers.all) this.#configured.set(member, member.address);
   }
 
-  /** The link to a member is lost. */
+  /** Records that the link to a member was lost. */
   lost(member: Member): void {
     this.#movedAt.set(member, this.#parts.now());
   }
 
-  /** A member has been linked, or has said another thing of itself. */
+  /**
+   * Switches to a member's advertised address if necessary. Called when the member connects or its
+   * record changes.
+   */
   consider(member: Member, before?: MemberRecord): void {
     const { peers, recordOf } = this.#parts;
     const address = recordOf(member)?.addresses[0];
@@ -51,7 +57,7 @@ export class MemberAddresses {
     if (isWrong || (isNews && !peers.isReached(member))) this.#move(member, address);
   }
 
-  /** Looks for members that cannot be reached at the next address that is known of each. */
+  /** Moves on to the next known address of each unreachable member. */
   look(): void {
     const { peers, recordOf, now } = this.#parts;
     for (const { member } of peers.all) {

@@ -1,13 +1,13 @@
 /**
- * How the members of the ring are, as far as this node knows: RingPort says what each question
- * means.
+ * Reports the state of each ring member as far as this node knows it. The methods are documented in
+ * RingPort.
  */
 import { PART_READS } from "../../link/ringlet-capabilities.ts";
 import type { ServerTrouble } from "../../store/backend/server-health.ts";
 import type { Member, Topology } from "../placement/topology.ts";
 import type { Peers } from "./peers.ts";
 
-/** This node, beside the sessions with the others. */
+/** The state of this node. */
 export interface OwnState {
   readonly topology: Topology;
   readonly isFenced: boolean;
@@ -15,7 +15,7 @@ export interface OwnState {
   readonly epoch: string;
 }
 
-/** The server behind this node. */
+/** The state of this node's backend. */
 export interface OwnServer {
   readonly isUp: boolean;
   readonly trouble: ServerTrouble | undefined;

@@ -1,4 +1,7 @@
-/** What nodes say of themselves, in the hello and whenever it changes: JSON on the wire. */
+/**
+ * The state that a node reports to its peers in the hello and in STATUS frames. It is encoded as
+ * JSON.
+ */
 import { toHex } from "../../base/hex.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -7,35 +10,37 @@ import type { ServerTrouble } from "../../store/backend/server-health.ts";
 import { floorsFromJson, floorsToJson } from "../stamps/floors.ts";
 import { readStamp } from "../stamps/stamp-text.ts";
 
-/** As a node says it. */
+/** The state that a node reports about itself. */
 export interface NodeState {
-  /** Identity of what it holds: another one when data was lost. */
+  /**
+   * The store epoch, which identifies the node's copy of the data. It changes when data is lost.
+   */
   readonly epoch: string;
-  /** Identity of its process. */
+  /** Identifies the node's process. */
   readonly runId: string;
-  /** It lacks its last store epoch: it takes writes and answers no read. */
+  /** True if the node has lost its last store epoch. It accepts writes, but serves no reads. */
   readonly fenced: boolean;
   /**
-   * It is fenced because it lost its memory, and not only because others had to drop what they sent
-   * to it.
+   * True if the node is fenced because it lost its data, rather than only because other members had
+   * to drop frames for it.
    */
   readonly forgetful: boolean;
-  /** Whether it coordinates requests of clients. */
+  /** True if the node coordinates client requests. */
   readonly coordinating: boolean;
-  /** The newest stamp that it has minted or seen. */
+  /** The newest stamp that the node has generated or seen. */
   readonly stamp: bigint;
   /**
-   * Epochs of the members, its own among them, with which it began when most replicas held no
-   * state.
+   * The epochs of the members, including its own, with which the node started when a majority of
+   * the replicas had no data.
    */
   readonly startedWith: readonly string[];
-  /** The last epoch that it knew of each member, by index. */
+  /** The last epoch that the node saw of each member, by member index. */
   readonly known: Readonly<Record<string, string>>;
-  /** Members whose frames it had to drop, by index: they lack what it sent them. */
+  /** The indexes of the members that have missed frames because the node had to drop them. */
   readonly dropped: readonly number[];
   /**
-   * The one that is told lacks records with at least this stamp, which this node could not send to
-   * it: it keeps them for it, or has not told it of them yet.
+   * The oldest stamp of the records that the node could not send to the recipient. The node has
+   * queued those records as hints, or has not yet reported them as missed.
    */
   readonly missed: bigint | undefined;
   /**
@@ -45,22 +50,22 @@ export interface NodeState {
    */
   readonly kept: HintsSince | undefined;
   /**
-   * Its datacenter lacks records with at least this stamp that it has got from another datacenter
-   * since.
+   * The oldest stamp of the records that the node has received from another datacenter, and that
+   * the rest of its own datacenter may be missing.
    */
   readonly brought: bigint | undefined;
-  /** Stamps at and below which everything is gone (FLUSHALL), by database. */
+  /** The floor of each database. All data with a stamp at or below the floor has been flushed. */
   readonly floors: readonly FloorFrame[];
   /**
-   * The newest stamps of deletions whose tombstones are gone, as texts, by the name of their range
+   * The newest stamp of a purged tombstone in each range, as a decimal string, by range name
    * (placement/ranges.ts).
    */
   readonly graves: Readonly<Record<string, string>>;
-  /** Its setting repairSettleMs; 0: it has none. */
+  /** The node's repairSettleMs setting, or 0 if it has no such setting. */
   readonly repairSettleMs: number;
   /**
-   * What the server behind it says while that refuses commands; undefined: it does not, or there is
-   * none.
+   * The error with which the node's backend rejects commands. Undefined if the backend accepts
+   * commands or there is no backend.
    */
   readonly trouble?: ServerTrouble | undefined;
   /** The ring format that the node uses. */
@@ -70,20 +75,21 @@ export interface NodeState {
 }
 
 /**
- * What a node has written for another one, as that was in an epoch, after a stamp, and could not
- * send, it has kept as hints.
+ * The point from which a node's hints for another member are complete. Every undelivered write
+ * after `stamp` is stored as a hint, provided that the other member still has the store epoch
+ * `epoch`.
  */
 export interface HintsSince {
   readonly epoch: string;
   readonly stamp: bigint;
 }
 
-/** A store epoch, or a name of a process, that no node has had. */
+/** Returns a new random ID for a store epoch or a process. */
 export function newEpoch(runtime: Runtime): string {
   return toHex(runtime.randomBytes(EPOCH_BYTES));
 }
 
-/** The state as JSON can carry it. */
+/** Converts a state to an object that can be encoded as JSON. */
 export function stateToJson(state: NodeState): Record<string, unknown> {
   const { stamp, missed, kept, brought, floors } = state;
   return {
@@ -96,7 +102,7 @@ export function stateToJson(state: NodeState): Record<string, unknown> {
   };
 }
 
-/** Reads the state of a peer; undefined when it is none. */
+/** Parses a peer's state. Returns undefined if it is invalid. */
 export function stateFromJson(json: unknown): NodeState | undefined {
   if (typeof json !== "object" || json === null) return undefined;
   const {
@@ -167,13 +173,13 @@ function readKept(json: unknown): HintsSince | undefined {
   return typeof epoch !== "string" || read === undefined ? undefined : { epoch, stamp: read };
 }
 
-/** Random bytes of a store epoch. */
+/** The number of random bytes in a store epoch. */
 const EPOCH_BYTES = 12;
-/** Longest epoch that is taken from a peer, in characters. */
+/** The maximum length of an epoch that a peer reports, in characters. */
 const MAX_EPOCH_LENGTH = 64;
-/** Longest text that a server behind a peer may say of itself, in characters. */
+/** The maximum length of a backend error that a peer reports, in characters. */
 const MAX_TROUBLE_LENGTH = 1024;
-/** Most elements of a list that is taken from a peer. */
+/** The maximum length of a list that a peer reports. */
 const MAX_LIST_LENGTH = 4096;
 
 function isRecordOfTexts(value: unknown): value is Record<string, string> {

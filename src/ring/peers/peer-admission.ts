@@ -1,19 +1,19 @@
-/** Which member a peer is by its hello, or why it is refused. */
+/** Identifies a peer as a member from its hello, or explains why the peer is refused. */
 import type { HelloFacts } from "../../link/link.ts";
 import type { Member, Topology } from "../placement/topology.ts";
 
 export type Admission = { readonly link: number } | { readonly refusal: string };
 
 /**
- * Where the members of a cluster keep the data: in the node, or in a Redis or a memcached server
- * behind it.
+ * Where the members of a cluster store the data: in the node, in a Redis backend ("server"), or in
+ * a memcached backend.
  */
 export type StorageKind = "node" | "server" | "memcached";
 
 /**
- * Compares what a peer says of itself with the configuration of this node. A refusal says what
- * differs, for the logs of both; `own`: the time here, how far the two clocks may be apart, where
- * this node keeps the data, and which databases are strict.
+ * Checks a peer's hello against this node's configuration. A refusal describes the difference, and
+ * both nodes log it. `own` gives this node's time, the permitted clock skew, the storage kind and
+ * the strict databases.
  */
 export function admitPeer(
   topology: Topology,
@@ -23,7 +23,7 @@ export function admitPeer(
     readonly maxAheadMs: number;
     readonly keptBy: StorageKind;
     readonly strict?: string;
-    /** The members as they have agreed on them; undefined: they are those that were configured. */
+    /** The current membership. Undefined if it has not changed since it was configured. */
     readonly members?: AgreedMembers | undefined;
   },
 ): Admission {
@@ -69,11 +69,11 @@ export function admitPeer(
   return sameWay(facts, own) ?? { link: member.index };
 }
 
-/** Who the members are since some have joined or left. */
+/** The membership of a cluster that members have joined or left. */
 export interface AgreedMembers {
-  /** The index of a peer; undefined: it is no member. */
+  /** Returns a peer's member index, or undefined if the peer is not a member. */
   indexOf(facts: HelloFacts): number | undefined;
-  /** Why a peer cannot be the member that it says it is; undefined: it can. */
+  /** Returns the reason why a peer cannot be the member that it claims to be, if there is one. */
   refusalOf(facts: HelloFacts): string | undefined;
 }
 
@@ -88,7 +88,10 @@ function admitAgreed(
   return { refusal: "it says that it is this node: two nodes run as the same member" };
 }
 
-/** Whether two members keep their data alike, and their clocks agree; undefined: all is well. */
+/**
+ * Returns a refusal if a peer differs from this node in its storage kind, its strict databases or
+ * its clock.
+ */
 function sameWay(
   facts: HelloFacts,
   own: {

@@ -1,5 +1,5 @@
-// Feeds what comes over links to the kernel: keeps frames that came in part, and hands on those
-// that the kernel leaves to the host.
+// Passes the bytes received on links to the kernel. Buffers incomplete frames, and hands the frames
+// that the kernel does not handle to the host.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { FRAME_BYTES, frameLength } from "../../link/frame.ts";
@@ -8,32 +8,32 @@ import { CONTEXT, type KernelExports } from "../../store/kernel/kernel.ts";
 import { PEER_STATUS } from "../../store/kernel/kernel-ring.ts";
 import type { KernelMemory } from "../../store/kernel/memory.ts";
 
-/** Who takes what the kernel does not. */
+/** The host's handlers for frames that the kernel does not handle. */
 export interface PeerFrames {
-  /** The kernel is about to run what has come; left out: that is no news. */
+  /** Called before the kernel processes received bytes. */
   begin?(): void;
   /**
-   * Whether the frame at `at` is one for the host, which it needs only until frame() returns; left
-   * out: none is.
+   * Returns true if the frame at `at` is brief: it is for the host, which needs its bytes only
+   * until frame() returns. If omitted, no frame is brief.
    */
   isBrief?(bytes: Uint8Array, at: number): boolean;
   /**
-   * A frame for the host, a copy of its own unless it is brief. A data request must be answered
-   * before this returns.
+   * Handles a frame for the host. The frame is a copy unless it is brief. A data request must be
+   * answered before this method returns.
    */
   frame(link: number, frame: Uint8Array): void;
-  /** The outbox of a link is full: send it. */
+  /** Sends the outbox of a link, which is full. */
   flushLink(link: number): void;
 }
 
-/** What came of a link and is no whole frame yet, in memory that is used again. */
+/** A reusable buffer for the incomplete frame at the end of a link's input. */
 interface Part {
   readonly bytes: GrowingBytes;
-  /** How many there must be before it is worth looking at. */
+  /** The number of bytes that the buffer must reach before it is parsed again. */
   needed: number;
 }
 
-/** Memory that is kept for the parts of each link, in bytes. */
+/** The largest buffer that is retained for each link, in bytes. */
 const MAX_KEPT_BYTES = 1024 * 1024;
 
 export class PeerDriver {
@@ -41,7 +41,7 @@ export class PeerDriver {
   readonly #kernel: KernelExports;
   readonly #memory: KernelMemory;
   readonly #frames: PeerFrames;
-  /** Address of the context, and the same in words. */
+  /** The address of the kernel context in bytes. `#fields` is the same address in 32-bit words. */
   readonly #context: number;
   readonly #fields: number;
   readonly #parts = new Map<number, Part>();
@@ -57,9 +57,9 @@ export class PeerDriver {
   }
 
   /**
-   * Takes bytes that came over a link, cut anywhere. False: they are no frames, and the link must
-   * close. Throws OutOfMemory when linear memory cannot take a frame; nothing of it has been done
-   * then.
+   * Processes bytes from a link, which may be split at any position. Returns false if they are not
+   * valid frames, in which case the link must be closed. Throws OutOfMemory if a frame does not fit
+   * in linear memory. That frame has no effect.
    */
   feed(link: number, bytes: Uint8Array): boolean {
     const part = this.#parts.get(link);
@@ -68,17 +68,17 @@ export class PeerDriver {
     if (part.bytes.length < part.needed) return true;
     const { taken } = part.bytes;
     if (taken.length > MAX_KEPT_BYTES) this.#parts.delete(link);
-    // What is left of it is copied to the beginning.
+    // Any remaining bytes are copied back to the start of the buffer.
     part.bytes.length = 0;
     return this.#take(link, taken);
   }
 
-  /** Forgets what came in part over a link that is gone. */
+  /** Discards the incomplete frame of a closed link. */
   forget(link: number): void {
     this.#parts.delete(link);
   }
 
-  /** Bytes of frames that are not whole yet, of all links. */
+  /** The total size of the incomplete frames of all links, in bytes. */
   get pendingBytes(): number {
     let bytes = 0;
     for (const part of this.#parts.values()) bytes += part.bytes.length;
@@ -86,8 +86,8 @@ export class PeerDriver {
   }
 
   /**
-   * Hands brief frames on by itself, as long as no other one comes before them: the kernel would
-   * only copy them.
+   * Passes leading brief frames directly to the host, because the kernel would only copy them.
+   * Passes the rest to the kernel.
    */
   #take(link: number, bytes: Uint8Array): boolean {
     const frames = this.#frames;
@@ -131,11 +131,11 @@ export class PeerDriver {
     const start = this.#field(CONTEXT.large);
     const length = this.#field(CONTEXT.largeLength);
     const frame = this.#memory.bytes.subarray(start, start + length);
-    // The memory of the kernel may move meanwhile.
+    // Copy the frame, because the kernel's memory may grow while the host handles it.
     this.#frames.frame(link, frame.slice());
   }
 
-  /** Keeps the beginning of a frame until there are `needed` bytes. */
+  /** Buffers the start of a frame until `needed` bytes have arrived. */
   #keep(link: number, bytes: Uint8Array, needed: number): void {
     let part = this.#parts.get(link);
     if (part === undefined) {

@@ -1,7 +1,7 @@
 /**
- * What a node remembers of the members from one process to the next: their records, each under the
- * id of its member, as they came. So it finds those that have moved since it was configured, and
- * its own next record is above the last.
+ * Persists the gossip records of the members, unmodified and keyed by member ID. After a restart,
+ * the node can then find members that have moved since it was configured, and its own next record
+ * supersedes its last one.
  */
 import { crc32 } from "../../base/crc32.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -17,7 +17,7 @@ export interface PersistedRecordsParts {
 
 export class PersistedRecords {
   readonly #parts: PersistedRecordsParts;
-  /** Members whose records have changed since they were written. */
+  /** The IDs of the members whose records have changed since they were written. */
   readonly #changed = new Set<string>();
   #isWriting = false;
   #hasFailed = false;
@@ -29,9 +29,9 @@ export class PersistedRecords {
   }
 
   /**
-   * Takes what is remembered into the table, but for records that have changed since they were
-   * written: of those the members tell again. `now`: in ms since the epoch. Rejects as
-   * Persistence.scan() does.
+   * Loads the persisted records into the table. Records with a wrong checksum are skipped, because
+   * gossip restores them. `now` returns ms since the Unix epoch. Rejects if Persistence.scan()
+   * rejects.
    */
   async load(now: () => number): Promise<void> {
     const { table, persistence } = this.#parts;
@@ -47,7 +47,7 @@ export class PersistedRecords {
     }
   }
 
-  /** Writes what has changed, one batch at a time; to be called now and then. */
+  /** Writes the changed records, unless a write is in progress. Must be called periodically. */
   save(): void {
     if (this.#isWriting || this.#changed.size === 0) return;
     const ids = [...this.#changed];
@@ -58,7 +58,7 @@ export class PersistedRecords {
     });
   }
 
-  /** Writes what has changed behind what is being written. */
+  /** Writes the remaining changes, after any write in progress. */
   async close(): Promise<void> {
     if (this.#changed.size > 0) await this.#write([...this.#changed]);
   }
@@ -72,8 +72,8 @@ export class PersistedRecords {
       );
       this.#hasFailed = false;
     } catch (error) {
-      // They are in memory, and the others have them: what is lost is a head start after the next
-      // restart.
+      // The records are still in memory and on the other members. A failed write only slows down
+      // the next restart.
       for (const id of ids) this.#changed.add(id);
       const reason = error instanceof Error ? error.message : String(error);
       if (!this.#hasFailed)

@@ -1,8 +1,8 @@
-// Requests between hosts that are many and short: all that goes to one member in a turn is one
+// Batches small, frequent host requests. All parts for one member in a turn are sent as one
 // request.
 //
 //   request    a list of parts
-//   response   a list of as many answers
+//   response   a list with one answer for each part
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -16,15 +16,15 @@ interface Waiting {
   readonly resolve: (answer: Uint8Array | undefined) => void;
 }
 
-/** Bytes of parts that go as one request. */
+/** The size at which a batch is sent without waiting for the end of the turn, in bytes. */
 const MAX_BATCH_BYTES = 256 * 1024;
 
 export interface RequestBatchesParts {
   readonly ring: Pick<RingPort, "request">;
   readonly runtime: Runtime;
-  /** Of REQUEST_KIND. */
+  /** A value of REQUEST_KIND. */
   readonly kind: number;
-  /** A part was not sent, or nobody knows what became of it. */
+  /** Called for a part that was not sent, or whose outcome is unknown. */
   failed?(member: Member, part: Uint8Array, error: RingletError): void;
 }
 
@@ -39,8 +39,8 @@ export class RequestBatches {
   }
 
   /**
-   * Sends a part to a member; undefined: it has not answered. `deadline`: when it has failed, in ms
-   * of Runtime.monotonic().
+   * Sends a part to a member. Resolves to the answer, or to undefined if there was none. `deadline`
+   * is a Runtime.monotonic() time.
    */
   ask(member: Member, part: Uint8Array, deadline: number): Promise<Uint8Array | undefined> {
     return new Promise((resolve) => {
@@ -54,7 +54,7 @@ export class RequestBatches {
     });
   }
 
-  /** Resolves when all that was asked before has been given to the links. */
+  /** Resolves when all earlier parts have been passed to the links. */
   sent(): Promise<void> {
     return this.#turn ?? Promise.resolve();
   }
@@ -94,7 +94,7 @@ export class RequestBatches {
   }
 }
 
-/** The parts of a request; views of `body`. Throws RingletError MALFORMED_REQUEST. */
+/** Returns the parts of a request as views of `body`. Throws RingletError MALFORMED_REQUEST. */
 export function decodeParts(body: Uint8Array): readonly Uint8Array[] {
   const reader = new FieldReader(body);
   const parts = reader.list();
@@ -102,7 +102,7 @@ export function decodeParts(body: Uint8Array): readonly Uint8Array[] {
   return parts;
 }
 
-/** What answers a request: an answer for each of its parts. */
+/** Encodes a response, which has one answer for each part of the request. */
 export function encodeAnswers(answers: readonly Uint8Array[]): Uint8Array {
   return new FieldWriter().list(answers).done();
 }

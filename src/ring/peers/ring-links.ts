@@ -1,18 +1,17 @@
+// The interface through which Raft groups and the cluster-wide map use the links of a ring.
+
 import type { Member } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import type { MemberEvent } from "./peers.ts";
 
-/**
- * The links of a ring, as those use them who send messages of their own over them: groups and the
- * cluster-wide map.
- */
+/** The ring's links, for components that send their own messages over them. */
 export interface RingLinks
   extends Pick<RingPort, "topology" | "isUp" | "onRequest" | "request" | "dnode"> {
-  /** Calls `listener` when a member changes; returns what ends that. */
+  /** Calls `listener` for each member event. Returns a function that removes the listener. */
   onMembers(listener: (event: MemberEvent) => void): () => void;
   /**
-   * Sends the frame of a host request that gets no response; lost where there is no link. Its bytes
-   * are the caller's again when this returns.
+   * Sends a host request that has no response. The frame is dropped if there is no link to the
+   * member. The caller may reuse the buffer after the call.
    */
   tell(member: Member, frame: Uint8Array): void;
 }

@@ -1,22 +1,22 @@
-// Holds back what a node cannot do yet because it has just started, for a while and in the order in
-// which it came.
+// Delays work that a node cannot do yet because it has just started. The work waits for a limited
+// time, and resumes in its original order.
 
 import type { Runtime } from "../../base/runtime.ts";
 
 export interface StartGateParts {
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
   readonly isReady: () => boolean;
-  /** How long the first may wait, in ms; those behind it wait no longer than it does. */
+  /** Returns how long the first caller may wait, in ms. Later callers resume at the same time. */
   readonly waitMs: () => number;
 }
 
-/** How often it looks whether the node is ready, in ms. */
+/** The interval at which readiness is checked, in ms. */
 const LOOK_MS = 20;
 
 export class StartGate {
   readonly #parts: StartGateParts;
   #open: Promise<void> | undefined;
-  /** Whether it has waited in vain since the node was ready last: then it waits no more. */
+  /** True if a wait has timed out since the node was last ready. Callers then no longer wait. */
   #isTired = false;
 
   constructor(parts: StartGateParts) {
@@ -24,8 +24,8 @@ export class StartGate {
   }
 
   /**
-   * Resolves when the node is ready, or that has taken too long; undefined: nothing is to be waited
-   * for.
+   * Returns a promise that resolves when the node is ready or the wait times out. Returns undefined
+   * if there is no need to wait.
    */
   wait(): Promise<void> | undefined {
     if (this.#open !== undefined) return this.#open;

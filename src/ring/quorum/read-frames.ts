@@ -1,8 +1,8 @@
 /**
- * READ frames of the host: asking the other replicas of a key whether they hold something newer,
- * answering them, and repairing who holds less. Where a command looks at some fields of a hash,
- * only these are asked about, told and repaired: what differs in others has nothing to do with it,
- * and is found when replicas are compared.
+ * Builds and answers the READ frames of the host. A READ asks another replica whether it holds a
+ * newer version of a key, and the replica that holds less is repaired (read repair). If a command
+ * uses only some elements of a collection, only those elements are requested, sent and repaired.
+ * Anti-entropy finds differences in the other elements.
  */
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
@@ -29,10 +29,13 @@ import { floorIn } from "../stamps/floors.ts";
 import { FAIL_INTERNAL, type FrameAnswers } from "./frame-answers.ts";
 import type { Outboxes } from "./outboxes.ts";
 
-/** What is held where nothing is, and no floor. */
+/** The stamp of a key that is missing and has no floor. */
 export const NOTHING_HELD = { stamp: 0n, node: 0 };
 const NO_VALUE = new Uint8Array(0);
-/** Fields that a replica may not have told of and is sent all the same: it may lack them. */
+/**
+ * The number of additional elements up to which a replica is sent a whole collection after it has
+ * sent a part. It may be missing those elements.
+ */
 const UNTOLD_FIELDS = 512;
 
 export class ReadFrames {
@@ -43,8 +46,8 @@ export class ReadFrames {
   readonly #needsFacts: (link: number, key: Uint8Array) => boolean;
 
   /**
-   * `needsFacts`: whether the member with a link keeps no copy of a key, and is told of a hash
-   * there only that there is one.
+   * `needsFacts` returns true if the member on a link is not a replica of the key. Such a member is
+   * sent only a collection's metadata.
    */
   constructor(
     store: EmbeddedStore,
@@ -59,8 +62,8 @@ export class ReadFrames {
   }
 
   /**
-   * The frame that asks a member for what is newer than what this node holds of a key; of the
-   * fields `elements` alone where there is a hash and `knowsParts` says so.
+   * Returns a function that builds the READ frame for a member. For a collection, the frame
+   * requests only `elements` if they are given and `knowsParts` is true for the member.
    */
   ask(
     database: number,
@@ -69,7 +72,7 @@ export class ReadFrames {
     knowsParts: (member: Member) => boolean,
   ): (member: Member) => Uint8Array {
     const held = recordStamp(this.#store, database, key);
-    // Of what is not here only what is above the floor is newer.
+    // If the key is missing here, only a record above the floor counts as newer.
     const { stamp, node } = held ?? floorIn(this.#store, database) ?? NOTHING_HELD;
     const about = { database, flags: 0, key, stamp, node };
     const digest = held?.digest ?? 0n;
@@ -109,7 +112,7 @@ export class ReadFrames {
     }
     const isOlder =
       held.stamp < asked.stamp || (held.stamp === asked.stamp && held.node < asked.node);
-    // An older object may still have elements that the asker lacks.
+    // An older collection may still have elements that the requester is missing.
     const [first, ...others] =
       isOlder && held.digest === 0n ? [] : this.#framesOf(database, key, elements);
     if (first === undefined) {
@@ -132,8 +135,8 @@ export class ReadFrames {
   }
 
   /**
-   * Answers a READ of a key that is not here; the floor may know that what the asker, or another
-   * replica, holds is gone.
+   * Answers a READ of a key that is missing here. The floor may show that the record held by the
+   * requester, or by another replica, has been flushed.
    */
   #readMissing(link: number, asked: ReadFrame): void {
     const floor = floorIn(this.#store, asked.database) ?? NOTHING_HELD;
@@ -149,7 +152,9 @@ export class ReadFrames {
     }
   }
 
-  /** Sends a replica what it lacks of what it has told, a WRITE that is merged here. */
+  /**
+   * Repairs a replica whose WRITE frame has been merged here, by sending the merged result back.
+   */
   repairTeller(link: number, frame: Uint8Array): void {
     const { database, key, flags } = decodeWrite(frame);
     const told = (flags & FRAME_FLAG.object) === 0 ? undefined : namesIn(frame);
@@ -162,7 +167,7 @@ export class ReadFrames {
     for (const part of parts) this.#outboxes.repair(link, part);
   }
 
-  /** Sends a replica that holds less all that is held here. */
+  /** Repairs a replica that has answered OLDER, by sending it the whole record. */
   repairAsked(link: number, frame: Uint8Array): void {
     const { database, key } = decodeRead(frame);
     for (const part of recordFrames(this.#store, database, key)) this.#outboxes.repair(link, part);
@@ -186,12 +191,15 @@ export class ReadFrames {
   }
 }
 
-/** The tombstone of a key that a flush has removed, or would have. */
+/** Returns a tombstone for a key at the stamp of a flush. */
 export function goneBy(floor: FloorFrame, key: Uint8Array): Uint8Array {
   return encodeWrite({ ...floor, flags: FRAME_FLAG.tombstone, expiry: 0n, key, value: NO_VALUE });
 }
 
-/** Undefined for a list of elements that cannot be read: all else the kernel has looked at. */
+/**
+ * Decodes a READ. Returns undefined if its element list is malformed. The kernel has validated the
+ * rest.
+ */
 function readOf(frame: Uint8Array): ReadFrame | undefined {
   try {
     return decodeRead(frame);

@@ -1,6 +1,6 @@
 /**
- * What a ring tells operators, read from the ring, its links and the kernel at the moment that it
- * is asked for.
+ * Implements the monitoring view of a ring. Values are read from the ring, its links and the kernel
+ * on demand.
  */
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
 import type { LinkCounters } from "../../link/counters.ts";
@@ -29,7 +29,7 @@ import type {
   TroubledServer,
 } from "./view.ts";
 
-/** What a report reads of a ring. */
+/** The parts of a ring that the report reads. */
 export interface ReportedRing {
   readonly placement: Placement;
   readonly refusal: string | undefined;
@@ -40,28 +40,28 @@ export interface ReportedRing {
   readonly awaitsLater: boolean;
   readonly isCutOff: boolean;
   readonly gossip: Pick<Gossip, "isJoining" | "stateOf"> | undefined;
-  /** Whether it copies what it may have missed, fenced or not. */
+  /** True while the node copies writes that it may have missed, whether or not it is fenced. */
   readonly isCatchingUp: boolean;
   readonly epoch: string;
-  /** When it began, in ms since the epoch. */
+  /** When the ring started, in ms since the Unix epoch. */
   readonly startedAt: number;
-  /** The other members, in the order of their indexes. */
+  /** The other members, ordered by index. */
   readonly peers: readonly ReportedPeer[];
-  /** As RingPort has it. */
+  /** See RingPort.troubleOf(). */
   troubleOf?(member: Member): string | undefined;
-  /** How the server behind the node is that refuses commands. */
+  /** The state of this node's backend while it rejects commands. */
   readonly serverTrouble?: ServerTrouble | undefined;
   readonly linkCounters: LinkCounters;
   readonly copiedRecords: number;
   readonly servedPages: number;
-  /** What the members say of each other. */
+  /** The results of gossip and failure detection. */
   readonly members: { readonly counts: MemberCounts; of(member: Member): MemberKnowledge };
-  /** What members tell by heartbeats that have no session with this node. */
+  /** The health of members that send heartbeats but have no session with this node. */
   readonly heartbeats: { find(member: Member): Finding | undefined };
   readonly hints: HintsView;
-  /** Why this node copies nothing; undefined: it does. */
+  /** The reason why catch-up is disabled. Undefined if it is enabled. */
   readonly catchUpOff: string | undefined;
-  /** A text: why replicas are not compared. */
+  /** The anti-entropy statistics, or a string that explains why repair is disabled. */
   readonly antiEntropy: ReportedRepairs | string;
 }
 
@@ -72,7 +72,7 @@ type ReportedRepairs = Pick<
 
 interface ReportedPeer {
   readonly member: Member;
-  /** Where it is a Dynomite node that is connected. */
+  /** The connection to the member, if it is a connected Dynomite node. */
   readonly dnode: DnodeSession | undefined;
   readonly session: LinkSession | undefined;
   readonly state: { readonly fenced: boolean; readonly epoch: string } | undefined;
@@ -80,17 +80,20 @@ interface ReportedPeer {
   readonly lastReason: string;
 }
 
-/** What is to be known of a Dynomite member. */
+/** The note that is shown for a Dynomite member. */
 const OF_C =
   "a Dynomite node: catch-up: off, since it keeps no stamps; INCR and similar commands converge only as well as in Dynomite";
 
-/** Cells of ringLatency() for each level and operation: those of a histogram, and the sum in µs. */
+/**
+ * The number of ringLatency() cells for each level and operation: the histogram buckets, followed
+ * by the sum in µs.
+ */
 const LATENCY_CELLS = LATENCY_BOUNDS_SECONDS.length + 2;
 
 export class RingReport implements RingView {
   readonly #ring: ReportedRing;
   readonly #store: EmbeddedStore;
-  /** Of each range of this node, once somebody has asked. */
+  /** The share of each of this node's ranges, computed on first use for each topology. */
   #shares: { readonly digest: string; readonly all: readonly number[] } | undefined;
 
   constructor(ring: ReportedRing, store: EmbeddedStore) {
@@ -230,7 +233,7 @@ export class RingReport implements RingView {
     };
   }
 
-  /** `otherwise`: the reason where the server behind a member refuses nothing. */
+  /** Reports the error of a member's backend. `otherwise` is the reason if there is no error. */
   #refusalOf(member: Member, otherwise?: string): Pick<MemberView, "reason" | "refuses"> {
     const refuses = this.#ring.troubleOf?.(member);
     const reason = refuses === undefined ? otherwise : `its backend refuses commands: ${refuses}`;

@@ -210,7 +210,7 @@ export interface FormatDescription {
     readonly member: number;
     readonly reason: FormatBlocker["reason"];
   }[];
-  /** What an operator must do for the cluster to switch. Empty after the switch. */
+  /** The steps that an operator must take for the cluster to switch. Empty after the switch. */
   readonly pending: string;
 }
 

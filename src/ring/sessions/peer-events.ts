@@ -1,6 +1,6 @@
 /**
- * What the sessions with peers bring: their opening, what comes over them, and their end, each told
- * to all parts that it concerns.
+ * Handles the events of peer sessions (admission, opening, received data and closing), and passes
+ * each event to the components of the ring that it affects.
  */
 import { despiteTrap } from "../../base/despite-trap.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -43,7 +43,7 @@ import type { Readiness } from "./readiness.ts";
 import { readStatus, type Status } from "./status.ts";
 
 export interface PeerEventsParts {
-  /** `isClosed`: this node takes no sessions any more. */
+  /** The ring. Once `isClosed` is true, new sessions are rejected. */
   readonly ring: {
     readonly placement: Placement;
     readonly topology: Topology;
@@ -66,33 +66,35 @@ export interface PeerEventsParts {
   readonly format: FormatSwitch;
   readonly requests: LinkRequests;
   readonly frames: HostFrames;
-  /** Where this node keeps its data. */
+  /** Where this node stores its data. */
   readonly keptBy: StorageKind;
-  /** What the members say of each other. */
+  /** Returns the gossip and failure detection protocol. */
   readonly members: () => MemberLinks;
-  /** What the members have agreed on who they are. */
+  /** Returns the agreed membership. */
   readonly keeper: () => AgreedTopology;
-  /** Something waits to be sent: it leaves at the end of this turn. */
+  /** Schedules queued frames and replies to be sent at the end of this turn. */
   touch(): void;
 }
 
-/** The topology as sessions need it. */
+/** The operations that sessions need from the membership protocol. */
 export interface AgreedTopology {
-  /** What a hello says of it. */
+  /** The topology fields for this node's hello. */
   readonly facts: Readonly<Record<string, unknown>>;
   /**
-   * The link of a peer that is no member and wants to be one, and what it sends; undefined: it says
-   * that it is a member.
+   * Returns the link number for a visitor, which is a peer that asks to join or has already left.
+   * Returns undefined for a member.
    */
   visitorLink(facts: HelloFacts): number | undefined;
   isVisitor(session: LinkSession): boolean;
   visited(session: LinkSession): void;
   visitorSent(session: LinkSession, bytes: Uint8Array): void;
-  /** Who a peer is; undefined: who it was configured as. */
+  /** Returns the membership that identifies a peer. Undefined if the configured one applies. */
   membersFor(facts: HelloFacts): AgreedMembers | undefined;
-  /** A session has opened, and nothing has come over it; false: it is closed again. */
+  /**
+   * Called when a session opens, before any frame is read. Returns false if it closed the session.
+   */
   opened(session: LinkSession): boolean;
-  /** The kernel has a link for the session of a peer. */
+  /** Called once the kernel has opened the link for a peer's session. */
   greet(peer: Peer): void;
 }
 
@@ -167,7 +169,7 @@ export class PeerEvents implements LinkEvents {
       this.#parts.keeper().visited(session);
       return;
     }
-    // It may be by this session that this node hears who its peer is.
+    // The peer's hello may carry the newer topology that makes the peer a member.
     if (!ring.isClosed && !this.#parts.keeper().opened(session)) return;
     const peer = peers.of(session.link);
     const state = stateFromJson(session.peer.state);
@@ -195,8 +197,8 @@ export class PeerEvents implements LinkEvents {
     readiness.considerPeers();
     this.#chooseReceivers();
     readiness.publish();
-    // Much may have changed since the hello: this node may answer reads now, and have told so to
-    // those that it had sessions with.
+    // The state may have changed since the hello. For example, this node may now serve reads, and
+    // has announced that only on the sessions that were open at the time.
     status.sayTo(peer);
     this.#parts.keeper().greet(peer);
     log.info("A node of the cluster is up.", { node: memberName(peer.member) });
@@ -219,7 +221,8 @@ export class PeerEvents implements LinkEvents {
     if (peers.withSession(session) === undefined) return;
     if (!this.#driver.feed(session.link, bytes))
       session.reject("it sent something that is not a frame");
-    // What came behind its end is no beginning of what the next session brings.
+    // Discard bytes that arrived after the session closed, so that they do not corrupt the next
+    // one.
     else if (!session.isOpen) this.#driver.forget(session.link);
   }
 
@@ -249,7 +252,7 @@ export class PeerEvents implements LinkEvents {
     peers.tell("down", peer.member);
   }
 
-  /** Tells the kernel whom to ask. */
+  /** Updates the link flags by which the kernel chooses the replicas to contact. */
   setFlags({ member, session, state }: Peer): void {
     if (session === undefined) return;
     const fenced = state?.fenced === true ? LINK_FLAG.fenced : 0;
@@ -257,7 +260,7 @@ export class PeerEvents implements LinkEvents {
     this.#parts.store.kernel.linkSetFlags(member.index, LINK_FLAG.up | fenced | doubted);
   }
 
-  /** A node in each other datacenter is written to: one that is up. */
+  /** Chooses a connected member in each remote datacenter to receive writes. */
   #chooseReceivers(): void {
     const { ring, store, peers } = this.#parts;
     const { placement } = ring;
@@ -297,9 +300,9 @@ export class PeerEvents implements LinkEvents {
       status.sayToAll();
       this.#parts.touch();
     }
-    // What this node mints must not lie far behind what the peer holds: who copies from it asks for
-    // no older stamps. One clock that is wrong moves no other, but what half of them have seen is
-    // where the clock of the cluster is.
+    // This node's stamps must not lag far behind the peer's data, because a member that catches up
+    // from this node does not ask for older stamps. A single wrong clock must not move the others,
+    // but a stamp that half of the members have seen is accepted as the cluster's time.
     const isDoubtful = store.kernel.isTooFarAhead(state.stamp) !== 0;
     store.kernel.observeStamp(isDoubtful ? commonStamp(peers) : state.stamp);
     raiseFloors(store, state.floors);
@@ -313,9 +316,9 @@ export class PeerEvents implements LinkEvents {
 }
 
 /**
- * The newest stamp that half of all members have seen, and two at least, as far as those say that
- * are up; 0n where fewer are. If it took more than half, two halves would refuse each other for as
- * long as the clocks of one were ahead.
+ * Returns the newest stamp that half of all members, and at least two, have seen, according to the
+ * connected peers. Returns 0n if too few are connected. Requiring more than half would make two
+ * halves of a cluster reject each other for as long as the clocks of one half were ahead.
  */
 function commonStamp({ open, all }: Peers): bigint {
   const told = open.flatMap(({ state }) => state?.stamp ?? []);

@@ -1,6 +1,6 @@
 /**
- * Whether this node may coordinate, and whether it is ready: its clock, the peers that it has
- * reached since it started, and the fence.
+ * Decides whether this node may coordinate requests and whether it is ready. That depends on its
+ * clock, on the peers that it has reached since it started, and on whether it is fenced.
  */
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { SELF_FLAG } from "../../store/kernel/kernel-ring.ts";
@@ -16,15 +16,15 @@ export interface ReadinessParts {
   readonly store: EmbeddedStore;
   readonly peers: Peers;
   readonly clock: Pick<ClockWatch, "reason" | "consider">;
-  /** Whether each other member has a link, or a dial of it has failed. */
+  /** Returns true if every other member is connected or has had a failed dial. */
   readonly hasTriedAll: () => boolean;
-  /** Whether this node is no member any more. */
+  /** Returns true if this node is no longer a member. */
   readonly hasLeft: () => boolean;
   /** Returns true if the ring format switch is only waiting for members to connect. */
   readonly formatAwaitsMembers: () => boolean;
 }
 
-/** Dynomite's words for a node that may not coordinate. */
+/** Dynomite's error text for a node that may not coordinate. */
 const NOT_ALLOWED = "Dynomite: Dynomite's current state does not allow this request";
 
 export class Readiness {
@@ -38,7 +38,7 @@ export class Readiness {
     this.#parts = parts;
   }
 
-  /** Why this node may not coordinate now, as the text of an error; undefined: it may. */
+  /** The error that explains why this node may not coordinate. Undefined if it may. */
   get refusal(): string | undefined {
     const { reason } = this.#parts.clock;
     if (reason !== undefined) return `ERR ${NOT_ALLOWED}: ${reason}`;
@@ -52,31 +52,31 @@ export class Readiness {
   }
 
   /**
-   * Whether it has just started, and has not reached most of its datacenter or dials somebody for
-   * the first time. Who is a node of the Dynomite is not known before, and such a node would never
-   * hear of what is written until then.
+   * True if the node has not yet reached a majority of its datacenter, or is still dialling a
+   * member for the first time. Until then it does not know which members are Dynomite nodes, and
+   * those would never receive the writes made in the meantime.
    */
   get isStarting(): boolean {
     return !this.#hasMajority || this.#isMeeting;
   }
 
   /**
-   * Whether it still waits, since its start, for those that it should have reached before clients
-   * come.
+   * True while the node waits, after its start, for the members that it should reach before it
+   * reports itself as ready.
    */
   get isGathering(): boolean {
     return this.#isGathering;
   }
 
-  /** Whether this node reaches a quorum of the replicas of no range. */
+  /** True if this node cannot reach a quorum of replicas for any range. */
   get isCutOff(): boolean {
     return !this.#parts.ring.sets.some((set) => this.#reachesQuorum(set));
   }
 
   /**
-   * Whether it lacks a majority of the replicas of its keys, or of its datacenter, though all are
-   * reached that start before it: those that start one after the other cannot wait for the next.
-   * Who is there has been found by then.
+   * True if the node lacks a majority of its datacenter or of the replicas of its keys, although it
+   * has reached all members that start before it. Members that are started in order cannot wait for
+   * later ones. This is false until the node has had time to find the running members.
    */
   get awaitsLater(): boolean {
     const { ring, peers } = this.#parts;
@@ -87,16 +87,13 @@ export class Readiness {
     return startedBefore(self, members).every((member) => peers.isReached(member));
   }
 
-  /**
-   * Resolves when this node coordinates requests, answers reads and has gathered its peers; at once
-   * when it does.
-   */
+  /** Resolves when this node coordinates requests, serves reads and has gathered its peers. */
   whenReady(): Promise<void> {
     if (this.#isReady) return Promise.resolve();
     return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
-  /** Looks at who is up. */
+  /** Updates the state from the set of connected members. */
   considerPeers(): void {
     const { up, all } = this.#countDatacenter();
     if (isMajority(up, all)) this.#hasMajority = true;
@@ -105,9 +102,9 @@ export class Readiness {
   }
 
   /**
-   * Whether a quorum of the replicas of every range is reached; where there are Dynomite nodes, and
-   * links of version 1, all of this datacenter: nothing is kept for a member that has not been
-   * reached yet and turns out to be one.
+   * Returns true if a quorum of the replicas of every range is connected. If there are Dynomite
+   * nodes, the whole datacenter must be connected, because no hints are stored for a member that
+   * turns out to be one.
    */
   #hasGathered({ up, all }: { readonly up: number; readonly all: number }): boolean {
     const { peers, ring } = this.#parts;
@@ -117,7 +114,7 @@ export class Readiness {
     return ring.sets.every((set) => this.#reachesQuorum(set));
   }
 
-  /** Waits no more for those that have been dialled and say nothing. */
+  /** Stops waiting for dialled members that have not responded. */
   stopMeeting(): void {
     this.#isMeeting = false;
     this.publish();
@@ -128,13 +125,13 @@ export class Readiness {
     this.publish();
   }
 
-  /** Tells the kernel, and those who wait until this node is ready. */
+  /** Passes the current state to the kernel, and resolves whenReady() if the node is ready. */
   publish(): void {
-    // A link that has just opened may let this node coordinate, while its clock has been set right
-    // and nobody has confirmed it yet.
+    // Check the clock first. A new link may allow this node to coordinate before any member has
+    // confirmed a recent jump of its clock.
     this.#parts.clock.consider();
-    // With a Dynomite node among the replicas, the host coordinates all that does not concern such
-    // nodes alone.
+    // If there are Dynomite nodes, the host coordinates every request that involves other replicas
+    // too.
     const { someAreOfC } = this.#parts.peers;
     const mine = someAreOfC ? SELF_FLAG.withDnode : SELF_FLAG.coordinating;
     const coordinating = this.refusal === undefined && !this.isStarting ? mine : 0;

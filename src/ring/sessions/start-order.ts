@@ -1,11 +1,11 @@
 /**
- * Members that are started one after the other, as a Kubernetes StatefulSet does with its pods:
- * their names are numbered.
+ * Determines the start order of members that are started one after another and have numbered host
+ * names, such as the pods of a Kubernetes StatefulSet.
  */
 import type { Member } from "../placement/topology.ts";
 
 /**
- * The members of the same set that are started before `self`: of ringlet-2.peers those at
+ * Returns the members of the same set that start before `self`. For ringlet-2.peers, these are
  * ringlet-0.peers and ringlet-1.peers.
  */
 export function startedBefore(self: Member, members: readonly Member[]): Member[] {
@@ -16,7 +16,10 @@ export function startedBefore(self: Member, members: readonly Member[]): Member[
   });
 }
 
-/** The name without its number; a member without one is in no set, and none is before it. */
+/**
+ * Splits a host name into the set's name and the ordinal. A member without an ordinal belongs to no
+ * set, and no member starts before it.
+ */
 function placeOf({ address }: Member): { readonly set: string; readonly number: number } {
   const match = /^([^.]*-)(\d+)(\..*)?$/.exec(address.host.toLowerCase());
   if (match === null) return { set: "", number: 0 };

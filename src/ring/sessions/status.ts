@@ -1,6 +1,6 @@
 /**
- * What this node says of itself: to all in the hello, and to each peer in STATUS frames, once in a
- * while and when it changes.
+ * Reports this node's state to its peers: in the hello, and in STATUS frames that are sent
+ * periodically and after changes.
  */
 
 import type { Runtime } from "../../base/runtime.ts";
@@ -30,17 +30,17 @@ export interface StatusParts {
   readonly catchingUp: Pick<CatchingUp, "startedWith" | "isForgetful">;
   readonly settings: Settings;
   readonly format: Pick<FormatSwitch, "current" | "isPostponed">;
-  /** As NodeState.trouble. */
+  /** Returns the value of NodeState.trouble. */
   trouble(): NodeState["trouble"];
-  /** As NodeState.graves. */
+  /** Returns the value of NodeState.graves. */
   graves(): Readonly<Record<string, string>>;
 }
 
 type ToldToOne = Pick<NodeState, "missed" | "kept" | "brought">;
 
 /**
- * Something that a member is to be told, the session in which it was, and when, in ms of
- * Runtime.monotonic().
+ * A stamp to report to a member, the session on which it was last reported, and the
+ * Runtime.monotonic() time of that report.
  */
 interface Brought {
   readonly stamp: bigint;
@@ -50,11 +50,11 @@ interface Brought {
 
 export class Status {
   readonly #parts: StatusParts;
-  /** Members whose frames had to be dropped since they were told so. */
+  /** The members that have not yet been notified that frames for them were dropped. */
   readonly #dropped = new Set<number>();
   /**
-   * The oldest stamp of what came from another datacenter, by the members of this one that may not
-   * have heard of it.
+   * The oldest stamp of the records from other datacenters that each local member may be missing,
+   * by member index.
    */
   readonly #brought = new Map<number, Brought>();
 
@@ -62,7 +62,7 @@ export class Status {
     this.#parts = parts;
   }
 
-  /** What a hello says, as JSON can carry it. */
+  /** Returns the state for a hello, as an object that can be encoded as JSON. */
   forHello(): Record<string, unknown> {
     const brought = [...this.#brought.values()].map(({ stamp }) => stamp);
     return stateToJson(this.#state({ brought: oldestOf(...brought) }));
@@ -75,7 +75,7 @@ export class Status {
   sayTo(peer: Peer): void {
     const { heldBack, hints, outboxes } = this.#parts;
     const { index } = peer.member;
-    // Behind everything that was minted before: what a peer has heard, it has got.
+    // Send the queued writes first, so that a peer has every write that the state mentions.
     outboxes.flush(peer);
     const state = this.#state({
       missed: oldestOf(heldBack.oldestMissed(index), hints.oldestOf(index)),
@@ -86,8 +86,8 @@ export class Status {
   }
 
   /**
-   * What a peer is to be told now of what was brought: once in a session, and in the next one if
-   * the link may have lost it.
+   * Returns the `brought` stamp to report to a peer. The stamp is reported once per session until
+   * the peer is known to have received it.
    */
   #broughtFor({ member, session }: Peer): bigint | undefined {
     const brought = this.#brought.get(member.index);
@@ -101,19 +101,19 @@ export class Status {
     return undefined;
   }
 
-  /** What was sent to a member had to be dropped: it is told in the next hello. */
+  /** Records that frames for a member were dropped. The next hello reports this. */
   noteDropped(link: number): void {
     this.#dropped.add(link);
   }
 
-  /** A member has heard this node's hello. */
+  /** Records that a member has received this node's hello. */
   helloHeard(link: number): void {
     this.#dropped.delete(link);
   }
 
   /**
-   * Records with at least this stamp came from another datacenter: the other members of this one
-   * may lack them too.
+   * Records that data with stamps from `oldest` on has arrived from another datacenter. The other
+   * members of this datacenter may be missing that data too.
    */
   noteBrought(oldest: bigint): void {
     const { members, self } = this.#parts.ring.topology;
@@ -124,7 +124,7 @@ export class Status {
     }
   }
 
-  /** With what is for the one alone that it is told. */
+  /** Returns this node's state, including the given fields for a specific recipient. */
   #state({ missed, kept, brought }: Partial<ToldToOne>): NodeState {
     const { ring, store, peers, catchingUp } = this.#parts;
     const known: Record<string, string> = {};
@@ -154,7 +154,7 @@ export class Status {
   }
 }
 
-/** What a STATUS frame says; undefined when it is none. */
+/** Parses a STATUS frame. Returns undefined if it is invalid. */
 export function readStatus(frame: Uint8Array): NodeState | undefined {
   try {
     return stateFromJson(decodeStatus(frame));

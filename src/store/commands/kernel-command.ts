@@ -1,4 +1,4 @@
-// Runs a command of the kernel for the host, with as much room for its reply as it needs.
+// Runs a kernel command from the host, with a reply buffer that grows as needed.
 
 import { latin1 } from "../../base/latin1.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
@@ -31,15 +31,16 @@ export function requireAllTypes(store: EmbeddedStore, types: string): void {
 
 const PAGE_BYTES = 65536;
 /**
- * Pages for the reply at first: more than the output of a context, which was too small, or
- * nobody's.
+ * The initial size of the reply buffer, in pages. It is larger than a context's output buffer,
+ * because the command may have come to the host when that buffer was too small.
  */
 const FIRST_PAGES = 8;
 
 /**
- * Has the kernel run the command, and replies what it does, however long that is. `instead`: does
- * something else where the reply, which begins at `area`, is longer than `FIRST_PAGES`; false: it
- * cannot. A command that `onlyReads` is given up as soon as its reply exceeds the limit.
+ * Runs a command in the kernel and writes its reply, whatever its length. If the reply exceeds
+ * FIRST_PAGES, `instead` is called with the address of the partial reply, and returns true if it
+ * has handled the command. If `onlyReads` is true, the command is aborted as soon as its reply
+ * exceeds the reply limit.
  */
 export function runInKernel(
   { store, database, args, reply }: Pick<Call, "store" | "database" | "args" | "reply">,
@@ -86,20 +87,21 @@ export function runInKernel(
   }
 }
 
-/** Bytes of a number as readNumber() gives it: what opens a range, a 0, and 8 bytes. */
+/**
+ * The space for a number that readNumber() has parsed: an optional "(", a zero byte, and 8 bytes.
+ */
 const GIVEN_BYTES = 16;
 
-/** The places of the arguments once more, with room for a number behind each; its address. */
+/**
+ * Copies the argument table, followed by space for one number per argument. Returns its address.
+ */
 function copyArguments(store: EmbeddedStore, { address, length }: Arguments): number {
   const argv = store.reserveScratch(length * (8 + GIVEN_BYTES));
   store.memory.bytes.copyWithin(argv, address, address + length * 8);
   return argv;
 }
 
-/**
- * Reads the number that the kernel could not read, and puts it in the place of the argument that
- * has it.
- */
+/** Parses a number that the kernel could not parse, and substitutes it for its argument. */
 function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number): void {
   const { bytes, data, words } = memory;
   const at = types.unreadNumber() >>> 0;
@@ -107,8 +109,9 @@ function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number
     const place = (argv >>> 2) + index * 2;
     const start = words[place]!;
     const end = start + words[place + 1]!;
-    // Behind a short one, the next one may begin at once: what scripts send lies so. Only an empty
-    // number, or "(" alone, is at an end.
+    // Arguments can be adjacent in memory, as those of scripts are, so the end of one can be the
+    // start of the next. A position at the end belongs to this argument only if it is empty or just
+    // "(".
     const isAtEnd = at === end && (start === end || (end - start === 1 && bytes[start] === OPEN));
     if (at < start || (at >= end && !isAtEnd)) continue;
     const text = end - at > MAX_NUMBER_BYTES ? "?" : latin1(bytes, at, end - at);
@@ -124,8 +127,8 @@ function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number
   throw new Error("the kernel has left a number that is no argument");
 }
 
-/** What opens a bound that is no part of its range. */
+/** The "(" that marks an exclusive bound. */
 const OPEN = 40;
 
-/** Longer texts are no numbers. */
+/** The maximum length of a number, in bytes. */
 const MAX_NUMBER_BYTES = 1024;

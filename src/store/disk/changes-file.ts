@@ -1,10 +1,10 @@
-/** The file that changes go to. */
+/** The append-only log file that receives the current changes to the table. */
 import type { DiskFile } from "./disk.ts";
 import { fileName } from "./files.ts";
 
 export class ChangesFile {
   readonly number: number;
-  /** What is written to it leaves the node only when it is synced. */
+  /** True if changes in this file must be synced before they become visible outside the node. */
   readonly isSafe: boolean;
   readonly #file: DiskFile;
   #written = 0;
@@ -13,8 +13,8 @@ export class ChangesFile {
   readonly #syncBefore: () => Promise<void>;
 
   /**
-   * `file`: with `length` bytes in it. `syncBefore`: what is synced before this file is for the
-   * first time.
+   * `length` is the current size of `file`. `syncBefore` syncs the files that this one depends on,
+   * and is called before this file's first sync.
    */
   constructor(
     number: number,
@@ -35,14 +35,17 @@ export class ChangesFile {
   }
 
   /**
-   * Whether what is written must be synced before it leaves the node; in any file the beginning
-   * must.
+   * True if writes must be synced before they become visible outside the node. This always applies
+   * to the start of a file.
    */
   get mustSync(): boolean {
     return this.isSafe || this.#synced === 0;
   }
 
-  /** Its length, and how much of it surely outlives a loss of power. */
+  /**
+   * The size of the file in bytes. `synced` is the number of bytes that would survive a power
+   * failure.
+   */
   get written(): number {
     return this.#written;
   }
@@ -55,14 +58,15 @@ export class ChangesFile {
     return this.#synced === this.#written;
   }
 
-  /** As DiskFile.append(). */
+  /** See DiskFile.append(). */
   append(bytes: Uint8Array): void {
     this.#file.append(bytes);
     this.#written += bytes.length;
   }
 
   /**
-   * As DiskFile.sync(); what comes while one is under way is synced by the next, for all who wait.
+   * Syncs everything written so far. Callers that arrive during a sync share the next one (group
+   * commit).
    */
   async sync(): Promise<void> {
     const wanted = this.#written;

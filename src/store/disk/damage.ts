@@ -1,10 +1,10 @@
-/** What is said of a folder that does not hold what it should. */
+/** The errors for a data directory whose files are missing or damaged. */
 import { RingletError } from "../../base/errors.ts";
 import type { Disk } from "./disk.ts";
 
-/** Something that was written is not there any more, or not as it was. Nothing was changed. */
+/** Data that was written is missing or has been altered. The directory has not been modified. */
 export class DataDamage extends RingletError {
-  /** Which file it is, and what is wrong with it. */
+  /** The name of the file and a description of the damage. */
   readonly what: string;
 
   constructor(code: "DATA_CORRUPT" | "DATA_FOREIGN" | "DISK_FAILED" | "KERNEL_TRAP", what: string) {
@@ -13,17 +13,17 @@ export class DataDamage extends RingletError {
   }
 }
 
-/** How a node goes on whose data nobody else has. */
+/** The recovery advice for a node whose data has no other replica. */
 const WAY_OUT =
   "nothing was changed. Restore a copy of the directory, or start with --accept-data-loss yes: the node then continues with what can still be read, and the rest is lost";
 
-/** A file of ours whose first bytes are others. */
+/** Returns the error for a data file with a wrong header. */
 export const damagedHead = ({ place }: Pick<Disk, "place">, name: string): DataDamage =>
   new DataDamage(
     "DATA_FOREIGN",
     `${place}/${name} is not a file of this version of ringlet, or its first bytes are damaged`,
   );
 
-/** `what`: the file and what is wrong with it. */
+/** Returns the error for a damaged file. `what` names the file and describes the damage. */
 export const damaged = ({ place }: Pick<Disk, "place">, what: string): DataDamage =>
   new DataDamage("DATA_CORRUPT", `${place}/${what}`);

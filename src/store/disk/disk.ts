@@ -1,53 +1,57 @@
+// The file system interface that table persistence uses. Each runtime provides an implementation.
+
 /**
- * A folder of files that only grow: what a node needs of a disk to keep its table. Written bytes
- * outlive the process at once, and a loss of power when the file was synced. Calls return when they
- * are done, but for syncing, which takes long.
+ * A directory of append-only files. Written bytes survive a process crash immediately, and survive
+ * a power failure once the file is synced. All operations except syncing are synchronous.
  */
 export interface Disk {
-  /** Where it is, for people. */
+  /** The location of the directory, for messages. */
   readonly place: string;
   /**
-   * Another text after each loss of power: what was written before may be gone where it was not
-   * synced. Undefined where that cannot be told.
+   * A boot ID, which changes after each power failure. If it has changed, unsynced writes may have
+   * been lost. Undefined if the platform has no boot ID.
    */
   readonly power: string | undefined;
   /**
-   * Transactions that the file has had which keeps all but the table in the same place, and that
-   * surely stay; undefined: there is none.
+   * The last durable transaction ID of the database in the same directory, which stores everything
+   * except the table. Undefined if there is no such database.
    */
   readonly recordsTransaction?: number | undefined;
-  /** Names of all files, in any order. */
+  /** Returns the names of all files, in any order. */
   names(): readonly string[];
-  /** Makes a file, empty. Throws RingletError DISK_FULL, DISK_FAILED. */
+  /** Creates an empty file. Throws RingletError DISK_FULL or DISK_FAILED. */
   create(name: string): DiskFile;
-  /** A file that is there, to be written on. Throws RingletError DISK_FAILED. */
+  /** Opens an existing file for appending. Throws RingletError DISK_FAILED. */
   open(name: string): DiskFile;
   size(name: string): number;
   /**
-   * Fills `into` with what a file has from `offset` on; how many bytes there were. Throws
+   * Reads a file from `offset` into `into`, and returns the number of bytes read. Throws
    * RingletError DISK_FAILED.
    */
   read(name: string, offset: number, into: Uint8Array): number;
-  /** Gives a file another name, in the place of what has it. */
+  /** Renames a file, replacing any file that has the new name. */
   rename(from: string, to: string): void;
-  /** `isRoomNeeded`: what it took is free when this returns; else soon after. */
+  /**
+   * Removes a file. If `isRoomNeeded` is true, its space is free when the call returns. Otherwise
+   * the space may be freed shortly afterwards.
+   */
   remove(name: string, isRoomNeeded?: boolean): void;
-  /** As DiskFile.sync(), of a file that an earlier process has written. */
+  /** Syncs a file that an earlier process wrote. See DiskFile.sync(). */
   sync(name: string): Promise<void>;
-  /** Resolves when the names outlive a loss of power. Rejects with RingletError DISK_FAILED. */
+  /**
+   * Syncs the directory, so that file names survive a power failure. Rejects with RingletError
+   * DISK_FAILED.
+   */
   syncNames(): Promise<void>;
-  /** Bytes that are free, about. */
+  /** Returns the approximate free space in bytes. */
   freeBytes(): number;
 }
 
 export interface DiskFile {
-  /**
-   * Writes behind what was written, all of it or nothing. Throws RingletError DISK_FULL,
-   * DISK_FAILED.
-   */
+  /** Appends all of the bytes, or none of them. Throws RingletError DISK_FULL or DISK_FAILED. */
   append(bytes: Uint8Array): void;
   /**
-   * Resolves when all that was written before outlives a loss of power. Rejects with RingletError
+   * Resolves when all earlier writes would survive a power failure. Rejects with RingletError
    * DISK_FAILED.
    */
   sync(): Promise<void>;

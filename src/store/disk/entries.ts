@@ -1,4 +1,5 @@
-// Entries of a kept file, made and read in linear memory, where their checksums are computed.
+// Builds and reads the entries of data files. Entries are placed in linear memory, because the
+// kernel computes their checksums.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -7,10 +8,10 @@ import type { Disk } from "./disk.ts";
 import { HEAD } from "./files.ts";
 
 const PAGE_BYTES = 65536;
-/** Bytes that are read at a time; an entry that is longer is read whole. */
+/** The number of bytes read at a time. A longer entry is read in one piece. */
 const READ_BYTES = 1024 * 1024;
 
-/** Memory of the kernel for one entry at a time. */
+/** A buffer in the kernel's memory that holds one entry at a time. */
 export class EntryRoom {
   readonly #store: EmbeddedStore;
   #address = 0;
@@ -20,7 +21,7 @@ export class EntryRoom {
     this.#store = store;
   }
 
-  /** An entry of these frames; valid until the next call. Throws OutOfMemory. */
+  /** Builds an entry from frames. The result is valid until the next call. Throws OutOfMemory. */
   seal(frames: readonly Uint8Array[]): Uint8Array {
     let length = 0;
     for (const part of frames) length += part.length;
@@ -35,15 +36,18 @@ export class EntryRoom {
     return memory.bytes.subarray(address, address + bytes);
   }
 
-  /** The address that take() returned last. */
+  /** The address that take() last returned. */
   get address(): number {
     return this.#address;
   }
 
-  /** The address of `bytes` bytes; what was there is lost. Throws OutOfMemory. */
+  /**
+   * Returns the address of a buffer of at least `bytes` bytes. The previous contents are lost.
+   * Throws OutOfMemory.
+   */
   take(bytes: number): number {
     const pages = Math.ceil(bytes / PAGE_BYTES);
-    // The memory of a long entry is needed for data afterwards.
+    // Also shrink the buffer after a long entry, because the table needs that memory.
     if (pages > this.#pages || this.#pages > Math.max(pages, READ_BYTES / PAGE_BYTES)) {
       this.release();
       this.#address = this.#store.kernel.takePages(pages, 1) >>> 0;
@@ -59,29 +63,29 @@ export class EntryRoom {
   }
 }
 
-/** An entry in memory. */
+/** An entry that has been read into linear memory. */
 export interface FileEntry {
-  /** Where in its file it begins. */
+  /** The entry's offset in its file. */
   readonly from: number;
-  /** Of its frames. */
+  /** The address and length of the entry's frames. */
   readonly address: number;
   readonly length: number;
 }
 
-/** The entries of one file, from its beginning on. */
+/** Reads the entries of one file in order. */
 export class EntryReader {
   readonly #store: EmbeddedStore;
   readonly #disk: Disk;
   readonly #name: string;
   readonly #room: EntryRoom;
   readonly #size: number;
-  /** Where in the file what is in memory begins, and how much of it there is. */
+  /** The file offset and the length of the buffered bytes. */
   #from = 0;
   #length = 0;
-  /** Where in the file the next entry begins. */
+  /** The file offset of the next entry. */
   #at = HEAD.length;
 
-  /** `end`: where it ends for the reader. */
+  /** If `end` is given, the bytes from that offset on are ignored. */
   constructor(store: EmbeddedStore, disk: Disk, name: string, room: EntryRoom, end?: number) {
     this.#store = store;
     this.#disk = disk;
@@ -90,16 +94,16 @@ export class EntryReader {
     this.#size = Math.min(disk.size(name), end ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Whether it begins as such a file does. */
+  /** True if the file starts with the expected header. */
   get hasHead(): boolean {
     const head = new Uint8Array(HEAD.length);
     const length = this.#disk.read(this.#name, 0, head);
-    // A file that was made and not written yet is a file without entries; after a loss of power
-    // there may be zeros in the place of what was.
+    // A file that was created but not yet written counts as empty. After a power failure, it may
+    // contain zeros instead of the header.
     return head.every((byte) => byte === 0) || HEAD.startsWith(latin1(head, 0, length));
   }
 
-  /** Where the next entry begins; the end of the file when there is none. */
+  /** The offset of the next entry, or the end of the file if there is none. */
   get position(): number {
     return Math.min(this.#at, this.#size);
   }
@@ -108,7 +112,10 @@ export class EntryReader {
     return this.#size;
   }
 
-  /** The next entry, valid until the next call; undefined: here is no whole one. */
+  /**
+   * Returns the next entry, which is valid until the next call. Returns undefined if there is no
+   * intact entry at the current position.
+   */
   next(): FileEntry | undefined {
     const length = this.#lengthAt(this.#at);
     if (length === 0) return undefined;
@@ -118,7 +125,7 @@ export class EntryReader {
     return { from, address: address + ENTRY_HEADER_BYTES, length: length - ENTRY_HEADER_BYTES };
   }
 
-  /** Goes on at the next whole entry; false: there is none. */
+  /** Skips to the next intact entry. Returns false if there is none. */
   skip(): boolean {
     for (let at = this.#at + ALIGNMENT_BYTES; at < this.#size; at += ALIGNMENT_BYTES) {
       if (this.#lengthAt(at) === 0) continue;
@@ -129,10 +136,11 @@ export class EntryReader {
   }
 
   /**
-   * Whether what lies here was whole once: an entry behind it says that it had been synced, or,
-   * where the machine has had power since (`hadPower`), is there at all, or nothing is missing but
-   * what the process had still to write. Otherwise it is what was under way at the end, and nobody
-   * was promised that it would last.
+   * Returns true if the broken entry at the current position was once intact, which means that the
+   * file is damaged. That is the case if a later entry records that this position had been synced.
+   * If there has been no power failure (`hadPower`), it is also the case if any later entry exists,
+   * or if the entry is not simply cut off. Otherwise the entry is a torn write, which was never
+   * acknowledged as durable.
    */
   wasWhole(hadPower: boolean): boolean {
     if (hadPower && !this.#isCutOff()) return true;
@@ -147,7 +155,7 @@ export class EntryReader {
     return false;
   }
 
-  /** Whether the file ends before the entry that begins here, as that says. */
+  /** Returns true if the file ends before the end that the current entry declares. */
   #isCutOff(): boolean {
     const available = this.#size - this.#at;
     if (available < ENTRY_HEADER_BYTES) return true;
@@ -156,7 +164,7 @@ export class EntryReader {
     const address = this.#address(this.#at);
     const length = memory.data.getUint32(address + 4, true);
     if (memory.data.getUint32(address, true) !== ENTRY_MARK || length <= available) return false;
-    // What it says of its length may be what has changed.
+    // The length field itself may be damaged, so check whether the available bytes form an entry.
     memory.data.setUint32(address + 4, available, true);
     const isWhole = kernel.entryLength(address, available) !== 0;
     memory.data.setUint32(address + 4, length, true);
@@ -179,7 +187,7 @@ export class EntryReader {
     return this.#room.address + at - this.#from;
   }
 
-  /** Has `bytes` bytes from `at` on in memory, or all that there are. */
+  /** Buffers `bytes` bytes from offset `at`, or the rest of the file if that is shorter. */
   #load(at: number, bytes: number): void {
     const end = Math.min(this.#size, at + bytes);
     if (at >= this.#from && end <= this.#from + this.#length) return;
@@ -191,5 +199,5 @@ export class EntryReader {
   }
 }
 
-/** Entries lie at multiples of this, HEAD too. */
+/** The alignment of entries in a file. The length of HEAD is also a multiple of this value. */
 const ALIGNMENT_BYTES = 8;

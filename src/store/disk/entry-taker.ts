@@ -1,4 +1,6 @@
-/** Takes entries of files into a table, and remembers what they say of their file. */
+/**
+ * Applies the entries of data files to a table, and records the file metadata that they contain.
+ */
 import { decodeWrite, FRAME_BYTES, frameHead } from "../../link/frame.ts";
 import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { AUX_PART, RESTORE } from "../kernel/kernel-disk.ts";
@@ -38,9 +40,9 @@ export class EntryTaker {
   readonly #store: EmbeddedStore;
   readonly #limits: LoadLimits;
   #uncheckedBytes = 0;
-  /** What was said last. */
+  /** The most recent metadata in the file. */
   facts: Facts | undefined;
-  /** Whether the last frame was END. */
+  /** True if the last frame was END. */
   isEnded = false;
 
   constructor(store: EmbeddedStore, limits = NO_LOAD_LIMITS) {
@@ -80,7 +82,7 @@ export class EntryTaker {
     );
   }
 
-  /** False: some of its frames are none. Throws OutOfMemory. */
+  /** Applies an entry. Returns false if one of its frames is malformed. Throws OutOfMemory. */
   take({ address, length }: FileEntry): boolean {
     const { kernel, memory } = this.#store;
     const end = address + length;
@@ -98,7 +100,7 @@ export class EntryTaker {
     }
   }
 
-  /** What an entry says of its file; nothing of it is taken in. */
+  /** Returns the file metadata in an entry, without applying the entry. */
   factsIn({ address, length }: FileEntry): readonly Facts[] {
     const { bytes } = this.#store.memory;
     const facts: Facts[] = [];

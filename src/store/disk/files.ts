@@ -1,17 +1,17 @@
 /**
- * The files that keep a table, and what they say of themselves.
+ * The names and metadata of the files that store a table.
  *
- *   table-N      the whole table, as it was when changes-N began or later
- *   changes-N    what has changed since
- *   table-N.new  one that is being written
- *   manifest     which of these there should be: see manifest.ts
- *   reserve      see reserve.ts
+ *   table-N      a full copy of the table, made when or after changes-N was started
+ *   changes-N    the log of changes since then
+ *   table-N.new  a table file that is still being written
+ *   manifest     the list of files that must exist (manifest.ts)
+ *   reserve      space that is reserved for a full disk (reserve.ts)
  *
- * The newest table and all changes from its number on are what the node holds. Each file begins
- * with HEAD; behind it are entries of frames (assembly/kernel/disk/entry.ts). Besides those of the
- * table there are two types of frames: FACTS, JSON, one in front of all others, and the last one
- * counts; and END behind all others where a file is complete: a table, or changes up to an orderly
- * stop.
+ * A node's data consists of the newest table file and all changes files from its number on. Each
+ * file starts with HEAD, followed by entries that contain frames (assembly/kernel/disk/entry.ts).
+ * Files have two frame types besides the table's. FACTS holds metadata as JSON: it is the first
+ * frame of a file, and may be repeated, in which case the last one applies. END is the last frame
+ * of a complete table file, and of a changes file after a graceful shutdown.
  */
 import { RingletError } from "../../base/errors.ts";
 import { FRAME_BYTES, newFrame } from "../../link/frame.ts";
@@ -19,41 +19,41 @@ import type { Disk } from "./disk.ts";
 
 export const HEAD = "ringlet table 1\n";
 
-/** Types of frames that only files have. */
+/** The frame types that occur only in files. */
 export const FILE_FRAME = { facts: 0x3e, end: 0x3f } as const;
 
-/** Whose files they are. */
+/** Identifies the node that a set of files belongs to. */
 export interface Owner {
-  /** Of a node that is alone: empty. */
+  /** The cluster name. Empty for a standalone node. */
   readonly cluster: string;
   readonly node: string;
   /**
-   * "hsieh" where keys were placed by that hash function; undefined: by any other, or by what
-   * earlier releases called hsieh, which is hsieh_signed here.
+   * "hsieh" if keys were placed by that hash function. Undefined for any other function, including
+   * the one that earlier releases called hsieh and that is now hsieh_signed.
    */
   readonly hash?: "hsieh" | undefined;
 }
 
-/** What a file says besides the table. */
+/** The metadata of a file. */
 export interface Facts extends Owner {
   /**
-   * Whether the manifest knows of this file; undefined: a release has written it that knows of no
-   * manifest.
+   * True if the manifest lists this file. Undefined if the file was written by a release without
+   * manifests.
    */
   readonly isListed: boolean | undefined;
-  /** Disk.power as it was. */
+  /** The value of Disk.power when the file was written. */
   readonly power: string | undefined;
-  /** Nothing has left the node before it was synced. */
+  /** True if every change was synced before it became visible outside the node. */
   readonly isSafe: boolean;
-  /** Length of the changes before these; undefined: there were none. */
+  /** The length of the previous changes file. Undefined if there was none. */
   readonly before: number | undefined;
-  /** Whether those surely outlive a loss of power, as they do soon after a start. */
+  /** True if the previous changes file has been synced, which happens shortly after a start. */
   readonly isBeforeSynced: boolean;
-  /** The store epoch of a member that held its ranges; undefined: it did not. */
+  /** The store epoch of a ring member. Undefined if the member did not hold its ranges. */
   readonly epoch: string | undefined;
-  /** The oldest stamp that such a member may have lacked, as digits. */
+  /** The oldest stamp that the member may have been missing, in decimal. */
   readonly since: string | undefined;
-  /** What says which ranges those were. */
+  /** A digest that identifies the member's ranges. */
   readonly ranges: string | undefined;
 }
 
@@ -66,18 +66,17 @@ export interface PersistedFile {
 export const fileName = (kind: PersistedFile["kind"], number: number): string =>
   `${kind}-${String(number).padStart(8, "0")}`;
 
-/** A table that is not whole yet. */
+/** Returns the name of a table file that is still being written. */
 export const draftName = (number: number): string => `${fileName("table", number)}${DRAFT_END}`;
 export const DRAFT_END = ".new";
-/** Behind the name of a file that had only been begun when the node ended, and says nothing. */
-export const UNUSED_END = ".unused";
 /**
- * Behind the name of a file that was damaged, and in whose place a member has copied from the
- * others.
+ * The suffix for a file that had only just been created when the node stopped, and holds no data.
  */
+export const UNUSED_END = ".unused";
+/** The suffix for a damaged file whose data the member has copied from other replicas instead. */
 const DAMAGED_END = ".damaged";
 
-/** Those of the names that are files of a table, the oldest first. */
+/** Selects the table and changes files from a list of names, oldest first. */
 export function persistedFiles(names: readonly string[]): PersistedFile[] {
   const files: PersistedFile[] = [];
   for (const name of names) {
@@ -89,8 +88,8 @@ export function persistedFiles(names: readonly string[]): PersistedFile[] {
 }
 
 /**
- * Takes all files of a table out of use, and leaves them to people. Names of earlier ones stay.
- * Throws RingletError DISK_FAILED.
+ * Renames all table and changes files, so that they are no longer used but remain for inspection.
+ * Files that were set aside earlier are not overwritten. Throws RingletError DISK_FAILED.
  */
 export function setAside(disk: Disk): void {
   const names = new Set(disk.names());
@@ -115,8 +114,8 @@ export function readFacts(frame: Uint8Array): Facts {
 export const endFrame = (): Uint8Array => newFrame(FRAME_BYTES.header, FILE_FRAME.end);
 
 /**
- * Throws RingletError DATA_FOREIGN where files belong to somebody else, DATA_HASH where their keys
- * may have other owners now.
+ * Throws RingletError DATA_FOREIGN if the files belong to another node, or DATA_HASH if their keys
+ * were placed by a different hash function.
  */
 export function requireOwner(path: string, found: Owner, own: Owner): void {
   if (found.cluster !== own.cluster || found.node !== own.node) {

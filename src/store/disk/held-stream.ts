@@ -1,17 +1,17 @@
-/** A stream whose bytes leave only when the disk has what they speak of. */
+/** A stream that holds back its output until all earlier changes to the table are on disk. */
 import { ForwardingStream } from "../../transport/forwarding-stream.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import type { WaitingTask } from "./waiting.ts";
 
-/** What says when that is. */
+/** Reports when changes are settled, which means as durable as the fsync mode requires. */
 export interface Settling {
   readonly isSettled: boolean;
-  /** Writes what has changed; false: it could not. */
+  /** Writes the pending changes. Returns false if they could not be written. */
   flush(): boolean;
   /**
-   * Calls `task` once, when all that has changed until now is settled, with the number that this
-   * returned or a later one; never before this returns. What was asked for before has a lower or
-   * the same number. `isKept`: false where the disk did not take it.
+   * Calls `task` once, asynchronously, when all changes so far are settled. Returns a round number.
+   * `task` receives that number or a higher one, and round numbers never decrease. Its `isKept`
+   * argument is false if the disk did not accept the changes.
    */
   whenSettled(task: WaitingTask): number;
 }
@@ -22,17 +22,17 @@ export class HeldStream extends ForwardingStream {
   #handler: StreamHandler | undefined;
   #held: { readonly round: number; readonly bytes: Uint8Array }[] = [];
   #heldBytes = 0;
-  /** What to do behind the bytes that are held. */
+  /** Ends the stream once the held bytes have been written. */
   #ending: (() => void) | undefined;
   readonly #letGo = (round: number, isKept: boolean) => {
-    // Whether what was to be said is true nobody knows.
+    // If the changes were not stored, the held output may be false, so close the connection.
     if (isKept) this.#release(round);
     else this.inner.destroy();
   };
 
   /**
-   * `writes`: when what has changed is written, where something waits for it: with all that the
-   * turn brings, or, for what leaves at the end of a turn anyway, at once.
+   * `writes` selects when pending changes are written to disk: "with the turn" batches them until
+   * the end of the turn, and "at once" suits streams that are only written at the end of a turn.
    */
   constructor(stream: ByteStream, settling: Settling, writes: "with the turn" | "at once") {
     super(stream);
@@ -71,8 +71,8 @@ export class HeldStream extends ForwardingStream {
     }
     if (this.#heldBytes !== 0) return;
     this.#ending?.();
-    // Who has waited for the bytes to leave hears of it from the stream only where it could not
-    // take them at once.
+    // The inner stream calls drained() only if it had to buffer the bytes, so call it here
+    // otherwise.
     if (held.length !== 0 && this.inner.bufferedBytes === 0) this.#handler?.drained();
   }
 

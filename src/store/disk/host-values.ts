@@ -1,7 +1,7 @@
 /**
- * The values that the kernel leaves to the host when it notes what has changed: host objects, and
- * long strings. Each is put in once, as it is now, behind the other frames; of a hash that has been
- * told before, what has changed in it.
+ * Completes the recorded changes with the long values that the kernel leaves to the host. The
+ * current value of each such key is appended once, after the other frames. Also loads the hash
+ * frames of earlier releases.
  */
 
 import { latin1 } from "../../base/latin1.ts";
@@ -13,7 +13,7 @@ import { decodeHashState } from "../replication/hash-state.ts";
 import { recordFrames } from "../replication/record-frames.ts";
 import { stampFrom } from "../replication/stamp.ts";
 
-/** Puts them in. */
+/** Appends the frames of the values that the kernel has left out. */
 export function putValuesIn(store: EmbeddedStore): void {
   const { kernel, memory } = store;
   const start = kernel.changesFrames() >>> 0;

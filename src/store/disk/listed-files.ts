@@ -1,7 +1,4 @@
-/**
- * Has the manifest say which files of a table there are, and how much of each surely outlives a
- * loss of power.
- */
+/** Maintains the manifest's list of table files, with the durable length of each file. */
 import type { ChangesFile } from "./changes-file.ts";
 import type { Disk } from "./disk.ts";
 import { type PersistedFile, persistedFiles } from "./files.ts";
@@ -11,15 +8,15 @@ export class ListedFiles {
   readonly #disk: Disk;
   readonly #manifest: Manifest;
   readonly #hasElements: boolean;
-  /** Files that nothing is written to any more, with what surely stays of them. */
+  /** The files that are no longer written to, with their durable lengths. */
   readonly #done = new Map<string, PersistedFile & { readonly bytes: number }>();
   #notedBytes = 0;
   /** The ring format for the next save(). If undefined, the manifest retains its value. */
   ringFormat: number | undefined;
 
   /**
-   * With what is there, all of which must be synced before save() is called. `hasElements`: see
-   * TableContents.
+   * Starts with the files that exist. They must all be synced before save() is called. For
+   * `hasElements`, see TableContents.
    */
   constructor(disk: Disk, hasElements: boolean) {
     this.#disk = disk;
@@ -31,12 +28,12 @@ export class ListedFiles {
     if (table !== undefined) this.forgetBefore(table.number);
   }
 
-  /** Nothing more is written to a file, of which so many bytes are safe. */
+  /** Records that a file is finished, and that its first `bytes` bytes are durable. */
   done(file: PersistedFile, bytes: number): void {
     this.#done.set(file.name, { ...file, bytes });
   }
 
-  /** Files with lower numbers are needed no more. */
+  /** Removes the files with lower numbers from the list. */
   forgetBefore(number: number): void {
     for (const file of this.#done.values()) {
       if (file.number < number) this.#done.delete(file.name);
@@ -44,8 +41,8 @@ export class ListedFiles {
   }
 
   /**
-   * Resolves when the manifest says so, beside what is written to now. Rejects with RingletError
-   * DISK_FULL, DISK_FAILED.
+   * Writes the finished files and the current changes file to the manifest. Rejects with
+   * RingletError DISK_FULL or DISK_FAILED.
    */
   async save(changes: ChangesFile): Promise<void> {
     const files = Object.fromEntries(
@@ -61,12 +58,12 @@ export class ListedFiles {
     await this.#manifest.save({ table, ...(ringFormat !== undefined && { ringFormat }) });
   }
 
-  /** Notes how long the changes are by now; to be called now and then. */
+  /** Records the current length of the changes file. Must be called periodically. */
   note(changes: ChangesFile): void {
     const { name, written, synced } = changes;
     if (written === this.#notedBytes) return;
     this.#notedBytes = written;
-    // What cannot be saved now stays as it was said last, which is true still.
+    // A failed save is harmless, because the previous manifest is still correct.
     if (this.#manifest.isLong) this.save(changes).catch(() => {});
     else this.#manifest.note({ name, written, synced });
   }

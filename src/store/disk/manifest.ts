@@ -1,13 +1,13 @@
 /**
- * What the folder of a node should hold, so that an emptied, shortened or missing file is not taken
- * for the truth.
+ * The manifest lists the files that a data directory must contain, so that a missing, emptied or
+ * truncated file is detected.
  *
- *   9c1f03aa {"version":2,"table":{…},"records":{…}}       what there was when this was written: see Contents
- *   5e0b7d12 {"name":"changes-00000003","written":5120,…}  how far a file has grown since: see Growth; any number of these
+ *   9c1f03aa {"version":2,"table":{…},"records":{…}}       Contents
+ *   5e0b7d12 {"name":"changes-00000003","written":5120,…}  Growth (any number of lines)
  *
- * In front of each line stands its CRC-32. The first line is there whole or not at all: the file is
- * replaced by another one, which was synced before. Those behind it are written about every second
- * and never synced; one that is torn says nothing.
+ * Each line starts with its CRC-32. The first line is written atomically, by syncing a new file and
+ * renaming it. The other lines are appended about once per second and never synced. A torn line is
+ * ignored.
  */
 import { crc32 } from "../../base/crc32.ts";
 import { RingletError } from "../../base/errors.ts";
@@ -19,51 +19,49 @@ import { DRAFT_END, type Facts } from "./files.ts";
 
 export const MANIFEST = "manifest";
 /**
- * Of the folder. Version 1 has no manifest. A release that finds a later one leaves the folder
- * alone.
+ * The newest directory version, which is used once a member has switched to a newer ring format.
+ * Version 1 has no manifest. A release refuses to open a directory with a version that it does not
+ * know.
  */
 const FOLDER_VERSION = 4;
 /** The version of a folder that stores collections by element, and has no `ringFormat`. */
 const ELEMENTS_VERSION = 3;
-/**
- * Of one without collections of a kernel (TableContents.hasElements), which earlier releases read,
- * too.
- */
+/** The version of a directory that has neither collections stored by element nor a `ringFormat`. */
 const PLAIN_VERSION = 2;
 
 export interface Contents {
-  /** The files of the table that a start needs. */
+  /** The table and changes files that a start needs. */
   readonly table?: TableContents;
-  /** The file that keeps all else. */
+  /** The database that stores everything except the table. */
   readonly records?: RecordsContents;
   /** The ring format that the member has switched to. Omitted for the initial format. */
   readonly ringFormat?: number;
 }
 
 export interface TableContents {
-  /** Bytes of each that surely outlive a loss of power. */
+  /** The durable length of each file, in bytes. */
   readonly files: Readonly<Record<string, number>>;
-  /** Disk.power as it was. */
+  /** The value of Disk.power when the manifest was written. */
   readonly power: string | undefined;
-  /** They may have collections by element. */
+  /** True if the files may contain collections that are stored by element. */
   readonly hasElements?: boolean | undefined;
 }
 
 export interface RecordsContents {
-  /** Transactions that it has had and that surely outlive a loss of power. */
+  /** The ID of the last durable transaction. */
   readonly transaction: number;
 }
 
-/** A file that is written on. */
+/** The length of a file that is still being appended to. */
 interface Growth {
   readonly name: string;
-  /** Its length, for as long as the machine has power. */
+  /** The length that the file has unless there was a power failure. */
   readonly written: number;
-  /** How much of it surely outlives a loss of power. */
+  /** The length that survives a power failure. */
   readonly synced: number;
 }
 
-/** "damaged": a manifest is there, and cannot be read. */
+/** The result of reading the manifest. "damaged" means that it exists but cannot be parsed. */
 export type FoundManifest =
   | { readonly state: "none" | "damaged" }
   | {
@@ -72,7 +70,7 @@ export type FoundManifest =
       readonly growths: readonly Growth[];
     };
 
-/** Throws RingletError DATA_NEWER, DISK_FAILED. */
+/** Reads the manifest. Throws RingletError DATA_NEWER or DISK_FAILED. */
 export function readManifest(disk: Disk): FoundManifest {
   if (!disk.names().includes(MANIFEST)) return { state: "none" };
   const bytes = new Uint8Array(disk.size(MANIFEST));
@@ -102,19 +100,19 @@ export function storedRingFormat(disk: Disk): number {
   return (found.state === "whole" ? found.contents.ringFormat : undefined) ?? RING_FORMAT.initial;
 }
 
-/** Whether the manifest knows of a file of the table. Throws as readManifest(). */
+/** Returns true if the manifest lists a file. Throws the same errors as readManifest(). */
 export function isListed(disk: Disk, name: string): boolean {
   const found = readManifest(disk);
   return found.state === "whole" && found.contents.table?.files[name] !== undefined;
 }
 
 /**
- * How long each file of the table must be at least, as the manifest has it. `last`: what the last
- * file of changes says. Throws DataDamage where that should tell, and does not, and as
- * readManifest().
+ * Returns the minimum length of each file according to the manifest. `last` is the metadata of the
+ * last changes file. Throws DataDamage if a required manifest is missing or damaged, and the same
+ * errors as readManifest().
  */
 export function requiredOf(disk: Disk, last: Facts | undefined): ReadonlyMap<string, number> {
-  // A release that knows of no manifest has written here since.
+  // A release without manifests has written to the directory since, so the manifest is stale.
   if (last !== undefined && last.isListed === undefined) return new Map();
   const found = readManifest(disk);
   if (found.state === "damaged") throw damaged(disk, `${MANIFEST} is damaged`);
@@ -140,14 +138,14 @@ function requiredBytes(
   return required;
 }
 
-/** The manifest as a node keeps it. */
+/** Writes the manifest of a running node. */
 export class Manifest {
   readonly #disk: Disk;
   #contents: Contents | undefined;
-  /** What was noted since the contents of the table were said. */
+  /** The growth lines that were appended since the table's contents were last saved. */
   #growths: Growth[] = [];
   #saving: Promise<void> = Promise.resolve();
-  /** For growths, while there are any to tell. */
+  /** The open manifest file, to which growth lines are appended. */
   #file: DiskFile | undefined;
   #isReplacing = false;
 
@@ -155,14 +153,14 @@ export class Manifest {
     this.#disk = disk;
   }
 
-  /** Whether it is time to save it anew, so that it stays short. */
+  /** True if the manifest has so many growth lines that it should be rewritten. */
   get isLong(): boolean {
     return this.#growths.length > MOST_GROWTHS;
   }
 
   /**
-   * Says something else of a part of the folder; of the others, what was said last. Rejects with
-   * RingletError DISK_FULL, DISK_FAILED.
+   * Rewrites the manifest with the given sections replaced and the others unchanged. Rejects with
+   * RingletError DISK_FULL or DISK_FAILED.
    */
   save(changes: Contents): Promise<void> {
     if (this.#contents === undefined) {
@@ -199,7 +197,7 @@ export class Manifest {
     await disk.syncNames();
   }
 
-  /** Notes how long a file is by now. It is no harm where the disk does not take that. */
+  /** Appends the current length of a file. A failure is harmless and is ignored. */
   note(growth: Growth): void {
     if (this.#isReplacing) return;
     try {
@@ -217,7 +215,7 @@ export class Manifest {
   }
 }
 
-/** About ten minutes of them. */
+/** The number of growth lines after which the manifest is rewritten: about ten minutes' worth. */
 const MOST_GROWTHS = 600;
 
 /** Returns the lowest version that describes a folder, so that older releases can open it. */
@@ -231,7 +229,7 @@ function lineOf(facts: object): Uint8Array {
   return fromLatin1(`${sumOf(text)} ${text}\n`);
 }
 
-/** Undefined for a line that is not whole. */
+/** Parses a line. Returns undefined if its checksum is wrong. */
 function readLine(line: string): object | undefined {
   const text = line.slice(SUM_DIGITS + 1);
   return text !== "" && line === `${sumOf(text)} ${text}` ? JSON.parse(text) : undefined;

@@ -1,13 +1,13 @@
 /**
- * A table that outlives its process: what changes in it goes to a file before anybody hears of it,
- * and now and then the whole table goes to another, so that the changes before it are needed no
- * more.
+ * Persists a table. Each change is appended to a log file before it becomes visible outside the
+ * node. From time to time the whole table is written to a new file, so that the earlier log files
+ * can be removed.
  *
- * The feed of the store (changes/feed.ts) gathers what changes. Before something leaves the node,
- * flush() writes that in one call: once for all that a turn of the event loop has changed.
+ * The store's change feed (changes/feed.ts) collects the changes. Before any output leaves the
+ * node, flush() writes all changes of the current event loop turn in one call.
  *
- * If there was no memory to record a change, the changes have a *gap*. Nothing more is appended
- * then, and replies wait until the whole table has been written in a single step.
+ * If there was no memory to record a change, the log has a *gap*. Nothing more is appended then,
+ * and replies wait until the whole table has been written in a single step.
  */
 import { despiteTrap } from "../../base/despite-trap.ts";
 import { RingletError } from "../../base/errors.ts";
@@ -27,8 +27,8 @@ import { writeWholeTable } from "./table-writer.ts";
 import { Waiting } from "./waiting.ts";
 
 /**
- * When written changes are synced: before anybody hears of them, every second, or when the system
- * likes.
+ * When changes are synced: before they are acknowledged, every second, or when the operating system
+ * decides.
  */
 export type FsyncMode = "always" | "everysec" | "no";
 
@@ -40,17 +40,17 @@ export interface PersistedTableParts {
   readonly owner: Owner;
   readonly fsync: () => FsyncMode;
   /**
-   * The whole table is written when the changes are longer than it was the last time, and than
-   * this.
+   * The table is rewritten when the changes exceed both this size and the size of the last table
+   * file.
    */
   readonly minChangedBytes: () => number;
-  /** Room that is kept for what has changed when the disk is full. */
+  /** The disk space that is reserved for the last changes before a disk fills up, in bytes. */
   readonly reserveBytes: number;
 }
 
-/** Between two syncs of "everysec", in ms. */
+/** The sync interval of the "everysec" mode, in ms. */
 const SYNC_MS = 1000;
-/** How long the node waits before it tries again to write the table, in ms. */
+/** The delay before a failed rewrite of the table is retried, in ms. */
 const RETRY_MS = 10_000;
 /** The pause after each page of a table that is written in the background, in ms. */
 const PAGE_PAUSE_MS = 1;
@@ -61,14 +61,14 @@ export class PersistedTable implements Settling {
   readonly #reserve: Reserve;
   readonly #waiting = new Waiting();
   #timer: Timer | undefined;
-  /** Changes since the table was written: bytes in all files. */
+  /** The total size of the changes files since the table was last written, in bytes. */
   #changedBytes: number;
   #tableBytes: number;
   #isScheduled = false;
   #isSyncing = false;
-  /** What has changed could not be written, or synced: nobody waits for it any more. */
+  /** True if changes could not be written or synced. Output then no longer waits for them. */
   #isStuck = false;
-  /** A sync has failed: what the system says of the file then is worth nothing. */
+  /** True after a failed sync. Later syncs of the same file prove nothing, even if they succeed. */
   #isDoubtful = false;
   /** "open": the files lack a change. "closing": a table file has it, and is being synced. */
   #gap: "none" | "open" | "closing" = "none";
@@ -83,23 +83,26 @@ export class PersistedTable implements Settling {
   #notBefore = 0;
   #isClosed = false;
   readonly #mustRewrite: boolean;
-  /** For those who look after the node. */
+  /** Statistics for monitoring. */
   readonly counters = {
     writtenBytes: 0,
     entries: 0,
     syncs: 0,
-    /** When that was last, in ms since the epoch; 0: not yet. */
+    /** The time of the last sync, in ms since the Unix epoch. 0 if there has been none. */
     syncedAt: 0,
     failures: 0,
-    /** When the whole table was written last, in ms since the epoch; 0: not by this process. */
+    /**
+     * The time of the last table rewrite, in ms since the Unix epoch. 0 if this process has made
+     * none.
+     */
     tableWrittenAt: 0,
-    /** Whether the last try to write the whole table has worked. */
+    /** False if the last attempt to rewrite the table failed. */
     tableIsWell: true,
   };
 
   /**
-   * Keeps what restoreTable() has given from now on. Throws RingletError DISK_FULL, DISK_FAILED,
-   * and OutOfMemory.
+   * Starts persisting a table that restoreTable() has loaded. Throws OutOfMemory, or RingletError
+   * DISK_FULL or DISK_FAILED.
    */
   constructor(parts: PersistedTableParts, restored: Restored, member: MemberFacts) {
     const { disk, store, owner } = parts;
@@ -121,11 +124,11 @@ export class PersistedTable implements Settling {
     store.changes.onRelease(() => this.#settle());
   }
 
-  /** Resolves when the disk has its file. Rejects with RingletError DISK_FAILED. */
+  /** Resolves when the first changes file is durable. Rejects with RingletError DISK_FAILED. */
   async begin(): Promise<void> {
     this.#timer = this.#parts.runtime.every(SYNC_MS, () => this.#tick());
     await this.#files.begin();
-    // Where the disk does not take the manifest, the next one is written with the table.
+    // If the manifest cannot be written now, it is written with the next table file.
     await this.#files.list().catch((error: unknown) => {
       const reason = textOf(error);
       this.#parts.log.warn(
@@ -143,17 +146,16 @@ export class PersistedTable implements Settling {
     if (!this.#reserve.fill()) this.#refuse("there is not enough free disk space");
   }
 
-  /** Whether nothing may leave the node now before it is synced. */
+  /** True if changes must be synced before any output leaves the node. */
   get #isSafe(): boolean {
     return this.#parts.fsync() === "always";
   }
 
-  // ---- What leaves the node waits for
-  // ---------------------------------------------------------------------------------
+  // ---- Holding back output ----
 
-  /** Whether all that has changed is as safe as it is to be before somebody hears of it. */
+  /** True if all changes are as durable as the fsync mode requires, so that output may leave. */
   get isSettled(): boolean {
-    // Who is answered meanwhile hears of nothing that has changed.
+    // In these states, no reply reveals a change that has not been written.
     if (this.#isStuck || this.#parts.store.changes.isHeld) return true;
     if (this.#unstoredFormat !== undefined) return false;
     if (this.#gap !== "none" || this.#parts.store.kernel.changesWait() !== 0) return false;
@@ -171,7 +173,7 @@ export class PersistedTable implements Settling {
     return this.#waiting.add(task);
   }
 
-  /** Writes what has changed, and lets go of what has waited for it. */
+  /** Writes the pending changes, and releases the output that has waited for them. */
   #settle(): void {
     if (this.#parts.store.changes.isHeld) return;
     if (!this.flush()) this.#giveUp();
@@ -179,7 +181,10 @@ export class PersistedTable implements Settling {
     else if (!this.#isSyncing) this.#syncRounds();
   }
 
-  /** One sync after the other, each for all who have come during the one before. */
+  /**
+   * Runs syncs until no output is waiting. Each sync covers all writes made during the previous
+   * one.
+   */
   async #syncRounds(): Promise<void> {
     this.#isSyncing = true;
     try {
@@ -192,14 +197,17 @@ export class PersistedTable implements Settling {
         letGo(await this.#sync());
       }
     } catch (error) {
-      // The trap guard closes the node, and with it the connections that wait.
+      // The trap guard closes the node, including the waiting connections.
       if (!(error instanceof KernelTrap)) throw error;
     } finally {
       this.#isSyncing = false;
     }
   }
 
-  /** Writes what has changed to the file; false: it could not, or a gap has to be closed first. */
+  /**
+   * Writes the pending changes. Returns false if the write fails, or must wait for a gap to close
+   * or for the ring format to be stored.
+   */
   flush(): boolean {
     const { store } = this.#parts;
     const { kernel, changes } = store;
@@ -220,7 +228,10 @@ export class PersistedTable implements Settling {
     return true;
   }
 
-  /** Adds the values that the kernel has left out. False: there was no memory for some change. */
+  /**
+   * Adds the values that the kernel has left out. Returns false if there was no memory for a
+   * change.
+   */
   #completeFrames(): boolean {
     const { store } = this.#parts;
     try {
@@ -247,7 +258,7 @@ export class PersistedTable implements Settling {
     } catch (error) {
       this.counters.failures++;
       this.#refuse(textOf(error));
-      // What is kept free for this moment takes what has happened already; nothing more is begun.
+      // Use the reserved space for the changes that were already made. New writes are now refused.
       if (!this.#reserve.release()) return false;
       try {
         this.#files.changes.append(entry);
@@ -287,15 +298,14 @@ export class PersistedTable implements Settling {
     }
   }
 
-  // ---- A disk that is full or fails
-  // -----------------------------------------------------------------------------------
+  // ---- Disk errors ----
 
   /**
-   * Nobody can be promised that what has changed is kept; what waits for that ends without an
-   * answer.
+   * Fails all waiting output, because its changes cannot be stored. The connections are closed
+   * without a reply.
    */
   #giveUp(): void {
-    // The table file that closes the gap releases those who wait.
+    // The table file that closes the gap releases the waiting output.
     if (this.#gap !== "none" && this.isWritingTable) return;
     if (this.#storingFormat !== undefined) return;
     this.#isStuck = true;
@@ -312,14 +322,14 @@ export class PersistedTable implements Settling {
     store.refuseWrites(REFUSAL);
   }
 
-  /** Takes writes again when the disk does. */
+  /** Accepts writes again if the disk has recovered. */
   async #recover(): Promise<void> {
     const { store, log, runtime } = this.#parts;
     if (this.#isRecovering || !this.#reserve.fits) return;
     this.#isRecovering = true;
     try {
       if (this.#unstoredFormat !== undefined) await this.#storeFormat(this.#unstoredFormat);
-      // After a failed sync nothing is known of the changes: the whole table is written instead.
+      // After a failed sync, the state of the changes file is unknown, so write the whole table.
       const isGapDue = this.#gap === "open" && runtime.monotonic() >= this.#notBefore;
       if (this.#isDoubtful || isGapDue) await this.writeTable();
       if (this.#isDoubtful || !this.flush() || !this.#reserve.fill()) return;
@@ -327,7 +337,7 @@ export class PersistedTable implements Settling {
       store.refuseWrites(undefined);
       log.info("The disk accepts writes again.");
     } catch {
-      // writeTable() has said why.
+      // writeTable() has logged the reason.
     } finally {
       this.#isRecovering = false;
     }
@@ -346,31 +356,31 @@ export class PersistedTable implements Settling {
     }
   }
 
-  // ---- The whole table
-  // ------------------------------------------------------------------------------------------------
+  // ---- Rewriting the table ----
 
   get isWritingTable(): boolean {
     return this.#writingTable !== undefined;
   }
 
-  /** Bytes that a start has to read. */
+  /** The number of bytes that a restart would have to read. */
   get persistedBytes(): number {
     return this.#tableBytes + this.#changedBytes;
   }
 
-  /** Whether all changes would survive a loss of power. */
+  /** True if all changes would survive a power failure. */
   get isSaved(): boolean {
     if (this.#gap !== "none" || this.#isDoubtful) return false;
     return this.unsyncedBytes === 0 && this.#parts.store.kernel.changesWait() === 0;
   }
 
-  /** Changes that are not synced yet, in bytes. */
+  /** The size of the changes that have not been synced, in bytes. */
   get unsyncedBytes(): number {
     return this.#files.changes.written - this.#files.changes.synced;
   }
 
   /**
-   * Writes the whole table, and removes the changes before it. Rejects as writeWholeTable() does.
+   * Writes the whole table and removes the earlier changes files. Rejects with the same errors as
+   * writeWholeTable().
    */
   writeTable(): Promise<void> {
     this.#writingTable ??= this.#writeUntilNoGap();
@@ -452,7 +462,8 @@ export class PersistedTable implements Settling {
   }
 
   /**
-   * Pages are of different moments, so they are only valid together with all changes between them.
+   * Pauses between two pages. The pages are read at different times, so they are only valid
+   * together with all changes made in between.
    */
   async #betweenPages(): Promise<void> {
     do await this.#pause();
@@ -473,8 +484,8 @@ export class PersistedTable implements Settling {
   }
 
   /**
-   * What this member of a ring holds has become something else; that is written before anything
-   * else leaves the node.
+   * Records a ring member's new state. The state is written before any further output leaves the
+   * node.
    */
   note(member: MemberFacts): void {
     this.#files.note(member);
@@ -503,7 +514,7 @@ export class PersistedTable implements Settling {
     return this.#storingFormat;
   }
 
-  /** Writes and syncs what is left, and ends. */
+  /** Writes and syncs the remaining changes, and closes the files. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

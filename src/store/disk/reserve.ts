@@ -1,6 +1,6 @@
 /**
- * Room that is kept on a disk for the moment when there is no other: what has happened in the table
- * by then must still be written, before writes are refused.
+ * Reserves disk space in a file. When the disk fills up, the file is removed, so that the changes
+ * already made in memory can be written before the node refuses writes.
  */
 import type { Disk } from "./disk.ts";
 
@@ -16,19 +16,22 @@ export class Reserve {
     this.#bytes = bytes;
   }
 
-  /** Whether it is kept, or could be. */
+  /** True if the space is reserved, or could be. */
   get fits(): boolean {
     return this.#isKept || this.#disk.freeBytes() > this.#bytes;
   }
 
-  /** Keeps the room, where it is not kept; false: there is none. */
+  /**
+   * Reserves the space unless it is already reserved. Returns false if there is not enough free
+   * space.
+   */
   fill(): boolean {
     if (this.#isKept && this.#disk.size(NAME) === this.#bytes) return true;
     this.release();
     try {
       const file = this.#disk.create(NAME);
       try {
-        // Written, since a file may be long without taking any room.
+        // Write real data, because a sparse file takes no space.
         const part = new Uint8Array(Math.min(PART_BYTES, this.#bytes)).fill(0xff);
         for (let left = this.#bytes; left > 0; left -= part.length) {
           file.append(part.subarray(0, left));
@@ -43,7 +46,7 @@ export class Reserve {
     return true;
   }
 
-  /** Gives the room back; whether there was any. */
+  /** Frees the reserved space. Returns false if none was reserved. */
   release(): boolean {
     try {
       if (!this.#isKept) return false;

@@ -1,6 +1,6 @@
 /**
- * A table from its files, as a node starts: everything is read and checked before the node serves,
- * and nothing of it is changed.
+ * Loads a table from its files at startup. All files are read and verified before the node serves
+ * clients, and none is modified.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -22,28 +22,28 @@ import {
 import { isListed, requiredOf } from "./manifest.ts";
 
 export interface Restored {
-  /** What the files said last; undefined: there were none. */
+  /** The most recent metadata in the files. Undefined if there were no files. */
   readonly facts: Facts | undefined;
-  /** Whether surely nothing is missing that has left the node. */
+  /** True if the files certainly contain every change that became visible outside the node. */
   readonly isWhole: boolean;
-  /** Of the last file of changes: its number and how much of it counts; 0: there is none. */
+  /** The number of the last changes file, or 0 if there is none. `before` is its valid length. */
   readonly number: number;
   readonly before: number;
-  /** Files that say nothing. */
+  /** The files that were created but hold no data. */
   readonly unused: readonly string[];
-  /** Records that were taken in; a key that was written several times counts as often. */
+  /** The number of records loaded. A key counts once for each time that it was written. */
   readonly records: number;
-  /** Bytes of the table's file, and of the changes behind it. */
+  /** The size of the table file in bytes. `changedBytes` is the size of the later changes. */
   readonly tableBytes: number;
   readonly changedBytes: number;
-  /** Files are damaged, and stay so until the whole table has been written. */
+  /** True if the files are damaged. They remain so until the whole table has been rewritten. */
   readonly isDamaged?: boolean;
 }
 
 /**
- * Takes everything in that `disk` holds. Throws DataDamage where something of it is not there, or
- * not as it was written, RingletError DATA_FOREIGN (the files are somebody else's), DATA_HASH,
- * DATA_NEWER, DISK_FAILED, and OutOfMemory. The store is of no use then.
+ * Loads all data from `disk` into the store. Throws DataDamage if data is missing or altered,
+ * OutOfMemory, or RingletError DATA_FOREIGN (the files belong to another node), DATA_HASH,
+ * DATA_NEWER or DISK_FAILED. The store must not be used after an error.
  */
 export function restoreTable(
   store: EmbeddedStore,
@@ -60,7 +60,7 @@ export function restoreTable(
   });
 }
 
-/** A file of changes, and what it begins with. */
+/** A changes file and its initial metadata. */
 interface Changes extends PersistedFile {
   readonly facts: Facts;
 }
@@ -71,9 +71,9 @@ class Restoring {
   readonly #own: Owner;
   readonly #room: EntryRoom;
   readonly #taker: EntryTaker;
-  /** How long files must be at least, by name. */
+  /** The minimum length of each file, by name. */
   #required: ReadonlyMap<string, number> = new Map();
-  /** Whether something is missing that has left the node, in a file that is not the last one. */
+  /** True if a file other than the last is missing changes that became visible outside the node. */
   #lacksEarlier = false;
 
   constructor(store: EmbeddedStore, disk: Disk, own: Owner, room: EntryRoom, taker: EntryTaker) {
@@ -95,7 +95,10 @@ class Restoring {
     const tableBytes = table === undefined ? 0 : this.#takeTable(table);
     let changedBytes = 0;
     let before = 0;
-    /** The file before ends too soon: it is damaged, unless the power went before it was synced. */
+    /**
+     * Set if the previous file ends early. That is damage, unless the power failed before it was
+     * synced.
+     */
     let torn: DataDamage | undefined;
     changes.forEach((file, index) => {
       const end = changes[index + 1]?.facts.before;
@@ -119,16 +122,16 @@ class Restoring {
     };
   }
 
-  /** Whether the machine has had its power since the file was begun that was read last. */
+  /** True if there has been no power failure since the most recently read file was started. */
   get #hadPower(): boolean {
     const power = this.#taker.facts?.power;
     return power !== undefined && power === this.#disk.power;
   }
 
   /**
-   * The files that count, and those that had only been begun when a process or the power ended:
-   * nothing has left the node that builds on them. There are several where more than one process
-   * came no further.
+   * Separates the changes files that hold data from those that had only been created when the
+   * process stopped or the power failed. No output depends on the latter. There can be several of
+   * them if several runs in a row stopped that early.
    */
   #begun(files: readonly PersistedFile[]): {
     changes: readonly Changes[];
@@ -147,7 +150,7 @@ class Restoring {
     return { changes, unused: rest.map(({ name }) => name) };
   }
 
-  /** A file with what it says first; undefined: it says nothing. */
+  /** Reads a file's initial metadata. Returns undefined if the file has no intact first entry. */
   #begin(file: PersistedFile): Changes | undefined {
     const first = this.#reader(file).next();
     if (first === undefined) return undefined;
@@ -156,7 +159,7 @@ class Restoring {
     return { ...file, facts: this.#ownFacts(file) };
   }
 
-  /** Whether a file says that it had been synced, or that those before it had. */
+  /** Returns true if a file records that it, or the files before it, had been synced. */
   #saysSynced(file: PersistedFile): boolean {
     const reader = this.#reader(file);
     if (reader.wasWhole(false)) return true;
@@ -166,7 +169,7 @@ class Restoring {
     return false;
   }
 
-  /** Throws where it does not begin as such a file does. */
+  /** Opens a file for reading. Throws if the file has a wrong header. */
   #reader(file: PersistedFile, end?: number): EntryReader {
     const disk = this.#disk;
     const reader = new EntryReader(this.#store, disk, file.name, this.#room, end);
@@ -180,7 +183,9 @@ class Restoring {
     );
   }
 
-  /** What a file has said last of itself. */
+  /**
+   * Returns the most recent metadata of a file, after checking that the file belongs to this node.
+   */
   #ownFacts(file: PersistedFile): Facts {
     const { facts } = this.#taker;
     if (facts === undefined) throw this.#corrupt(file, HEAD.length);
@@ -197,13 +202,13 @@ class Restoring {
     return reader.size;
   }
 
-  /** `end`: how much of it counts, where that is known. Returns how much does. */
+  /** Loads a changes file, and returns its valid length. `end` is the expected length, if known. */
   #takeChanges(file: PersistedFile, end: number | undefined, log: Logger): number {
     const reader = this.#reader(file, end);
     this.#takeAll(reader, file);
     const { position, size } = reader;
-    // What counts of an earlier file is known from the next one; the rest was under way when the
-    // power went.
+    // The next file records the valid length of this one. Anything beyond that length was being
+    // written when the power failed.
     const required = Math.min(this.#required.get(file.name) ?? 0, size);
     if (position < required) throw this.#corrupt(file, position);
     if (position === (end ?? size)) return position;
@@ -229,7 +234,7 @@ class Restoring {
     }
   }
 
-  /** What the folder should hold must be there, and as long as it was. */
+  /** Throws unless every file in the manifest exists and has at least its recorded length. */
   #requireListed(): void {
     const disk = this.#disk;
     const names = new Set(disk.names());
@@ -240,7 +245,7 @@ class Restoring {
     }
   }
 
-  /** Changes are of no use without those before them. */
+  /** Throws if a changes file is missing, because the later ones are useless without it. */
   #requireAll(table: PersistedFile | undefined, changes: readonly Changes[]): void {
     const first = table?.number ?? 1;
     const last = changes.at(-1)?.number ?? (table === undefined ? 0 : first);

@@ -1,6 +1,6 @@
 /**
- * What can still be read of a table whose files are damaged, where its node is to go on without the
- * rest.
+ * Loads the readable parts of a table whose files are damaged, for a node that continues without
+ * the rest.
  */
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { loadWithoutCeiling } from "./ceiling.ts";
@@ -13,7 +13,7 @@ import type { Restored } from "./restore.ts";
 export interface Salvaged {
   readonly store: EmbeddedStore;
   readonly restored: Restored;
-  /** What is given up, for people: one for each place in a file. */
+  /** A description of each byte range that could not be loaded. */
   readonly losses: readonly string[];
 }
 
@@ -79,8 +79,8 @@ function loadReadable(
     facts: undefined,
     isWhole: false,
     unused: [],
-    // As long as it is, so that the damage is found again by a start before the whole table has
-    // been written.
+    // Record the full size, so that the damage is detected again if the node restarts before the
+    // table has been rewritten.
     number: last?.number ?? 0,
     before: last === undefined ? 0 : disk.size(last.name),
     records: store.kernel.restoredRecords(),

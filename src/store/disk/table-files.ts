@@ -1,6 +1,6 @@
 /**
- * The files of a table that outlives its process: the one that changes go to now, those before it,
- * and the manifest that lists them.
+ * Manages the files of a persisted table: the current changes file, the earlier files, and the
+ * manifest that lists them.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -20,24 +20,24 @@ import {
 import { ListedFiles } from "./listed-files.ts";
 import type { Restored } from "./restore.ts";
 
-/** What a member of a ring says of what it holds: see Facts. */
+/** The state of a ring member that is stored with its data. See Facts. */
 export type MemberFacts = Pick<Facts, "epoch" | "since" | "ranges">;
 
 export interface TableFilesParts {
   readonly store: EmbeddedStore;
   readonly disk: Disk;
   readonly owner: Owner;
-  /** Whether nothing may leave the node now before it is synced. */
+  /** Returns true if changes must be synced before any output leaves the node. */
   isSafe(): boolean;
-  /** Gives up the room that is kept for a full disk; false: there is none. */
+  /** Frees the space that is reserved for a full disk. Returns false if none is reserved. */
   releaseReserve(): boolean;
 }
 
-/** What is written while one file follows another. */
+/** The operations that turnOver() needs to finish the current changes file. */
 export interface Flushing {
-  /** Writes what has changed; false: it could not. */
+  /** Writes the pending changes. Returns false if they could not be written. */
   flush(): boolean;
-  /** Whether a sync has failed: what the system says of the file then is worth nothing. */
+  /** Returns true after a failed sync. Later syncs of the same file then prove nothing. */
   isDoubtful(): boolean;
 }
 
@@ -49,15 +49,15 @@ export class TableFiles {
   #changes: ChangesFile;
 
   /**
-   * Begins the file behind those that restoreTable() has read. Throws RingletError DISK_FULL,
-   * DISK_FAILED.
+   * Creates the changes file that follows those that restoreTable() has read. Throws RingletError
+   * DISK_FULL or DISK_FAILED.
    */
   constructor(parts: TableFilesParts, restored: Restored, member: MemberFacts) {
     const { disk, owner, store } = parts;
     this.#parts = parts;
     this.#room = new EntryRoom(store);
     for (const name of disk.names()) if (name.endsWith(DRAFT_END)) disk.remove(name);
-    // The last one first: what a loss of power undoes of this is the end of it.
+    // Rename the last file first, so that a power failure cannot leave a gap in the numbering.
     for (const name of [...restored.unused].reverse()) disk.rename(name, `${name}${UNUSED_END}`);
     const { epoch, since, ranges } = member;
     this.#facts = {
@@ -75,17 +75,17 @@ export class TableFiles {
     this.#changes = this.#beginFirst(restored.number + 1);
   }
 
-  /** The file that changes go to now. */
+  /** The changes file that is currently appended to. */
   get changes(): ChangesFile {
     return this.#changes;
   }
 
-  /** What a file begins with. */
+  /** The metadata frame with which a new file starts. */
   get facts(): Uint8Array {
     return factsFrame(this.#facts);
   }
 
-  /** Resolves when the disk has the first file. Rejects with RingletError DISK_FAILED. */
+  /** Resolves when the first changes file is durable. Rejects with RingletError DISK_FAILED. */
   async begin(): Promise<void> {
     await this.#changes.sync();
     await this.#parts.disk.syncNames();
@@ -93,8 +93,8 @@ export class TableFiles {
   }
 
   /**
-   * Has the manifest know of the files, and the changes of the manifest. Rejects with RingletError
-   * DISK_FULL, DISK_FAILED.
+   * Lists the files in the manifest, and records in the changes file that it is listed. Rejects
+   * with RingletError DISK_FULL or DISK_FAILED.
    */
   async list(): Promise<void> {
     await this.#listed.save(this.#changes);
@@ -109,23 +109,25 @@ export class TableFiles {
     return this.#listed.save(this.#changes);
   }
 
-  /** Has the changes say what the file began with, as it is now. */
+  /** Adds the current metadata to the pending changes. */
   tellFacts(): void {
     this.#parts.store.changes.put(this.facts);
   }
 
-  /** What this member of a ring holds has become something else. */
+  /** Records a ring member's new state. */
   note(member: MemberFacts): void {
     this.#facts = { ...this.#facts, ...member };
     this.tellFacts();
   }
 
-  /** Notes how long the changes are by now; to be called now and then. */
+  /**
+   * Records the current length of the changes file in the manifest. Must be called periodically.
+   */
   noteLength(): void {
     this.#listed.note(this.#changes);
   }
 
-  /** Begins another file of changes, when those before it are safe. */
+  /** Syncs the current changes file and starts the next one. */
   async turnOver({ flush, isDoubtful }: Flushing): Promise<void> {
     const { disk } = this.#parts;
     const old = this.#changes;
@@ -134,7 +136,7 @@ export class TableFiles {
     try {
       await file.sync();
       await disk.syncNames();
-      // A file that is not the last one must be whole after a loss of power.
+      // Every file except the last must be complete after a power failure.
       while (!isDoubtful()) {
         if (!flush()) throw new RingletError("DISK_FULL", "the changes cannot be written");
         if (old.isSynced) break;
@@ -156,26 +158,24 @@ export class TableFiles {
     const { name: oldName, number } = old;
     const safeBytes = isDoubtful() ? old.synced : old.written;
     this.#listed.done({ kind: "changes", number, name: oldName }, safeBytes);
-    // A table is of no use without the file of what has changed meanwhile.
+    // A table file is useless without the changes made while it is written.
     await this.#changes.sync();
     await this.list();
   }
 
-  /**
-   * The whole table has been written beside the changes with its number: those before it are needed
-   * no more.
-   */
+  /** Records that table file `number` is complete, and removes the files that it replaces. */
   async tableWritten(number: number, bytes: number): Promise<void> {
     const { disk } = this.#parts;
     this.#listed.done({ kind: "table", number, name: fileName("table", number) }, bytes);
     this.#listed.forgetBefore(number);
-    // What it names must be there, whenever the process ends.
+    // Update the manifest first, so that it never lists a file that has been removed.
     await this.list();
     for (const old of persistedFiles(disk.names())) if (old.number < number) disk.remove(old.name);
   }
 
   /**
-   * What the process before has written may not be synced; all that builds on it waits for that.
+   * Creates this run's first changes file. Its first sync also syncs the earlier files, which the
+   * previous process may have left unsynced.
    */
   #beginFirst(number: number): ChangesFile {
     const { disk } = this.#parts;
@@ -188,7 +188,7 @@ export class TableFiles {
       return this.#begin(this.#create(name), number, syncBefore);
     } catch (error) {
       if (this.#parts.disk.names().includes(name)) this.#parts.disk.remove(name);
-      // A full disk is no reason not to answer reads.
+      // A node with a full disk must still start and serve reads.
       if (!this.#parts.releaseReserve()) throw error;
       return this.#begin(this.#create(name), number, syncBefore);
     }
@@ -200,7 +200,7 @@ export class TableFiles {
     return file;
   }
 
-  /** Writes what a file begins with. */
+  /** Writes the initial metadata of a new changes file. */
   #begin(file: DiskFile, number: number, syncBefore?: () => Promise<void>): ChangesFile {
     const entry = this.#room.seal([this.facts]);
     file.append(entry);

@@ -1,4 +1,6 @@
-/** Writes the whole table to a file, beside all else that the node does. */
+/**
+ * Writes the whole table to a file, one page at a time, while the node continues to serve clients.
+ */
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { DATABASES } from "../kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../kernel/kernel-ring.ts";
@@ -8,13 +10,13 @@ import type { Disk, DiskFile } from "./disk.ts";
 import { EntryRoom } from "./entries.ts";
 import { draftName, endFrame, fileName, HEAD } from "./files.ts";
 
-/** Bytes of the table that are written at a time. */
+/** The size of a page, in bytes. */
 const PAGE_BYTES = 256 * 1024;
 
 export interface TableWriterParts {
   readonly store: EmbeddedStore;
   readonly disk: Disk;
-  /** What the file says of itself, as a frame. */
+  /** The file's metadata frame. */
   readonly facts: Uint8Array;
   /**
    * Awaited after each page, so that clients are served in between; a rejection cancels the file.
@@ -24,9 +26,9 @@ export interface TableWriterParts {
 }
 
 /**
- * Writes table-`number`, which is there when it is complete, and not before. Returns its length.
- * Rejects with RingletError DISK_FULL, DISK_FAILED, OutOfMemory, and as `pause` does; then nothing
- * has come of it.
+ * Writes the file table-`number` and returns its size. The file gets its name only once it is
+ * complete. Rejects with OutOfMemory, RingletError DISK_FULL or DISK_FAILED, or the error from
+ * `pause`. No file is left in that case.
  */
 export async function writeWholeTable(parts: TableWriterParts, number: number): Promise<number> {
   const { disk, store } = parts;
@@ -77,7 +79,7 @@ async function writePages(
       place = page.next;
       for (const part of page.parts) if (part.length !== 0) write([part]);
       if (pause === undefined) continue;
-      // Clients may need the memory of a long entry.
+      // Free the buffer during the pause, because clients may need the memory of a long entry.
       room.release();
       await pause();
     }

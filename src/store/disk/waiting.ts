@@ -1,11 +1,11 @@
 /**
- * Those who wait until what has changed is kept, in rounds: one for each time that it is written or
- * synced.
+ * Tracks the tasks that wait for changes to become durable. The tasks are grouped in rounds, one
+ * for each write or sync.
  */
 
 /**
- * `round`: all who were told this number, or a lower one, need not wait any more. `isKept`: whether
- * what they wait for is kept.
+ * Called when `round` and all earlier rounds have finished. `isKept` is true if their changes were
+ * stored.
  */
 export type WaitingTask = (round: number, isKept: boolean) => void;
 
@@ -18,15 +18,15 @@ export class Waiting {
   }
 
   /**
-   * Has `task` called once with the number that this returns, or a later one; never before it
-   * returns.
+   * Registers `task`, and returns the current round. The task is called once, after this method has
+   * returned, with that round or a later one.
    */
   add(task: WaitingTask): number {
     this.#tasks.add(task);
     return this.#round;
   }
 
-  /** Begins another round; returns what calls those who have waited in this one. */
+  /** Starts a new round. Returns a function that calls the tasks of the round that has ended. */
   endRound(): (isKept: boolean) => void {
     const round = this.#round++;
     const tasks = this.#tasks;

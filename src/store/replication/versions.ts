@@ -1,17 +1,17 @@
-// What WATCH remembers of a key of a ring: a version, the same on every replica that holds the
-// same. Of a missing key it is "-" and the stamp of the newest write that is known to have left it
-// so, since it may be made and removed again. Members of the last release, and what they send, have
-// "" there.
+// The key versions that WATCH compares in a ring. Replicas with the same data have the same
+// version. The version of a missing key is "-" followed by the stamp of the newest known write that
+// removed it, so that creating and deleting the key counts as a change. Release 0.1 uses "" for a
+// missing key.
 
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { floorOf, peekRecord, stampOfRecord } from "../records.ts";
 import type { Key } from "../table.ts";
 import { isNewer, NEWEST, newerOf, OLDEST, type Stamp, stampFrom } from "./stamp.ts";
 
-/** Whether a key was written or removed since it had the version `before`. */
+/** Returns true if a key has been written or removed since it had the version `before`. */
 export function hasChanged(before: string, now: string): boolean {
   const [was, is] = [stampOfMissing(before), stampOfMissing(now)];
-  // Another replica may know less of what has been before.
+  // Another replica may know only of an older deletion, which is not a change.
   return was !== undefined && is !== undefined ? isNewer(is, was) : before !== now;
 }
 
@@ -19,7 +19,7 @@ export function versionOfMissing({ ms, tail }: Stamp): string {
   return `-${ms}.${tail}`;
 }
 
-/** The version as members of the last release know it. */
+/** Converts a version to the form that release 0.1 uses. */
 export function withoutStamp(version: string): string {
   return stampOfMissing(version) === undefined ? version : "";
 }
@@ -31,7 +31,7 @@ function stampOfMissing(version: string): Stamp | undefined {
   return { ms: Number(ms), tail: Number(tail) };
 }
 
-/** The version that a key has now in a replicated table. */
+/** Returns the current version of a key in a replicated table. */
 export function versionOf(store: EmbeddedStore, index: number, key: Key): string {
   const database = store.databases[index]!;
   const entry = database.peek(key);
@@ -50,8 +50,8 @@ function digestOf(store: EmbeddedStore, index: number, { pointer, length }: Key)
 }
 
 /**
- * The same for who begins to watch the key: tombstones that have gone here may still be at another
- * replica, which is asked later.
+ * Returns the version with which WATCH starts. It includes purged tombstones, because the replica
+ * that checks the version later may still have them.
  */
 export function versionToWatch(store: EmbeddedStore, index: number, key: Key): string {
   const version = versionOf(store, index, key);
@@ -61,7 +61,7 @@ export function versionToWatch(store: EmbeddedStore, index: number, key: Key): s
   return versionOfMissing(newerOf(was, stampFrom(grave, MAX_NODE)));
 }
 
-/** The stamp of the newest write that has left a key missing. */
+/** Returns the stamp of the newest write that removed a key. */
 function stampOfAbsence(store: EmbeddedStore, index: number, key: Key): Stamp {
   const record = peekRecord(store, index, key);
   const floor = floorOf(store, index);
