@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
+import { breadth } from "../breadth.ts";
 import { ClusterMember, freePorts, places, startCluster } from "../system/cluster-harness.ts";
 import { runRinglet, startNode } from "../system/harness.ts";
 import { newDirectory } from "../system/killed-under-load.ts";
@@ -194,12 +195,14 @@ it("loses nothing under load, then switches and refuses the release", async (con
 });
 
 // The index of the older member decides which release executes commands and starts repairs.
-it.for([
+const MIXED = [
   ["1eb10f76", 0],
   ["1eb10f76", 1],
   ["4dfb69c", 0],
   ["4dfb69c", 1],
-] as const)(
+] as const;
+
+it.for(MIXED.slice(0, breadth(2, 4)))(
   "shares a large hash and WATCH with %s as member %i, and does not compare ranges",
   async ([release, oldIndex], context) => {
     const released = releasedMain(context, release);
@@ -244,11 +247,14 @@ it.for([
 
 it("can be rolled back while the switch is postponed", async (context) => {
   const released = releasedMain(context, "1eb10f76");
-  const ring = await startUpgradedRing(CURRENT, FLAGS, () => ({
+  const ring = await startUpgradedRing(CURRENT, [...FLAGS, "--strict", "1"], () => ({
     RINGLET_FORMAT_UPGRADE: "postpone",
   }));
   const { members, cluster } = ring;
   await seed(members);
+  const strictly = async (member: ClusterMember, ...command: string[]) =>
+    (await member.send(["SELECT", "1"], command))[1];
+  expect(await strictly(members[0], "RPUSH", "jobs", "a", "b")).toBe(":2\r\n");
   // One directory has a table file, and the others only have changes.
   expect(await ask(members[0], "SAVE")).toBe("OK");
   const load = new Load(members);
@@ -264,6 +270,7 @@ it("can be rolled back while the switch is postponed", async (context) => {
   await cluster.ready();
   for (const member of members) {
     expect(member.log).not.toMatch(/damaged/);
+    expect(await strictly(member, "LLEN", "jobs")).toBe(":2\r\n");
     expect(await load.lossesAt(member)).toEqual([]);
     await expectSeed(member);
   }

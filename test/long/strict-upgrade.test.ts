@@ -107,7 +107,10 @@ it("keeps every acknowledged script with either release as leader, and switches 
   }
   await cluster.equal();
 
-  await restart(last, released);
-  await last.logs("an entry that this release does not know");
-  await first.logs(/dc1\/r3\/0 is refused .* Upgrade dc1\/r3\/0/);
+  // The ring format has switched too, so the release is refused before it reads the log.
+  await expect(restart(last, released)).rejects.toThrow(/later release.*nothing was changed/);
+  rmSync(folders[2]!, { recursive: true });
+  await last.start();
+  for (const member of [first, last])
+    await member.logs(/switched to ring format 2.*upgrade that node/);
 }, 600_000);
