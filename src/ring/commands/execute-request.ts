@@ -9,8 +9,8 @@
 //   3 transaction    the watched keys (database, key, version),       u8 1 if it ran, the replies
 //                    the commands (database, arguments)
 //   4 versions       the keys                                         the versions
-//   5 readRuns,      a batch (run-format.ts)                          a result (run-format.ts)
-//   6 writeRuns
+//   5 readRuns,      a batch (run-format.ts),                         a result (run-format.ts)
+//   6 writeRuns      a list with at most one offer (looks.ts)
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -66,12 +66,14 @@ export type ExecuteRequest =
       readonly kind: "readRuns";
       readonly options: RequestOptions;
       readonly runs: Uint8Array;
+      readonly offer: Uint8Array | undefined;
     }
   | {
       readonly kind: "writeRuns";
       readonly options: RequestOptions;
       readonly id: RequestId;
       readonly runs: Uint8Array;
+      readonly offer: Uint8Array | undefined;
     };
 
 /** The highest number of relays that a request can hold. */
@@ -112,7 +114,10 @@ export function encodeExecute(request: ExecuteRequest): Uint8Array {
       return writer.list(request.keys).done();
     case "readRuns":
     case "writeRuns":
-      return writer.bytes(request.runs).done();
+      return writer
+        .bytes(request.runs)
+        .list(request.offer ? [request.offer] : [])
+        .done();
   }
 }
 
@@ -168,9 +173,15 @@ function readRest(
     case "versions":
       return { kind, options, keys: reader.list() };
     case "readRuns":
-      return { kind, options, runs: reader.bytes() };
+      return { kind, options, runs: reader.bytes(), offer: reader.list()[0] };
     case "writeRuns":
-      return { kind, options, id: readId(reader, isRetry), runs: reader.bytes() };
+      return {
+        kind,
+        options,
+        id: readId(reader, isRetry),
+        runs: reader.bytes(),
+        offer: reader.list()[0],
+      };
   }
 }
 

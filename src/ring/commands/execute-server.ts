@@ -82,11 +82,12 @@ export class ExecuteServer {
   }
 
   #executeRuns(
-    { kind, options, runs }: ExecuteRequest & { readonly runs: Uint8Array },
+    { kind, options, runs, offer }: Extract<ExecuteRequest, { readonly runs: Uint8Array }>,
     deadline: number,
   ): Promise<Uint8Array> {
     return this.#runs.execute({
       runs,
+      offer,
       writes: kind === "writeRuns",
       level: options.level,
       deadline,

@@ -129,7 +129,8 @@ export class Executor {
     }
     const run = write();
     const { result, effects } = run instanceof Promise ? await run : this.#requireDone(run, []);
-    await this.settle(effects, reach, write);
+    const repeat = { ...command, options: { ...options, isRepeat: true } };
+    await this.settle(effects, reach, () => this.#own.write(repeat));
     return result;
   }
 

@@ -35,6 +35,12 @@ export function withVersions(
   return store.memory.bytes.slice(pointer, pointer + length);
 }
 
+/** Returns a digest of this node's versions of the keys in a list. */
+export function digestOfVersions(store: EmbeddedStore, list: Uint8Array): bigint {
+  const { pointer, length } = store.place(list);
+  return BigInt.asUintN(64, runKernelOf(store).digestVersions(pointer, length));
+}
+
 /**
  * Returns the offsets of the entries whose versions differ from this node's. Returns undefined if
  * this node does not serve reads of all the keys.

@@ -26,30 +26,36 @@ export interface Written<T> {
 
 export class LookingExecutor {
   readonly claims: Claims;
+  readonly looks: Looks;
   readonly #context: RingContext;
-  readonly #looks: Looks;
 
   constructor(context: RingContext, claims: Claims) {
     this.#context = context;
     this.claims = claims;
-    this.#looks = new Looks(context, claims);
+    this.looks = new Looks(context, claims);
   }
 
   /**
    * Calls `work` when this node holds the newest data of a quorum for a key list. At the safe
    * levels, a quorum must also hold the data that `work` saw, so the look follows the work, and both
-   * are repeated if the look brings newer data. Throws QuorumFailure.
+   * are repeated if the look brings newer data. `offer` may replace the look (see looks.ts).
+   * Throws QuorumFailure.
    */
-  async read<T>(keys: Uint8Array, reach: Reach, work: () => T | Promise<T>): Promise<T> {
+  async read<T>(
+    keys: Uint8Array,
+    reach: Reach,
+    work: () => T | Promise<T>,
+    offer?: Uint8Array,
+  ): Promise<T> {
     const { level, deadline } = reach;
     if (level === "DC_ONE" || keys.length === 0) return work();
     if (!isSafe(level)) {
-      await this.#looks.look(keys, reach);
+      if (!offer || !this.looks.accepts(offer, keys, reach.set)) await this.looks.look(keys, reach);
       return work();
     }
     for (;;) {
       // Work that takes several turns replies as of its first turn.
-      const [result, outcome] = await Promise.all([work(), this.#looks.look(keys, reach)]);
+      const [result, outcome] = await Promise.all([work(), this.looks.look(keys, reach)]);
       if (outcome === "stable") return result;
       if (this.#context.runtime.monotonic() < deadline) continue;
       const n = reach.set.local.length;
@@ -62,7 +68,12 @@ export class LookingExecutor {
    * frames. Above DC_ONE, the work runs under the claim and after a look at the key list. Throws
    * HeldElsewhere before the work has run, and QuorumFailure before or after.
    */
-  async write<T>(keys: Uint8Array, reach: Reach, work: () => Written<T>): Promise<T> {
+  async write<T>(
+    keys: Uint8Array,
+    reach: Reach,
+    work: () => Written<T>,
+    offer?: Uint8Array,
+  ): Promise<T> {
     const { port } = this.#context;
     const { level, deadline } = reach;
     requireTakers(reach.set, level, port.topology.self, (member) => port.isUp(member));
@@ -72,8 +83,12 @@ export class LookingExecutor {
     return this.claims.run(keys, deadline, async (claim) => {
       const set = this.#currentSet(keys, reach.set);
       const lookReach = { set, level: readLevelOfWrite(level), deadline };
-      const outcome = await this.#looks.look(keys, lookReach, claim);
-      if (outcome === "refused" || !claim.isValid()) return TRY_AGAIN;
+      const isOffered =
+        offer && !countsEveryDatacenter(level) && this.looks.accepts(offer, keys, set, claim);
+      if (!isOffered) {
+        const outcome = await this.looks.look(keys, lookReach, claim);
+        if (outcome === "refused" || !claim.isValid()) return TRY_AGAIN;
+      }
       return this.#commit({ set, level, deadline }, claim.ballot, work);
     });
   }

@@ -6,20 +6,34 @@
 //   request   u8 1 if tombstones count   u64 ballot (0 for a read)   bytes: a key list
 //   answer    u8 ANSWER flags   u64 the highest promised ballot   u64 the replica's newest stamp
 //             u32 count   that many u32 offsets of the entries that differ
+//
+// If a quorum is two replicas and the client's member is one of them, that member answers the look
+// in advance: it sends an *offer* along with its batch. If the offer matches the executor's own
+// versions and ballot, the two members are a quorum, and no further message is needed.
+//
+//   offer     u16 index of the member   u64 digest of its versions   u64 its newest stamp
+//             its promise: u16 holder + 1   u64 first ballot   u64 highest ballot
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Member } from "../placement/member.ts";
-import { besideOf } from "../placement/topology.ts";
-import { isSafe, neededReplicas } from "../quorum/levels.ts";
+import { besideOf, type ReplicaSet } from "../placement/topology.ts";
+import { isSafe, majority, neededReplicas } from "../quorum/levels.ts";
 import { groupsOf, mayBeRead, QuorumFailure, type Reach, requireReach } from "../quorum/quorum.ts";
 import { quorumOf, type Said } from "../quorum/quorum-of.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import type { Claim, Claims } from "./claims.ts";
-import { differingEntries, groupsOfKeys, keyAt, withVersions } from "./key-lists.ts";
+import {
+  differingEntries,
+  digestOfVersions,
+  groupsOfKeys,
+  keyAt,
+  withVersions,
+} from "./key-lists.ts";
 import type { PlacedKey } from "./own-copy.ts";
+import { covers } from "./promises.ts";
 import type { RingContext } from "./ring-context.ts";
 
 const ANSWER = { compared: 1, promised: 2 } as const;
@@ -55,6 +69,50 @@ export class Looks {
     this.#context = context;
     this.#claims = claims;
     context.port.onRequest(REQUEST_KIND.look, ({ link, body }) => this.#answer(link, body), true);
+  }
+
+  /** Returns this replica's offer for a list of keys that all belong to `group`. */
+  offer(keys: Uint8Array, group: number): Uint8Array {
+    const { port, runtime, store } = this.#context;
+    const { holder, first, highest } = this.#claims.promises.of(group);
+    store.setNow(runtime.now());
+    return new FieldWriter()
+      .u16(port.topology.self.index)
+      .u64(digestOfVersions(store, keys))
+      .u64(store.newestStamp)
+      .u16(holder + 1)
+      .integer(first)
+      .integer(highest)
+      .done();
+  }
+
+  /** Returns true if an offer completes a look at DC_QUORUM. */
+  accepts(offer: Uint8Array, keys: Uint8Array, { local }: ReplicaSet, claim?: Claim): boolean {
+    const { port, runtime, store } = this.#context;
+    const { self } = port.topology;
+    const reader = new FieldReader(offer);
+    const [from, digest, stamp] = [reader.u16(), reader.u64(), reader.u64()];
+    const promise = {
+      holder: reader.u16() - 1,
+      first: reader.integer(),
+      highest: reader.integer(),
+    };
+    const isQuorum =
+      majority(local.length) === 2 &&
+      !port.isFenced &&
+      from !== self.index &&
+      local.some(({ index }) => index === from);
+    if (!isQuorum || (claim !== undefined && !covers(promise, self.index, claim.ballot)))
+      return false;
+    store.setNow(runtime.now());
+    this.#observe(stamp);
+    return digest === digestOfVersions(store, keys);
+  }
+
+  /** Ensures that later writes are stamped after everything that a replica has acknowledged. */
+  #observe(stamp: bigint): void {
+    const { kernel } = this.#context.store;
+    if (kernel.isTooFarAhead(stamp) === 0) kernel.observeStamp(stamp);
   }
 
   /** Compares a list of keys with the replicas that the level requires. Throws QuorumFailure. */
@@ -110,7 +168,7 @@ export class Looks {
 
   /** Resolves to "held" when this node and the member hold the same data for the keys. */
   async #ask(member: Member, body: Uint8Array, look: Look): Promise<Said> {
-    const { port, runtime, store } = this.#context;
+    const { port, runtime } = this.#context;
     try {
       const timeoutMs = look.deadline - runtime.monotonic();
       const reader = new FieldReader(
@@ -123,8 +181,7 @@ export class Looks {
         return "failed";
       }
       if ((flags & ANSWER.compared) === 0) return "failed";
-      // The batch must be stamped later than every write that the replica has acknowledged.
-      if (store.kernel.isTooFarAhead(stamp) === 0) store.kernel.observeStamp(stamp);
+      this.#observe(stamp);
       const differing = new Map<string, PlacedKey>();
       for (let left = reader.u32(); left > 0; left--) {
         const placed = keyAt(look.list, reader.u32());

@@ -18,6 +18,11 @@ export interface BallotPromise {
 
 const NOBODY = -1;
 
+/** Returns true if no other member's look was accepted since a member's ballot was promised. */
+export function covers(promise: BallotPromise, holder: number, ballot: number): boolean {
+  return promise.holder === holder && ballot >= promise.first && ballot <= promise.highest;
+}
+
 export class Promises {
   readonly #placement: Placement;
   readonly #initial: BallotPromise;
@@ -58,12 +63,9 @@ export class Promises {
     return true;
   }
 
-  /** Returns true if no other member's look was accepted since this ballot was promised. */
+  /** Returns true if the promises of all the groups cover a member's ballot. */
   covers(groups: readonly number[], holder: number, ballot: number): boolean {
-    return groups.every((group) => {
-      const promise = this.of(group);
-      return promise.holder === holder && ballot >= promise.first && ballot <= promise.highest;
-    });
+    return groups.every((group) => covers(this.of(group), holder, ballot));
   }
 
   /**

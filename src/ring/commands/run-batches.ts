@@ -1,7 +1,9 @@
 // Forwards the runs of this member's clients to their executors. All runs of one turn of the event
-// loop that have the same replicas and level are sent as one batch.
+// loop that have the same replicas and level are sent as one batch. A batch costs up to ten messages
+// whatever its size, so while one batch is in flight the next briefly collects further runs.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
+import type { Timer } from "../../base/runtime.ts";
 import {
   type ForwardedRun,
   type LaterReply,
@@ -19,8 +21,19 @@ import type { RunExecutor } from "./run-executor.ts";
 import { appendRun, RESULT_HEADER_BYTES, RUN_HEADER_BYTES, runResultAt } from "./run-format.ts";
 import { runKernelOf } from "./run-kernel.ts";
 
-/** Further runs start a new batch once a batch has this many bytes. */
+/** A batch takes no further runs once it has this many bytes. */
 const FULL_BATCH_BYTES = 128 * 1024;
+
+/** The longest time that a batch waits for the previous batch to be answered, in ms. */
+const MAX_DELAY_MS = 4;
+
+/** The batches with the same replicas and level that either all write or all only read. */
+interface Lane {
+  /** The batch that is collecting runs, and the timer that limits its delay. */
+  open: Batch | undefined;
+  timer: Timer | undefined;
+  inFlight: number;
+}
 
 interface Batch {
   readonly set: ReplicaSet;
@@ -45,8 +58,8 @@ export class RunBatches {
   readonly #context: RingContext;
   readonly #executor: RunExecutor;
   readonly #forwarding: Forwarding;
-  /** The batches of this turn. */
-  #open = new Map<ReplicaSet, Batch[]>();
+  /** The lanes of each set, indexed by kindOf(). */
+  readonly #lanes = new WeakMap<ReplicaSet, Lane[]>();
 
   constructor(context: RingContext, executor: RunExecutor, forwarding: Forwarding) {
     this.#context = context;
@@ -64,7 +77,9 @@ export class RunBatches {
 
   #add(set: ReplicaSet, run: ForwardedRun): LaterReply {
     const { connection, commands } = run;
-    const batch = this.#batchFor(set, run);
+    const lane = this.#laneOf(set, kindOf(run));
+    if (lane.open !== undefined && lane.open.bytes.length >= FULL_BATCH_BYTES) this.#flush(lane);
+    const batch = lane.open ?? this.#open(lane, set, run);
     const start = batch.bytes.length + RUN_HEADER_BYTES;
     appendRun(batch.bytes, run.database, run.flags, run.requests);
     return new Promise((answer) => {
@@ -72,37 +87,46 @@ export class RunBatches {
     });
   }
 
-  #batchFor(set: ReplicaSet, { level, writes }: ForwardedRun): Batch {
-    const { runtime } = this.#context;
-    if (this.#open.size === 0) runtime.endOfTurn(() => this.#sendAll());
-    let batches = this.#open.get(set);
-    if (batches === undefined) {
-      batches = [];
-      this.#open.set(set, batches);
+  #laneOf(set: ReplicaSet, kind: number): Lane {
+    let lanes = this.#lanes.get(set);
+    if (lanes === undefined) {
+      lanes = [];
+      this.#lanes.set(set, lanes);
     }
-    const open = batches.findLast((batch) => batch.level === level && batch.writes === writes);
-    if (open !== undefined && open.bytes.length < FULL_BATCH_BYTES) return open;
-    const bytes = new GrowingBytes(4096);
-    const batch = { set, level, writes, bytes, runs: [], openedAt: runtime.monotonic() };
-    batches.push(batch);
-    return batch;
+    lanes[kind] ??= { open: undefined, timer: undefined, inFlight: 0 };
+    return lanes[kind];
   }
 
-  #sendAll(): void {
-    const open = this.#open;
-    this.#open = new Map();
-    for (const batches of open.values()) for (const batch of batches) void this.#complete(batch);
+  #open(lane: Lane, set: ReplicaSet, { level, writes }: ForwardedRun): Batch {
+    const { runtime } = this.#context;
+    const bytes = new GrowingBytes(2048);
+    lane.open = { set, level, writes, bytes, runs: [], openedAt: runtime.monotonic() };
+    if (lane.inFlight === 0) runtime.endOfTurn(() => this.#flush(lane));
+    else lane.timer = runtime.after(MAX_DELAY_MS, () => this.#flush(lane));
+    return lane.open;
   }
 
-  async #complete(batch: Batch): Promise<void> {
+  /** Sends the open batch of a lane, if there is one. */
+  #flush(lane: Lane): void {
+    const { open, timer } = lane;
+    timer?.cancel();
+    lane.open = undefined;
+    lane.timer = undefined;
+    if (open !== undefined) void this.#complete(lane, open);
+  }
+
+  async #complete(lane: Lane, batch: Batch): Promise<void> {
     const { runtime, store, log } = this.#context;
+    lane.inFlight++;
     try {
       this.#answer(batch, await this.#send(batch));
     } catch (error) {
       this.#fail(batch, errorReply(failureText(error, "a batch of commands", log)));
     }
+    lane.inFlight--;
+    this.#flush(lane);
     runKernelOf(store).countLatency(
-      batch.level * 2 + (batch.writes ? 1 : 0),
+      kindOf(batch),
       (runtime.monotonic() - batch.openedAt) * 64,
       batch.runs.reduce((sum, { commands }) => sum + commands, 0),
     );
@@ -114,9 +138,11 @@ export class RunBatches {
     const deadline = openedAt + this.#context.requestTimeoutMs();
     const options = { database: 0, protocol: 2, noTouch: false, level } as const;
     const here = () => this.#executor.execute({ runs, writes, level, deadline });
+    const isHere = this.#forwarding.executorOf(set) === this.#context.port.topology.self;
+    const offer = isHere ? undefined : this.#executor.offerFor({ runs, writes, level }, set);
     return writes
-      ? this.#forwarding.write({ kind: "writeRuns", options, runs }, { set, deadline }, here)
-      : this.#forwarding.read({ kind: "readRuns", options, runs }, set, deadline, { here });
+      ? this.#forwarding.write({ kind: "writeRuns", options, runs, offer }, { set, deadline }, here)
+      : this.#forwarding.read({ kind: "readRuns", options, runs, offer }, set, deadline, { here });
   }
 
   #answer(batch: Batch, result: Uint8Array): void {
@@ -157,3 +183,7 @@ export class RunBatches {
     }
   }
 }
+
+/** Numbers the combinations of level and access as the kernel's latency histograms do. */
+const kindOf = ({ level, writes }: Pick<Batch, "level" | "writes">): number =>
+  level * 2 + (writes ? 1 : 0);

@@ -6,9 +6,10 @@ import { Arguments } from "../../store/arguments.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import { CONNECTION, CONTEXT } from "../../store/kernel/kernel.ts";
 import { replyTooLong } from "../../store/reply.ts";
-import type { ConsistencyLevel } from "../quorum/levels.ts";
+import type { ReplicaSet } from "../placement/topology.ts";
+import { type ConsistencyLevel, majority, readLevelOfWrite } from "../quorum/levels.ts";
 import { groupsOfKeys } from "./key-lists.ts";
-import type { LookingExecutor } from "./looking-executor.ts";
+import type { LookingExecutor, Written } from "./looking-executor.ts";
 import { errorReply, isError } from "./reply-parts.ts";
 import type { RingContext } from "./ring-context.ts";
 import { notHere } from "./ring-error.ts";
@@ -19,6 +20,8 @@ import { EXECUTE, runKernelOf } from "./run-kernel.ts";
 /** A batch of runs with the same replicas and level, in the format of run-format.ts. */
 export interface RunBatch {
   readonly runs: Uint8Array;
+  /** The sender's answer to the look (see looks.ts), if it has one. */
+  readonly offer?: Uint8Array | undefined;
   readonly writes: boolean;
   readonly level: ConsistencyLevel;
   /** The Runtime.monotonic() time by which the batch must be answered. */
@@ -48,7 +51,7 @@ export class RunExecutor {
   }
 
   /** Resolves to the encoded result. Rejects with RingletError. */
-  async execute({ runs: batch, writes, level, deadline }: RunBatch): Promise<Uint8Array> {
+  async execute({ runs: batch, offer, writes, level, deadline }: RunBatch): Promise<Uint8Array> {
     const { port, store } = this.#context;
     const runs = runsOf(batch);
     const executor = this.#executor;
@@ -63,19 +66,45 @@ export class RunExecutor {
     }
     const reach = { set, level, deadline };
     const run = () => this.#runAll(batch, runs, writes);
-    if (!writes) return executor.read(keys, reach, run);
-    return executor.write(keys, reach, () => {
-      let result: Uint8Array;
-      let frames: Uint8Array;
-      store.beginEffects(false);
-      try {
-        result = run();
-      } finally {
-        frames = store.endFrames();
-      }
-      store.afterCommand();
-      return { result, frames };
-    });
+    if (!writes) return executor.read(keys, reach, run, offer);
+    return executor.write(keys, reach, () => this.#withJournal(run), offer);
+  }
+
+  /** Returns this node's offer for a batch that it is about to forward, if the offer can be used. */
+  offerFor(
+    { runs: batch, writes, level }: Omit<RunBatch, "deadline">,
+    set: ReplicaSet,
+  ): Uint8Array | undefined {
+    const { port, store } = this.#context;
+    const isUsable =
+      (writes ? readLevelOfWrite(level) : level) === "DC_QUORUM" &&
+      majority(set.local.length) === 2;
+    if (!isUsable || port.isFenced || !set.local.includes(port.topology.self)) return undefined;
+    const keys = this.#keysOf(batch, runsOf(batch));
+    const [group, other] = keys === undefined ? [] : groupsOfKeys(store, keys);
+    // The membership may have changed since the runs were gathered.
+    if (
+      keys === undefined ||
+      group === undefined ||
+      other !== undefined ||
+      port.sets[group] !== set
+    )
+      return undefined;
+    return this.#executor?.looks.offer(keys, group);
+  }
+
+  #withJournal(run: () => Uint8Array): Written<Uint8Array> {
+    const { store } = this.#context;
+    let result: Uint8Array;
+    let frames: Uint8Array;
+    store.beginEffects(false);
+    try {
+      result = run();
+    } finally {
+      frames = store.endFrames();
+    }
+    store.afterCommand();
+    return { result, frames };
   }
 
   /** Returns the key list of a batch, or undefined if there is no memory for it. */

@@ -10,6 +10,8 @@ export interface RunKernelExports {
   listRunKeys(database: number, at: number, end: number, out: number): number;
   /** Writes this node's version of each key into a key list. */
   fillVersions(list: number, length: number, withRemoved: boolean): void;
+  /** Returns a digest of this node's versions of the keys in a list, ignoring tombstones. */
+  digestVersions(list: number, length: number): bigint;
   /**
    * Replaces a key list with the offsets (u32) of the entries whose versions differ from this
    * node's. Returns their number, or -1 if this node cannot compare the list.

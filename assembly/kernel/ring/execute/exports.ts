@@ -5,4 +5,4 @@ export { failCall } from "../../calls";
 export { countRunFailed, gatherRun, returnRun } from "../coordinate/forward";
 export { countLatency } from "../latency";
 export { executeRun } from "./execute";
-export { compareVersions, fillVersions, findGroups, listRunKeys } from "./key-lists";
+export { compareVersions, digestVersions, fillVersions, findGroups, listRunKeys } from "./key-lists";

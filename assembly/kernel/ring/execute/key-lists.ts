@@ -4,6 +4,7 @@
 import { argument, argumentLength } from "../../commands/command";
 import { keyVersion } from "../../merge/host";
 import { sameBytes } from "../../memory/bytes";
+import { mix } from "../../records/hash-bytes";
 import { routeExecution, executionGroup, routeMembers, setAnswersHere } from "../coordinate/route";
 import { FRAME_READ, frameDatabase, frameKey, frameKeyLength, frameLength, frameStamp, KEY_HEADER_BYTES, putHeader } from "../links/frames";
 import { commandArgc, commandArgv, commandEnd, keysEnd, keyStep, readCommand } from "./run-reader";
@@ -47,6 +48,14 @@ function isEntry(at: u32, end: u32): bool {
 export function fillVersions(list: u32, length: u32, withRemoved: bool): void {
   const end = list + length;
   for (let at = list; isEntry(at, end); at += frameLength(at)) store<u64>(at, versionAt(at, withRemoved), 8);
+}
+
+/** Returns a digest of this node's versions of the keys in the list, ignoring tombstones. */
+export function digestVersions(list: u32, length: u32): u64 {
+  const end = list + length;
+  let digest: u64 = 0;
+  for (let at = list; isEntry(at, end); at += frameLength(at)) digest = mix(digest + 1) ^ versionAt(at, false);
+  return digest;
 }
 
 /**

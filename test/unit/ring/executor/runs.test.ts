@@ -172,3 +172,17 @@ it("sends a batch to the other datacenter", async () => {
     ]);
   }
 });
+
+it("needs no look of its own if the client's member is a replica that agrees", async () => {
+  const { world, connect, finish, replicasOf } = await startRing({ latencyMs: () => 10 });
+  const [, other] = replicasOf("l") as [SimNode, SimNode];
+  const send = await connect(other);
+  const roundTrips = async (...command: string[]) => {
+    const start = world.nowMs;
+    await finish(send(command));
+    return Math.round((world.nowMs - start) / 20);
+  };
+  await roundTrips("RPUSH", "l", "a");
+  // The client's own round trip, the batch, and for a write its replication.
+  expect([await roundTrips("RPUSH", "l", "b"), await roundTrips("LLEN", "l")]).toEqual([3, 2]);
+});

@@ -29,7 +29,7 @@ function read(bytes: Uint8Array) {
   const intervals = Array.from({ length: u32(12) }, (_, i) => {
     const at = u32(20) + 24 * i;
     const end = (view.getBigUint64(at, true) << 64n) | view.getBigUint64(at + 8, true);
-    return { end, set: u32(at + 16), rest: u32(at + 20) };
+    return { end, set: u32(at + 16), group: u32(at + 20) >> 10, executor: u32(at + 20) & 1023 };
   });
   const sets = Array.from({ length: u32(16) }, (_, i) => {
     const at = u32(24) + 64 * i;
