@@ -1,0 +1,105 @@
+/** Tests commands that write whole values in a ring, at the memory limit and across a restart. */
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { places } from "../cluster-harness.ts";
+import { contentsOf } from "../redis-files/contents.ts";
+import { connect } from "../redis-files/servers.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { InProcessRing, type Words } from "./in-process-ring.ts";
+
+const members = Array.from({ length: 3000 }, (_, i) => `member:${i}`);
+const SOURCES: Words[] = [
+  ["SADD", "{k}set", ...members],
+  ["RPUSH", "{k}list", ...members],
+  ["HSET", "{k}hash", ...members.flatMap((member) => [member, "v"])],
+  ...members.slice(0, 1500).map((member, i) => ["XADD", "{k}stream", `${i + 1}-1`, member, i]),
+  ["XGROUP", "CREATE", "{k}stream", "g", 0],
+  ["XREADGROUP", "GROUP", "g", "c", "COUNT", 2, "STREAMS", "{k}stream", ">"],
+];
+
+async function startRing(...args: Parameters<typeof InProcessRing.start>) {
+  const ring = await InProcessRing.start(...args);
+  onTestFinished(() => ring.close());
+  await ring.send(0, ...SOURCES);
+  await ring.converged();
+  return ring;
+}
+
+/** Returns commands that each write a large value to a key of their own, and those keys. */
+async function largeWrites(ring: InProcessRing) {
+  const lines = [
+    "SUNIONSTORE @ {k}set",
+    "ZUNIONSTORE @ 1 {k}set",
+    "SORT {k}list ALPHA STORE @",
+    "COPY {k}hash @ REPLACE",
+  ];
+  const writes: Words[] = lines.map((line) => line.split(" "));
+  for (const key of ["{k}set", "{k}list", "{k}hash", "{k}stream"]) {
+    const [dump] = await ring.send(0, ["DUMP", key]);
+    writes.push(["RESTORE", "@", 0, dump!.slice(dump!.indexOf("\n") + 1, -2), "REPLACE"]);
+  }
+  const targets = writes.map((_, i) => `{k}to${i}`);
+  const commands = writes.map((words, i) =>
+    words.map((word) => (word === "@" ? targets[i]! : word)),
+  );
+  await ring.send(0, ...targets.map((target) => ["SADD", target, "old"]));
+  await ring.converged();
+  return commands;
+}
+
+const contentsAt = (ring: InProcessRing, index: number) =>
+  contentsOf(connect(ring.node(index).address.port));
+
+async function usedMemory(ring: InProcessRing, index: number): Promise<number> {
+  const [info] = await ring.send(index, ["INFO", "memory"]);
+  return Number(/used_memory:(\d+)/.exec(info!)![1]);
+}
+
+it("a write that finds no memory changes nothing", async () => {
+  const ring = await startRing(places(3));
+  const commands = await largeWrites(ring);
+  const before = await contentsAt(ring, 0);
+  for (const index of ring.indexes) {
+    await ring.send(index, [
+      "CONFIG",
+      "SET",
+      "maxmemory",
+      (await usedMemory(ring, index)) + 50_000,
+    ]);
+  }
+  for (const command of commands) {
+    expect((await ring.send(1, command))[0], String(command[0])).toMatch(/^-OOM /);
+  }
+  for (const index of ring.indexes) expect(await contentsAt(ring, index)).toEqual(before);
+});
+
+it("a gathered read works at the memory limit, evicts nothing and keeps nothing", async () => {
+  const ring = await startRing(places(1, 2), () => ({ maxMemoryPolicy: "allkeys-lru" }));
+  const keys = Array.from({ length: 8 }, (_, i) => `set${i}`);
+  await ring.send(0, ...keys.map((key) => ["SADD", key, ...members]));
+  const used = await usedMemory(ring, 0);
+  await ring.send(0, ["CONFIG", "SET", "maxmemory", used + 2_000_000]);
+  expect(await ring.send(0, ["SINTERCARD", 8, ...keys])).toEqual([":3000\r\n"]);
+  await ring.send(0, ["CONFIG", "SET", "maxmemory", (await usedMemory(ring, 0)) + 1000]);
+  expect(await ring.send(0, ["SINTERCARD", 8, ...keys], ["DBSIZE"])).toEqual([
+    ":3000\r\n",
+    ":12\r\n",
+  ]);
+});
+
+it("every replica has stored results again after a restart", async () => {
+  const folder = temporaryFolder();
+  const ring = await startRing(places(2), (i) => ({ dataFolder: join(folder, String(i)) }));
+  const replies = await ring.send(1, ...(await largeWrites(ring)), [
+    "RENAME",
+    "{k}list",
+    "{k}moved",
+  ]);
+  expect(replies.filter((reply) => reply.startsWith("-"))).toEqual([]);
+  await ring.converged();
+  const before = await contentsAt(ring, 0);
+  await ring.close();
+  await Promise.all(ring.indexes.map((index) => ring.startMember(index)));
+  await ring.ready();
+  for (const index of ring.indexes) expect(await contentsAt(ring, index)).toEqual(before);
+});
