@@ -92,7 +92,7 @@ export class TableSnapshot implements StreamSource, StreamSink {
     if (!(anyState || hasElements(frame)) || !this.#covers(frame)) return;
     const refusal = typesRefusal(this.#parts.store);
     if (refusal === undefined) return;
-    throw new EntropyError("ENTROPY_DOES_NOT_FIT", `nothing of the stream was applied: ${refusal}`);
+    throw new EntropyError("ENTROPY_BAD_RECORD", `nothing of the stream was applied: ${refusal}`);
   }
 
   #covers(frame: Uint8Array): boolean {

@@ -153,8 +153,8 @@ describe.skipIf(redisServerPath === undefined)("ringlet snapshot import dump.rdb
     }
   });
 
-  it("refuses what a ring does not have before anything is imported, and takes the rest", async () => {
-    const nodes = await startNodes(3, {});
+  it("refuses new types before a ring has switched, with nothing imported, and takes the rest", async () => {
+    const nodes = await startNodes(3, { formatUpgrade: "postpone" });
     try {
       await Promise.all(nodes.map((node) => node.ready()));
       const refused = await importInto(nodes[0]!, all);

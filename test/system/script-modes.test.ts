@@ -51,8 +51,19 @@ describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
   });
 });
 
-describe("a ring", () => {
-  const connect = useMode("ring");
+describe("a ring that has not switched to all types", () => {
+  const connect = useMode("ring", { formatUpgrade: "postpone" });
+
+  it("refuses the new types in scripts, and functions", async () => {
+    const client = connect();
+    for (const call of ["'SADD', KEYS[1], 1", "'ZCARD', KEYS[1]", "'XADD', KEYS[1], '*', 'f', 1"]) {
+      // The second call would use what the first has cached about the command.
+      const code = `redis.pcall(${call}) return redis.call(${call})`;
+      await expect(client.eval(code, 1, "new")).rejects.toThrow("until it has switched");
+    }
+    expect(await client.exists("new")).toBe(0);
+    await expect(client.function("FLUSH")).rejects.toThrow("no functions until it has switched");
+  });
 
   it("does not say that nothing was changed when a script has written", async () => {
     const client = connect();

@@ -2,6 +2,7 @@
 // the answer is right for rings, strict databases and backends.
 
 import { errorOf, itemsOf, textOf } from "../../entropy/commands/reply-values.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
 import { sealPayload } from "../../store/rdb/payload.ts";
 import { RdbError } from "../../store/rdb/rdb-error.ts";
 import { RdbOutput } from "../../store/rdb/rdb-output.ts";
@@ -56,15 +57,15 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
 
 /** Returns the newest encoding of streams that the node reads in all databases with streams. */
 export async function newestStreamType(node: NodeConnection): Promise<number> {
-  // If only some databases are strict, the first one that has streams stands for all of them.
-  for (let database = 0; await node.trySelect(database); database++) {
+  const types = [TYPE.stream5, TYPE.stream3];
+  let hasStreams = false;
+  // Ring databases and strict databases can differ, so every database must accept the encoding.
+  for (let database = 0; database < DATABASES && (await node.trySelect(database)); database++) {
     if ((await streamRefusal(node, TYPE.stream2)) !== undefined) continue;
-    for (const type of [TYPE.stream5, TYPE.stream3]) {
-      if ((await streamRefusal(node, type)) === undefined) return type;
-    }
-    break;
+    hasStreams = true;
+    while (types.length > 0 && (await streamRefusal(node, types[0]!)) !== undefined) types.shift();
   }
-  return TYPE.stream2;
+  return (hasStreams ? types[0] : undefined) ?? TYPE.stream2;
 }
 
 /** Restores an empty stream that has expired, which checks the encoding and creates no key. */

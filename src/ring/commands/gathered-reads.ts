@@ -234,7 +234,7 @@ class Gathering {
     const names = keys.map((key) => concat([this.#prefix, key]));
     this.#staged.push(...names);
     const steps = loadInputs(store, encoded, names);
-    // A read must work at maxmemory and must not evict keys, so the copies may exceed the limit.
+    // A read must work at maxmemory, so the copies may exceed the limit.
     const step = (): boolean => {
       store.kernel.setMaxMemory(0, POLICIES.noeviction);
       try {

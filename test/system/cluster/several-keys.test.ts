@@ -168,15 +168,23 @@ describe.each([
       const [dump] = await ring.send(turn % ring.indexes.length, ["DUMP", key!]);
       const payload = dump!.slice(dump!.indexOf("\n") + 1, -2);
       await same([
-        ...words(`SADD ${renamed} old; ZADD ${restored} 1 old; OBJECT ENCODING ${key}`),
+        ...words(`SADD ${renamed} old; ZADD ${restored} 1 old`),
         ...words(`COPY ${key} ${copy}; COPY ${key} ${copy} DB 2; RENAME ${copy} ${renamed}`),
         ["RESTORE", restored!, 0, payload, "REPLACE"],
-        ...words(`MOVE ${key} 1; TYPE ${restored}; RESTORE ${restored} 0 x`),
+        ...words(`MOVE ${key} 1; RESTORE ${restored} 0 x`),
       ]);
       await sameEverywhere([key!, copy!, renamed!, restored!]);
       await sameEverywhere([key!], 1);
       await sameEverywhere([copy!], 2);
     }
+  });
+
+  it("reports encodings, and replicates DEBUG POPULATE", async () => {
+    const collections = ["list", "set", "zset", "hash", "geo", "stream"];
+    await same([...TYPES, ["SET", "key:1", "kept"], ["DEBUG", "POPULATE", 8, "key", 9]]);
+    await same(collections.map((type) => ["OBJECT", "ENCODING", `{k}${type}`]));
+    await same([["MGET", ...names("key:")], ["DBSIZE"]]);
+    await sameEverywhere(names("key:"));
   });
 
   it("replicates large results and large elements", async () => {

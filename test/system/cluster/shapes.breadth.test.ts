@@ -1,7 +1,6 @@
 // Tests clusters in which no node holds all keys, and clusters with two datacenters.
 import type { Redis } from "ioredis";
 import { describe, expect, it } from "vitest";
-import { commands } from "../../../src/store/commands/commands.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";
@@ -123,38 +122,39 @@ describe("two racks of two nodes", () => {
     const argumentsOf: Record<string, readonly string[]> = {
       bitop: ["AND", "{k0}to", ...two],
       copy: two,
-      lcs: two,
       lmove: [...two, "LEFT", "RIGHT"],
       msetnx: two.flatMap((key) => [key, "v"]),
-      pfcount: two,
       pfmerge: two,
       rename: two,
       renamenx: two,
       rpoplpush: two,
+      blmove: [...two, "LEFT", "RIGHT", "1"],
+      brpoplpush: [...two, "1"],
+      geosearchstore: [...two, "FROMLONLAT", "0", "0", "BYRADIUS", "1", "km"],
+      sdiffstore: two,
+      sinterstore: two,
+      smove: [...two, "a"],
+      sunionstore: two,
+      zrangestore: [...two, "0", "1"],
       watch: two,
     };
     for (const [name, args] of Object.entries(argumentsOf)) {
       if (name === "watch") continue;
-      const isOfLists = name === "lmove" || name === "rpoplpush";
-      const expected = isOfLists ? /^ERR a ring has no lists yet/ : refusal(name);
-      expect(await call(name, ...args)).toEqual(
-        isOfLists ? expect.stringMatching(expected) : expected,
-      );
+      expect(await call(name, ...args)).toBe(refusal(name));
     }
     expect(await call("watch", ...two)).toMatch(
       /must belong to the same owners; give them a common hash tag/,
     );
-    // These are all: whatever else names several keys is split.
+    // These are all: whatever else names several keys is split or gathered.
     const rows = (await client.call("COMMAND")) as [string, number, string[], number, number][];
-    const lacking = new Set(
-      commands.filter(({ ring }) => ring?.needsAllTypes).map(({ name }) => name),
-    );
-    const several = rows.filter(
-      ([name, , , first, last]) => first !== 0 && last !== first && !lacking.has(name),
-    );
-    const split = ["del", "unlink", "exists", "touch", "mget", "mset"];
+    const several = rows.filter(([, , , first, last]) => first !== 0 && last !== first);
+    const split = [
+      ...["del", "unlink", "exists", "touch", "mget", "mset"],
+      ...["blpop", "brpop", "bzpopmax", "bzpopmin"],
+      ...["lcs", "pfcount", "sdiff", "sinter", "sunion"],
+    ];
     expect(several.map(([name]) => name).sort()).toEqual(
-      [...Object.keys(argumentsOf).filter((name) => !lacking.has(name)), ...split].sort(),
+      [...Object.keys(argumentsOf), ...split].sort(),
     );
     expect(await client.mget(...two)).toEqual(["v", "v"]);
   });

@@ -5,6 +5,7 @@ import { places } from "../cluster-harness.ts";
 import { contentsOf } from "../redis-files/contents.ts";
 import { connect } from "../redis-files/servers.ts";
 import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
 import { InProcessRing, type Words } from "./in-process-ring.ts";
 
 const members = Array.from({ length: 3000 }, (_, i) => `member:${i}`);
@@ -73,18 +74,22 @@ it("a write that finds no memory changes nothing", async () => {
   for (const index of ring.indexes) expect(await contentsAt(ring, index)).toEqual(before);
 });
 
-it("a gathered read works at the memory limit, evicts nothing and keeps nothing", async () => {
-  const ring = await startRing(places(1, 2), () => ({ maxMemoryPolicy: "allkeys-lru" }));
+it("a gathered read works at the memory limit, and frees its copies", async () => {
+  const ring = await startRing(places(1, 2));
   const keys = Array.from({ length: 8 }, (_, i) => `set${i}`);
   await ring.send(0, ...keys.map((key) => ["SADD", key, ...members]));
-  const used = await usedMemory(ring, 0);
-  await ring.send(0, ["CONFIG", "SET", "maxmemory", used + 2_000_000]);
+  const limit = (await usedMemory(ring, 0)) + 20_000;
+  await ring.send(0, ["CONFIG", "SET", "maxmemory", limit]);
   expect(await ring.send(0, ["SINTERCARD", 8, ...keys])).toEqual([":3000\r\n"]);
-  await ring.send(0, ["CONFIG", "SET", "maxmemory", (await usedMemory(ring, 0)) + 1000]);
-  expect(await ring.send(0, ["SINTERCARD", 8, ...keys], ["DBSIZE"])).toEqual([
-    ":3000\r\n",
-    ":12\r\n",
-  ]);
+  await until(async () => (await usedMemory(ring, 0)) <= limit);
+});
+
+it("a gathered read with more than 64 MiB of inputs is refused", async () => {
+  const ring = await startRing(places(1, 2));
+  const keys = Array.from({ length: 8 }, (_, i) => `long${i}`);
+  await ring.send(0, ...keys.map((key) => ["SETRANGE", key, 9_000_000, "x"]));
+  const [reply] = await ring.send(0, ["PFCOUNT", ...keys]);
+  expect(reply).toMatch(/^-ERR 'pfcount' would gather more than 67108864 bytes.*hash tag/);
 });
 
 it("every replica has stored results again after a restart", async () => {

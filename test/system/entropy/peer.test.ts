@@ -204,6 +204,8 @@ describe("a receiver that others wrote", () => {
       racks.map((rack, i) =>
         noting({
           entropyFormat: "commands",
+          // Until a ring has switched to all types, it refuses lists.
+          formatUpgrade: "postpone",
           writeConsistency: "dc_safe_quorum",
           readConsistency: "dc_quorum",
           tokens: "0",

@@ -31,8 +31,7 @@ export async function contentsOf(
       }),
     );
   }
-  // A ring has no functions.
-  for (const library of await ask("FUNCTION", "LIST", "WITHCODE").catch(() => [])) {
+  for (const library of await ask("FUNCTION", "LIST", "WITHCODE")) {
     const { library_name, library_code } = recordOf(library);
     contents[`library ${library_name}`] = library_code;
   }
@@ -61,7 +60,7 @@ async function readValue(
       const fields = [...new Set<string>(await ask("HKEYS", key))].sort();
       if (fields.length === 0) return [];
       const values = await ask("HMGET", key, ...fields);
-      // Redis 7.0 and rings have no fields that expire.
+      // Redis 7.0, and a ring that has not switched to all types, have no fields that expire.
       const times = await ask("HPEXPIRETIME", key, "FIELDS", fields.length, ...fields).catch(
         () => [],
       );

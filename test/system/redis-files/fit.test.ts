@@ -20,6 +20,8 @@ import {
 
 const QUORUM = { readConsistency: "dc_quorum", writeConsistency: "dc_safe_quorum" } as const;
 
+const UNSWITCHED = { ...QUORUM, formatUpgrade: "postpone" } as const;
+
 async function startCluster(members: number, options: StrictOptions): Promise<Endpoint[]> {
   const nodes = await startNodes(members, options);
   onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
@@ -36,8 +38,8 @@ function fileOf(log: string): string {
 const CODE = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const FUNCTION = `*3\r\n$8\r\nFUNCTION\r\n$4\r\nLOAD\r\n$${CODE.length}\r\n${CODE}\r\n`;
 
-it("a ring refuses what it does not have, and takes a file in which that is gone", async () => {
-  const [ring] = (await startCluster(2, QUORUM)) as [Endpoint];
+it("a ring that has not switched refuses new types, and takes a file in which they are gone", async () => {
+  const [ring] = (await startCluster(2, UNSWITCHED)) as [Endpoint];
   for (const [log, reason] of [
     [logOf("RPUSH z a"), /database 0 cannot store the key "z".*no lists/],
     [logOf("SELECT 9", "XADD z 1-1 a 1"), /database 9 .*no streams/],
@@ -58,15 +60,16 @@ it("a ring refuses what it does not have, and takes a file in which that is gone
 });
 
 it("each database is checked if only some are strict, through any member", async () => {
-  const members = await startCluster(3, { ...QUORUM, strict: "1" });
+  const [unswitched] = (await startCluster(2, { ...UNSWITCHED, strict: "1" })) as [Endpoint];
   const log = logOf(
     ...["SET a 1", "SELECT 1", "RPUSH list a", "XGROUP CREATE empty g $ MKSTREAM"],
     ...["XADD s 1-1 f v", "XGROUP CREATE s g 0", "XNACK s g FAIL IDS 1 1-1 FORCE"],
   );
   const inRing = fileOf(log + logOf("SELECT 2", "RPUSH list a"));
-  await expect(importInto(members[0]!, inRing)).rejects.toThrow(/database 2 cannot store/);
-  expect(await contentsOf(members[0]!)).toEqual({});
+  await expect(importInto(unswitched, inRing)).rejects.toThrow(/database 2 cannot store/);
+  expect(await contentsOf(unswitched)).toEqual({});
 
+  const members = await startCluster(3, { ...QUORUM, strict: "1" });
   const standalone = await startStandalone();
   await importInto(standalone, fileOf(log));
   const expected = await contentsOf(standalone);
@@ -106,7 +109,7 @@ const TARGETS = {
 } as const;
 
 describe.each(Object.entries(TARGETS))("at the memory limit of %s", (name, [members, options]) => {
-  const shapes = Object.keys(SHAPES).slice(0, name === "ring" ? 2 : undefined);
+  const shapes = Object.keys(SHAPES);
   const some = name === "standalone" ? shapes : breadth(["hashes"], shapes);
   it.each(some)("%s are imported completely or not at all", async (shape) => {
     const path = fileOf(SHAPES[shape]!);
@@ -172,7 +175,7 @@ describe("over the entropy channel", () => {
 
   it.each(["records", "commands", "aof"] as const)("%s are checked first", async (format) => {
     const path = await fileAs(format);
-    const ring = await startTarget(2, QUORUM);
+    const ring = await startTarget(2, UNSWITCHED);
     await expect(ring.take(path)).rejects.toThrow(/DOES_NOT_FIT.*database 5 .* "last"/);
     expect(await ring.client.dbsize()).toBe("0");
 
