@@ -1,6 +1,4 @@
-/**
- * The commands of clients that the host runs in a ring: finds who is to run each, and has it run.
- */
+/** Routes the client commands that the host handles in a ring to the members that must run them. */
 
 import type { RingletError } from "../base/errors.ts";
 import { FieldReader } from "../base/fields.ts";
@@ -72,7 +70,7 @@ export class RingCommands {
   readonly #overAllOwners: { readonly gather: Gather; readonly flush: Flush };
   readonly #ofPeers: PeerCommands;
   readonly #server: ServerKeys | undefined;
-  /** Right after the start commands wait for the others of the ring, instead of being refused. */
+  /** Delays commands just after startup, until this member has found the others. */
   readonly #start: StartGate;
   /** Delays commands that need all types while members of a new cluster are still connecting. */
   readonly #switch: StartGate;
@@ -145,9 +143,9 @@ export class RingCommands {
   }
 
   /**
-   * Runs a command of the keyspace, its number of arguments being right. The reply in RESP, an
-   * error where it failed; undefined: the command has no keys and is about this node alone, so the
-   * caller runs it as a single node does.
+   * Runs a command whose arity has been checked, and resolves to its reply in RESP. A failure
+   * becomes an error reply. Returns undefined if the command has no keys and concerns only this
+   * node, in which case the caller runs it as a standalone node does.
    */
   run(command: ClientCommand): Promise<Uint8Array> | undefined {
     const found = this.#context.commands.get(command.name);
@@ -175,8 +173,8 @@ export class RingCommands {
   }
 
   /**
-   * Runs a command that a version 1 peer has sent (see peer-commands.ts): the reply in RESP 2, an
-   * error where it failed. It keeps `args`.
+   * Runs a command from a Dynomite peer (see peer-commands.ts), and returns its reply in RESP 2. A
+   * failure becomes an error reply. The caller must not modify `args` afterwards.
    */
   runForPeer(args: readonly Uint8Array[], isForwarded: boolean): Uint8Array | Promise<Uint8Array> {
     const reply = this.#ofPeers.run(args, isForwarded);
@@ -185,9 +183,9 @@ export class RingCommands {
   }
 
   /**
-   * What a command that is queued adds to the replica set of its transaction. Throws RingletError
-   * CROSS_OWNER for keys of another set, NOT_IN_TRANSACTION for a command over all owners, and
-   * CommandError for one of a type that there is not.
+   * Returns the replica set of a transaction after a command has been queued. Throws RingletError
+   * CROSS_OWNER for keys of another replica set, RingletError NOT_IN_TRANSACTION for a command that
+   * needs all owners, and CommandError for a type that the ring does not have yet.
    */
   join(before: ReplicaSet | undefined, command: Pick<ClientCommand, "name" | "args">) {
     const { port, commands } = this.#context;
@@ -214,9 +212,7 @@ export class RingCommands {
     return set;
   }
 
-  /**
-   * What a command answers whose type the members of a ring do not have, whoever holds its keys.
-   */
+  /** Returns the error reply if a command needs a type that the ring does not have yet. */
   #refusalOf(found: KeyspaceCommand, args: readonly Uint8Array[]): Uint8Array | undefined {
     const { commands, local, store } = this.#context;
     if (commands !== local || found.command.ring?.needsAllTypes !== true || store.tryAllTypes())
@@ -229,7 +225,7 @@ export class RingCommands {
     return this.#forwarding.executorOf(set);
   }
 
-  /** Whether a command works on keys. */
+  /** Returns true if a queued command must run at the executor of its transaction. */
   hasKeys({ name, args }: Pick<ClientCommand, "name" | "args">): boolean {
     const found = this.#context.commands.get(name);
     if (found === undefined) return false;
@@ -237,7 +233,7 @@ export class RingCommands {
     return keyIndexes(found.command, args).length !== 0;
   }
 
-  /** The same for keys that are watched. */
+  /** Like join(), for watched keys. */
   joinKeys(before: ReplicaSet | undefined, keys: readonly Uint8Array[]): ReplicaSet | undefined {
     const { port } = this.#context;
     const hasHashTag = port.topology.hashTag !== undefined;
@@ -245,8 +241,8 @@ export class RingCommands {
   }
 
   /**
-   * The versions of keys of one replica set, for WATCH; `after`: as of a command. Rejects with
-   * RingletError.
+   * Reads the versions of keys of one replica set, for WATCH. `after` resolves when the client's
+   * earlier commands have been answered. Rejects with RingletError.
    */
   versions(
     keys: readonly Uint8Array[],
@@ -279,8 +275,8 @@ export class RingCommands {
   }
 
   /**
-   * Runs a transaction whose keys are all of `set`, at their executor; `after`: as of a command.
-   * Rejects with RingletError.
+   * Runs a transaction at the executor of `set`, to which all of its keys belong. `after` resolves
+   * when the client's earlier commands have been answered. Rejects with RingletError.
    */
   transaction(
     set: ReplicaSet,
@@ -408,9 +404,9 @@ export class RingCommands {
   }
 
   /**
-   * Has `work` do what a client asks now, once this node has found the others, which it looks for
-   * right after its start. Work ends by its deadline, in ms of Runtime.monotonic(), which is the
-   * same however long that took.
+   * Calls `work` with the deadline of a client's request, in ms of Runtime.monotonic(). Just after
+   * startup, it first waits for this member to find the others, and that time counts towards the
+   * deadline.
    */
   async #inTime<T>(writes: boolean, work: (deadline: number) => Promise<T>): Promise<T> {
     const { runtime, requestTimeoutMs } = this.#context;
@@ -421,8 +417,7 @@ export class RingCommands {
     this.#requireCoordinating();
     const answer = work(deadline);
     if (started === undefined) return answer;
-    // Not all that is asked knows the deadline: a server behind this node has its own time for each
-    // command.
+    // Enforce the deadline here, because a backend has its own timeout for each command.
     return new Promise((resolve, reject) => {
       const late = (): void =>
         reject(writes ? outcomeUnknown("no answer came in time") : noAnswer(timeoutMs));
@@ -435,7 +430,7 @@ export class RingCommands {
     return { ...optionsOf(client), level: writes ? client.writeLevel : client.readLevel };
   }
 
-  /** Transactions, and WATCH before them, need stamps at every replica. */
+  /** Transactions and WATCH need stamps on every replica, and Dynomite nodes have none. */
   #requireNoDnode(set: ReplicaSet): void {
     if (!this.#executor.dnode.concerns(set, true)) return;
     throw notWithDnode("it does not support transactions or WATCH");
@@ -446,7 +441,7 @@ export class RingCommands {
     if (refusal !== undefined) throw notCoordinating(refusal);
   }
 
-  /** The reply to a command of a client. */
+  /** Runs `work` within the request timeout, and converts a failure into an error reply. */
   #answer(
     { name, writes }: KeyspaceCommand,
     work: (deadline: number) => Promise<Uint8Array>,
@@ -454,7 +449,7 @@ export class RingCommands {
     return this.#reply(name, () => this.#inTime(writes, work));
   }
 
-  /** Has `work` make a reply, and makes an error one of what it throws. */
+  /** Runs `work`, and converts a failure into an error reply. */
   async #reply(name: string, work: () => Promise<Uint8Array>): Promise<Uint8Array> {
     try {
       return await work();
@@ -464,14 +459,18 @@ export class RingCommands {
   }
 
   /**
-   * The text of an error reply for what running `name` threw. What nothing should throw is logged.
+   * Returns the text of the error reply for a failure of the command `name`. Logs unexpected
+   * errors.
    */
   textOf(error: unknown, name: string): string {
     return failureText(error, name, this.#context.log);
   }
 }
 
-/** Backends run blocking commands and XREAD in their own way, which needs one replica set. */
+/**
+ * Ways of splitting that are not available with backends, which run such commands on one replica
+ * set.
+ */
 const SPLIT_BY_KEY: ReadonlySet<string | undefined> = new Set(["first", "streams"]);
 const EXISTS = fromLatin1("EXISTS");
 const NOTHING = new Uint8Array(0);

@@ -1,5 +1,4 @@
-// Which replicas a command's keys have, and into which parts a command can be split where they have
-// different ones.
+// Finds the keys of a command and their replica sets, and splits the command by replica set.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Command, KeyRange, RingFacts } from "../../store/commands/command.ts";
@@ -8,20 +7,20 @@ import { hashedPart } from "../placement/placement.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 
-/** Finds the replicas of a key. */
+/** Returns the replica set of a key. */
 export type Route = (key: Uint8Array) => ReplicaSet;
 
-/** A command for the keys of one replica set. */
+/** The part of a command whose keys belong to one replica set. */
 export interface Part {
   readonly set: ReplicaSet;
   readonly keys: readonly Uint8Array[];
-  /** The command with these keys alone. */
+  /** The command with only these keys. */
   readonly args: readonly Uint8Array[];
-  /** Positions of the keys among all keys of the command. */
+  /** The position of each key among all keys of the command. */
   readonly positions: readonly number[];
 }
 
-/** Indexes of the arguments that are keys; `args` begin with the name. */
+/** Returns the indexes of the arguments that are keys. `args` includes the command name. */
 export function keyIndexes(
   { keys, findKeys }: Pick<Command, "keys" | "findKeys">,
   args: readonly Uint8Array[],
@@ -33,8 +32,8 @@ export function keyIndexes(
 }
 
 /**
- * The fields that a command looks at in the hash at its only key; undefined: it may look at all of
- * them.
+ * Returns the hash fields that a command uses at its only key, or undefined if it may use any
+ * field.
  */
 export function elementsOf(
   { elements }: Pick<Command, "elements">,
@@ -52,13 +51,13 @@ function rangeOf({ first, last, step }: KeyRange, length: number): number[] {
   return indexes;
 }
 
-/** How the replies to the parts of a command become one. */
+/** The ways in which mergeReplies() combines the replies to the parts of a command. */
 export type Merge = Extract<RingFacts["merge"], "sum" | "items" | "ok">;
 
 /**
- * The parts of a command by replica set, in the order of their first keys. One part: all keys have
- * the same replicas. The order in which a set names its replicas does not count: whoever holds one
- * of the keys holds the others.
+ * Splits a command by replica set, in the order of each set's first key. Sets with the same members
+ * count as one set, whatever their order, because a member that holds one of the keys then holds
+ * all of them.
  */
 export function partsOf(
   command: Pick<Command, "keys" | "findKeys">,
@@ -91,7 +90,7 @@ export function partsOf(
 }
 
 /**
- * The replicas of all keys, where each member that holds one holds all; undefined: no member does.
+ * Returns the replica set of all keys if all keys have the same owners, and otherwise undefined.
  */
 export function ownersOfAll({ sets }: { readonly sets: readonly ReplicaSet[] }) {
   const [first] = sets;
@@ -122,12 +121,12 @@ export function patternsIn(args: readonly Uint8Array[]): Uint8Array[] {
 
 const STAR = 42;
 
-/** Whether two sets have the same members. */
+/** Returns true if two replica sets have the same members. */
 export function isSameSet(one: ReplicaSet, other: ReplicaSet): boolean {
   return one === other || nameOf(one) === nameOf(other);
 }
 
-/** Names the members of a set, whatever their order. */
+/** Returns a string that identifies the members of a set, regardless of their order. */
 function nameOf({ local, remote, beside = [] }: ReplicaSet): string {
   return [...local, ...remote.flat(), ...beside.flat()]
     .map(({ index }) => index)

@@ -1,5 +1,5 @@
-// Runs commands of the keyspace on this node's own table, for clients of any node: bytes in, the
-// bytes of the reply out.
+// Runs commands on this member's own table, for clients of any member. Takes the arguments as byte
+// arrays, and returns the reply in RESP.
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -18,7 +18,7 @@ import type { LongWork } from "../../store/slices/steps.ts";
 import { inputsCommand } from "./gathered-inputs.ts";
 import type { ScriptReach } from "./script-reach.ts";
 
-/** A command of the keyspace with what routing it needs. */
+/** A command on keys, with the metadata that routing needs. */
 export interface KeyspaceCommand {
   readonly command: Pick<
     Command,
@@ -32,37 +32,37 @@ export interface KeyspaceCommand {
     | "redisServer"
     | "dynomite"
   >;
-  /** In lower case; of a subcommand behind its parent's: "object|encoding". */
+  /** The lower-case name, or "parent|subcommand" as in "object|encoding". */
   readonly name: string;
   readonly writes: boolean;
   readonly reads: boolean;
-  /** It runs a script. */
+  /** True if the command runs a script or function. */
   readonly isScript?: boolean;
 }
 
-/** Commands of the keyspace by their names. */
+/** Looks up commands on keys. */
 export interface CommandTable {
-  /** The command that arguments name; undefined for one that is none of the keyspace. */
+  /** Returns the command that the arguments name, or undefined if it is not a command on keys. */
   find(args: readonly Uint8Array[]): KeyspaceCommand | undefined;
-  /** A command by its name in lower case, a subcommand by "parent|name". */
+  /** Returns a command by its lower-case name, or a subcommand by "parent|subcommand". */
   get(name: string): KeyspaceCommand | undefined;
 }
 
-/** A command of this node's own table. */
+/** A command that runs on this member's own table. */
 interface LocalCommand extends KeyspaceCommand {
   readonly command: Command;
   readonly row: RunnableRow;
-  /** It needs room for what it writes. */
+  /** True if the command needs free memory. */
   readonly needsRoom: boolean;
 }
 
-/** What a client has chosen that its commands depend on. */
+/** The client state that affects a command. */
 export interface RunOptions {
   readonly database: number;
   readonly protocol: 2 | 3;
-  /** Look-ups leave the access clock alone. */
+  /** CLIENT NO-TOUCH: look-ups do not update the access time of keys. */
   readonly noTouch: boolean;
-  /** Within a transaction: the bytes that are left for the reply of a command that only reads. */
+  /** In a transaction, the number of bytes left for the reply of a read-only command. */
   readonly readLimitBytes?: number;
   /** True if the command has already run once, so that it produces no keyspace notifications. */
   readonly isRepeat?: boolean;
@@ -70,11 +70,11 @@ export interface RunOptions {
 
 const PAGE_BYTES = 65536;
 /**
- * How much longer than the longest value a reply may be at least, and what a frame has room for
- * beside a reply.
+ * The margin by which a reply may always exceed the longest value. The same margin is left free
+ * around a reply in a frame.
  */
 const AROUND_VALUE_BYTES = 1024 * 1024;
-/** Bytes that a write needs beside its arguments: the header of a record. */
+/** The size of a record's header, which a write needs in addition to its arguments. */
 const RECORD_BYTES = 64;
 
 export class LocalCommands implements CommandTable {
@@ -85,10 +85,10 @@ export class LocalCommands implements CommandTable {
   readonly #args: Arguments;
   readonly #reply = new RespWriter();
   readonly #maxFrameBytes: () => number;
-  /** Where the arguments of short commands are put. */
+  /** The address of the page that holds the arguments of short commands. */
   readonly #page: number;
 
-  /** `maxFrameBytes`: of a frame between members, in which a reply may have to go. */
+  /** `maxFrameBytes` limits replies, because a reply may have to be sent to another member. */
   constructor(store: EmbeddedStore, log: Logger, maxFrameBytes: () => number, slicer: Slicer) {
     this.#store = store;
     this.#slicer = slicer;
@@ -115,21 +115,19 @@ export class LocalCommands implements CommandTable {
     for (const sub of command.subcommands ?? []) this.#add(sub, `${name}|${sub.name}`);
   }
 
-  /** The command that arguments name; undefined for one that is none of the keyspace. */
   find(args: readonly Uint8Array[]): LocalCommand | undefined {
     const found = this.#byName.get(wordOf(args[0]));
     if (found?.command.subcommands === undefined) return found;
     return this.#byName.get(`${found.name}|${wordOf(args[1])}`);
   }
 
-  /** A command by its name in lower case, a subcommand by "parent|name". */
   get(name: string): LocalCommand | undefined {
     return this.#byName.get(name);
   }
 
   /**
-   * Runs a command whose number of arguments is right; the reply is an error where it failed. The
-   * time must have been set. `reach`: what a script may work on.
+   * Runs a command whose arity has been checked. A failure becomes an error reply. The caller must
+   * have set the store's clock. `reach` restricts the keys that a script may use.
    */
   run(
     found: Pick<KeyspaceCommand, "name">,
@@ -141,8 +139,8 @@ export class LocalCommands implements CommandTable {
   }
 
   /**
-   * The same for a command that only reads. Where it goes over very much, others come in between,
-   * and the reply is as of now.
+   * Like run(), for a read-only command. A long command yields to other clients, but its reply
+   * still reflects the data at the time of this call.
    */
   read(
     found: Pick<KeyspaceCommand, "name">,
@@ -207,7 +205,7 @@ export class LocalCommands implements CommandTable {
     return written;
   }
 
-  /** Puts arguments into linear memory while `use` works on them. */
+  /** Copies the arguments to linear memory for the duration of `use`. */
   #withArguments(
     args: readonly Uint8Array[],
     bytes: number,
@@ -244,7 +242,7 @@ export class LocalCommands implements CommandTable {
   }
 }
 
-/** Longest name of a command. */
+/** The maximum length of a command name. */
 const MAX_NAME_BYTES = 64;
 
 function wordOf(argument: Uint8Array | undefined): string {

@@ -1,5 +1,4 @@
-// Replies to the parts of a command that was split by owner, put together to the reply to the
-// whole.
+// Helpers for RESP replies. Combines the replies to the parts of a command that was split by owner.
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -12,14 +11,14 @@ const MINUS = 45;
 const CR = 13;
 const UNDERSCORE = 95;
 
-/** Whether a reply is an error. */
+/** Returns true for an error reply. */
 export const isError = (reply: Uint8Array): boolean => reply[0] === MINUS;
 
 /** Returns true for a null reply in either protocol. */
 export const isNull = (reply: Uint8Array): boolean =>
   reply[0] === UNDERSCORE || ((reply[0] === STAR || reply[0] === DOLLAR) && reply[1] === MINUS);
 
-/** Whether an error is that of a write which may have been done. */
+/** Returns true for the error of a write that may have taken effect. */
 function isUnsure(reply: Uint8Array): boolean {
   if (!isError(reply)) return false;
   const text = latin1(reply);
@@ -27,9 +26,9 @@ function isUnsure(reply: Uint8Array): boolean {
 }
 
 /**
- * The reply to a command from those to its parts, in RESP. Where some failed it is an error: the
- * first that leaves open whether a part was done, so that the client does not take all for undone,
- * or else the first.
+ * Combines the replies to the parts of a command. If any part failed, the result is an error. An
+ * error with an unknown outcome takes precedence, so that the client does not assume that nothing
+ * was written.
  */
 export function mergeReplies(
   merge: Merge,
@@ -48,14 +47,14 @@ export function mergeReplies(
   }
 }
 
-/** Bytes as an error reply. */
+/** Encodes an error reply. */
 export function errorReply(text: string): Uint8Array {
   return TEXT.encode(`-${text.replace(/[\r\n]/g, " ")}\r\n`);
 }
 
 /**
- * What is answered where the server behind this node has not done something: what it says itself,
- * or else in Dynomite's words.
+ * Returns the reply for a command that the backend did not run: the backend's own error, or else
+ * Dynomite's error text.
  */
 export function storageRefused(error: unknown): Uint8Array {
   if (!(error instanceof RingletError)) throw error;
@@ -63,17 +62,17 @@ export function storageRefused(error: unknown): Uint8Array {
   return errorReply(`ERR Storage: Datastore refused connection (${error.message})`);
 }
 
-/** The same error with more behind its text. */
+/** Appends text to an error reply. */
 export function withMore(error: Uint8Array, more: string): Uint8Array {
   return errorReply(`${new TextDecoder().decode(error).slice(1, -2)}${more}`);
 }
 
-/** What an integer is, or the number of items of an array. */
+/** Returns the value of an integer reply, or the length of an array reply. */
 export function integerOf(reply: Uint8Array): number {
   return Number(latin1(reply, 1, lineEnd(reply, 0) - 1));
 }
 
-/** Puts the items of each part's array where their keys stood. */
+/** Merges the array replies of the parts, in the order of the original keys. */
 function mergeItems(parts: readonly Part[], replies: readonly Uint8Array[]): Uint8Array {
   const items: Uint8Array[] = [];
   for (const [i, part] of parts.entries()) {
@@ -84,8 +83,7 @@ function mergeItems(parts: readonly Part[], replies: readonly Uint8Array[]): Uin
 }
 
 /**
- * The items of an array of bulk strings and nulls, each with its header; the last one may be an
- * array.
+ * Splits an array of bulk strings and nulls into its encoded items. The last item may be an array.
  */
 export function itemsOf(reply: Uint8Array): Uint8Array[] {
   const count = integerOf(reply);
@@ -105,7 +103,7 @@ export function itemsOf(reply: Uint8Array): Uint8Array[] {
 const DOLLAR = 36;
 const STAR = 42;
 
-/** The bytes of a bulk string. */
+/** Returns the contents of a bulk string reply. */
 export const contentOf = (item: Uint8Array): Uint8Array =>
   item.subarray(lineEnd(item, 0) + 2, item.length - 2);
 

@@ -1,6 +1,6 @@
 /**
- * EVAL and its relatives in a ring: the executor of the keys that they name runs them, and what
- * they have written is replicated as one.
+ * Routes EVAL, FCALL and their variants in a ring. The executor of the declared keys runs the
+ * script, and all of its writes are replicated as one change.
  */
 import { CommandError } from "../../store/commands/command.ts";
 import { type CodeOf, withCode } from "../../store/commands/scripting/by-digest.ts";
@@ -27,12 +27,14 @@ export class RingScripts {
     this.#parts = parts;
   }
 
-  /** A command with the text of the script that it names: its executor may not know that one. */
+  /**
+   * Replaces the digest in an EVALSHA with the script, because the executor may not have it cached.
+   */
   withCode(args: readonly Uint8Array[]): readonly Uint8Array[] {
     return withCode(args, this.#parts.codeOf);
   }
 
-  /** Throws RingletError, and QuorumFailure. */
+  /** Runs a script and returns its reply. Rejects with RingletError or QuorumFailure. */
   async run({ args, client, after }: ClientCommand, deadline: number): Promise<Uint8Array> {
     if (after !== undefined) await after;
     const { commands, embedded, port } = this.#context;
@@ -52,8 +54,8 @@ export class RingScripts {
   }
 
   /**
-   * The owners of all keys, one of whom runs a script that names none. Throws CommandError where
-   * there are no such owners.
+   * Returns the replica set that runs a script without keys in a transaction. Throws CommandError
+   * unless all keys have the same owners.
    */
   requireOwners(): ReplicaSet {
     const set = ownersOfAll(this.#context.port);

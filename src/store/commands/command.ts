@@ -1,3 +1,6 @@
+// The definition of a command on keys: its metadata, the context that it runs in, and common
+// errors.
+
 import type { Arguments } from "../arguments.ts";
 import type { Database, Key } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -5,27 +8,24 @@ import type { LongReply, LongWork } from "../slices/steps.ts";
 import type { WaitRequest } from "../waits/wait-request.ts";
 import type { DynomiteFacts, RedisServerFacts } from "./other-engines.ts";
 
-/**
- * What a command of the keyspace gets to work with. It writes exactly one reply, or throws
- * CommandError.
- */
+/** The context of a running command. A command writes exactly one reply, or throws CommandError. */
 export interface Call {
   readonly store: EmbeddedStore;
   /**
-   * Who has sent the command, for what the command runs in turn; left out: nobody in particular.
+   * The client that sent the command, if any. A script passes it on to the commands that it calls.
    */
   readonly client?: unknown;
   /** The selected database. */
   readonly database: Database;
   readonly args: Arguments;
   readonly reply: LongReply;
-  /** A script has called it, and what it is told must not depend on chance. */
+  /** True if a script called the command. The reply must then be deterministic. */
   readonly isOfScript?: boolean;
-  /** A key among the arguments. */
+  /** Returns an argument as a key. */
   key(index: number): Key;
   /**
-   * Leaves the rest of the command, its reply included, to be done in steps; within MULTI they are
-   * all done at once.
+   * Runs the rest of the command, including its reply, in steps. In a transaction, all steps run
+   * without interruption.
    */
   goOn(work: LongWork): void;
   /**
@@ -39,7 +39,7 @@ export interface Call {
   runInner(command: Pick<Command, "run">, args: Arguments, reply: LongReply): void;
 }
 
-/** Redis's flags of a command, as COMMAND INFO shows them. */
+/** The Redis flags of a command, as COMMAND INFO reports them. */
 export type CommandFlag =
   | "write"
   | "readonly"
@@ -61,20 +61,20 @@ export type CommandFlag =
   | "skip_monitor"
   | "skip_slowlog";
 
-/** Whether a command runs scripts: what it does depends on these. */
+/** Returns true if a command runs a script, so that its effects depend on the script. */
 export const runsScripts = ({ flags }: Pick<Command, "flags">): boolean =>
   flags.includes("no_mandatory_keys");
 
-/** The flags that COMMAND tells. Of a script Redis does not say that it writes. */
+/** Returns the flags that COMMAND reports. Redis does not flag scripts as writes. */
 export const toldFlags = ({ flags }: Pick<Command, "flags">): CommandFlag[] =>
   flags.filter((flag) => flag !== "write" || !runsScripts({ flags }));
 
-/** Redis's flags of a key: how its value is accessed, and what becomes of it. */
+/** The Redis flags of a key, which describe how a command accesses and changes its value. */
 export type KeyFlag = "RO" | "RW" | "OW" | "RM" | "access" | "update" | "insert" | "delete";
 
 /**
- * Which arguments are keys: every `step`-th from `first` to `last` (negative: from the end). No
- * keys: all 0.
+ * The positions of a command's keys: every `step`-th argument from `first` to `last`. A negative
+ * `last` counts from the end. All fields are 0 if the command has no keys.
  */
 export interface KeyRange {
   readonly first: number;
@@ -83,30 +83,34 @@ export interface KeyRange {
 }
 
 /**
- * Where the kernel has a command: then it runs there wherever it may, and in the host's words
- * elsewhere.
+ * The kernel's implementation of a command. The kernel runs the command whenever it can, and the
+ * host runs it otherwise.
  */
 export interface KernelPath {
   /**
-   * The file in assembly/kernel/commands/ with its function: `command` and the name, as commandGet.
+   * The file in assembly/kernel/commands/ that exports the function. For GET, the function is named
+   * commandGet.
    */
   readonly file: string;
-  /** In a ring, it has no quorum path of its own: it runs at the executor, or locally at DC_ONE. */
+  /**
+   * In a ring, the command has no quorum path of its own. It runs at the executor, or locally at
+   * DC_ONE.
+   */
   readonly atExecutor?: true;
-  /** With more arguments than this, its name included, the host runs it. */
+  /** The maximum number of arguments, including the name. The host runs longer commands. */
   readonly most?: number;
 }
 
-/** How a ring treats a command, where its flags and keys do not say it. */
+/** How a ring treats a command, beyond what follows from its flags and keys. */
 export interface RingFacts {
   /**
-   * What a write leaves, whatever was there: a value of its own, or nothing. Any replica may run it
-   * then.
+   * Set if the write replaces or removes the key regardless of its old value. Any replica may then
+   * run it.
    */
   readonly leaves?: "replaced" | "removed";
   /**
-   * It does so and yet looks at what was there: always, or with one of these options, in lower
-   * case.
+   * Set if such a write nevertheless depends on the old value: always, or with one of these
+   * lower-case options.
    */
   readonly looks?: true | readonly string[];
   /**
@@ -117,23 +121,23 @@ export interface RingFacts {
   readonly merge?: "sum" | "items" | "ok" | "first" | "streams";
   /** A ring has the command only after it has switched to all types (kernel-command.ts). */
   readonly needsAllTypes?: true;
-  /** It has no keys and works on those of all owners. */
+  /** The command has no key arguments, and works on the keys of all owners. */
   readonly overAll?: true;
 }
 
-/** What COMMAND tells about a command, for every kind of it. */
+/** The metadata of any command. COMMAND reports most of it. */
 export interface CommandFacts {
-  /** In lower case; of a subcommand without its parent's name. */
+  /** The lower-case name. For a subcommand, it does not include the parent's name. */
   readonly name: string;
-  /** Arguments with the name; negative: at least so many. */
+  /** The number of arguments, including the name. A negative value is a minimum. */
   readonly arity: number;
-  /** Its arguments, as src/store/commands/syntax.ts reads them; left out where it takes none. */
+  /** The syntax of the arguments, as syntax.ts parses it. Omitted if there are no arguments. */
   readonly syntax?: string;
   readonly flags: readonly CommandFlag[];
   readonly keys: KeyRange;
   /**
-   * Of COMMAND DOCS: group, version of Redis that has it first, what it costs, what it does (our
-   * words).
+   * This field and the next three are for COMMAND DOCS. `since` is the Redis version that
+   * introduced the command.
    */
   readonly group:
     | "string"
@@ -154,58 +158,59 @@ export interface CommandFacts {
   readonly since: string;
   readonly complexity: string;
   readonly summary: string;
-  /** Left out where only the host runs it. */
+  /** Omitted if only the host runs the command. */
   readonly kernel?: KernelPath;
   readonly ring?: RingFacts;
   /**
-   * What the command does with each key, in Redis's words (key specifications); the last entry is
-   * for all keys that follow. Left out: a write updates its keys, any other command reads them.
+   * The flags of each key, as in Redis's key specifications. The last entry applies to all
+   * remaining keys. By default, a write updates its keys, and any other command reads them.
    */
   readonly keyFlags?: readonly (readonly KeyFlag[])[];
-  /**
-   * How nodes with Redis servers behind them treat it, where that differs from any other command.
-   */
+  /** Special handling in proxy mode with Redis backends. */
   readonly redisServer?: RedisServerFacts;
   readonly dynomite?: DynomiteFacts;
-  /** The log version from which on strict databases have it; left out: all have. */
+  /**
+   * The first log version in which strict databases have the command. By default, all versions have
+   * it.
+   */
   readonly logVersion?: number;
-  /** It only reads, and its reply changes with the time alone, also where no key expires. */
+  /** The command is read-only, and its reply depends on the time even if no key expires. */
   readonly readsClock?: true;
   /**
-   * It is in the category @dangerous of Redis beside all with the flag `admin`: it can make a node
-   * slow, or tells much.
+   * Puts the command into Redis's @dangerous category, which also has all commands with the `admin`
+   * flag. Such commands can slow a node down or expose much data.
    */
   readonly dangerous?: true;
-  /** It changes what the connection is, so that callers who share one must not send it. */
+  /**
+   * The command changes the state of the connection, so callers that share a connection must not
+   * send it.
+   */
   readonly ofConnection?: true;
   /**
-   * Clients with any ticket may send it: it works on their own connection, or tells what everybody
-   * may know.
+   * Any ticket allows the command, because it affects only the client's connection or returns
+   * public information.
    */
   readonly isForAnyTicket?: true;
-  /** MULTI does not queue it. */
+  /** MULTI does not queue the command. */
   readonly isRunInMulti?: true;
 }
 
-/** A command of the keyspace: one small file each. */
+/** A command on keys. Each is defined in its own file. */
 export interface Command extends CommandFacts {
-  /** Where the keys are, when a KeyRange cannot say: indexes of the arguments. */
+  /** Returns the indexes of the key arguments, if a KeyRange cannot describe them. */
   findKeys?(args: readonly string[]): number[];
   /**
-   * Which arguments name the fields of the hash at its key that it reads or changes, where it looks
-   * at no others; left out: it may look at all of them.
+   * The arguments that name the hash fields that the command reads or changes, if it uses no other
+   * fields. By default, the command may use any field.
    */
   readonly elements?: KeyRange;
-  /**
-   * Which argument is the cursor of a walk through what is at its key; left out: it is no such
-   * walk.
-   */
+  /** The index of the cursor argument, for commands such as HSCAN that iterate over one key. */
   readonly cursor?: number;
-  /** The glob pattern of the keys that it tells of, where it names none. */
+  /** Returns the glob pattern of the keys that the command lists, if it has no key arguments. */
   pattern?(args: Arguments): string;
-  /** The glob patterns of keys that it looks at beside those that it names. */
+  /** Returns glob patterns for the keys that the command reads in addition to its key arguments. */
   patterns?(args: Arguments): readonly string[];
-  /** The second argument must name one of these. */
+  /** The subcommands, one of which the first argument must name. */
   readonly subcommands?: readonly Command[];
   run(call: Call): void;
 }
@@ -215,18 +220,18 @@ export const NO_KEYS: KeyRange = { first: 0, last: 0, step: 0 };
 /** The first argument is the only key. */
 export const ONE_KEY: KeyRange = { first: 1, last: 1, step: 1 };
 /**
- * The second argument is the only field, each one from the second on is one, or each one that a
- * value follows.
+ * Field positions for `elements`: the second argument, all arguments from the second on, or every
+ * other argument from the second on.
  */
 export const ONE_FIELD: KeyRange = { first: 2, last: 2, step: 1 };
 export const ALL_FIELDS: KeyRange = { first: 2, last: -1, step: 1 };
 export const FIELDS_WITH_VALUES: KeyRange = { first: 2, last: -1, step: 2 };
 /** Every argument is a key. */
 export const ALL_KEYS: KeyRange = { first: 1, last: -1, step: 1 };
-/** All but the last one. */
+/** Every argument except the last is a key. */
 export const ALL_BUT_LAST: KeyRange = { first: 1, last: -2, step: 1 };
 
-/** An error reply: the message begins with Redis's code word. The command has changed nothing. */
+/** An error reply. The message starts with a Redis error code. The command has changed nothing. */
 export class CommandError extends Error {}
 
 export const syntaxError = (): CommandError => new CommandError("ERR syntax error");
@@ -234,9 +239,9 @@ export const notAnInteger = (): CommandError =>
   new CommandError("ERR value is not an integer or out of range");
 export const wrongType = (): CommandError =>
   new CommandError("WRONGTYPE Operation against a key holding the wrong kind of value");
-/** `parent`: the name of the command, in lower case. */
+/** `parent` is the lower-case name of the command. */
 export const unknownSubcommand = (parent: string, name: string): CommandError =>
   new CommandError(`ERR unknown subcommand '${name}'. Try ${parent.toUpperCase()} HELP.`);
-/** `name`: the command's, in lower case. */
+/** `name` is the lower-case name of the command. */
 export const wrongArity = (name: string): CommandError =>
   new CommandError(`ERR wrong number of arguments for '${name}' command`);

@@ -1,5 +1,5 @@
-// DUMP: what is at a key in Redis's own format, each type in its plainest encoding, which all
-// releases read. A long collection is read in steps, as it was at first.
+// DUMP: serializes a value in the RDB format. Each type uses its simplest encoding, which all Redis
+// releases read. A large collection is serialized in steps, as it was when the command started.
 
 import type { Call } from "../commands/command.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
@@ -14,7 +14,10 @@ import { RdbOutput } from "./rdb-output.ts";
 import { OLDEST_VERSION, TYPE, versionOf } from "./value-types.ts";
 import { writeStream } from "./write-stream.ts";
 
-/** Elements up to which a collection is written at once, and that one step writes. */
+/**
+ * The maximum size of a collection that is serialized in one step, and (next constant) the number
+ * of elements per step for larger ones.
+ */
 const FEW_ELEMENTS = 1000;
 const STEP_ELEMENTS = 250;
 
@@ -25,7 +28,7 @@ const TYPES: Readonly<Record<number, number>> = {
   [KIND.list]: TYPE.list,
 };
 
-/** `streamType`: the encoding of streams. Redis 7.0 and all later servers read the default. */
+/** Runs DUMP. `streamType` is the encoding of streams. Redis 7.0 and later read the default. */
 export function dumpValue(call: Call, streamType: number = TYPE.stream2): void {
   const { database, reply, store } = call;
   const entry = database.find(call.key(1));
@@ -130,7 +133,7 @@ class LongDump implements LongWork {
     reply.bulk(sealPayload(this.#output, versionOf(this.#type)));
   }
 
-  /** The kernel had to let go of what was held: what is there now is written in one go. */
+  /** Serializes the current value in one step. Used if the kernel had to free the held elements. */
   #dumpAnew(reply: LongReply): void {
     this.#output = new RdbOutput();
     const database = this.#store.databases[this.#database]!;

@@ -1,6 +1,6 @@
-// Gives a key a collection whose elements come one by one, whatever was there. They go to the
-// kernel as frames do that a disk has (assembly/kernel/disk/elements.ts draws them), some at a
-// time, all with one stamp: parts with the same stamp add up.
+// Replaces a key with a collection that is built element by element, in a table without merge
+// states. The elements are passed to the kernel in the frames that are also used on disk
+// (assembly/kernel/disk/elements.ts). All frames have the same stamp, so the kernel adds them up.
 
 import { FRAME, FRAME_FLAG } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -14,14 +14,14 @@ export interface CollectionPlace {
   readonly key: Uint8Array;
   /** One of KIND. */
   readonly kind: number;
-  /** In ms since the epoch, 0 for never. */
+  /** In ms since the epoch, or 0 for no expiry. */
   readonly expiry: number;
 }
 
 const PAGE_BYTES = 65536;
 const MOST_PAGES = 4;
 const KEY_AT = 28;
-/** The number of the first element of a list that comes in several parts. */
+/** The sequence number of the first element of a list that is sent in several frames. */
 const FIRST_NUMBER = 2n ** 63n;
 
 export class NewCollection {
@@ -31,15 +31,18 @@ export class NewCollection {
   readonly #expiryAndNode: bigint;
   #area = 0;
   #pages = 0;
-  /** Where the next element goes. */
+  /** The address of the next element. */
   #at = 0;
   #end = 0;
-  /** Elements of the part that is being made, and of those before. */
+  /** The number of elements in the current frame, and (next field) in the earlier frames. */
   #added = 0;
   #before = 0;
   #isInParts = false;
 
-  /** `bytes`: of all elements, about. To be released. Throws OutOfMemory, with nothing changed. */
+  /**
+   * `bytes` is the approximate size of all elements. The caller must call release(). Throws
+   * OutOfMemory, with nothing changed.
+   */
   constructor(store: EmbeddedStore, place: CollectionPlace, bytes: number) {
     this.#store = store;
     this.#place = place;
@@ -56,8 +59,8 @@ export class NewCollection {
   }
 
   /**
-   * Adds an element; in a list behind all others. `expiry`: of a field of a hash, in ms since the
-   * epoch, 0 for never. Throws OutOfMemory, and nothing is at the key.
+   * Adds an element. In a list, it is appended. `expiry` is the expiry of a hash field in ms since
+   * the epoch, or 0. Throws OutOfMemory, and the key may then have been deleted.
    */
   add(name: Uint8Array, value: Uint8Array, expiry = 0): void {
     const isList = this.#place.kind === KIND.list;
@@ -85,8 +88,8 @@ export class NewCollection {
   }
 
   /**
-   * All elements are there. `encoding`: flags of what Redis would call it. Throws OutOfMemory, and
-   * nothing is at the key.
+   * Completes the collection. `encoding` holds the flags that OBJECT ENCODING is derived from.
+   * Throws OutOfMemory, and the key may then have been deleted.
    */
   finish(encoding: number): void {
     this.#send(encoding);
@@ -121,7 +124,7 @@ export class NewCollection {
     this.#added = 0;
   }
 
-  /** Gives the kernel the part that was made. */
+  /** Passes the current frame to the kernel. */
   #send(encoding: number): void {
     const { database, key, kind } = this.#place;
     const { memory, types } = this.#store;
@@ -156,7 +159,7 @@ export class NewCollection {
   #fail(): never {
     const { database, key } = this.#place;
     const store = this.#store;
-    // What was at the key is gone with the first part.
+    // The first frame has replaced the old value, so remove the incomplete collection.
     if (this.#before > 0) store.databases[database]!.remove(store.place(key));
     throw store.outOfMemory();
   }

@@ -19,19 +19,19 @@ import { addElements, restoreStaged } from "./staged-restore.ts";
 import { kindOf, newerType, TYPE, type ValueKind } from "./value-types.ts";
 
 /**
- * Bytes up to which all elements are taken out before the first one is written; those of a longer
- * value are looked at first, and read again.
+ * Values up to this size are decoded once and held in memory. A larger value is decoded twice:
+ * first to validate it, and then to write it.
  */
 const SHORT_BYTES = 1024 * 1024;
 const MAX_FREQUENCY = 255n;
 const NOTHING = new Uint8Array(0);
 
-/** The place and the value that a command gives a key. */
+/** The key, expiry and serialized value of a RESTORE. */
 interface Restored {
   readonly key: Uint8Array;
-  /** In ms since the epoch, 0 for never. */
+  /** In ms since the epoch, or 0 for no expiry. */
   readonly expiry: number;
-  /** Behind its type. */
+  /** The value, without its type byte. */
   readonly bytes: Uint8Array;
   readonly type: number;
 }
@@ -80,7 +80,7 @@ function readOptions(args: Arguments) {
   return { replaces, isAbsolute, idleSeconds };
 }
 
-/** Looks at all of a value; what is returned writes it. Throws CommandError. */
+/** Validates the whole value, and returns a function that writes it. Throws CommandError. */
 function prepare(call: Call, { version, body }: OpenPayload, expiry: number): () => void {
   try {
     const type = body[0] ?? Number.NaN;
@@ -179,7 +179,7 @@ function prepareCollection(
   };
 }
 
-/** Flags of what Redis calls the encoding of a collection. */
+/** Returns the flags that OBJECT ENCODING is derived from. */
 function encodingOf(
   store: EmbeddedStore,
   kind: keyof typeof KIND,

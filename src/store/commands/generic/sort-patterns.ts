@@ -1,5 +1,5 @@
-// The patterns of SORT's options BY and GET: a key with the element in the place of "*", perhaps
-// with "->" and a field of the hash there; "#" is the element itself.
+// The patterns of SORT's BY and GET options. A pattern names a key, in which the element replaces
+// the "*". A suffix "->field" selects a hash field. The pattern "#" is the element itself.
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import type { Arguments } from "../../arguments.ts";
@@ -40,7 +40,7 @@ export function expandPattern(
   };
 }
 
-/** What a pattern means for an element; undefined where there is nothing of the kind. */
+/** Returns the value that a pattern refers to for an element, or undefined if there is none. */
 export function valueByPattern(
   { database, store }: Pick<Call, "database" | "store">,
   pattern: string,

@@ -1,10 +1,10 @@
-// What the commands that run scripts have in common.
+// Metadata and helpers shared by the commands that run scripts.
 
 import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
 import { counted } from "../server-only/find-keys.ts";
 import type { ScriptRunner } from "./script-runner.ts";
 
-/** Whoever sends a script may do with the keys that it names what they like. */
+/** A script may both read and write the keys that it declares. */
 export const WRITING = {
   arity: -3,
   flags: ["write", "noscript", "stale", "skip_monitor", "no_mandatory_keys", "movablekeys"],
@@ -21,7 +21,7 @@ export const READING = {
   keyFlags: [["RO", "access"]],
 } as const satisfies Partial<Command>;
 
-/** What runs scripts. Throws where the node has nothing that does. */
+/** Returns the scripting engine. Throws CommandError if the node has none. */
 export function runnerOf({ store }: Pick<Call, "store">): ScriptRunner {
   if (store.scripts !== undefined) return store.scripts as ScriptRunner;
   throw new CommandError(

@@ -28,7 +28,7 @@ export const xread: Command = {
   run: needsAllTypes("streams", (call) => read(call, true)),
 };
 
-/** `maySlice`: very many entries may be told in steps. */
+/** Runs XREAD. If `maySlice` is true, a long reply may be written in steps. */
 function read(call: Call, maySlice: boolean): void {
   const { args, reply } = call;
   const { keys, count, timeoutMs } = readStreamOptions(args, "xread");
@@ -61,27 +61,27 @@ function read(call: Call, maySlice: boolean): void {
   } else if (timeoutMs === undefined) {
     reply.nullArray();
   } else {
-    // What "$" means now counts when it runs again.
+    // Resolve "$" now, so that the command returns the entries that arrive while it is blocked.
     const words = args.copy();
     for (const [i, id] of ids.entries()) words[keys[i]! + keys.length] = fromLatin1(formatId(id));
     call.waitFor({ type: "stream", keys, timeoutMs, args: words });
   }
 }
 
-/** What runs the command once more, and in one go. */
+/** Returns a function that runs the command again, without yielding. */
 function runAgain(call: Call): (reply: LongReply) => void {
   const words = call.args.copy();
   const command = { run: (inner: Call) => read(inner, false) };
   return (reply) => withWords(call.store, words, (args) => call.runInner(command, args, reply));
 }
 
-/** The ID that an argument means for the stream at a key. */
+/** Resolves an ID argument, such as "$" or "+", for the stream at a key. */
 function lastSeen(call: Call, key: number, index: number): StreamId {
   const stream = StreamValue.at(call, key);
   const word = call.args.word(index);
   if (word === "$") return stream?.facts.lastId ?? ZERO_ID;
   if (word === "+") {
-    // The last entry is behind it.
+    // Use the ID just before the last one, so that the last entry is returned.
     const id = before(stream?.facts.lastId ?? FIRST_ID);
     if (id === undefined) throw new CommandError("ERR the stream last element ID is 0-0");
     return id;
