@@ -1,4 +1,4 @@
-/** Begins and ends what the ring of one node does, and does the work of every tick in between. */
+/** Starts and stops a node's ring, and runs its periodic maintenance. */
 import { despiteTrap } from "../base/despite-trap.ts";
 import type { Timer } from "../base/runtime.ts";
 import type { Listener } from "../transport/stream.ts";
@@ -6,19 +6,19 @@ import type { RingAssembly, RingDriver } from "./ring-assembly.ts";
 import type { RingParts } from "./ring-parts.ts";
 
 /**
- * How long commands wait after the start for members that neither answer nor refuse a connection,
+ * How long commands wait after the start for members that neither accept nor refuse a connection,
  * in ms.
  */
 const MEETING_MS = 1000;
-/** How often nodes tell each other how they are, in ms. */
+/** The interval between STATUS frames, in ms. */
 const STATUS_INTERVAL_MS = 1000;
 /**
- * How long a node that starts without state waits for a node of another datacenter, which may have
- * it, in ms.
+ * How long a node that starts without data waits for a member of another datacenter, which may have
+ * the data, in ms.
  */
 const OTHER_DATACENTERS_MS = 5000;
 /**
- * How long a node that starts waits for the replicas of all ranges before it says that it is ready
+ * How long a starting node waits for the replicas of all ranges before it reports itself as ready
  * without them, in ms.
  */
 const GATHERING_MS = 5000;
@@ -37,17 +37,17 @@ export class RingLife {
     this.#own = own;
   }
 
-  /** Where peers are listened for, once started. */
+  /** The listener for peers. Undefined until the ring has started. */
   get listener(): Listener | undefined {
     return this.#listener;
   }
 
-  /** Whether it has begun to close. */
+  /** True once close() has been called. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Listens for peers and dials them; resolves when it listens. */
+  /** Starts listening for peers and dialling them. Resolves when the listener is open. */
   async start(): Promise<void> {
     const { runtime, listen } = this.#parts;
     const { catchingUp, gossiping, hints, hub, members, readiness, status } = this.#own;
@@ -87,7 +87,7 @@ export class RingLife {
     }
   }
 
-  /** The work of every tick: deadlines, clocks, copies. */
+  /** Runs the periodic work, such as checking deadlines and clocks, and starting copies. */
   tick(): void {
     if (this.#isClosed) return;
     const { kernel } = this.#parts.store;
@@ -112,7 +112,7 @@ export class RingLife {
     if (typeof antiEntropy !== "string") antiEntropy.tick();
   }
 
-  /** Notes what this node is to go on with when its process has ended. */
+  /** Persists the state from which this node resumes after a restart. */
   remember(): void {
     const { isFenced, lacksSince } = this.#own.catchingUp;
     const state = isFenced ? undefined : { epoch: this.#ring.epoch, since: lacksSince };
