@@ -1,7 +1,6 @@
-// What the kernel counts of the commands that it answers: calls and errors by command, errors by
-// their code word.
+// Statistics of the commands that the kernel runs: calls and errors by command, and errors by code.
 
-/** Commands that counters have room for. */
+/** The number of commands for which there are counters. */
 const COMMANDS: u32 = 256;
 const COUNTER_BYTES: u32 = COMMANDS * 8;
 const MINUS: u32 = 45;
@@ -9,14 +8,14 @@ const LETTER_O: u32 = 79;
 const LETTER_W: u32 = 87;
 
 /**
- * By a command's number (KERNEL_COMMANDS): calls, calls that replied an error, and refusals for
- * want of memory.
+ * Indexed by command number (KERNEL_COMMANDS): calls, calls that replied with an error, and
+ * commands that were refused because memory was full.
  */
 const calls: usize = memory.data(COUNTER_BYTES, 16);
 const failed: usize = memory.data(COUNTER_BYTES, 16);
 const rejected: usize = memory.data(COUNTER_BYTES, 16);
 
-/** Error replies that begin with ERR, WRONGTYPE and OOM. */
+/** The numbers of error replies with the codes ERR, WRONGTYPE and OOM. */
 export let plainErrors: u64 = 0;
 export let wrongTypeErrors: u64 = 0;
 export let outOfMemoryErrors: u64 = 0;
@@ -38,12 +37,12 @@ export function countCall(command: u32, reply: u32): void {
   else increment(calls, command);
 }
 
-/** Counts a command whose reply the host writes from its place. */
+/** Counts a command whose reply is not written by this kernel. */
 export function countLarge(command: u32): void {
   increment(calls, command);
 }
 
-/** Counts a command that has replied an error; `letter`: the first of its code word. */
+/** Counts a command that replied with an error whose code starts with `letter`. */
 function countError(command: u32, letter: u32): void {
   if (letter == LETTER_O) {
     outOfMemoryErrors++;
@@ -76,17 +75,17 @@ function increment(counters: usize, command: u32): void {
   store<u64>(counters + (command << 3), load<u64>(counters + (command << 3)) + 1);
 }
 
-/** Calls of a command, those that failed included. */
+/** Returns the number of calls of a command, including those that failed. */
 export function callsOf(command: u32): f64 {
   return <f64>load<u64>(calls + (command << 3));
 }
 
-/** Calls of a command that replied an error. */
+/** Returns the number of calls of a command that replied with an error. */
 export function failedOf(command: u32): f64 {
   return <f64>load<u64>(failed + (command << 3));
 }
 
-/** Commands that were refused for want of memory. */
+/** Returns how often a command was refused because memory was full. */
 export function rejectedOf(command: u32): f64 {
   return <f64>load<u64>(rejected + (command << 3));
 }

@@ -1,26 +1,28 @@
-// What the kernel keeps per connection, 72 bytes: the flags and the database that the host sets,
-// how far a command that came in part has been read, and for a client of the ring its levels, its
-// replies that wait, and the slots that they wait for.
+// The kernel's state for each connection, in 72 bytes. The host sets the flags and the database.
+// The fields from offset 16 on are used only for the clients of a ring.
 //
-//    0 u32 flags   4 u32 database   8 u32 bytes of the command in progress that are read   12 u32 arguments it still needs
-//   16 u8 read level, 17 u8 write level (255: no client of the ring)   18 u8 GATE_ flags
-//   19 u8 where it has written last in the ring: the number of the set and 1, at most 255; 0: nowhere, or the host knows
-//   20 u32 first and 24 u32 last slot that is not released, in the order of the commands (ring/waiting/slots.ts; NO_SLOT: none)
-//   28 u32 first and 32 u32 last block   36 u32 taken, 40 u32 end, 44 u32 released: positions in the stream (ring/waiting/streams.ts)
-//   48 u32 first and 52 u32 last splice   56 u32 next connection that is ready   60 u32 next one that waits for the turn's end
-//   64 u64 keys whose reads may wait, a bit each by their hashes (ring/waiting/earlier-reads.ts)
+//    0 u32 flags   4 u32 database
+//    8 u32 bytes of a partial command that have been parsed   12 u32 arguments that it still needs
+//   16 u8 read level   17 u8 write level (255: not a ring client)   18 u8 GATE_ flags
+//   19 u8 index of the set of the last write plus 1, at most 255 (0: none, or known to the host)
+//   20 u32 first and 24 u32 last unreleased slot, in command order (ring/waiting/slots.ts)
+//   28 u32 first and 32 u32 last block of the reply stream (ring/waiting/streams.ts)
+//   36 u32 taken, 40 u32 end and 44 u32 released position in the stream
+//   48 u32 first and 52 u32 last splice
+//   56 u32 next connection that is ready   60 u32 next one that waits for the end of the turn
+//   64 u64 a bit for the hash of each key with a pending read (ring/waiting/earlier-reads.ts)
 
 import { PAGE_BYTES, takePages } from "./memory/pages";
 
-/** Every command goes to the host (MULTI, CLIENT REPLY, a command before AUTH). */
+/** Every command goes to the host, as after MULTI or CLIENT REPLY, or before AUTH. */
 export const CONNECTION_HOST: u32 = 1;
-/** Replies are RESP 3. */
+/** Replies use RESP3. */
 export const CONNECTION_RESP3: u32 = 2;
-/** Look-ups leave the access clock alone. */
+/** Lookups do not update the access time of keys. */
 export const CONNECTION_NO_TOUCH: u32 = 4;
-/** The client has not sent the password: short commands only. */
+/** The client has not authenticated, so only short commands are accepted. */
 export const CONNECTION_UNAUTHENTICATED: u32 = 8;
-/** Not in rings: nobody here wants the replies, so commands and errors are not counted. */
+/** The replies are discarded, so commands and errors are not counted. Not used in rings. */
 export const CONNECTION_UNHEARD: u32 = 16;
 
 export const CONNECTION_READ_LEVEL: u32 = 16;
@@ -40,28 +42,28 @@ export const CONNECTION_NEXT_READY: u32 = 56;
 export const CONNECTION_NEXT_TURN: u32 = 60;
 export const CONNECTION_READS: u32 = 64;
 
-/** The connection is in the list of those with replies to send. */
+/** The connection is in the list of connections that have replies to send. */
 export const GATE_READY: u32 = 1;
-/** Its replies wait for the turn's outboxes to be flushed. */
+/** The connection's replies wait until the outboxes of this turn have been flushed. */
 export const GATE_TURN: u32 = 2;
 /** The executor did not run the connection's next command, which must go through the host. */
 export const GATE_HOST_NEXT: u32 = 4;
 /** The client has written through an executor, so its reads at DC_ONE prefer the executor. */
 export const GATE_EXECUTED: u32 = 8;
 
-/** A level of no client of the ring. */
+/** The level of a connection that is not a ring client. */
 export const NO_LEVEL: u32 = 255;
 
 const CONNECTION_BYTES: u32 = 72;
 
-/** Connections that were closed, each linking the next at offset 0. */
+/** The list of closed connections. Each stores the address of the next at offset 0. */
 let free: u32 = 0;
 
 export function connectionsInit(): void {
   free = 0;
 }
 
-/** A connection's address, 0 at the ceiling. */
+/** Allocates a connection and returns its address, or 0 at the memory ceiling. */
 export function connectionOpen(): u32 {
   if (free == 0) {
     const page = takePages(1, 1);
@@ -76,19 +78,22 @@ export function connectionOpen(): u32 {
   return connection;
 }
 
-/** Has the place of a connection used again, for which nothing waits. */
+/** Frees a connection that has no pending replies. */
 export function connectionGive(connection: u32): void {
   store<u32>(connection, free);
   free = connection;
 }
 
-/** Makes a connection a client of the ring, with a read and a write level; both 255: it is none. */
+/**
+ * Sets the read and write level of a ring client. With 255 for both, the connection is not a ring
+ * client.
+ */
 export function connectionLevels(connection: u32, read: u32, write: u32): void {
   store<u8>(connection, <u8>read, CONNECTION_READ_LEVEL);
   store<u8>(connection, <u8>write, CONNECTION_WRITE_LEVEL);
 }
 
-/** Whether a connection is a client of the ring. */
+/** Returns true if a connection is a ring client. */
 // @ts-ignore: decorator
 @inline
 export function connectionIsOfRing(connection: u32): bool {

@@ -1,55 +1,62 @@
-// A context: what one feed() works in. The node has one for its connections, and takes another for
-// each command that runs others (EXEC, the API). 64 KiB of header and batch, then the regions:
+// A context is the working memory of one feed(). A node has one context for its connections, and
+// opens another for each command that runs other commands (EXEC, the API). A context consists of:
 //
-//   header (u32 fields, below) · batch (32 entries × 16 bytes at 256, 32 hashes, 32 slots) · marks at 4096
-//   | index 512 KiB | output 256 KiB | input 256 KiB
+//   64 KiB    the header (u32 fields, below), the batch (32 entries of 16 bytes at offset 256,
+//             32 hashes and 32 slots), and the marks (at offset 4096)
+//   512 KiB   the argument index
+//   256 KiB   the output
+//   256 KiB   the input
 //
-// The header is how the kernel and its host speak: the host reads the fields after each return, and
-// writes CTX_OUT_LENGTH.
+// The kernel and the host communicate through the header. The host reads its fields after each
+// return, and writes CTX_OUT_LENGTH.
 
 import { freePages, PAGE_BYTES, takePages } from "./memory/pages";
 import { takePagesForHost } from "./table/room";
 import { OUTPUT_BYTES } from "./commands/get";
 
-/** Why feed() or resume() returned, a STATUS_. */
+/** The STATUS_ with which feed() or resume() returned. */
 export const CTX_STATUS: u32 = 0;
 /**
- * Address behind the last command that is done (or handed over): where the rest of the input
- * begins.
+ * The address after the last command that has run or was handed to the host. The remaining input
+ * starts there.
  */
 export const CTX_CONSUMED: u32 = 4;
 /**
- * Bytes in the output region; the host sets it to 0 when it has taken them, or counts its own reply
- * in.
+ * The number of bytes in the output. The host sets it to 0 when it has taken them, and adds the
+ * length of a reply that it appends.
  */
 export const CTX_OUT_LENGTH: u32 = 8;
-/** The command for the host: number of arguments, and address of their (address, length) pairs. */
+/**
+ * The command for the host: the number of its arguments, and the address of their (address, length)
+ * pairs.
+ */
 export const CTX_ARGC: u32 = 12;
 export const CTX_ARGV: u32 = 16;
 /**
- * At the end of the input: bytes that the command in progress still needs at least, 0 for none in
- * progress.
+ * At the end of the input, the minimum number of bytes that a partial command still needs, or 0 if
+ * there is none.
  */
 export const CTX_WANTED: u32 = 20;
-/** The command's number in the kernel, 0 for one it does not know. */
+/** The command's number, or 0 if the kernel does not implement the command. */
 export const CTX_COMMAND: u32 = 24;
-/** The value to reply with STATUS_LARGE: address and length. */
+/** The address and length of the value to send after STATUS_LARGE. */
 export const CTX_LARGE: u32 = 28;
 export const CTX_LARGE_LENGTH: u32 = 32;
 
-/** Addresses and lengths of the regions. */
+/** The addresses and lengths of the input and output regions. */
 export const CTX_INPUT: u32 = 40;
 export const CTX_INPUT_BYTES: u32 = 44;
 export const CTX_OUTPUT: u32 = 48;
 export const CTX_OUTPUT_BYTES: u32 = 52;
-/** With STATUS_PROTOCOL_ERROR: the REQUEST_ code of the parser. */
+/** The parser's REQUEST_ status after STATUS_PROTOCOL_ERROR. */
 export const CTX_ERROR: u32 = 56;
 
 /**
- * Of input that several clients have sent (not in rings): how many marks are left, and bytes of
- * output that the host has taken until now. A mark says how much input lies behind the last command
- * of a client, and the last one comes first. When that command is done, the kernel puts in its
- * place how much output there has been.
+ * Marks divide input that combines the commands of several clients (not used in rings). These
+ * fields hold the number of remaining marks, the number of output bytes that the host has taken so
+ * far, and the marks in reverse order. A mark is the number of input bytes after a client's last
+ * command. When that command has run, the kernel replaces the mark with the total number of output
+ * bytes.
  */
 export const CTX_MARKS_LEFT: u32 = 112;
 export const CTX_TAKEN: u32 = 116;
@@ -61,7 +68,7 @@ export const CTX_RUN_GROUP: u32 = 132;
 export const CTX_RUN_LEVEL: u32 = 136;
 export const CTX_RUN_WRITES: u32 = 140;
 
-// What only the kernel uses.
+// The remaining fields are private to the kernel.
 export const CTX_INDEX: u32 = 64;
 export const CTX_END: u32 = 68;
 export const CTX_CONNECTION: u32 = 72;
@@ -73,19 +80,20 @@ export const CTX_BIG_INDEX: u32 = 92;
 export const CTX_BIG_INDEX_PAGES: u32 = 96;
 export const CTX_BIG_INPUT: u32 = 100;
 export const CTX_BIG_INPUT_PAGES: u32 = 104;
-/** Layout of the table that the slots of the batch belong to. */
+/** The version of the table's layout for which the slots of the batch are valid. */
 export const CTX_LAYOUT: u32 = 108;
 export const CTX_BATCH: u32 = 256;
 
-/** Commands that are parsed, hashed and looked up together. */
+/** The number of commands that are parsed, hashed and looked up together. */
 export const BATCH_COMMANDS: u32 = 32;
 /**
- * Of each of them: the hash of its key, and the slot that most likely holds it (0: none), both u32.
+ * For each of these commands, the hash of its key (u32) and the slot that most likely holds the key
+ * (u32, 0 for none).
  */
 export const CTX_HASHES: u32 = CTX_BATCH + BATCH_COMMANDS * 16;
 export const CTX_SLOTS: u32 = CTX_HASHES + BATCH_COMMANDS * 4;
 
-// Per command in a batch.
+// The fields of a command in the batch.
 export const BATCH_ENTRY_BYTES: u32 = 16;
 export const BATCH_ARGV: u32 = 0;
 export const BATCH_ARGC: u32 = 4;
@@ -93,15 +101,18 @@ export const BATCH_COMMAND: u32 = 8;
 export const BATCH_END: u32 = 12;
 
 const INDEX_BYTES: u32 = 512 * 1024;
-/** Arguments that the index of a context holds. */
+/** The number of arguments that a context's index holds. */
 export const INDEX_ENTRIES: u32 = INDEX_BYTES >> 3;
-/** An inline command has at most this many arguments; the index always has room for one. */
+/**
+ * The maximum number of arguments of an inline command. The index always has space for one such
+ * command.
+ */
 export const INLINE_ARGUMENTS: u32 = 32769;
-/** Bytes of an input region; longer input has pages of its own while it lasts. */
+/** The size of the input region. Longer input is placed in temporary pages. */
 export const INPUT_BYTES: u32 = 256 * 1024;
 const CONTEXT_PAGES: u32 = 1 + ((INDEX_BYTES + OUTPUT_BYTES + INPUT_BYTES) >> 16);
 
-/** Makes a context and returns its address, 0 at the ceiling. */
+/** Allocates a context and returns its address, or 0 at the memory ceiling. */
 export function contextOpen(): u32 {
   const context = takePages(CONTEXT_PAGES, 1);
   if (context == 0) return 0;
@@ -116,7 +127,7 @@ export function contextOpen(): u32 {
   return context;
 }
 
-/** Gives a context's memory back. */
+/** Frees a context. */
 export function contextClose(context: u32): void {
   releaseBigInput(context);
   releaseBigIndex(context);
@@ -124,8 +135,8 @@ export function contextClose(context: u32): void {
 }
 
 /**
- * Address for `bytes` bytes of input: the context's region, or pages taken until the next call; 0
- * at the ceiling.
+ * Returns an address for `bytes` bytes of input: the context's input region, or pages that are
+ * valid until the next call. Returns 0 at the memory ceiling.
  */
 export function inputReserve(context: u32, bytes: u32): u32 {
   releaseBigInput(context);
@@ -138,7 +149,7 @@ export function inputReserve(context: u32, bytes: u32): u32 {
   return address;
 }
 
-/** Gives the pages of long input back. */
+/** Frees the temporary pages of long input. */
 function releaseBigInput(context: u32): void {
   const address = load<u32>(context, CTX_BIG_INPUT);
   if (address == 0) return;
@@ -146,7 +157,10 @@ function releaseBigInput(context: u32): void {
   store<u32>(context, 0, CTX_BIG_INPUT);
 }
 
-/** Address of an index of `entries` arguments in pages of its own, 0 at the ceiling. */
+/**
+ * Allocates a separate index for `entries` arguments and returns its address, or 0 at the memory
+ * ceiling.
+ */
 export function bigIndexReserve(context: u32, entries: u32): u32 {
   releaseBigIndex(context);
   const pages = ((entries << 3) + PAGE_BYTES - 1) >> 16;

@@ -1,6 +1,7 @@
-// feed(): one call per socket chunk. Up to 32 commands are parsed, hashed and their slots and
-// records loaded, so that their cache misses overlap; then they run one after the other. A command
-// the kernel does not answer stops the run: the host replies into the output and calls resume().
+// Implements feed(), which the host calls once for each chunk from a socket. It parses and hashes
+// up to 32 commands and prefetches their slots and records, so that the cache misses overlap, and
+// then runs the commands in order. It stops at a command that the kernel does not answer. The host
+// then appends its reply to the output and calls resume().
 
 import { arenaMaintain } from "./table/compaction";
 import { batchHash, batchLookUp, batchNote, batchSlot } from "./batch";
@@ -90,43 +91,46 @@ import { keyHash } from "./records/key-hash";
 import { readyCount } from "./table/awaited";
 import { tableHint, tableHome } from "./table/table";
 
-/** All of the input is done but for a command in progress, if CTX_WANTED is not 0. */
+/** All complete commands have run. A partial command remains if CTX_WANTED is not 0. */
 export const STATUS_DONE: i32 = 0;
 /**
- * The host must run the command in CTX_ARGC and CTX_ARGV, put its reply into the output, and
+ * The host must run the command in CTX_ARGC and CTX_ARGV, append its reply to the output, and
  * resume.
  */
 export const STATUS_HOST: i32 = 1;
-/** The output must leave; then resume. */
+/** The host must send the output and resume. */
 export const STATUS_OUTPUT_FULL: i32 = 2;
 /**
- * The host must reply the value in CTX_LARGE as a bulk string behind the output, and resume.
- * CTX_CONSUMED is in front of the command: a host that cannot send so much now may stop here, and
+ * The host must send the output, then the value in CTX_LARGE as a bulk string, and resume.
+ * CTX_CONSUMED is still before the command, so a host that cannot send that much now may stop and
  * feed the command again later.
  */
 export const STATUS_LARGE: i32 = 3;
-/** The error is in the output; the connection must close. */
+/** The output ends with a protocol error, and the connection must close. */
 export const STATUS_PROTOCOL_ERROR: i32 = 4;
-/** A command has more arguments than memory can hold now; the connection must close. */
+/** There is not enough memory for a command's arguments, and the connection must close. */
 export const STATUS_NO_MEMORY: i32 = 5;
-/** The outbox of a link is full: the host must seal, send and flush all of them, and resume. */
+/** A link's outbox is full. The host must seal, send and flush all outboxes, and resume. */
 export const STATUS_OUTBOX_FULL: i32 = 6;
 /**
- * The last command has written keys that clients wait at: the host must see to these, and resume.
+ * The last command wrote keys on which clients are blocked. The host must serve those clients and
+ * resume.
  */
 export const STATUS_READY: i32 = 7;
 /**
- * The command at CTX_CONSUMED must run at its executor. The host calls gatherRun() or stops here. It
- * must not call resume().
+ * The command at CTX_CONSUMED must run at its executor. The host calls gatherRun() or stops here.
+ * It must not call resume().
  */
 export const STATUS_FORWARD: i32 = 8;
 
-/** A part of a command that is shorter than this is simply read again when the rest has come. */
+/**
+ * A partial command that is shorter than this is parsed again from its start when the rest arrives.
+ */
 const REREAD_BYTES: u32 = 16 * 1024;
 
 /**
- * Runs the commands in `length` bytes at `input`, which lie in the context's input. Returns a
- * STATUS_.
+ * Runs the commands in the `length` bytes at `input`, which must be within the context's input.
+ * Returns a STATUS_.
  */
 export function feed(context: u32, connection: u32, input: u32, length: u32): i32 {
   store<u32>(context, connection, CTX_CONNECTION);
@@ -143,10 +147,10 @@ export function feed(context: u32, connection: u32, input: u32, length: u32): i3
 }
 
 /**
- * Reads on in a long command that came in part, without running it: `length` bytes at `input`
- * follow what has been read of it (word 2 of the connection). Returns whether the command may be
- * whole now, so that all of it is worth a feed(); if not, CTX_WANTED says how many more bytes it
- * needs at least.
+ * Continues parsing a long partial command without running it. The `length` bytes at `input` follow
+ * those already parsed (word 2 of the connection). Returns true if the command may be complete, so
+ * that it should be passed to feed(). Otherwise CTX_WANTED is the minimum number of further bytes
+ * that it needs.
  */
 export function scan(context: u32, connection: u32, input: u32, length: u32): bool {
   const unauthenticated = (connectionFlags(connection) & CONNECTION_UNAUTHENTICATED) != 0;
@@ -160,10 +164,7 @@ export function scan(context: u32, connection: u32, input: u32, length: u32): bo
   return true;
 }
 
-/**
- * Goes on after a return of feed() or resume() with STATUS_HOST, STATUS_OUTPUT_FULL, STATUS_LARGE
- * or STATUS_OUTBOX_FULL.
- */
+/** Continues after feed() or resume() has returned a status that asks the host to resume. */
 export function resume(context: u32): i32 {
   const output = load<u32>(context, CTX_OUTPUT);
   setOutput(output + load<u32>(context, CTX_OUT_LENGTH), output + OUTPUT_BYTES);
@@ -182,7 +183,7 @@ export function resume(context: u32): i32 {
   return finish(context, status);
 }
 
-/** Runs and parses batches until the input is through, or something stops it; a STATUS_. */
+/** Parses and runs batches until the input ends or a command stops the loop. Returns a STATUS_. */
 function runAll(context: u32, connection: u32, flags: u32, ofRing: bool): i32 {
   while (true) {
     const status = runBatch(context, flags, ofRing);
@@ -209,7 +210,7 @@ function finish(context: u32, status: i32): i32 {
   return status;
 }
 
-/** Parses up to 32 commands, and loads what they will look up. */
+/** Parses up to 32 commands, and prefetches their keys. */
 function parseBatch(context: u32, connection: u32, unauthenticated: bool): void {
   releaseBigIndex(context);
   const database = connectionDatabase(connection);
@@ -228,7 +229,7 @@ function parseBatch(context: u32, connection: u32, unauthenticated: bool): void 
     requestResume(at, 0);
     status = parseRequest(end, argv, room, unauthenticated);
     if (status == REQUEST_INDEX_FULL) {
-      // Many arguments: the rest of the batch first; then in an index of its own.
+      // The command has many arguments. It runs after the rest of the batch, with a separate index.
       status = REQUEST_COMPLETE;
       if (count != 0) break;
       argv = bigIndexReserve(context, requestArgc);
@@ -237,7 +238,7 @@ function parseBatch(context: u32, connection: u32, unauthenticated: bool): void 
       if (status == REQUEST_COMPLETE) room = 0;
     }
     if (count != 0 && (status == REQUEST_UNAUTHENTICATED_COUNT || status == REQUEST_UNAUTHENTICATED_LENGTH)) {
-      // One of those before it may show the password, and is run first.
+      // An earlier command may authenticate the client, so the earlier commands run first.
       status = REQUEST_COMPLETE;
       break;
     }
@@ -245,7 +246,7 @@ function parseBatch(context: u32, connection: u32, unauthenticated: bool): void 
     const argc = requestArgc;
     at = requestPos;
     if (argc == 0) {
-      // An empty command is skipped; its end counts when nothing waits before it.
+      // An empty command is skipped. It counts as consumed together with the previous command.
       if (count == 0) store<u32>(context, at, CTX_CONSUMED);
       else store<u32>(entry - BATCH_ENTRY_BYTES, at, BATCH_END);
       continue;
@@ -255,10 +256,10 @@ function parseBatch(context: u32, connection: u32, unauthenticated: bool): void 
     store<u32>(entry, argc, BATCH_ARGC);
     store<u32>(entry, command, BATCH_COMMAND);
     store<u32>(entry, at, BATCH_END);
-    // A script is run by the host, and most likely asks for its first key.
+    // The host runs a script, which will probably access its first key.
     const first = hashed(command) ? argv + 8 : !RING && argc > 3 && isScript(argv) ? argv + 24 : 0;
     if (first != 0) {
-      // Commands on collections often have the key of the one before.
+      // A command on a collection often has the same key as the previous command.
       const length = load<u32>(first, 4);
       if (RING || key == 0 || length != keyLength || !sameBytesOfEach(key, load<u32>(first), length)) hash = keyHash(load<u32>(first), length);
       key = load<u32>(first);
@@ -295,11 +296,11 @@ function isScript(argv: u32): bool {
   return wordAt(argv, 0) == WORD_EVALSHA;
 }
 
-/** Runs what is left of the batch; STATUS_DONE when it is through. */
+/** Runs the remaining commands of the batch. Returns STATUS_DONE if all have run. */
 function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
   let next = load<u32>(context, CTX_BATCH_NEXT);
   const count = load<u32>(context, CTX_BATCH_COUNT);
-  // A command whose value the host sends counts as done when the host resumes.
+  // A command whose value the host has sent counts as consumed when the host resumes.
   if (next != 0) store<u32>(context, load<u32>(context + CTX_BATCH + (next - 1) * BATCH_ENTRY_BYTES, BATCH_END), CTX_CONSUMED);
   while (next < count) {
     const entry = context + CTX_BATCH + next * BATCH_ENTRY_BYTES;
@@ -351,7 +352,7 @@ function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
   return STATUS_DONE;
 }
 
-/** A command is about to run: the replies of the clients before it end here. */
+/** Records, before a command runs, where the replies of the preceding clients end. */
 function passMarks(context: u32): void {
   const behind = load<u32>(context, CTX_END) - load<u32>(context, CTX_CONSUMED);
   for (let left = load<u32>(context, CTX_MARKS_LEFT); left != 0; left--) {
@@ -393,7 +394,7 @@ function replyProtocolError(byte: u32, status: i32): void {
       text = "unauthenticated bulk length";
       break;
     case REQUEST_NO_DOLLAR:
-      // The byte itself, but never one that would end the line.
+      // Echo the byte, unless it would end the line.
       replyErrorByte("ERR Protocol error: expected '$', got '", byte == 13 || byte == 10 ? 32 : byte, "'");
       return;
   }

@@ -1,4 +1,4 @@
-// The keys of a node that keeps them in its own table, as the executor works with them.
+// Implements OwnCopy for a node that stores its keys in the embedded table.
 
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -46,14 +46,14 @@ export class EmbeddedCopy implements OwnCopy {
     return this.#parts.local.read(found, args, options, this.#reachOf(command));
   }
 
-  /** `set`: undefined for a script without keys that no member could run on all. */
+  /** `set` is undefined for a script without keys if no member holds all keys. */
   write(command: OwnCommand): Run<Uint8Array> {
     const { found, args, options } = command;
     const reach = this.#reachOf(command);
     return this.runOnce(() => this.#parts.local.run(found, args, options, reach));
   }
 
-  /** What a script may work on; undefined: the command is none. */
+  /** Returns the keys that a script may access, or undefined if the command is not a script. */
   #reachOf({ found, keys, set, options: { database, level } }: OwnCommand) {
     if (!found.isScript) return undefined;
     const route = (key: Uint8Array) => this.#parts.port.replicasOf(key);
@@ -90,10 +90,7 @@ export class EmbeddedCopy implements OwnCopy {
     return keys.map(({ database, key }) => versionToWatch(store, database, store.place(key)));
   }
 
-  /**
-   * Runs something that may write, nothing of another client in between: all that it changes has
-   * one stamp.
-   */
+  /** Runs work that may write, atomically. All its changes get the same stamp. */
   runOnce<T>(work: () => T): Run<T> {
     const { store } = this.#parts;
     this.#updateClock();

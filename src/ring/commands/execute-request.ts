@@ -18,23 +18,23 @@ import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
 import { type ConsistencyLevel, LEVELS } from "../quorum/levels.ts";
 import type { RunOptions } from "./local-commands.ts";
 
-/** What a request works with beside its command. */
+/** The options of a request. */
 export interface RequestOptions extends RunOptions {
   readonly level: ConsistencyLevel;
-  /** What it writes goes to no other datacenter: it came from one. */
+  /** True if the write came from another datacenter, and must not be sent to other datacenters. */
   readonly isOfDatacenter?: boolean | undefined;
   /** How many members have passed the request on to the holder of the claim. Default: 0. */
   readonly relays?: number | undefined;
 }
 
-/** Names a write, so that its executor runs it once however often it is sent. */
+/** Identifies a write, so that its executor runs it once however often it is sent. */
 export interface RequestId {
-  /** Counts up in one run of the asking node. */
+  /** Increases with each write of the sender's process. */
   readonly counter: bigint;
-  /** Run of the asking node, and run of the executor that it was sent to first. */
+  /** The run ID of the sender, and the run ID of the executor when the write was first sent. */
   readonly epoch: string;
   readonly executorEpoch: string;
-  /** Whether it was sent before. */
+  /** True if the write was sent before. */
   readonly isRetry: boolean;
 }
 
@@ -121,7 +121,9 @@ export function encodeExecute(request: ExecuteRequest): Uint8Array {
   }
 }
 
-/** Throws RingletError MALFORMED_REQUEST. What it returns are views of `body`. */
+/**
+ * Decodes a request. Its byte arrays are views of `body`. Throws RingletError MALFORMED_REQUEST.
+ */
 export function decodeExecute(body: Uint8Array): ExecuteRequest {
   const reader = new FieldReader(body);
   const kind = KINDS[reader.u8()];

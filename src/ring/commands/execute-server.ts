@@ -1,4 +1,4 @@
-// Runs commands that other nodes have this one run.
+// Runs the commands that other members forward to this node.
 
 import { FieldWriter } from "../../base/fields.ts";
 import type { Command } from "../../store/commands/command.ts";
@@ -16,7 +16,7 @@ import type { RunExecutor } from "./run-executor.ts";
 import { encodeReplies, joinSets, runTransaction, versionsFor } from "./transactions.ts";
 
 /**
- * Runs commands whose keys are all of one replica set, of which this node is a member. Rejects with
+ * Runs commands whose keys belong to one replica set that includes this node. Rejects with
  * RingletError.
  */
 export interface CommandRunner {
@@ -56,8 +56,8 @@ export class ExecuteServer {
   }
 
   /**
-   * `link`: number of the asking member. Throws NOT_HERE where nothing was done, and what running
-   * it throws.
+   * Serves a request from the member on `link`. Throws NOT_HERE if nothing was done, and otherwise
+   * what the command throws.
    */
   #serve(link: number, request: ExecuteRequest, deadline: number): Promise<Uint8Array> {
     switch (request.kind) {
@@ -133,7 +133,7 @@ export class ExecuteServer {
     );
   }
 
-  /** Runs a write that may come more than once. */
+  /** Runs a write at most once, although it may arrive several times. */
   #once(
     link: number,
     request: Extract<ExecuteRequest, { readonly id: RequestId }>,
@@ -171,12 +171,12 @@ export class ExecuteServer {
     };
   }
 
-  /** The replica set of keys that must have one, with this node in it. */
+  /** Returns the common replica set of some keys, which must include this node. */
   #setOf(keys: readonly Uint8Array[]): ReplicaSet {
     const { port } = this.#context;
     const hasHashTag = port.topology.hashTag !== undefined;
     const route = (key: Uint8Array) => port.replicasOf(key);
-    // Only scripts come without keys.
+    // Only scripts have no keys.
     const set =
       keys.length === 0 ? ownersOfAll(port) : joinSets(undefined, keys, route, hasHashTag);
     if (!set?.local.includes(port.topology.self)) {
@@ -185,7 +185,7 @@ export class ExecuteServer {
     return set;
   }
 
-  /** What keeps items knows neither transactions nor WATCH. */
+  /** A memcached backend supports neither transactions nor WATCH. */
   #requireKeys(): void {
     if (this.#runner === this.#executor) return;
     throw notHere("the target node stores memcached items and does not support transactions");

@@ -1,5 +1,7 @@
-// Runs commands on this node as a replica of their keys: reads at their level, writes once, with
-// what they changed sent to the other replicas.
+// Runs the host's commands on this node as a replica of their keys, and replicates what they write.
+// After the switch to the current format, reads and value-dependent writes use looks and claims
+// (looking-executor.ts). The quorum operations in this file serve blind writes, rings that have not
+// switched, and rings with backends.
 
 import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
@@ -45,7 +47,7 @@ export type { Reach };
 export class Executor {
   readonly #context: RingContext;
   readonly #own: OwnCopy;
-  /** What concerns keys with a replica at a Dynomite node. */
+  /** Handles keys that have a replica on a Dynomite node. */
   readonly dnode: DynomiteReplicas;
   /** Runs work with looks and claims. Undefined if the data is stored in a backend. */
   readonly looking: LookingExecutor | undefined;
@@ -64,10 +66,10 @@ export class Executor {
   }
 
   /**
-   * Answers a read: from this node's own copy at DC_ONE, else with the newest of a quorum; at the
-   * safe levels a quorum holds what the reply was made of. Where a replica has something newer by
-   * then, it is read again: what is not held by a quorum may yet be written anew, and must not have
-   * been seen. Throws QuorumFailure.
+   * Answers a read from this node's copy at DC_ONE, and otherwise from the newest data of a quorum.
+   * At the safe levels, a quorum must also hold the data that the reply was built from. If a
+   * replica has newer data by then, the read is repeated: a write that no quorum holds may still
+   * get a new stamp, and must not have been visible before. Throws QuorumFailure.
    */
   async read(command: ReplicaCommand): Promise<Uint8Array> {
     const keys = placedKeys(command);
@@ -90,8 +92,8 @@ export class Executor {
   }
 
   /**
-   * Has the newest of a quorum in this node's table, for each key; at the safe levels a quorum
-   * holds it. Throws QuorumFailure.
+   * Brings the newest data of a quorum into this node's copy. At the safe levels, also ensures that
+   * a quorum holds that data. Throws QuorumFailure.
    */
   async readNewest(keys: readonly PlacedKey[], reach: Reach): Promise<void> {
     const looking = this.#lookingAt(reach.set);
@@ -108,9 +110,8 @@ export class Executor {
   }
 
   /**
-   * Runs a write once. Where its outcome depends on what is there, the newest is read from a quorum
-   * before, so that what turns out to be newer than its stamp was written while it ran: such a
-   * write comes after this one, and may replace it. Throws QuorumFailure.
+   * Runs a write, and waits until the replicas that its level requires hold it. Throws
+   * QuorumFailure.
    */
   async write(command: ReplicaCommand): Promise<Uint8Array> {
     const { found, args, set, options } = command;
@@ -183,11 +184,11 @@ export class Executor {
   }
 
   /**
-   * Replicates what something has changed, and waits until the level has it. A replica that holds
-   * something newer has not acknowledged: the newest of a quorum is read, which may replace what
-   * was written, and what this node has then goes out: a quorum holds something at least as new.
-   * With `again`, which changes the same anew with a newer stamp, that goes out instead. Throws
-   * QuorumFailure.
+   * Replicates effects, and waits until the replicas that the level requires hold them. A replica
+   * with newer data does not acknowledge. In that case the newest data of a quorum is read, which
+   * may replace the effects, and the result is sent out, so that a quorum holds something at least
+   * as new. If `again` is given, it repeats the write with a newer stamp, and that write is sent
+   * instead. Throws QuorumFailure.
    */
   async settle(
     effects: readonly Effect[],
@@ -198,7 +199,7 @@ export class Executor {
     try {
       await this.#settle(effects, reach, again);
     } catch (error) {
-      // It was run, whatever has failed since: another node must not run it again.
+      // The write has run, whatever failed afterwards, so no other node may run it again.
       if (!(error instanceof RingletError) || error.code !== "NOT_HERE") throw error;
       throw outcomeUnknown(saidByServer(error) ?? "the executor has failed after the write");
     }
@@ -211,7 +212,7 @@ export class Executor {
   ): Promise<void> {
     let heard = await this.#replicate(effects, reach);
     while (isStale(heard) && this.#context.runtime.monotonic() < reach.deadline) {
-      // What a quorum holds may have been read: it must not come back above what was written since.
+      // A write that a quorum holds may have been read, and must not reappear above later writes.
       if (again !== undefined && heard.some(({ ok, mayBeHeld }) => ok || mayBeHeld)) break;
       requireAll(await this.#readAround(effects, reach), true);
       heard =
@@ -231,8 +232,7 @@ export class Executor {
   }
 
   /**
-   * Sends effects to the other replicas; resolves when those that the level needs have answered, or
-   * cannot any more.
+   * Sends effects to the other replicas. Resolves when the level is met or can no longer be met.
    */
   #replicate(effects: readonly Effect[], reach: Reach): Promise<readonly QuorumReport[]> {
     const { deadline } = reach;
@@ -246,8 +246,8 @@ export class Executor {
   }
 
   /**
-   * Whether a member can be one of those that a write needs: this node only knows of itself what it
-   * may have forgotten.
+   * Returns true if a member can count toward a write. This node knows only about its own loss of
+   * data.
    */
   #mayAcknowledge(member: Member, level: ConsistencyLevel): boolean {
     const { port } = this.#context;
@@ -255,12 +255,15 @@ export class Executor {
     return port.isUp(member) && (!mustKnow || this.#ownShare === 1);
   }
 
-  /** What this node's having a write counts for. */
+  /** The weight of this node's own copy in the quorum of a write. */
   get #ownShare(): 0 | 1 {
     return this.#context.port.forgotten === NOT_TOLD ? 0 : 1;
   }
 
-  /** Sends one copy to each other datacenter, whose receiver spreads it; nobody waits for that. */
+  /**
+   * Sends one copy to each other datacenter, whose receiver passes it on. Does not wait for
+   * answers.
+   */
   #spread(effects: readonly Effect[], set: ReplicaSet): void {
     const { port } = this.#context;
     for (const members of receiversOf(set)) {
@@ -270,7 +273,7 @@ export class Executor {
     }
   }
 
-  /** Asks for something newer than what this node holds, which is taken over. */
+  /** Asks the replicas for data that is newer than this node's, and merges it. */
   #readAround(keys: readonly PlacedKey[], reach: Reach): Promise<readonly QuorumReport[]> {
     const { deadline } = reach;
     return this.#ask(this.#now(reach, keys), (members, need, isOwn) =>
@@ -282,8 +285,8 @@ export class Executor {
   }
 
   /**
-   * Sends what this node holds now: resolves when those that the level needs hold it, or something
-   * newer.
+   * Sends this node's current data. Resolves when the replicas that the level requires hold that
+   * data or newer data.
    */
   #hold(keys: readonly PlacedKey[], reach: Reach): Promise<readonly QuorumReport[]> {
     const { deadline } = reach;
@@ -299,8 +302,8 @@ export class Executor {
   }
 
   /**
-   * The same reach where the keys lie now: their range may have begun to move, or have moved, since
-   * the command came.
+   * Updates a reach with the current replicas of the keys, whose range may have begun or finished
+   * moving since the command arrived.
    */
   #now(reach: Reach, placed: readonly { readonly key?: Uint8Array }[]): Reach {
     const { port } = this.#context;
@@ -311,8 +314,8 @@ export class Executor {
   }
 
   /**
-   * Has `ask` ask the replicas of each datacenter that the level counts, and those beside them
-   * where it `writes`; `share`: what this node counts for among its own.
+   * Calls `ask` for the replicas of each datacenter that the level counts. With `writes`, the
+   * additional owners are included. `share` is this node's own weight in its datacenter.
    */
   async #ask(
     { set, level }: Reach,
@@ -336,14 +339,14 @@ export class Executor {
   }
 }
 
-/** What running something has changed. */
+/** The changes that some work has made. */
 type Changed = Pick<Run<unknown>, "effects">;
 
-/** What the replicas of a datacenter have said. */
+/** The answers of the replicas in one datacenter. */
 export interface QuorumReport extends QuorumOutcome {
-  /** 1 where this node is one more replica, which has it. */
+  /** 1 if this node counts as a further replica that holds the data. */
   readonly own: 0 | 1;
-  /** Replicas that are configured there. */
+  /** The number of configured replicas in the datacenter. */
   readonly n: number;
 }
 
@@ -358,7 +361,7 @@ const placedKeys = ({ found, args, keys, options }: ReplicaCommand): PlacedKey[]
   return keys.map((key) => ({ database: options.database, key, elements }));
 };
 
-/** Whether something newer stood in the way of a quorum. */
+/** Returns true if newer data prevented a quorum. */
 function isStale(heard: readonly QuorumReport[]): boolean {
   return heard.some(({ ok, stale }) => !ok && stale);
 }

@@ -1,5 +1,5 @@
-// Has another node run a command: the nearest replica that answers for a read, the executor of its
-// keys for a write.
+// Forwards commands to other members: a read to a replica that answers, and a write to the executor
+// of its keys.
 
 import { RingletError } from "../../base/errors.ts";
 import type { Timer } from "../../base/runtime.ts";
@@ -22,7 +22,7 @@ import { allRefuse, HeldElsewhere, noAnswer, outcomeUnknown, saidByServer } from
 
 /** A request that changes nothing. */
 type ReadRequest = Extract<ExecuteRequest, { readonly kind: "read" | "readRuns" | "versions" }>;
-/** A request that changes something, before it has its name. */
+/** A request that writes. UnnamedWrite is such a request before it has an ID. */
 type WriteRequest = Extract<ExecuteRequest, { readonly id: RequestId }>;
 export type UnnamedWrite = WriteRequest extends infer Each
   ? Each extends WriteRequest
@@ -39,7 +39,7 @@ export interface ReadOptions {
   readonly here?: (() => Promise<Uint8Array>) | undefined;
 }
 
-/** How long to wait before looking again whether a link is back, in ms. */
+/** The interval at which a lost link is checked, in ms. */
 const LINK_PAUSE_MS = 50;
 
 /** How often a write is offered to the holder of a claim before this node gives up. */
@@ -54,11 +54,10 @@ export class Forwarding {
   }
 
   /**
-   * Asks the replicas, those that are known to answer reads and those of this node's rack first,
-   * until one has answered; one that keeps a read waiting may be stopped, so the next one is asked
-   * too. Throws QuorumFailure when none can, NO_ANSWER at the deadline, in ms of
-   * Runtime.monotonic(), and what the replica throws. `first`: who is asked before all others;
-   * `refusal`: why this node could not do it itself.
+   * Asks the replicas in the order of #readOrder() until one answers. A replica that is slow may
+   * have stopped, so the next one is asked as well after a delay. `deadline` is a
+   * Runtime.monotonic() time. Throws QuorumFailure if no replica can answer, NO_ANSWER at the
+   * deadline, and the replica's own errors.
    */
   read(
     request: ReadRequest,
@@ -115,8 +114,9 @@ export class Forwarding {
   }
 
   /**
-   * Why no replica has done it: what a server `says`, or that one loads, which a replica does not
-   * tell that cannot use it yet.
+   * Returns the error for a request that no replica has run. `says` is a backend's error text. By
+   * default it is that of a backend which is loading, because a replica that cannot use its backend
+   * yet does not report this in its answer.
    */
   #nobodyAnswers(
     { options }: Pick<ExecuteRequest, "options">,
@@ -129,8 +129,8 @@ export class Forwarding {
   }
 
   /**
-   * Asks one replica to read. Throws NO_ANSWER at the deadline, and what request() and the replica
-   * throw.
+   * Sends a read to one replica. Throws NO_ANSWER at the deadline, and the errors of request() and
+   * of the replica.
    */
   async #ask(member: Member, body: Uint8Array, deadline: number): Promise<Uint8Array> {
     const { port, runtime, requestTimeoutMs } = this.#context;
@@ -144,10 +144,10 @@ export class Forwarding {
   }
 
   /**
-   * Has the executor run a write, once: `here` when that is this node. Throws QuorumFailure when no
-   * replica is available, OUTCOME_UNKNOWN when it was sent and it cannot be found out by the
-   * deadline whether it was run, and what the executor throws. `keys`: all, where they are left
-   * out; `refusal`: why this node could not do it already.
+   * Runs a write at most once at its executor, through `here` if that is this node. Throws
+   * QuorumFailure if no replica is available, OUTCOME_UNKNOWN if the write was sent and its outcome
+   * is not known by the deadline, and the executor's own errors. If `keys` is omitted, the write
+   * may touch any key. `refusal` is the error with which this node has already refused the write.
    */
   async write(
     request: UnnamedWrite,
@@ -223,10 +223,7 @@ export class Forwarding {
     return readable.find(isFit) ?? readable[0] ?? left[0];
   }
 
-  /**
-   * Sends a write to its executor, and again to the same run of it when the link is lost in
-   * between.
-   */
+  /** Sends a write to its executor. If the link is lost, sends it again to the same process. */
   async #send(executor: Member, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
     const { port, runtime, requestTimeoutMs } = this.#context;
     let id: RequestId = {
@@ -259,8 +256,8 @@ export class Forwarding {
   }
 
   /**
-   * Resolves when there is a link to the same run of a member again; throws OUTCOME_UNKNOWN when
-   * there will not be in time.
+   * Resolves when the link to the same process of a member is back. Throws OUTCOME_UNKNOWN if that
+   * does not happen by the deadline.
    */
   async #linkBack(member: Member, run: string, deadline: number): Promise<void> {
     const { port, runtime } = this.#context;
@@ -296,16 +293,13 @@ export class Forwarding {
   }
 }
 
-/** Codes of errors that say that nothing was run. */
+/** The error codes that mean that nothing was run. */
 const WAS_NOT_RUN: ReadonlySet<string> = new Set(["LINK_DOWN", "NOT_HERE"]);
 
-/** Of a read: codes of errors that say that this replica cannot answer now. */
+/** Further error codes that mean that a replica cannot answer a read now. */
 const MAY_BE_ASKED_ELSEWHERE: ReadonlySet<string> = new Set(["LINK_LOST", "LINK_BUSY"]);
 
-/**
- * Whether a replica that was asked to read cannot answer now: nothing is changed by asking the next
- * one.
- */
+/** Returns true if a replica cannot answer a read now, so that the next one should be asked. */
 function isSilent(error: unknown): error is RingletError {
   if (!(error instanceof RingletError)) return false;
   return WAS_NOT_RUN.has(error.code) || MAY_BE_ASKED_ELSEWHERE.has(error.code);

@@ -1,6 +1,6 @@
 /**
- * What the executor works with: this node's own copy of the keys, and how it is kept equal to those
- * of the other replicas.
+ * The interface through which the executor accesses this node's copy of the keys, and synchronizes
+ * that copy with the other replicas.
  */
 
 import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
@@ -10,69 +10,72 @@ import type { QuorumOptions, QuorumOutcome } from "../ring-api.ts";
 import type { RequestOptions } from "./execute-request.ts";
 import type { KeyspaceCommand } from "./local-commands.ts";
 
-/** A command for keys of one replica set, of which this node is a member. */
+/** A command whose keys belong to one replica set that includes this node. */
 export interface ReplicaCommand {
   readonly found: KeyspaceCommand;
   readonly args: readonly Uint8Array[];
   readonly keys: readonly Uint8Array[];
   readonly set: ReplicaSet;
   readonly options: RequestOptions;
-  /** When it must have an answer, in ms of Runtime.monotonic(). */
+  /** The Runtime.monotonic() time by which the command must be answered. */
   readonly deadline: number;
 }
 
-/** A key of a database, or a part of what is there. */
+/** A key in a database, or a part of its value. */
 export interface PlacedKey {
   readonly database: number;
   readonly key: Uint8Array;
-  /** The fields that are meant, where there is a hash; left out: all that is there. */
+  /**
+   * The fields that are accessed, if the key holds a hash. If omitted, the whole value is accessed.
+   */
   readonly elements?: ReadonlySet<string> | undefined;
 }
 
-/** A command of a transaction. */
 export interface TransactionCommand extends QueuedCommand {
   readonly found: KeyspaceCommand;
   readonly keys: readonly Uint8Array[];
 }
 
-/** Commands that run with nothing of another client in between, if no watched key has changed. */
+/** Commands that run atomically, unless a watched key has changed. */
 export interface ReplicaTransaction {
   readonly commands: readonly TransactionCommand[];
   readonly watched: readonly WatchedKey[];
   readonly options: RequestOptions;
-  /** The replicas of all of its keys. */
+  /** The replicas of all keys of the transaction. */
   readonly set: ReplicaSet;
 }
 
 /**
- * The replies to the commands of a transaction, each in RESP; undefined: a watched key has changed,
- * and nothing was run.
+ * The RESP replies to the commands of a transaction. Undefined if a watched key has changed and
+ * nothing was run.
  */
 export type TransactionReplies = readonly Uint8Array[] | undefined;
 
-/** What running something here has given: its result, and what it changed. */
+/** The result of work that ran on this node, and the changes that it made. */
 export interface Run<T> {
   readonly result: T;
   readonly effects: readonly Effect[];
 }
 
-/** A store in this process answers at once, a server behind the node with promises. */
+/** The embedded store returns its results synchronously, and a backend returns promises. */
 export interface OwnCopy {
   /** Runs a command that only reads. */
   read(command: ReplicaCommand): Uint8Array | Promise<Uint8Array>;
-  /** Runs a command, nothing of another client in between: all that it changes has one stamp. */
+  /** Runs a command atomically. All its changes get the same stamp. */
   write(command: ReplicaCommand): Run<Uint8Array> | Promise<Run<Uint8Array>>;
-  /** All that a transaction changes has one stamp. */
+  /** Runs a transaction. All its changes get the same stamp. */
   transaction(
     transaction: ReplicaTransaction,
   ): Run<TransactionReplies> | Promise<Run<TransactionReplies>>;
-  /** What WATCH remembers of keys (src/store/replication/versions.ts). */
+  /** Returns the versions that WATCH records (src/store/replication/versions.ts). */
   versions(keys: readonly PlacedKey[]): readonly string[] | Promise<readonly string[]>;
-  /** As RingPort.readAround(): what is newer elsewhere is in this copy before it resolves. */
+  /**
+   * Like RingPort.readAround(). Newer data is merged into this copy before the promise resolves.
+   */
   readAround(key: PlacedKey, need: number, quorumOptions: QuorumOptions): Promise<QuorumOutcome>;
-  /** As RingPort.replicate(): sends what this copy holds. */
+  /** Like RingPort.replicate(). Sends the data in this copy. */
   replicate(key: PlacedKey, need: number, quorumOptions: QuorumOptions): Promise<QuorumOutcome>;
-  /** As RingPort.send(). */
+  /** Like RingPort.send(). */
   send(
     members: readonly Member[],
     frame: Uint8Array,
@@ -80,8 +83,9 @@ export interface OwnCopy {
     quorumOptions: Pick<QuorumOptions, "deadline">,
   ): Promise<QuorumOutcome>;
   /**
-   * Resolves when a member has answered to what it was told of some keys, or of all if none are
-   * named; undefined: it has. Left out: a request to the member never overtakes that.
+   * Resolves when a member has answered the writes that it was sent for some keys, or for all keys
+   * if none are given. Returns undefined if it already has. Omit this method if a request never
+   * overtakes those writes.
    */
   answered?(member: Member, keys?: readonly Uint8Array[]): Promise<unknown> | undefined;
 }

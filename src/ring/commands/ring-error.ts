@@ -1,4 +1,4 @@
-// What goes wrong with commands in a ring, as errors with codes and as the text that clients get.
+// The errors of commands in a ring, and the error replies that clients get for them.
 
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -7,7 +7,7 @@ import { errorText } from "../../engine/error-text.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
 
-/** The text of an error reply, its code word first. */
+/** Returns the text of an error reply, starting with its error code. */
 export function ringErrorText(error: RingletError): string {
   return HAS_CODE_WORD.has(error.code) ? error.message : `ERR ${error.message}`;
 }
@@ -27,7 +27,7 @@ export class HeldElsewhere extends RingletError {
   }
 }
 
-/** Errors whose message begins with a code word of Redis already. */
+/** The errors whose message already starts with a Redis error code. */
 const HAS_CODE_WORD: ReadonlySet<string> = new Set([
   "NOT_COORDINATING",
   "OUT_OF_MEMORY",
@@ -35,22 +35,25 @@ const HAS_CODE_WORD: ReadonlySet<string> = new Set([
   "TRANSACTION_REFUSED",
 ]);
 
-/** This node may not coordinate now; nothing was done. `text`: with its code word. */
+/**
+ * This node may not coordinate requests now, and nothing was done. `text` starts with an error
+ * code.
+ */
 export const notCoordinating = (text: string): RingletError =>
   new RingletError("NOT_COORDINATING", text);
 
-/** The node that was to run a request cannot; nothing was done, and another one may be asked. */
+/** The target node cannot run a request. Nothing was done, so another node may be asked. */
 export const notHere = (why: string): RingletError =>
   new RingletError("NOT_HERE", `Dynomite: ${why}; nothing was done`);
 
 const SERVER_SAYS = "the node that was asked, or the server behind it, says: ";
 
-/** The same where its store, or the server behind it, has said why, its code word first. */
+/** Like notHere(), with the error reply of the node's store or backend as the reason. */
 export const refusedByServer = (says: string): RingletError => notHere(`${SERVER_SAYS}${says}`);
 
 /**
- * What that has said, of such an error, which may have come from another node; undefined for any
- * other.
+ * Returns the reason of a refusedByServer() error, which may have come from another node. Returns
+ * undefined for any other error.
  */
 export function saidByServer({ message }: Error): string | undefined {
   const start = message.indexOf(SERVER_SAYS);
@@ -58,35 +61,35 @@ export function saidByServer({ message }: Error): string | undefined {
   return message.slice(start + SERVER_SAYS.length, message.lastIndexOf("; nothing was done"));
 }
 
-/** No replica can do it, and this is what the server behind one of them says. */
+/** No replica can run a request. `says` is the error reply of one replica's store or backend. */
 export const allRefuse = (says: string): RingletError => new RingletError("SERVER_TROUBLE", says);
 
-/** A write was sent to its executor, and whether it was run cannot be found out. */
+/** A write was sent to its executor, and it is unknown whether the write ran. */
 export const outcomeUnknown = (why: string): RingletError =>
   new RingletError("OUTCOME_UNKNOWN", `Dynomite: ${why}${UNKNOWN}`);
 
-/** A read has had no answer in time. */
+/** A read timed out. */
 export const noAnswer = (timeoutMs: number): RingletError =>
   new RingletError(
     "NO_ANSWER",
     `Peer: Peer Node refused connection (no replica has answered within ${timeoutMs} ms)`,
   );
 
-/** A range of keys that nobody answers for: `replicas` are those who hold it. */
+/** None of the `replicas` of a range answers. */
 export const rangeUnreachable = (replicas: readonly Member[]): RingletError =>
   new RingletError(
     "RANGE_UNREACHABLE",
     `Dynomite: a part of the keys cannot be reached, so the reply would be incomplete: none of ${replicas.map(memberName).join(", ")} answers now`,
   );
 
-/** A Dynomite node holds a replica, and what was asked cannot be had with it; nothing was done. */
+/** A request is not possible because a replica is a Dynomite node. Nothing was done. */
 export const notWithDnode = (why: string): RingletError =>
   new RingletError(
     "VERSION_1_PEER",
     `Dynomite: a Dynomite node holds a replica, and ${why}; nothing was done`,
   );
 
-/** Keys that a transaction cannot have together. */
+/** The keys of a transaction have different owners. */
 export function crossOwnerTransaction(hasHashTag: boolean): RingletError {
   return new RingletError(
     "CROSS_OWNER",
@@ -94,14 +97,16 @@ export function crossOwnerTransaction(hasHashTag: boolean): RingletError {
   );
 }
 
-/** A command over all owners in a transaction, which one executor runs. */
+/** A transaction runs at one executor, so it cannot contain a command over all owners. */
 export const notInTransaction = (command: string): RingletError =>
   new RingletError(
     "NOT_IN_TRANSACTION",
     `Dynomite: '${command}' works on all owners and cannot be part of a transaction, which one of them runs`,
   );
 
-/** Keys that one node cannot work on at once. `hasHashTag`: whether the cluster has one. */
+/**
+ * The keys of a command have different owners. `hasHashTag` is true if the cluster has a hash tag.
+ */
 export function crossOwner(command: string, hasHashTag: boolean): RingletError {
   if (command.startsWith("eval")) {
     const text = "Keys in the script cannot span multiple nodes";

@@ -1,5 +1,5 @@
-// Transactions: the commands between MULTI and EXEC run at one executor, nothing in between, if no
-// watched key has changed.
+// Runs transactions in a ring. The commands between MULTI and EXEC run atomically at one executor,
+// unless a watched key has changed.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
@@ -15,8 +15,8 @@ import type { RingContext } from "./ring-context.ts";
 import { crossOwnerTransaction, notHere } from "./ring-error.ts";
 
 /**
- * The replica set of keys that must have one: `before`, that of those that are known already.
- * Throws CROSS_OWNER.
+ * Returns the common replica set of some keys. `before` is the set of the keys seen so far. Throws
+ * CROSS_OWNER if the sets differ.
  */
 export function joinSets(
   before: ReplicaSet | undefined,
@@ -34,8 +34,8 @@ export function joinSets(
 }
 
 /**
- * Runs a transaction on this node, a replica of all of its keys. `deadline`: when it must have an
- * answer, in ms of Runtime.monotonic(). Throws QuorumFailure.
+ * Runs a transaction on this node, which is a replica of all its keys. `deadline` is a
+ * Runtime.monotonic() time. Throws QuorumFailure.
  */
 export async function runTransaction(
   context: RingContext,
@@ -70,8 +70,8 @@ export async function runTransaction(
 }
 
 /**
- * Versions of watched keys as they go to other members: those of the last release know of a missing
- * key only that it is missing.
+ * Converts the versions of watched keys for sending to other members. Older releases have no stamp
+ * in the version of a missing key.
  */
 export function versionsFor(
   port: Pick<RingPort, "hasOlderMembers">,
@@ -80,7 +80,7 @@ export function versionsFor(
   return port.hasOlderMembers === true ? versions.map(withoutStamp) : versions;
 }
 
-/** The same with their keys. */
+/** Like versionsFor(), for versions together with their keys. */
 export function watchedFor(
   port: Pick<RingPort, "hasOlderMembers">,
   watched: readonly WatchedKey[],
@@ -104,7 +104,7 @@ export function decodeReplies(body: Uint8Array): TransactionReplies {
   return wasRun ? replies : undefined;
 }
 
-/** Each key once, with all of its elements that are meant. */
+/** Removes duplicate keys, and combines the elements that are accessed. */
 function once(keys: readonly PlacedKey[]): PlacedKey[] {
   const seen = new Map<string, PlacedKey>();
   for (const placed of keys) {

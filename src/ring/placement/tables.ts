@@ -1,19 +1,6 @@
 /**
- * Writes a placement as the tables that the kernel routes by, in the layout that
- * assembly/kernel/ring/coordinate/route.ts draws (all integers little-endian; offsets from the
- * table's start):
- *
- *   0   u32 hash kind   4 u32 opening byte of hash tags   8 u32 closing byte (0: no tags)   12 u32 intervals   16 u32 sets
- *   20  u32 offset of the intervals   24 u32 offset of the sets   28 u32 groups
- *   intervals: 24 bytes each, ascending
- *   0   u64 high and 8 u64 low half of the last position   16 u32 number of the set   20 u32 group << 10 | index of its first executor
- *   sets: 64 bytes each
- *   0   u8 flags (SELF_ below), the number of links to members beside the replicas in its upper half
- *   1   u8 replicas in this datacenter   2 u8 local links   3 u8 remote links
- *   4   u8 position of this node in the fixed order (255: not in it)
- *   5   u8 position among the local links of the replica in this node's own rack (0 where it is this node)
- *   6   u16 range of this node that the set is of (placement/ranges.ts; 0xffff: it is no replica)
- *   8   u16 × 28: the other local replicas in the fixed order, those beside them, then one link for each other datacenter (0xffff: none)
+ * Writes a placement as the routing tables of the kernel. assembly/kernel/ring/coordinate/route.ts
+ * documents their layout.
  */
 
 import { executorOrder, groupsOfSets } from "./executors.ts";
@@ -25,28 +12,28 @@ import { besideOf, type ReplicaSet, receiversOf } from "./topology.ts";
 export const HEADER_BYTES = 32;
 export const INTERVAL_BYTES = 24;
 export const SET_BYTES = 64;
-/** Where the range of a set is. */
+/** The offset of a set's range number. */
 export const SET_RANGE = 6;
-/** Where the links of a set begin. */
+/** The offset of a set's links. */
 export const SET_LINKS = 8;
 
-/** Flag of a set: this node is one of its replicas. */
+/** The flag of a set that this node is a replica of. */
 export const SELF_IS_REPLICA = 1;
-/** It takes writes beside them. */
+/** This node is an additional owner while the range moves. */
 export const SELF_IS_BESIDE = 2;
-/** It is none, and holds what they do. */
+/** This node is not a replica, but has all the data. */
 export const SELF_ANSWERS = 4;
 const BESIDE_SHIFT = 4;
 /** The position of the group number in the last word of an interval. */
 const GROUP_SHIFT = 10;
-/** Position of what is not there. */
+/** The position of a node that is not a replica. */
 export const NO_POSITION = 255;
-/** Link to a datacenter that no link leads to. */
+/** The link to a datacenter that has no members for the set. */
 export const NO_LINK = 0xffff;
 
 /**
- * The tables of a placement. Of another datacenter a set gets the first replica that `isUp` says
- * can be reached, and the preferred one where none can.
+ * Returns the tables for a placement. For each other datacenter, a set gets the first replica for
+ * which `isUp` is true, or the preferred replica if none is up.
  */
 export function writeRingTables(
   placement: Placement,

@@ -1,5 +1,5 @@
-// The data frames that the kernel leaves to the host: values that are host objects, several records
-// under one stamp, floors, and frames longer than an outbox.
+// Handles the data frames that the kernel leaves to the host: batches, floors, reads of
+// collections, and frames that are longer than an outbox.
 
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
@@ -36,23 +36,23 @@ export interface HostFramesParts {
   readonly log: Logger;
   readonly outboxes: Outboxes;
   readonly quorums: QuorumRequests;
-  /** This node may lack what it refused for its stamp. */
+  /** Reports a refused stamp. This node may now be missing that write. */
   refused(stamp: bigint): void;
-  /** Whether a member can be asked about some elements of an object alone. */
+  /** Returns true if a member can be asked for single elements of a collection. */
   knowsParts(member: Member): boolean;
 }
 
-/** What became of a frame that a peer sent. */
+/** The result of applying a peer's frame. */
 type Outcome = Applied | "malformed";
 
-/** Codes of FAIL (assembly/kernel/ring/links/frames.ts). */
+/** The codes of FAIL frames (assembly/kernel/ring/links/frames.ts). */
 const FAIL_FENCED = 1;
 const FAIL_NO_MEMORY = 2;
 const FAIL_TOO_FAR_AHEAD = 3;
 const FAIL_NOT_PROMISED = 7;
-/** The node of the newest write that may have a stamp. */
+/** The node number that is newest among writes with the same stamp. */
 const ANY_NODE = 0xffff;
-/** What a tombstone takes beside its frame, about. */
+/** The approximate size of a tombstone in addition to its frame. */
 const TOMBSTONE_BYTES = 64;
 const isRemoval = (write: Uint8Array): boolean =>
   (frameHead(write).flags & FRAME_FLAG.tombstone) !== 0;
@@ -80,7 +80,7 @@ export class HostFrames {
     });
   }
 
-  /** Handles a frame; a request is answered before it returns. */
+  /** Handles a frame. A request is answered before the call returns. */
   handle(link: number, frame: Uint8Array): void {
     switch (frame[4]) {
       case FRAME.write:
@@ -104,7 +104,7 @@ export class HostFrames {
     }
   }
 
-  /** Sends the record of a key to its other replicas, as RingPort.replicate(). */
+  /** Implements RingPort.replicate(): sends a key's record to its other replicas. */
   replicate(
     database: number,
     key: Key,
@@ -113,7 +113,7 @@ export class HostFrames {
   ): Promise<QuorumOutcome> {
     const bytes = this.#bytesOf(key);
     const set = this.#ring.replicasOf(bytes);
-    // A member of an older release takes hashes with one stamp for equal.
+    // Older releases consider two hashes with the same stamp equal, so they must get all fields.
     const elements = this.#ring.hasOlderMembers === true ? undefined : wanted;
     const receivers = among ?? this.#others(takersOf(set));
     const parts = this.#framesOf(database, bytes, elements).map((frame) => {
@@ -124,8 +124,8 @@ export class HostFrames {
   }
 
   /**
-   * All that is known of a key, or of some fields of its hash: of one that is not here, that it is
-   * gone by the floor.
+   * Returns the frames of a key, or of some elements of its collection. For a missing key, returns
+   * a tombstone at the floor if there is one.
    */
   #framesOf(
     database: number,
@@ -140,7 +140,7 @@ export class HostFrames {
     return floor === undefined ? frames : [goneBy(floor, key)];
   }
 
-  /** Asks the other replicas of a key for what is newer, as RingPort.readAround(). */
+  /** Implements RingPort.readAround(): asks a key's other replicas for newer data. */
   readAround(
     database: number,
     key: Key,
@@ -186,9 +186,9 @@ export class HostFrames {
   }
 
   /**
-   * Answers a frame that is applied: it is acknowledged, unless it may be older than a write that
-   * this node has acknowledged and forgotten. A floor is newer than those: its coordinator has
-   * asked a quorum.
+   * Answers a frame that was applied. The frame is acknowledged unless it may be older than a write
+   * that this node has acknowledged and lost. A floor is always newer than such writes, because its
+   * coordinator has asked a quorum.
    */
   #held(link: number, frame: Uint8Array): void {
     const { forgotten } = this.#ring;
@@ -277,14 +277,16 @@ export class HostFrames {
     }
   }
 
-  /** Sends a frame from another datacenter on to the other replicas of this one. */
+  /** Passes a frame from another datacenter on to the other replicas in this one. */
   passOn(frame: Uint8Array): void {
     const copy = frame.slice();
     copy[5]! &= ~FRAME_FLAG.spread;
     for (const { index } of this.#others(this.#concerned(copy))) this.#outboxes.post(index, copy);
   }
 
-  /** The members of this datacenter that a frame is for: of a floor all of them. */
+  /**
+   * Returns the members in this datacenter that must receive a frame. A floor goes to all of them.
+   */
   #concerned(frame: Uint8Array): readonly Member[] {
     const { topology } = this.#ring;
     if (frame[4] === FRAME.floor) {
@@ -303,8 +305,8 @@ export class HostFrames {
   }
 
   /**
-   * Merges what a replica holds, and sends it what it lacks of the same. Who keeps no copy of the
-   * key only makes a reply of it.
+   * Merges a replica's newer data, and sends the replica whatever it is missing. A node that does
+   * not own the key only builds a reply from the frame.
    */
   #newer(link: number, frame: Uint8Array): void {
     const write = frame.slice();
@@ -325,7 +327,7 @@ export class HostFrames {
     return this.#store.memory.bytes.slice(pointer, pointer + length);
   }
 
-  /** Whether a member of this datacenter keeps a copy of a key. */
+  /** Returns true if a member in this datacenter owns a key. */
   #holds(member: Member, key: Uint8Array): boolean {
     return takersOf(this.#ring.replicasOf(key)).includes(member);
   }
@@ -335,7 +337,7 @@ export class HostFrames {
   }
 }
 
-/** The outcome of operations that only count together. */
+/** Combines the outcomes of operations that must all succeed. */
 function ofAll(outcomes: readonly QuorumOutcome[], need: number): QuorumOutcome {
   return {
     ok: outcomes.every(({ ok }) => ok),
@@ -346,7 +348,7 @@ function ofAll(outcomes: readonly QuorumOutcome[], need: number): QuorumOutcome 
   };
 }
 
-/** The WRITE frames of a BATCH; undefined when it is malformed. */
+/** Returns the WRITE frames of a BATCH, or undefined if it is malformed. */
 function writesOf(frame: Uint8Array): readonly Uint8Array[] | undefined {
   try {
     return decodeBatch(frame).writes;

@@ -1,13 +1,15 @@
-// The frames that carry what a command has changed: one record by itself, several as one batch.
+// Builds the frames that replicate a command's changes: a WRITE for one record, and a BATCH for
+// several.
 
 import { encodeBatch, FRAME, FRAME_FLAG, frameHead } from "../../link/frame.ts";
 import { type Effect, effectFrame } from "../../store/replication/effect.ts";
 
-/** Bytes of records that go as one; more go one by one. */
+/** The maximum total size of the records in a BATCH. */
 export const MAX_BATCH_BYTES = 32 * 1024 * 1024;
 
 /**
- * Frames for effects that have one stamp; `spread`: the receiver passes them on in its datacenter.
+ * Returns the frames for effects that have the same stamp. Effects that exceed MAX_BATCH_BYTES are
+ * sent one by one. With `spread`, the receiver passes the frames on in its datacenter.
  */
 export function framesOf(effects: readonly Effect[], spread: boolean): Uint8Array[] {
   const frames = effects.map((effect) => effectFrame(effect, spread && effects.length === 1));

@@ -1,7 +1,8 @@
-// The client of the ring whose commands run: its levels, where its replies go, and the errors that
-// the coordinator writes. Replies are written into the context's output as for anybody; when the
-// connection is gated, all of it goes into its stream at the end of the run. So the place of a
-// reply in the stream is known when it is written.
+// The state of the ring client whose commands are running: its consistency levels, where its
+// replies go, and the coordinator's error replies. Replies are written to the context's output as
+// usual. If the connection is gated, the whole output is appended to its stream when feed()
+// returns. The position of a reply in the stream is therefore known as soon as the reply is
+// written.
 
 import { CONNECTION_END, CONNECTION_READ_LEVEL, CONNECTION_WRITE_LEVEL, CONNECTION_WRITTEN } from "../../connection";
 import { DONE, HOST } from "../../commands/command";
@@ -14,23 +15,23 @@ import { setNumber } from "./route";
 import { holdForTurn, isGated, markReady, streamPut } from "../waiting/streams";
 
 /**
- * Outcome of a command, beside those of commands/command.ts: an outbox lacks the room for its
- * frames; nothing was done.
+ * An outcome of a command in addition to those of commands/command.ts: an outbox has no space for
+ * the command's frames. Nothing was done.
  */
 export const PEERS: i32 = 4;
 /** A further outcome: the command must run at the executor of its keys. Nothing was done. */
 export const FORWARD: i32 = 5;
 
-/** Its connection, and its levels. */
+/** The client's connection and consistency levels. */
 export let client: u32 = 0;
 export let readLevel: u32 = 0;
 export let writeLevel: u32 = 0;
 
-/** Whether its replies go into its stream, and where those of this run begin. */
+/** Whether the replies go into the client's stream, and the address at which they start. */
 let gated: bool = false;
 let output: u32 = 0;
 
-/** A run of commands of a connection begins, whose replies are written from `from` on. */
+/** Starts to run commands of a connection, whose replies are written from `from` on. */
 export function clientBegin(connection: u32, from: u32): void {
   client = connection;
   readLevel = load<u8>(connection, CONNECTION_READ_LEVEL);
@@ -39,7 +40,10 @@ export function clientBegin(connection: u32, from: u32): void {
   gated = isGated(connection);
 }
 
-/** Ends a run: false when there is no memory for the replies, and the connection must close. */
+/**
+ * Finishes what clientBegin() started. Returns false if there is no memory for the replies, in
+ * which case the connection must close.
+ */
 export function clientEnd(): bool {
   if (!gated) return true;
   if (outNext != output) {
@@ -54,14 +58,14 @@ export function clientEnd(): bool {
   return true;
 }
 
-/** From now on its replies go into its stream. */
+/** Directs the client's replies into its stream. */
 // @ts-ignore: decorator
 @inline
 export function gate(): void {
   gated = true;
 }
 
-/** Its replies wait until the turn's outboxes are flushed. */
+/** Holds back the client's replies until the outboxes of this turn have been flushed. */
 // @ts-ignore: decorator
 @inline
 export function gateForTurn(): void {
@@ -69,21 +73,21 @@ export function gateForTurn(): void {
   holdForTurn(client);
 }
 
-/** Where what is at `address` of the output will be in the stream. */
+/** Returns the position in the stream that an address in the output will have. */
 // @ts-ignore: decorator
 @inline
 export function place(address: u32): u32 {
   return load<u32>(client, CONNECTION_END) + (address - output);
 }
 
-/** Notes which replicas are to have what it has written last, for WAIT. */
+/** Records the replica set of the client's last write, for WAIT. */
 // @ts-ignore: decorator
 @inline
 export function noteWritten(set: u32): void {
   store<u8>(client, <u8>min(setNumber(set) + 1, 255), CONNECTION_WRITTEN);
 }
 
-/** The host runs the command. */
+/** Leaves the command to the host. */
 export function leaveToHost(): i32 {
   incrementCounter(COMMANDS_LEFT, 1);
   return HOST;
@@ -94,14 +98,14 @@ export function leaveToExecutor(): i32 {
   return hasAllTypes ? FORWARD : leaveToHost();
 }
 
-/** Too few replicas are up: nothing was written. */
+/** Replies that too few replicas are up. Nothing was written. */
 export function refuse(needed: u32, replicas: u32, answered: u32): i32 {
   incrementCounter(QUORUMS_REFUSED, 1);
   replyNoQuorum(needed, replicas, answered, false, false);
   return DONE;
 }
 
-/** Too many requests wait: nothing was written. */
+/** Replies that too many requests are pending. Nothing was written. */
 export function refuseMore(): i32 {
   incrementCounter(SLOTS_REFUSED, 1);
   replyError("ERR Dynomite: too many requests wait for replicas: nothing was written, try again");

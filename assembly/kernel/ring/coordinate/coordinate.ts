@@ -1,12 +1,12 @@
-// Commands of clients of the ring: what happens around running them here. A command that reads
-// sends its record's stamp to the other replicas, one that writes sends its record, and its reply
-// waits behind a gate for as many of them as its level says. What this node is no replica of is in
-// elsewhere.ts; what needs more than that is the host's.
+// Coordinates the commands of ring clients. A read sends its record's stamp to the other replicas,
+// and a blind write sends its record. The reply then waits for as many replicas as the level
+// requires. elsewhere.ts handles keys of which this node is not a replica, and forward.ts the
+// commands that must run at the executor. Everything else is left to the host.
 //
-//   level       read                                     write
-//   DC_ONE      here                                     here; the reply waits until the frames have been sent
-//   DC_QUORUM   the newest of a quorum                   acknowledged by a quorum
-//   DC_SAFE…    the same, and a quorum holds it then     the same
+//   level            read                           write
+//   DC_ONE           local                          local, answered once the frames have been sent
+//   DC_QUORUM        the newest of a quorum         acknowledged by a quorum
+//   DC_SAFE_QUORUM   also written back to a quorum  acknowledged by a quorum
 
 import { argument, argumentLength, DONE, hashOf } from "../../commands/command";
 import { isBlindSet } from "../../commands/set";
@@ -38,7 +38,8 @@ import { routeMembers, setHasSelf, setReplicas } from "./route";
 import { readMany, writeMany } from "./several-keys";
 
 /**
- * Runs a command of a client: DONE, HOST, FULL, LARGE or PEERS. `reply`: where its reply begins.
+ * Runs a client's command, whose reply starts at `reply`. Returns DONE, HOST, FULL, LARGE, PEERS or
+ * FORWARD.
  */
 export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply: u32): i32 {
   const kind = <u32>load<u8>(ringKinds + command);
@@ -51,7 +52,7 @@ export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply:
     if (!isCoordinating || !hasAllTypes) return leaveToHost();
     return kind == READ ? readHere(command, argv, argc, hash, level) : FORWARD;
   }
-  // A run starts after the earlier reads have been answered, and so does the host.
+  // Both the executor and the host start a write only after the earlier reads have been answered.
   if (!reads && overtakesRead(command, argv, argc, kind >= READ_MANY)) return isCoordinating && kind == EFFECT ? leaveToExecutor() : leaveToHost();
   if (!isCoordinating) {
     if ((selfFlags & SELF_WITH_DNODE) != 0 && level <= LEVEL_QUORUM) return coordinateDnode(command, argv, argc, hash, reply, level);

@@ -1,7 +1,7 @@
-// Keys that are declared counters. The host keeps apart what each node has added to them, so their
-// commands are the host's.
+// Recognizes the keys that are declared as counters. The host stores each node's increments
+// separately, so it runs all commands on these keys.
 //
-//   at `names`: u32 how many, then of each name u32 its length, the top bit set where it stands for all keys that begin so, and its bytes
+//   names   u32 count, then for each name: u32 length (the top bit marks a prefix), and its bytes
 
 import { argument, argumentLength } from "../../commands/command";
 import { MSET } from "../../generated/commands";
@@ -9,21 +9,21 @@ import { sameBytes } from "../../memory/bytes";
 
 const PREFIX: u32 = 1 << 31;
 
-/** 0: there are none. */
+/** The address of the names, or 0 if there are none. */
 let names: u32 = 0;
 
 export function countersInit(): void {
   names = 0;
 }
 
-/** Declares the names at an address that the host has taken for them. */
+/** Sets the address of the names. The host has allocated that memory. */
 export function ringSetCounters(address: u32): void {
   names = address;
 }
 
 /**
- * Whether a command has a counter among its keys, argv[1] or, where it takes `several`, all that
- * follow.
+ * Returns true if a key of the command is a declared counter. The key is argv[1], or with `several`
+ * the keys are all arguments from there on.
  */
 // @ts-ignore: decorator
 @inline

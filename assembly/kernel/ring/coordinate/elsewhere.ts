@@ -1,6 +1,6 @@
-// Commands on keys that this node is no replica of, or must not read here: frames to the replicas,
-// and a reply made from their answers. Reads of one key, and writes whose outcome does not depend
-// on what is there.
+// Coordinates single-key reads and blind writes if this node is not a replica of the key, or may
+// not read its own copy. The command is sent to the replicas as frames, and the reply is built from
+// their answers.
 
 import { mintStamp, nodeIndex } from "../../clock";
 import { argument, argumentLength, database, DONE } from "../../commands/command";
@@ -26,10 +26,12 @@ import { executionLink, routeExecution, setBeside, setLocal, setLocals, setPrefe
 import { SLOT_CAREFUL, SLOT_WRITE, slotAttach, slotOf } from "../waiting/slot";
 import { slotExpects, slotOpenFor, slotsHaveRoom } from "../waiting/slots";
 
-/** What a DEL sees that is not executed where the key is: nothing, u64 stamp and u16 node. */
+/**
+ * The version (u64 stamp, u16 node) that a DEL has seen if its coordinator is not a replica: zero.
+ */
 const nothing: usize = memory.data(16, 8);
 
-/** A read of one key: from the nearest replica that is there, or the newest of a quorum. */
+/** Reads a key from one replica at DC_ONE, and from a quorum otherwise. */
 export function readElsewhere(command: u32, argv: u32, argc: u32, hash: u32, set: u32, reply: u32, level: u32): i32 {
   const key = argument(argv, 1);
   const keyLength = argumentLength(argv, 1);
@@ -49,7 +51,7 @@ export function readElsewhere(command: u32, argv: u32, argc: u32, hash: u32, set
   if (!slotsHaveRoom()) return refuseMore();
   const request = level == LEVEL_ONE ? requestOf(argv, argc) : 0;
   if (level == LEVEL_ONE && request == 0) return refuseMore();
-  // What stands when no replica holds anything.
+  // This reply remains if no replica has the key.
   if (command == GET) replyNull();
   else replyInteger(command == TTL || command == PTTL ? -2 : 0);
   gate();
@@ -80,8 +82,8 @@ function chooseReplica(set: u32, key: u32, keyLength: u32): u32 {
 }
 
 /**
- * The link of the nearest replica that answers reads, last of those the ones that may not answer at
- * all, or of one that can be asked at least; NO_SLOT when there is none.
+ * Returns the link to the nearest replica that serves reads. Prefers replicas that are not
+ * suspected to be down, and falls back to any that can be asked. Returns NO_SLOT if there is none.
  */
 function nearest(set: u32): u32 {
   const locals = setLocals(set);
@@ -98,7 +100,7 @@ function nearest(set: u32): u32 {
   return doubted == NO_SLOT ? other : doubted;
 }
 
-/** A blind write of one key: SET with at most an expiry, SETEX, PSETEX, DEL, UNLINK. */
+/** Sends a blind write of one key: SET with at most an expiry, SETEX, PSETEX, DEL or UNLINK. */
 export function writeElsewhere(
   command: u32,
   argv: u32,
@@ -115,7 +117,7 @@ export function writeElsewhere(
   const length = writes ? argumentLength(argv, value) : WRITE_SEEN_BYTES;
   const beside = setBeside(set);
   const replicas = setReplicas(set) + beside;
-  // At DC_ONE a member beside the replicas has one of them run what it takes itself.
+  // At DC_ONE, an additional owner of a moving range must have one of the replicas run the write.
   if (setReplicas(set) == 0 || setSelfBeside(set)) return leaveToHost();
   const need: u32 = level == LEVEL_ONE ? 1 : (setReplicas(set) >> 1) + 1 + beside;
   const up = writableLinks(set, writeBytes(keyLength, length));

@@ -1,5 +1,5 @@
-// What commands of one key and of several have in common where this node is a replica: they run
-// here, and it counts in their quorum.
+// Helpers for commands on keys that this node is a replica of. Such commands run locally, and this
+// node counts toward their quorum.
 
 import { argument, argumentLength, database, DONE } from "../../commands/command";
 import { run } from "../../generated/commands";
@@ -13,7 +13,9 @@ import { leaveToHost, refuse } from "./client";
 import { LEVEL_ONE } from "./levels";
 import { setAllBeside, setReplicas } from "./route";
 
-/** A call of its own: feed() has the other copy of all commands. */
+/**
+ * Runs a command. This is a separate function because run() is inlined, and feed() has one copy.
+ */
 export function runHere(command: u32, argv: u32, argc: u32, hash: u32): i32 {
   return run(command, argv, argc, hash);
 }
@@ -30,7 +32,7 @@ export function hasObject(argv: u32, index: u32, hash: u32): bool {
   return slot != 0 && isMerged(slotRecord(slot));
 }
 
-/** What has no room here may have it at another replica: the host looks for that one. */
+/** Leaves a write that found no memory to the host, which tries another replica. */
 export function unlessFull(outcome: i32, reply: u32): i32 {
   if (outcome != DONE || !isOutOfMemory(reply)) return outcome;
   setOutput(reply, outEnd);
@@ -42,12 +44,12 @@ export function isOutOfMemory(reply: u32): bool {
   return outNext - reply >= 4 && load<u32>(reply) == OOM;
 }
 
-/** "-OOM", with which the error begins. */
+/** The first four bytes of that error: "-OOM". */
 const OOM: u32 = 0x4d4f4f2d;
 
 /**
- * How many others must acknowledge a write that this node takes itself, as a replica or beside
- * them.
+ * Returns the number of other members that must acknowledge a write that this node applies itself,
+ * as a replica or as an additional owner.
  */
 // @ts-ignore: decorator
 @inline
@@ -55,14 +57,14 @@ export function othersToWrite(level: u32, set: u32): u32 {
   return level == LEVEL_ONE ? 0 : leastOthers(set) + (mayHaveForgotten() ? 1 : 0);
 }
 
-/** How many others must hold a write where this node counts. */
+/** Returns the number of other members that must hold a write if this node counts. */
 // @ts-ignore: decorator
 @inline
 function leastOthers(set: u32): u32 {
   return (setReplicas(set) >> 1) + setAllBeside(set);
 }
 
-/** Whether this node counts, where so many others must acknowledge. */
+/** Returns SLOT_SELF if this node counts toward a write that needs `need` other members. */
 // @ts-ignore: decorator
 @inline
 export function ownShare(need: u32, set: u32): u32 {

@@ -1,5 +1,5 @@
-// Consistency levels by number, as in src/ring/quorum/levels.ts; the kernel coordinates the first
-// three.
+// The numbers of the consistency levels, as in src/ring/quorum/levels.ts. The kernel coordinates
+// the first three levels.
 
 export const LEVEL_ONE: u32 = 0;
 export const LEVEL_QUORUM: u32 = 1;

@@ -1,4 +1,4 @@
-// Commands on one key that this node is a replica of.
+// Coordinates single-key commands on keys that this node is a replica of.
 
 import { changes } from "../../clock";
 import { argument, argumentLength, database, DONE, findKey, LARGE } from "../../commands/command";
@@ -41,7 +41,7 @@ export function read(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, 
   const set = routeMembers(key, keyLength);
   if (!setHasSelf(set) || isFenced()) return readElsewhere(command, argv, argc, hash, set, reply, level);
   const replicas = setReplicas(set);
-  // Others that must answer.
+  // The number of other replicas that must answer.
   const need: u32 = level == LEVEL_ONE ? 0 : replicas >> 1;
   if (need == 0) {
     countAtOnce(level, false);
@@ -53,7 +53,7 @@ export function read(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, 
   if (up == NO_ROOM) return PEERS;
   if (up < need) return refuse(need + 1, replicas, 1);
   if (!slotsHaveRoom()) return refuseMore();
-  // What a quorum is to hold, it must hold among the next replicas, too.
+  // A safe read of a moving range must also be held by a quorum of the new replicas.
   if (level == LEVEL_SAFE && setMoves(set)) return leaveToHost();
   const hasSpare = need == 1 && up > 1;
   if (level == LEVEL_SAFE) return readSafely(command, argv, argc, hash, reply, set, need, hasSpare);
@@ -68,8 +68,8 @@ export function read(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, 
 }
 
 /**
- * DC_SAFE_QUORUM: the request is kept, because what replicas answer may be more than the kernel
- * writes back.
+ * Reads at DC_SAFE_QUORUM. The request is stored, because a replica may answer with a record that
+ * only the host can write back.
  */
 function readSafely(
   command: u32,
@@ -99,7 +99,7 @@ function readSafely(
   return DONE;
 }
 
-/** SET and its kind, DEL of one key. */
+/** Runs SET, a similar blind write, or DEL of one key. */
 export function blind(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, level: u32): i32 {
   const key = argument(argv, 1);
   const keyLength = argumentLength(argv, 1);
@@ -107,7 +107,7 @@ export function blind(command: u32, argv: u32, argc: u32, hash: u32, reply: u32,
   const valueLength = writes ? argumentLength(argv, command == SET ? 2 : 3) : 10;
   if (keyLength > MAX_RECORD_BYTES || valueLength > MAX_RECORD_BYTES - keyLength) return leaveToHost();
   const set = routeMembers(key, keyLength);
-  // Beside the replicas this node takes the write itself, and counts as they do.
+  // An additional owner of a moving range applies the write itself, and counts as a replica does.
   const takes = setHasSelf(set) || (level != LEVEL_ONE && setSelfBeside(set));
   if (!takes) return writeElsewhere(command, argv, argc, hash, set, reply, level);
   const need = othersToWrite(level, set);
@@ -123,9 +123,9 @@ export function blind(command: u32, argv: u32, argc: u32, hash: u32, reply: u32,
 }
 
 /**
- * Commands whose outcome depends on what is there: at the key's executor, of which only one is
- * there at a time. Above DC_ONE the newest of a quorum must be here before they run, or they would
- * replace an acknowledged write that this node has missed with a newer stamp: the host reads it.
+ * Handles a write whose result depends on the current value, and which must run at the key's
+ * executor. Before the switch, the kernel runs it only at DC_ONE. At higher levels the host must
+ * first read a quorum, or the write could replace an acknowledged write that this node has missed.
  */
 export function effect(command: u32, argv: u32, argc: u32, hash: u32, reply: u32, level: u32): i32 {
   if (hasAllTypes) return FORWARD;
@@ -144,8 +144,8 @@ export function effect(command: u32, argv: u32, argc: u32, hash: u32, reply: u32
 }
 
 /**
- * Most bytes of the key and the value after a command has run; more than MAX_RECORD_BYTES for an
- * object that it may change.
+ * Returns an upper bound for the size of the key and value after a command. Returns more than
+ * MAX_RECORD_BYTES if the command may change a collection.
  */
 function bytesAfter(command: u32, argv: u32, argc: u32, hash: u32): u64 {
   const keyLength = <u64>argumentLength(argv, 1);
@@ -161,7 +161,7 @@ function bytesAfter(command: u32, argv: u32, argc: u32, hash: u32): u64 {
     case GETDEL:
       return keyLength + INTEGER_BYTES;
   }
-  // Any other may keep what is there and add what it is given.
+  // Any other command may keep the current value and append its arguments.
   let added: u64 = 0;
   for (let i: u32 = 1; i < argc; i++) added += argumentLength(argv, i);
   const record = findKey(argv, 1, hash);
@@ -169,10 +169,10 @@ function bytesAfter(command: u32, argv: u32, argc: u32, hash: u32): u64 {
   return isMerged(record) ? u64.MAX_VALUE : added + recordBodyLength(record);
 }
 
-/** Most characters of an integer, with some to spare. */
+/** An upper bound for the length of an integer in decimal. */
 const INTEGER_BYTES: u64 = 24;
 
-/** Sends what a command has made of its key, and has its reply wait. */
+/** Sends the record that a command has written to the other replicas, and gates the reply. */
 // @ts-ignore: decorator
 @inline
 function replicate(

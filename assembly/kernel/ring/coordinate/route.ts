@@ -1,21 +1,25 @@
-// Which members hold a key: tables that the host writes (src/ring/placement/tables.ts), and the
-// search in them. Offsets are from the tables' start; everything is little-endian.
+// Finds the replicas of a key in the routing tables, which the host writes
+// (src/ring/placement/tables.ts). Offsets are from the start of the tables, and all integers are
+// little-endian.
 //
-//   0 u32 hash kind (codec/token.ts)   4 u32 opening byte of hash tags   8 u32 closing byte (0: no tags)   12 u32 intervals
-//   16 u32 sets   20 u32 offset of the intervals   24 u32 offset of the sets   28 u32 groups
-//   interval, 24 bytes, ascending:  0 u64 high, 8 u64 low half of its last position   16 u32 number of its set   20 u32 group << 10 | its first executor
-//   set, 64 bytes:
-//     0 u8 flags (SELF_ below), and in the upper half how many links there are to members *beside* the replicas
-//     1 u8 replicas in this datacenter   2 u8 local links   3 u8 remote links
-//     4 u8 position of this node in the fixed order (255: none)   5 u8 local link to read from first   6 u16 range (0xffff: none)
-//     8 u16 × 28: the other local replicas in the fixed order, those beside them, then one link per other datacenter (0xffff: none)
+//   header     0 u32 hash kind (codec/token.ts)   4 u32 opening byte of hash tags
+//              8 u32 closing byte (0: no tags)   12 u32 intervals   16 u32 sets
+//             20 u32 offset of the intervals   24 u32 offset of the sets   28 u32 groups
+//   interval   0 u64 high and 8 u64 low half of its last position   16 u32 number of its set
+//             20 u32 group << 10 | index of the group's first executor
+//   set        0 u8 SELF_ flags; the upper 4 bits count the links to additional owners
+//              1 u8 replicas in this datacenter   2 u8 local links   3 u8 remote links
+//              4 u8 position of this node in the fixed order (255: none)
+//              5 u8 local link to read from first   6 u16 range (0xffff: none)
+//              8 u16 × 28 links: the other local replicas in the fixed order, the additional
+//                owners, and then one for each other datacenter (0xffff: none)
 //
-// While a range moves, members take its writes beside the replicas: those that will be replicas, or
-// were. Each of them that there is adds one to what a write needs, so it has a quorum among the
-// present replicas and among the next ones, whoever does not answer.
+// An interval takes 24 bytes and a set 64. The intervals ascend. A key belongs to the first
+// interval whose last position is at or after the key's position, wrapping around to the first.
 //
-// A key belongs to the first interval whose last position is at or after its own, wrapping to the
-// first.
+// While a range moves, its future or former replicas receive its writes as additional owners
+// ("beside" the replicas). Each adds one to the acknowledgements that a write needs, so the write
+// reaches a quorum of the current replicas and of the new ones, whichever members fail to answer.
 
 import { hashToken, hashWord, HASH_MURMUR3, HASH_MURMUR3_X64_64 } from "../../../codec/token";
 import { freePages } from "../../memory/pages";
@@ -35,25 +39,29 @@ const SET_BYTES: u32 = 64;
 const SET_RANGE: u32 = 6;
 const SET_LINKS: u32 = 8;
 const SELF_IS_REPLICA: u32 = 1;
-/** This node takes writes beside the replicas. */
+/** This node is an additional owner. */
 const SELF_IS_BESIDE: u32 = 2;
 /**
- * It is no replica, and holds all that one does: it answers who takes it for one still, or already.
+ * This node is not a replica but has all the data. It answers reads from members that still, or
+ * already, take it for a replica.
  */
 const SELF_ANSWERS: u32 = 4;
 const BESIDE_SHIFT: u32 = 4;
 
-/** The range of a key that this node is no replica of. */
+/** The range of a key that this node is not a replica of. */
 export const NO_RANGE: u32 = 0xffff;
 
-/** Whether tables are installed: this node is a member of a ring. */
+/** True once tables are installed, which makes this node a member of a ring. */
 export let ringOn: bool = false;
-/** Whether this node is a replica of every key. */
+/** True if this node is a replica of every key. */
 export let selfInAllSets: bool = false;
-/** Whether this node takes writes of any key: others may know of a change before it does. */
+/**
+ * True if this node accepts writes of any key. Other members may learn of a membership change
+ * first.
+ */
 let takesAll: bool = false;
 
-/** Has this node take writes of any key, or only of those that it is to hold. */
+/** Sets whether this node accepts writes of any key, or only of the keys that it owns. */
 export function ringTakeAll(all: u32): void {
   takesAll = all != 0;
 }
@@ -61,15 +69,18 @@ export function ringTakeAll(all: u32): void {
 let tables: u32 = 0;
 let tablePages: u32 = 0;
 let sets: u32 = 0;
-/** All keys have the same replicas; `onlySet`: their order too. */
+/**
+ * `sameMembers` is true if all keys have the same replicas, and `onlySet` if their order is the
+ * same too.
+ */
 let sameMembers: bool = false;
 let onlySet: bool = false;
-/** All keys are of the range 0. */
+/** True if all keys are in range 0. */
 let onlyRange: bool = true;
 
 const token: usize = memory.data(24, 8);
 
-/** Forgets the tables; their pages must have been given back by pagesInit(). */
+/** Forgets the tables. Their pages must have been freed by pagesInit(). */
 export function routeInit(): void {
   ringOn = false;
   takesAll = false;
@@ -80,8 +91,8 @@ export function routeInit(): void {
 }
 
 /**
- * Routes by the tables at `address`, which take so many pages, 0: those of before; gives other ones
- * before them back.
+ * Installs the tables at `address`, and frees the previous tables if they are elsewhere. `pages` is
+ * the size of the new tables, or 0 if it is unchanged.
  */
 export function routeInstall(address: u32, pages: u32): void {
   if (tables != 0 && tables != address) freePages(tables, tablePages);
@@ -102,91 +113,93 @@ export function routeInstall(address: u32, pages: u32): void {
   ringOn = true;
 }
 
-// ---- Sets
-// -----------------------------------------------------------------------------------------------------------
-
+/** Returns true if this node is a replica of a set. */
 // @ts-ignore: decorator
 @inline
 export function setHasSelf(set: u32): bool {
   return (load<u8>(set) & SELF_IS_REPLICA) != 0;
 }
-/** Whether this node takes the writes of a set, as a replica or beside them. */
+/**
+ * Returns true if this node accepts the writes of a set, as a replica or as an additional owner.
+ */
 export function setTakesHere(set: u32): bool {
   return takesAll || (load<u8>(set) & (SELF_IS_REPLICA | SELF_IS_BESIDE)) != 0;
 }
-/** Whether this node answers reads of other members for a set. */
+/** Returns true if this node answers other members' reads for a set. */
 // @ts-ignore: decorator
 @inline
 export function setAnswersHere(set: u32): bool {
   return (load<u8>(set) & (SELF_IS_REPLICA | SELF_ANSWERS)) != 0;
 }
-/** Links to other members that take writes beside the replicas. */
+/** Returns the number of links to additional owners. */
 // @ts-ignore: decorator
 @inline
 export function setBeside(set: u32): u32 {
   return load<u8>(set) >> BESIDE_SHIFT;
 }
-/** Whether this node is one of those that take writes beside the replicas. */
+/** Returns true if this node is an additional owner. */
 // @ts-ignore: decorator
 @inline
 export function setSelfBeside(set: u32): bool {
   return (load<u8>(set) & SELF_IS_BESIDE) != 0;
 }
-/** Members that take writes beside the replicas, this node among them where it is one. */
+/** Returns the number of additional owners, including this node if it is one. */
 // @ts-ignore: decorator
 @inline
 export function setAllBeside(set: u32): u32 {
   const flags = <u32>load<u8>(set);
   return (flags >> BESIDE_SHIFT) + (flags & SELF_IS_BESIDE ? 1 : 0);
 }
-/** Whether the range of a set moves: members take its writes beside the replicas. */
+/** Returns true if a set's range is moving, so that it has additional owners. */
 // @ts-ignore: decorator
 @inline
 export function setMoves(set: u32): bool {
   return (load<u8>(set) & ~SELF_IS_REPLICA) != 0;
 }
 /**
- * Links in this datacenter that take writes: setLocal() names those beside the replicas behind
- * these.
+ * Returns the number of links in this datacenter that receive writes. setLocal() lists the
+ * additional owners after the replicas.
  */
 // @ts-ignore: decorator
 @inline
 export function setTakers(set: u32): u32 {
   return setLocals(set) + setBeside(set);
 }
-/** Configured replicas in this datacenter, this node among them where it is one. */
+/**
+ * Returns the number of configured replicas in this datacenter, including this node if it is one.
+ */
 // @ts-ignore: decorator
 @inline
 export function setReplicas(set: u32): u32 {
   return load<u8>(set, 1);
 }
-/** Links to the other replicas in this datacenter. */
+/** Returns the number of links to the other replicas in this datacenter. */
 // @ts-ignore: decorator
 @inline
 export function setLocals(set: u32): u32 {
   return load<u8>(set, 2);
 }
-/** Links to other datacenters. */
+/** Returns the number of links to other datacenters. */
 // @ts-ignore: decorator
 @inline
 export function setRemotes(set: u32): u32 {
   return load<u8>(set, 3);
 }
-/** Other replicas that come before this node in the fixed order. */
+/** Returns the number of replicas that come before this node in the fixed order. */
 // @ts-ignore: decorator
 @inline
 export function setPosition(set: u32): u32 {
   return load<u8>(set, 4);
 }
-/** Which of the local links to read from first. */
+/** Returns the index of the local link to read from first. */
 // @ts-ignore: decorator
 @inline
 export function setPreferred(set: u32): u32 {
   return load<u8>(set, 5);
 }
 /**
- * Which of the ranges of this node a set is, those with the same members in whatever order being
- * one; NO_RANGE for none.
+ * Returns the number of a set's range, or NO_RANGE. Sets with the same members in any order share a
+ * range.
  */
 // @ts-ignore: decorator
 @inline
@@ -205,8 +218,8 @@ export function setRemote(set: u32, index: u32): u32 {
 }
 
 /**
- * Whether two sets have the same replicas, in whatever order, and send to other datacenters by the
- * same links.
+ * Returns true if two sets have the same replicas in any order, and the same links to other
+ * datacenters.
  */
 export function haveSameMembers(a: u32, b: u32): bool {
   if (a == b) return true;
@@ -226,48 +239,46 @@ function haveSameLinks(a: u32, b: u32, from: u32, to: u32): bool {
   return true;
 }
 
-// ---- Keys
-// -----------------------------------------------------------------------------------------------------------
 
-/** The set of a key's replicas, in its fixed order; 0 without a ring. */
+/** Returns the set of a key's replicas in their fixed order, or 0 if there is no ring. */
 export function routeSet(key: u32, length: u32): u32 {
   if (!ringOn) return 0;
   return onlySet ? sets : searchSet(key, length);
 }
 
-/** As routeSet(), for who does not need the order. */
+/** Like routeSet(), but faster for callers that do not need the order. */
 // @ts-ignore: decorator
 @inline
 export function routeMembers(key: u32, length: u32): u32 {
   return sameMembers ? sets : searchSet(key, length);
 }
 
-/** The range of a key: see setRange(). */
+/** Returns the range of a key. See setRange(). */
 // @ts-ignore: decorator
 @inline
 export function rangeOf(key: u32, length: u32): u32 {
   return onlyRange ? 0 : setRange(searchSet(key, length));
 }
 
-/** The number of a set in the tables. */
+/** Returns the index of a set in the tables. */
 // @ts-ignore: decorator
 @inline
 export function setNumber(set: u32): u32 {
   return (set - sets) / SET_BYTES;
 }
 
-/** The number of a key's set in the tables, -1 without a ring. */
+/** Returns the index of a key's set in the tables, or -1 if there is no ring. */
 export function ringRoute(key: u32, length: u32): i32 {
   const set = routeSet(key, length);
   return set == 0 ? -1 : <i32>setNumber(set);
 }
 
-/** Returns the set with a number. */
+/** Returns the set at an index. */
 export function setAt(number: u32): u32 {
   return sets + number * SET_BYTES;
 }
 
-/** Returns a word that describes where a key's commands are executed. Read it with the functions below. */
+/** Returns the word that executionGroup() and executionLink() decode for a key. */
 export function routeExecution(key: u32, length: u32): u32 {
   const interval: u32 = load<u32>(tables, GROUPS) > 1 ? routeInterval(key, length) : 0;
   return load<u32>(tables + load<u32>(tables, INTERVALS_OFFSET) + interval * INTERVAL_BYTES, INTERVAL_EXECUTION);
@@ -288,7 +299,7 @@ function searchSet(key: u32, length: u32): u32 {
   return sets + load<u32>(tables + load<u32>(tables, INTERVALS_OFFSET) + interval * INTERVAL_BYTES, 16) * SET_BYTES;
 }
 
-/** The number of the interval that a key lies in; there is a ring. */
+/** Returns the index of the interval that contains a key. Tables must be installed. */
 export function routeInterval(key: u32, length: u32): u32 {
   const close = load<u32>(tables, TAG_CLOSE);
   if (close != 0) {
@@ -315,7 +326,7 @@ export function routeInterval(key: u32, length: u32): u32 {
   let first: u32 = 0;
   let last = load<u32>(tables, INTERVALS);
   const count = last;
-  // The first interval whose end is not before the key's position.
+  // Find the first interval that does not end before the key's position.
   while (first < last) {
     const middle = (first + last) >> 1;
     const at = intervals + middle * INTERVAL_BYTES;
@@ -329,8 +340,8 @@ export function routeInterval(key: u32, length: u32): u32 {
 let tagLength: u32 = 0;
 
 /**
- * What lies between the first opening byte and the first closing byte behind it: its address, 0 for
- * none or nothing.
+ * Returns the address of the bytes between the first opening byte and the next closing byte, and
+ * sets tagLength. Returns 0 if there is no tag or if it is empty.
  */
 function tagOf(key: u32, length: u32, open: u32, close: u32): u32 {
   const end = key + length;

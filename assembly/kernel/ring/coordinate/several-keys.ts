@@ -1,4 +1,4 @@
-// Commands on several keys, each of which this node is a replica of.
+// Coordinates commands on several keys, if this node is a replica of all of them.
 
 import { lastStamp, nodeIndex } from "../../clock";
 import { argument, argumentLength, database, DONE, findKey, hashOf } from "../../commands/command";
@@ -31,9 +31,9 @@ import { LEVEL_ONE, LEVEL_SAFE } from "./levels";
 import { haveSameMembers, routeMembers, setBeside, setHasSelf, setReplicas } from "./route";
 
 /**
- * The set of all keys argv[1], argv[1 + step]…, when this node is a replica of each; at other
- * levels than DC_ONE they must have the same replicas. 0: the host splits the command. `manyBytes`:
- * what their frames take, with what is in between them.
+ * Returns the set of the keys argv[1], argv[1 + step] and so on, and sets `manyBytes` to the total
+ * size of their frames. Returns 0 if the host must split the command: if this node is not a replica
+ * of every key, or if the keys have different replicas at a level above DC_ONE.
  */
 function commonSet(argv: u32, argc: u32, step: u32, level: u32): u32 {
   const first = routeMembers(argument(argv, 1), argumentLength(argv, 1));
@@ -89,7 +89,7 @@ export function readMany(command: u32, argv: u32, argc: u32, reply: u32, level: 
   return DONE;
 }
 
-/** MSET; at DC_ONE, DEL of several keys. */
+/** Runs MSET, or DEL of several keys at DC_ONE. */
 export function writeMany(command: u32, argv: u32, argc: u32, reply: u32, level: u32): i32 {
   const step: u32 = command == MSET ? 2 : 1;
   const set = commonSet(argv, argc, step, level);
@@ -106,7 +106,7 @@ export function writeMany(command: u32, argv: u32, argc: u32, reply: u32, level:
   if (need != 0 && marks == 0) return refuseMore();
   const before = lastStamp;
   const outcome = runHere(command, argv, argc, 0);
-  // Without memory for all of them, only the first ones were written.
+  // If memory ran out, only the first keys were written.
   let last: u32 = 0;
   if (outcome == DONE) for (let i: u32 = 1; i < argc; i += step) if (written(argv, i, before) != 0) last = i;
   if (last == 0) {
@@ -142,7 +142,10 @@ export function writeMany(command: u32, argv: u32, argc: u32, reply: u32, level:
   return DONE;
 }
 
-/** The record of argv[index], or its tombstone, if it was written here after `before`; else 0. */
+/**
+ * Returns the record or tombstone of argv[index] if this node wrote it after the stamp `before`,
+ * and 0 otherwise.
+ */
 function written(argv: u32, index: u32, before: u64): u32 {
   const slot = tableFind(database, hashOf(argv, index), argument(argv, index), argumentLength(argv, index));
   if (slot == 0) return 0;

@@ -1,24 +1,31 @@
-// Frames between nodes, version 2: what a data frame looks like. The numbers are those of
+// The data frames of version 2 of the protocol between nodes. The constants must match
 // src/link/frame.ts.
 //
-//   every frame   0 u32 length of all of it   4 u8 type   5 u8 flags (upper 4 bits), database (lower 4)   6 u16 aux
+//   header        0 u32 total length   4 u8 type   5 u8 flags (upper 4 bits) and database (lower 4)
+//                 6 u16 aux
 //
-//   WRITE 0x10    8 u64 stamp   16 u64 expiry << 16 | node   24 u32 key length   28 key, value (FRAME_TAGGED: its tag last)
-//   READ  0x11    8 u64 stamp   16 u64 node (of what the asker holds, 0 and 0: nothing)   24 u32 key length   28 key
+//   WRITE 0x10    8 u64 stamp   16 u64 expiry << 16 | node   24 u32 key length   28 key, value
+//   READ  0x11    8 u64 stamp   16 u64 node   24 u32 key length   28 key
 //   BATCH 0x12    8 u64 stamp   16 u64 node   24 u32 count   28 that many WRITE frames
-//                 (an executor's has a ballot above the node: src/ring/quorum/executed-frames.ts)
 //   FLOOR 0x13    8 u64 stamp   16 u64 node
-//   ACKS  0x18    8 u32 count: the next so many requests are acknowledged
-//   STALE 0x19    8 u64 stamp   16 u64 node (of what the replica holds, or has held)   24 the WRITE frame that it refuses
-//   NEWER 0x1a    as WRITE: the replica's newer record. With FRAME_OBJECT and no value it says only that there is an object, or with
-//                 FRAME_TOMBSTONE that nobody sees it: to who keeps no copy
-//   OLDER 0x1b    8 u64 stamp   16 u64 node (of what the replica holds, 0 and 0: nothing)   24 u32 key length   28 key
+//   ACKS  0x18    8 u32 count: acknowledges that many requests
+//   STALE 0x19    8 u64 stamp   16 u64 node   24 the WRITE frame that the replica refuses
+//   NEWER 0x1a    like WRITE, with the replica's newer record
+//   OLDER 0x1b    8 u64 stamp   16 u64 node   24 u32 key length   28 key
 //   FAIL  0x1c    8 u32 code
-//   PRIOR 0x1d    8 u64 stamp   16 u64 node   24 u32 1: it was alive, 0: a tombstone. An acknowledgement of a DEL, by a replica
-//                 that held this, newer than what the coordinator saw: see WRITE_SEEN_BYTES
+//   PRIOR 0x1d    8 u64 stamp   16 u64 node   24 u32 1 for a live record, 0 for a tombstone
 //
-// Stamps compare as (stamp, node), both unsigned. Requests (0x10–0x17) have no ids: the n-th answer
-// of a link is that of the n-th request. Types 0x00–0x0f are the link's, 0x30 and above the host's.
+// In READ, the stamp and node identify the requester's record. In STALE and OLDER, they identify
+// the record that the replica holds or has held. Both are 0 if there is no record. An executor's
+// BATCH has a ballot above the node (src/ring/quorum/executed-frames.ts).
+//
+// A NEWER frame with FRAME_OBJECT and no value goes to a member that is not a replica. It says only
+// that the key holds a collection, or with FRAME_TOMBSTONE that the collection is hidden. PRIOR
+// acknowledges a DEL that removed a newer record than its coordinator saw (see WRITE_SEEN_BYTES).
+//
+// Stamps compare as the unsigned pair (stamp, node). Requests (0x10–0x17) have no IDs: the n-th
+// answer on a link belongs to the n-th request. The types 0x00–0x0f belong to the link layer, and
+// 0x30 and above to the host.
 
 import { recordIsTagged, TAG_BYTES } from "../../records/record";
 
@@ -32,13 +39,14 @@ export const FRAME_NEWER: u32 = 0x1a;
 export const FRAME_OLDER: u32 = 0x1b;
 export const FRAME_FAIL: u32 = 0x1c;
 export const FRAME_PRIOR: u32 = 0x1d;
-/** The first type of the kernel's, and the first of the host's. */
+/** The first frame type of the kernel's range and of the host's range. */
 export const FRAME_FIRST: u32 = 0x10;
 export const FRAME_HOST: u32 = 0x30;
 
 /**
- * Flags of WRITE and NEWER: a deleted key, pass it on to the other racks of this datacenter, the
- * value is an encoded object, the last TAG_BYTES of the value are its tag.
+ * The flags of WRITE and NEWER: the key is deleted; the receiver must pass the frame on to the
+ * other racks of its datacenter; the value is an encoded state; the value ends with a tag of
+ * TAG_BYTES.
  */
 export const FRAME_TOMBSTONE: u32 = 0x10;
 export const FRAME_SPREAD: u32 = 0x20;
@@ -47,12 +55,12 @@ export const FRAME_TAGGED: u32 = 0x80;
 export const FRAME_FLAGS: u32 = 0xf0;
 export const FRAME_DATABASE: u32 = 0x0f;
 
-/**
- * Bytes in front of the key of WRITE, READ, NEWER and OLDER, and in front of the first frame of a
- * BATCH.
- */
+/** The offset of the key in WRITE, READ, NEWER and OLDER, and of the first frame in a BATCH. */
 export const KEY_HEADER_BYTES: u32 = 28;
-/** Bytes of frames of one size, and in front of the echo in STALE. */
+/**
+ * The lengths of the header, of the fixed-size frames, and of the part of STALE before the refused
+ * frame.
+ */
 export const FRAME_HEADER_BYTES: u32 = 8;
 export const ACKS_BYTES: u32 = 12;
 export const FAIL_BYTES: u32 = 12;
@@ -60,22 +68,22 @@ export const FLOOR_BYTES: u32 = 24;
 export const STALE_HEADER_BYTES: u32 = 24;
 export const PRIOR_BYTES: u32 = 28;
 /**
- * A WRITE with TOMBSTONE has no value, or one of this many bytes: u64 stamp, u16 node of what the
- * coordinator of a DEL saw (0 and 0: nothing). A replica that held something newer than that says
- * so by PRIOR, so that the count is that of the newest.
+ * A WRITE with FRAME_TOMBSTONE has no value, or a value of this length: the u64 stamp and u16 node
+ * of the record that the coordinator of a DEL saw (both 0 for none). A replica that held a newer
+ * record answers PRIOR, so that the reply of DEL reflects the newest record.
  */
 export const WRITE_SEEN_BYTES: u32 = 10;
 
-/** Codes of FAIL. */
+/** The codes of FAIL. */
 export const FAIL_FENCED: u32 = 1;
 export const FAIL_NO_MEMORY: u32 = 2;
 export const FAIL_TOO_FAR_AHEAD: u32 = 3;
 export const FAIL_NOT_A_REPLICA: u32 = 4;
 export const FAIL_INTERNAL: u32 = 5;
-/** The answer may be long, and would come too late: so much waits for the asker already. */
+/** So much is queued for the requester that a possibly long answer would arrive too late. */
 export const FAIL_BEHIND: u32 = 6;
 // The host sends the code 7 for an executor's BATCH whose ballot is not promised.
-/** Given to slotFailed() for a link that is gone; never sent. */
+/** Passed to slotFailed() for a link that has closed. Never sent. */
 export const FAIL_LINK_DOWN: u32 = 0;
 
 // @ts-ignore: decorator
@@ -103,7 +111,7 @@ export function frameDatabase(frame: u32): u32 {
 export function frameStamp(frame: u32): u64 {
   return load<u64>(frame, 8);
 }
-/** Of WRITE and NEWER: expiry and node, as in a record. */
+/** Returns the expiry and node of a WRITE or NEWER frame, packed as in a record. */
 // @ts-ignore: decorator
 @inline
 export function frameExpiryAndNode(frame: u32): u64 {
@@ -124,7 +132,7 @@ export function frameKeyLength(frame: u32): u32 {
 export function frameKey(frame: u32): u32 {
   return frame + KEY_HEADER_BYTES;
 }
-/** Of WRITE and NEWER. */
+/** Returns the address of the value of a WRITE or NEWER frame. */
 // @ts-ignore: decorator
 @inline
 export function frameValue(frame: u32): u32 {
@@ -136,14 +144,14 @@ export function frameValueLength(frame: u32): u32 {
   return load<u32>(frame) - KEY_HEADER_BYTES - load<u32>(frame, 24);
 }
 
-/** Of WRITE and NEWER with a string: without its tag. */
+/** Returns the length of the string in a WRITE or NEWER frame, without its tag. */
 // @ts-ignore: decorator
 @inline
 export function frameStringLength(frame: u32): u32 {
   return frameValueLength(frame) - (frameFlags(frame) & FRAME_TAGGED ? TAG_BYTES : 0);
 }
 
-/** The flag that the frame of a record has for the tag of its value. */
+/** Returns FRAME_TAGGED if a record's value has a tag, and 0 otherwise. */
 // @ts-ignore: decorator
 @inline
 export function tagFlag(record: u32): u32 {
@@ -151,8 +159,8 @@ export function tagFlag(record: u32): u32 {
 }
 
 /**
- * Whether a NEWER frame says of an object only that there is one: it can make a reply, and is
- * nothing to merge or to repair with.
+ * Returns true if a NEWER frame says only that a collection exists. Such a frame can produce a
+ * reply, but cannot be merged or used for a repair.
  */
 // @ts-ignore: decorator
 @inline
@@ -160,14 +168,14 @@ export function isUntold(frame: u32): bool {
   return (frameFlags(frame) & FRAME_OBJECT) != 0 && frameValueLength(frame) == 0;
 }
 
-/** Whether (stamp, node) is newer than (otherStamp, otherNode). */
+/** Returns true if (stamp, node) is newer than (otherStamp, otherNode). */
 // @ts-ignore: decorator
 @inline
 export function isNewer(stamp: u64, node: u32, otherStamp: u64, otherNode: u32): bool {
   return stamp > otherStamp || (stamp == otherStamp && node > otherNode);
 }
 
-/** Writes the header of every frame. `flags`: with the database in the lower 4 bits. */
+/** Writes a frame's header. The lower 4 bits of `flags` hold the database. */
 // @ts-ignore: decorator
 @inline
 export function putHeader(at: u32, length: u32, type: u32, flags: u32): void {
