@@ -39,7 +39,7 @@ export function applyFrame(store: EmbeddedStore, frame: Uint8Array): Applied {
     if (!store.hasRingKernel) return applyElements(store, frame);
     throw new ObjectStateError(
       "MALFORMED_OBJECT",
-      "a ring takes strings and hashes only, without fields that expire, and this is something else; nothing of it was applied",
+      "the record is a collection without a merge state, which a ring accepts only in a snapshot; nothing of it was applied",
     );
   }
   const write = decodeWrite(frame);
