@@ -17,9 +17,16 @@ import {
   stampHints,
   writeToPresentOwners,
 } from "./broken-kernels.ts";
+import {
+  dropFieldExpiry,
+  dropKeyExpiry,
+  replaceWholeValues,
+  stampOnArrival,
+} from "./broken-merges.ts";
 import type { NodeSabotage } from "./cluster.ts";
 import { drawBlackouts, drawLapses, drawSilences } from "./faults/draw.ts";
 import type { Focus } from "./plan.ts";
+import type { Role } from "./workload/typed-keys.ts";
 
 /** A deliberately broken rule, with a scenario that exposes it quickly. */
 export interface Sabotage extends NodeSabotage {
@@ -71,6 +78,21 @@ const CHANGING = {
   workload: { registers: 1000, valueBytes: 50 },
   commands: ["set", "get"],
 } as const satisfies Focus;
+
+/** Returns a sabotage of a merge rule, in runs where both sides of partitions write keys of one role. */
+function mergeRule(role: Role, kernel: NonNullable<NodeSabotage["kernel"]>): Sabotage {
+  const focus: Focus = {
+    roles: [role],
+    level: "DC_ONE",
+    faults: ["partition"],
+    shape: { east: 3 },
+    sharedRacks: false,
+    changes: false,
+    skewMs: 0,
+    settings: { repairIntervalMs: 0, hintBytes: 1024 * 1024 },
+  };
+  return { kernel, focus, checker: role };
+}
 
 /** All sabotages, by name. */
 export const SABOTAGES = {
@@ -239,6 +261,18 @@ export const SABOTAGES = {
     ring: neverOut,
     checker: "departed",
     focus: { ...CHANGING, changes: "removed", sharedRacks: true, level: "DC_ONE" },
+  },
+  "elements replaced as a whole": mergeRule("elements", replaceWholeValues),
+  "list replaced as a whole": mergeRule("lists", replaceWholeValues),
+  "late add wins against a removal": mergeRule("elements", stampOnArrival),
+  "late add wins against DEL": mergeRule("floors", stampOnArrival),
+  "late add wins against another type": mergeRule("types", stampOnArrival),
+  "late string wins against a newer one": mergeRule("strings", stampHints),
+  "expiry of a key not replicated": mergeRule("expiry", dropKeyExpiry),
+  "expiry of a field not replicated": mergeRule("fields", dropFieldExpiry),
+  "replicas differ in what reads return": {
+    ...mergeRule("fields", dropFieldExpiry),
+    checker: "contents",
   },
 } as const satisfies Readonly<Record<string, Sabotage>>;
 

@@ -38,6 +38,9 @@ const FREEING: Partial<SettingValues> = {
 /** Runs that free tombstones last this much longer, in ms. */
 const FREEING_MS = 900;
 
+/** A member that restarts from its disk continues with stamps that are up to this far ahead, in ms. */
+const RESTART_LEAD_MS = 1000;
+
 /** The layouts of clusters, each as often as it should occur. */
 const SHAPES: readonly Readonly<Record<string, number>>[] = [
   ...Array.from({ length: 15 }, () => ({ east: 3 })),
@@ -162,7 +165,7 @@ function drawClients(
 }
 
 /** Returns an upper bound for the difference between any two clocks at any two times of a run. */
-export function skewOf({ clocks }: RunPlan, faults: readonly Fault[]): number {
+export function skewOf({ clocks, disks }: RunPlan, faults: readonly Fault[]): number {
   const offsets = new Map(Object.entries(clocks));
   // Healing corrects all clocks.
   const seen = [0, ...offsets.values()];
@@ -171,5 +174,6 @@ export function skewOf({ clocks }: RunPlan, faults: readonly Fault[]): number {
     offsets.set(fault.node, (offsets.get(fault.node) ?? 0) + fault.byMs);
     seen.push(offsets.get(fault.node)!);
   }
-  return Math.max(...seen) - Math.min(...seen);
+  const restarts = disks === true ? faults.filter(({ kind }) => kind === "crash").length : 0;
+  return Math.max(...seen) - Math.min(...seen) + restarts * RESTART_LEAD_MS;
 }

@@ -81,7 +81,9 @@ function checkElements(
   if (isCounted) return final && checkCount(writes, Number(final.value));
   for (const observation of [...(final ? [history.final(final)] : []), ...history.observations]) {
     const violation = writes.check(observation);
-    if (violation !== undefined) return violation;
+    if (violation === undefined) continue;
+    if (observation.step !== undefined) return violation;
+    return { ...violation, text: `${violation.text}: ${JSON.stringify(final).slice(0, 500)}` };
   }
   return undefined;
 }

@@ -1,0 +1,100 @@
+/**
+ * Kernel wrappers that each break one merge rule, by rewriting the state frames that arrive from
+ * other members. The format is described in assembly/kernel/merge/state-format.ts.
+ */
+import { FRAME, FRAME_FLAG } from "../link/frame.ts";
+import type { KernelExports } from "../store/kernel/kernel.ts";
+
+/** Offsets in a WRITE frame, in the header of a state, and in an element. */
+const WRITE = {
+  kind: 4,
+  flags: 5,
+  stamp: 8,
+  node: 16,
+  expiry: 18,
+  keyLength: 24,
+  key: 28,
+} as const;
+const STATE = { floorNode: 2, floor: 8, elements: 28 } as const;
+const ELEMENT = {
+  node: 8,
+  isLive: 10,
+  flags: 11,
+  nameLength: 12,
+  valueLength: 16,
+  name: 20,
+} as const;
+const HAS_EXPIRY = 1;
+const HAS_EXTRA = 2;
+
+/** A state frame in the kernel's memory. */
+class StateFrame {
+  readonly data: DataView;
+  /** The offset of the state. */
+  readonly state: number;
+
+  constructor(data: DataView) {
+    this.data = data;
+    this.state = WRITE.key + data.getUint32(WRITE.keyLength, true);
+  }
+
+  /** Yields the offset of each element, and the offset of its expiry if it has one. */
+  *elements(): Generator<{ at: number; expiryAt: number | undefined }> {
+    const { data } = this;
+    for (let at = this.state + STATE.elements; at < data.byteLength; ) {
+      const flags = data.getUint8(at + ELEMENT.flags);
+      let end = at + ELEMENT.name + data.getUint32(at + ELEMENT.nameLength, true);
+      end += data.getUint32(at + ELEMENT.valueLength, true);
+      yield { at, expiryAt: flags & HAS_EXPIRY ? end : undefined };
+      if (flags & HAS_EXPIRY) end += 8;
+      at = flags & HAS_EXTRA ? end + 4 + data.getUint32(end, true) : end;
+    }
+  }
+}
+
+function rewriting(rewrite: (frame: StateFrame, kernel: KernelExports) => void) {
+  return (kernel: KernelExports): KernelExports => {
+    const peerFeed: KernelExports["peerFeed"] = (context, link, input, length) => {
+      const { buffer } = kernel.memory;
+      const all = new DataView(buffer, input >>> 0, length);
+      for (let at = 0; at + WRITE.key <= length; at += all.getUint32(at, true)) {
+        const bytes = all.getUint32(at, true);
+        const isWrite = all.getUint8(at + WRITE.kind) === FRAME.write && at + bytes <= length;
+        if (isWrite && all.getUint8(at + WRITE.flags) & FRAME_FLAG.object)
+          rewrite(new StateFrame(new DataView(buffer, all.byteOffset + at, bytes)), kernel);
+      }
+      return kernel.peerFeed(context, link, input, length);
+    };
+    return { ...kernel, peerFeed };
+  };
+}
+
+/** Treats every write as a replacement of the whole value, so that it deletes all older elements. */
+export const replaceWholeValues = rewriting(({ data, state }) => {
+  data.setBigUint64(state + STATE.floor, data.getBigUint64(WRITE.stamp, true), true);
+  data.setUint16(state + STATE.floorNode, data.getUint16(WRITE.node, true), true);
+});
+
+/** Gives elements a new stamp when they arrive, so that late adds win against newer removals. */
+export const stampOnArrival = rewriting((frame, kernel) => {
+  const { data } = frame;
+  const stamp = kernel.hostMint();
+  if (stamp <= data.getBigUint64(WRITE.stamp, true)) return;
+  data.setBigUint64(WRITE.stamp, stamp, true);
+  for (const { at } of frame.elements()) {
+    if (data.getUint8(at + ELEMENT.isLive) === 1) data.setBigUint64(at, stamp, true);
+  }
+});
+
+/** Drops the expiry of a key. */
+export const dropKeyExpiry = rewriting(({ data }) => {
+  data.setUint16(WRITE.expiry, 0);
+  data.setUint32(WRITE.expiry + 2, 0);
+});
+
+/** Drops the expiry of each field. */
+export const dropFieldExpiry = rewriting((frame) => {
+  for (const { expiryAt } of frame.elements()) {
+    if (expiryAt !== undefined) frame.data.setBigUint64(expiryAt, 0n);
+  }
+});
