@@ -21,6 +21,7 @@ import {
   SABOTAGES,
   Sometimes,
   shrinkFaults,
+  TYPED_SITUATIONS,
 } from "../dist/sim/sim.js";
 
 /** The number of short runs after each full run. They take a tenth of its time. */
@@ -60,8 +61,8 @@ const HELP = `npm run sim -- [options]
   --keep-going      continue with the remaining seeds after a failure
   --save FILE       write the plan of the first failing run, with only the necessary faults, to FILE
   --plan FILE       run a saved plan; can be repeated
-  --situations      fail if an expected situation never occurs. Without --runs, --ms or --plan, runs
-                    a fixed list of seeds that covers all of them
+  --situations      fail if an expected situation never occurs. Without --runs, --ms, --types or
+                    --plan, runs a fixed list of seeds that covers all of them
   --verbose         print each run with the expected situations that it was the first to cover`;
 
 const { values } = parseArgs({
@@ -96,6 +97,7 @@ for (const role of values.role ?? []) {
   process.exit(2);
 }
 
+const expected = values.types ? TYPED_SITUATIONS : EXPECTED_SITUATIONS;
 const kernels = [];
 const platform = {
   takeKernel: () => kernels.pop() ?? loadKernel(),
@@ -124,7 +126,7 @@ for (const start of starts()) {
   virtualMs += report.virtualMs;
   if (values.verbose) {
     const isNew = (situation) => met.of(situation) === 0 && report.sometimes.of(situation) !== 0;
-    console.log([start.again, ...EXPECTED_SITUATIONS.filter(isNew)].join("\n  "));
+    console.log([start.again, ...expected.filter(isNew)].join("\n  "));
   }
   met.add(report.sometimes);
   if (Date.now() - reportedAt >= PROGRESS_MS) {
@@ -145,7 +147,7 @@ for (const [situation, times] of met.entries())
   console.log(`${String(times).padStart(10)} ${situation}`);
 if (failed !== 0) process.exitCode = 1;
 if (values.situations) {
-  for (const situation of EXPECTED_SITUATIONS) {
+  for (const situation of expected) {
     if (met.of(situation) !== 0) continue;
     console.log(`never occurred: ${situation}`);
     process.exitCode = 1;
@@ -161,7 +163,7 @@ function* starts() {
     }
     return;
   }
-  if (values.situations && values.runs === undefined && values.ms === undefined) {
+  if (values.situations && !values.types && values.runs === undefined && values.ms === undefined) {
     yield* SITUATION_RUNS;
     return;
   }

@@ -52,7 +52,8 @@ class StateFrame {
   }
 }
 
-function rewriting(rewrite: (frame: StateFrame, kernel: KernelExports) => void) {
+/** Returns a wrapper that rewrites each state frame, or each frame of a string if `isState` is false. */
+function rewriting(rewrite: (frame: StateFrame, kernel: KernelExports) => void, isState = true) {
   return (kernel: KernelExports): KernelExports => {
     const peerFeed: KernelExports["peerFeed"] = (context, link, input, length) => {
       const { buffer } = kernel.memory;
@@ -60,7 +61,7 @@ function rewriting(rewrite: (frame: StateFrame, kernel: KernelExports) => void) 
       for (let at = 0; at + WRITE.key <= length; at += all.getUint32(at, true)) {
         const bytes = all.getUint32(at, true);
         const isWrite = all.getUint8(at + WRITE.kind) === FRAME.write && at + bytes <= length;
-        if (isWrite && all.getUint8(at + WRITE.flags) & FRAME_FLAG.object)
+        if (isWrite && ((all.getUint8(at + WRITE.flags) & FRAME_FLAG.object) !== 0) === isState)
           rewrite(new StateFrame(new DataView(buffer, all.byteOffset + at, bytes)), kernel);
       }
       return kernel.peerFeed(context, link, input, length);
@@ -85,6 +86,12 @@ export const stampOnArrival = rewriting((frame, kernel) => {
     if (data.getUint8(at + ELEMENT.isLive) === 1) data.setBigUint64(at, stamp, true);
   }
 });
+
+/** Makes each string that arrives older than the member's own, so that the first write wins. */
+export const keepFirstStrings = rewriting(
+  ({ data }) => data.setBigUint64(WRITE.stamp, 1n, true),
+  false,
+);
 
 /** Drops the expiry of a key. */
 export const dropKeyExpiry = rewriting(({ data }) => {

@@ -20,11 +20,12 @@ import {
 import {
   dropFieldExpiry,
   dropKeyExpiry,
+  keepFirstStrings,
   replaceWholeValues,
   stampOnArrival,
 } from "./broken-merges.ts";
 import type { NodeSabotage } from "./cluster.ts";
-import { drawBlackouts, drawLapses, drawSilences } from "./faults/draw.ts";
+import { drawBlackouts, drawLapses, drawRivals, drawSilences } from "./faults/draw.ts";
 import type { Focus } from "./plan.ts";
 import type { Role } from "./workload/typed-keys.ts";
 
@@ -79,20 +80,34 @@ const CHANGING = {
   commands: ["set", "get"],
 } as const satisfies Focus;
 
+/** A cluster for the workload on all types, in which only the sabotage can explain a problem. */
+const THREE_RACKS = {
+  shape: { east: 3 },
+  sharedRacks: false,
+  changes: false,
+  skewMs: 0,
+  settings: { repairIntervalMs: 0, hintBytes: 1024 * 1024 },
+} as const satisfies Focus;
+
 /** Returns a sabotage of a merge rule, in runs where both sides of partitions write keys of one role. */
 function mergeRule(role: Role, kernel: NonNullable<NodeSabotage["kernel"]>): Sabotage {
   const focus: Focus = {
+    ...THREE_RACKS,
     roles: [role],
     level: "DC_ONE",
     faults: ["partition"],
-    shape: { east: 3 },
-    sharedRacks: false,
-    changes: false,
-    skewMs: 0,
-    settings: { repairIntervalMs: 0, hintBytes: 1024 * 1024 },
   };
   return { kernel, focus, checker: role };
 }
+
+/** Clients that race for the same keys and elements at a quorum, over slow links. */
+const RACING = {
+  ...THREE_RACKS,
+  roles: ["winners"],
+  level: "DC_QUORUM",
+  path: { latencyMs: 3, jitterMs: 2 },
+  clients: { count: 6, thinkMs: 4 },
+} as const satisfies Focus;
 
 /** All sabotages, by name. */
 export const SABOTAGES = {
@@ -267,12 +282,24 @@ export const SABOTAGES = {
   "late add wins against a removal": mergeRule("elements", stampOnArrival),
   "late add wins against DEL": mergeRule("floors", stampOnArrival),
   "late add wins against another type": mergeRule("types", stampOnArrival),
-  "late string wins against a newer one": mergeRule("strings", stampHints),
+  "older string kept": mergeRule("strings", keepFirstStrings),
   "expiry of a key not replicated": mergeRule("expiry", dropKeyExpiry),
   "expiry of a field not replicated": mergeRule("fields", dropFieldExpiry),
   "replicas differ in what reads return": {
     ...mergeRule("fields", dropFieldExpiry),
     checker: "contents",
+  },
+  /** Lets an executor run commands without comparing its keys with a quorum. */
+  "executor without a look": {
+    kernel: (kernel) => ({ ...kernel, compareVersions: () => 0 }),
+    checker: "strings",
+    focus: { ...RACING, roles: ["strings"], faults: [], path: { tailChance: 0.1, tailMs: 100 } },
+  },
+  /** Lets replicas acknowledge the writes of any executor. */
+  "executors without claims": {
+    ring: claimFreely,
+    checker: "winners",
+    focus: { ...RACING, drawFaults: drawRivals },
   },
 } as const satisfies Readonly<Record<string, Sabotage>>;
 
@@ -320,6 +347,15 @@ function hearNobody(ring: Ring): void {
 function readyAtOnce({ keeper }: Ring): void {
   Object.defineProperty(keeper.copies, "isDone", { value: true });
 }
+
+function claimFreely(ring: Ring): void {
+  const always = { value: () => true };
+  Object.defineProperties(ring.claims!.promises, { promise: always, covers: always });
+  // Answer every request for the claim with "there is no executor".
+  ring.onRequest(REQUEST_KIND.claim, () => new Uint8Array(CLAIM_ANSWER_BYTES));
+}
+
+const CLAIM_ANSWER_BYTES = 11;
 
 function neverOut({ keeper }: Ring): void {
   Object.defineProperty(keeper, "isOut", { value: false });

@@ -31,7 +31,7 @@ export { type RunOptions, type RunReport, runSimulation } from "./run.ts";
 export { SABOTAGES, type Sabotage, type SabotageName } from "./sabotage.ts";
 export { drawShortPlan } from "./short-plan.ts";
 export { shrinkFaults } from "./shrink.ts";
-export { EXPECTED_SITUATIONS } from "./situations.ts";
+export { EXPECTED_SITUATIONS, TYPED_SITUATIONS } from "./situations.ts";
 export { Sometimes } from "./sometimes.ts";
 export { ROLES, type Role } from "./workload/typed-keys.ts";
 export { World } from "./world.ts";

@@ -1,4 +1,5 @@
 // The coverage targets of the simulator.
+import { ROLES } from "./workload/typed-keys.ts";
 
 /**
  * Situations that must occur at least occasionally across many seeds. Otherwise passing runs prove
@@ -38,4 +39,25 @@ export const EXPECTED_SITUATIONS: readonly string[] = [
   "a request was run again by the host",
   "the kernel coordinated a command",
   "the kernel left a command to the host",
+];
+
+/** Returns the name of the situation in which the merge rule of a role is needed. */
+export const conflictOf = (role: string): string =>
+  `both sides of a partition used a key of the role "${role}"`;
+
+/** The situations that runs of the workload on all types must reach. */
+export const TYPED_SITUATIONS: readonly string[] = [
+  ...Object.keys(ROLES).map(conflictOf),
+  "an executor crashed",
+  "a node was started again and copied its ranges",
+  "a node ended just before a change of its disk",
+  "a record was spread to other racks",
+  "a member got the writes that were kept for it",
+  "comparing found what a replica lacked",
+  "a tombstone went that all replicas held",
+  "a member joined",
+  "a member left",
+  "a dead member was taken out",
+  "a member was replaced",
+  "fault: clock-jump",
 ];

@@ -10,6 +10,7 @@ import type { ClientTarget } from "./client/client.ts";
 import type { Reply } from "./client/replies.ts";
 import type { SimCluster } from "./cluster.ts";
 import type { Fault } from "./faults/fault.ts";
+import { conflictOf } from "./situations.ts";
 import type { Sometimes } from "./sometimes.ts";
 import { type Ask, drainGroup, readContents } from "./typed-audit.ts";
 import { keysOf, parseKey } from "./workload/typed-keys.ts";
@@ -70,10 +71,6 @@ function pipelined(transport: Transport, target: ClientTarget): Ask {
     return (await batch.replies).slice(end - commands.length, end);
   };
 }
-
-/** Returns the situation in which a merge rule is needed. */
-export const conflictOf = (role: string): string =>
-  `both sides of a partition used a key of the role "${role}"`;
 
 /** Counts the keys on which commands succeeded on both sides of a partition. */
 export function countConflicts(

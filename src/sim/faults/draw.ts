@@ -120,6 +120,16 @@ export function drawSilences(random: Random, around: FaultSurroundings): Fault[]
   return faults;
 }
 
+/**
+ * Generates a partition between the first two members, which both still reach the others. Each then
+ * considers itself the executor.
+ */
+export function drawRivals(_: Random, { places, durationMs }: FaultSurroundings): Fault[] {
+  const [one, other] = hostsOf(places);
+  const blocked = apart([one!], [other!]);
+  return [{ kind: "partition", atMs: 0, forMs: durationMs, shape: "bridge", blocked }];
+}
+
 /** Generates one fault of the given kind. Returns undefined if the cluster is too small for it. */
 export function drawFault(
   kind: FaultKind,

@@ -14,6 +14,9 @@ export interface SkippedFault {
 /** Maximum number of disk operations that a node performs before a deferred crash. */
 const MOST_CHANGES = 12;
 
+/** The situation in which a member crashes while it holds the claim for the first replica set. */
+export const EXECUTOR_CRASHED = "an executor crashed";
+
 export class FaultInjector {
   readonly #cluster: SimCluster;
   readonly #clients: readonly SimClient[];
@@ -185,6 +188,9 @@ export class FaultInjector {
       // Clients are not notified when a machine loses power.
       if (fault.how === "power" && client.target?.name === node.host) client.noteBroken();
     }
+    const ring = node.served?.node.ring;
+    if (ring !== undefined && ring.claims?.promises.of(0).holder === ring.topology.self.index)
+      this.#cluster.world.sometimes.hit(EXECUTOR_CRASHED);
     node.crash(fault.how);
     this.#after(fault.forMs, () => node.start());
   }

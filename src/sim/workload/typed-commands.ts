@@ -152,8 +152,9 @@ export class TypedCommands {
       this.#choose([
         [6, () => [["APPEND", key, `,${this.#value()}`]]],
         [1, () => [["SET", key, this.#value()]]],
+        [2, () => [["SET", key, this.#value(), "NX"]]],
         [2, () => [["GET", key]]],
-        [0.5, () => [["DEL", key]]],
+        [1, () => [["DEL", key]]],
       ]),
     lists: (key, variant) => {
       const random = this.#random;

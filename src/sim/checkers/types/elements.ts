@@ -101,6 +101,10 @@ export class ElementHistory {
       return;
     }
     for (const [name, value] of added.elements) this.#write(step, `${added.type}/${name}`, value);
+    if (foundNothing(step)) {
+      const created = `${added.type}/${added.elements[0]![0]}`;
+      this.#observe(step, new Map(), (name) => name === created);
+    }
     this.#write(step, (other) => other !== EXPIRY && !ofType(added.type)(other), null);
   }
 
@@ -228,6 +232,15 @@ export class ElementHistory {
 /** Returns false if a step's reply says that the step changed nothing. */
 function mayChange({ outcome, reply }: Step): boolean {
   return outcome !== "ok" || !(reply === null || Number(reply) <= 0);
+}
+
+/** Returns true if the reply to an add says that its only element was missing before. */
+function foundNothing({ command, reply }: Step): boolean {
+  const [name = "", , first = ""] = command;
+  if (name === "SET") return command.includes("NX") && reply === "OK";
+  if (name === "APPEND") return reply === first.length;
+  const words = { SADD: 3, HSET: 4, HSETNX: 4, ZADD: 4 }[name];
+  return reply === 1 && command.length === words;
 }
 
 interface Added {

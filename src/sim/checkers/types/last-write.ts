@@ -51,7 +51,8 @@ export class KeyWrites {
     for (const write of writes) {
       const { target } = write;
       if (typeof target !== "string") this.#unnamed.push(write);
-      else this.#named.set(target, [...(this.#named.get(target) ?? []), write]);
+      else if (this.#named.has(target)) this.#named.get(target)!.push(write);
+      else this.#named.set(target, [write]);
     }
   }
 
