@@ -292,8 +292,8 @@ export const SABOTAGES = {
   /** Lets an executor run commands without comparing its keys with a quorum. */
   "executor without a look": {
     kernel: (kernel) => ({ ...kernel, compareVersions: () => 0 }),
-    checker: "strings",
-    focus: { ...RACING, roles: ["strings"], faults: [], path: { tailChance: 0.1, tailMs: 100 } },
+    checker: "floors",
+    focus: { ...RACING, roles: ["floors"], drawFaults: drawRivals },
   },
   /** Lets replicas acknowledge the writes of any executor. */
   "executors without claims": {
