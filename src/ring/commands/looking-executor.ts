@@ -78,7 +78,8 @@ export class LookingExecutor {
     const { level, deadline } = reach;
     requireTakers(reach.set, level, port.topology.self, (member) => port.isUp(member));
     if (level === "DC_ONE" || keys.length === 0) {
-      return this.claims.track(this.#commit(reach, NO_BALLOT, work));
+      const set = this.#currentSet(keys, reach.set);
+      return this.claims.track(this.#commit({ set, level, deadline }, NO_BALLOT, work));
     }
     return this.claims.run(keys, deadline, async (claim) => {
       const set = this.#currentSet(keys, reach.set);
@@ -96,7 +97,7 @@ export class LookingExecutor {
   /** Returns the present replicas of the keys, whose range may have moved since the command came. */
   #currentSet(keys: Uint8Array, before: ReplicaSet): ReplicaSet {
     const { port, store } = this.#context;
-    if (port.version === undefined) return before;
+    if (port.version === undefined || keys.length === 0) return before;
     const set = port.sets[groupsOfKeys(store, keys)[0]!]!;
     return before.remote.length === 0 ? withinDatacenter(set) : set;
   }

@@ -5,25 +5,29 @@ import { Promises } from "../../../../src/ring/commands/promises.ts";
 import type { Placement } from "../../../../src/ring/placement/placement.ts";
 import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import type { Reply } from "../../../../src/sim/client/replies.ts";
-import type { SimNode } from "../../../../src/sim/cluster.ts";
+import { places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { type RingOptions, type SimulatedRing, startRing } from "./simulated-ring.ts";
 
-/** Has clients at each of the nodes increment one key until the returned function is called. */
-async function increment(ring: SimulatedRing, nodes: readonly SimNode[]) {
-  const replies: Reply[] = [];
+/** Has clients at each of the nodes increment the keys until the returned function is called. */
+async function increment(ring: SimulatedRing, nodes: readonly SimNode[], keys = ["n"]) {
+  const numbers: string[] = [];
+  const errors: Reply[] = [];
   let isOver = false;
   const connections = [];
   for (const node of nodes) connections.push(await ring.connect(node), await ring.connect(node));
   const clients = connections.map(async (send, i) => {
-    // Kernel commands, and transactions, which take the host's path.
-    const commands = i % 2 === 0 ? [["INCR", "n"]] : [["MULTI"], ["INCR", "n"], ["EXEC"]];
-    while (!isOver) replies.push(...[(await send(...commands)).at(-1)!].flat());
+    for (let turn = 0; !isOver; turn++) {
+      const key = keys[turn % keys.length]!;
+      // Half of the clients use transactions, which take the host's path.
+      const commands = i % 2 === 0 ? [["INCR", key]] : [["MULTI"], ["INCR", key], ["EXEC"]];
+      const [reply] = [(await send(...commands)).at(-1)!].flat();
+      if (typeof reply === "number") numbers.push(`${key} ${reply}`);
+      else errors.push(reply!);
+    }
   });
   return async () => {
     isOver = true;
     await ring.finish(Promise.all(clients));
-    const numbers = replies.filter((reply) => typeof reply === "number");
-    const errors = replies.filter((reply) => typeof reply !== "number");
     return { numbers, errors, repeated: numbers.length - new Set(numbers).size };
   };
 }
@@ -63,6 +67,46 @@ it("repeats no reply when the executor crashes", async () => {
   expect(repeated).toBe(0);
   expect(numbers.length).toBeGreaterThan(100);
   for (const error of errors) expect(error).toEqual({ error: expect.stringContaining("unknown") });
+});
+
+it("acknowledges nothing twice when a paused executor continues", async () => {
+  const ring = await startRing({ ...SLOW, places: places({ dc1: 5 }) });
+  const [executor] = ring.replicasOf("n") as [SimNode];
+  const stop = await increment(ring, ring.nodes);
+  await ring.world.advance(203);
+  executor.pause();
+  await ring.until(() => !ring.nodes[1].isWhole);
+  await ring.world.advance(6000);
+  executor.resume();
+  await ring.whole();
+  await ring.world.advance(300);
+  const { numbers, repeated } = await stop();
+  expect(repeated).toBe(0);
+  expect(numbers.length).toBeGreaterThan(50);
+});
+
+it("keeps one executor and causes no error while ranges move to a new member", async () => {
+  const ring = await startRing({ ...SLOW, areChanging: true });
+  const keys = Array.from({ length: 8 }, (_, i) => `key${i * 7}`);
+  const stop = await increment(ring, ring.nodes, keys);
+  ring.cluster.join({ host: "10.0.1.9", datacenter: "dc1", rack: "rack1", tokens: "" });
+  await ring.until(() => ring.nodes.length === 4 && ring.cluster.isWhole);
+  await ring.world.advance(200);
+  const { errors, repeated } = await stop();
+  expect({ errors, repeated }).toEqual({ errors: [], repeated: 0 });
+  expect(new Set(keys.map((key) => ring.replicasOf(key)[0])).size).toBe(2);
+});
+
+it("lets the next replica run writes for which the executor has no memory", async () => {
+  const ring = await startRing();
+  const [executor, , third] = ring.replicasOf("l") as [SimNode, SimNode, SimNode];
+  expect(await ring.ask(third, ["RPUSH", "l", "a"])).toEqual([1]);
+  executor.served!.node.settings.set("maxMemoryBytes", 1);
+  expect(await ring.ask(third, ["SADD", "s", "a"], ["INCR", "n"], ["PING"])).toEqual([
+    1,
+    1,
+    "PONG",
+  ]);
 });
 
 describe("a member that cannot reach the executor", () => {

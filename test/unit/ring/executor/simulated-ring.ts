@@ -117,7 +117,19 @@ export async function startRing({ latencyMs, ...options }: RingOptions = {}) {
   cluster.startAll();
   await whole();
   const nodes = cluster.nodes as [SimNode, SimNode, SimNode, ...SimNode[]];
-  return { world, network, nodes, until, whole, finish, connect, ask, replicasOf, separate };
+  return {
+    world,
+    network,
+    cluster,
+    nodes,
+    until,
+    whole,
+    finish,
+    connect,
+    ask,
+    replicasOf,
+    separate,
+  };
 }
 
 export type SimulatedRing = Awaited<ReturnType<typeof startRing>>;
