@@ -16,7 +16,8 @@ import { giveBlock, takeBlock } from "./blocks";
 //
 //   0 u64 stamp   8 u16 node   10 u8 length of the extra bytes << 1 | NOTED   (11 u32 length, if LONG_EXTRA)   extra bytes
 //
-// The extra bytes of a list's element are its place (types/list-places.ts).
+// The extra bytes of a list's element are its place (types/list-places.ts). Those of a hash field or
+// of a sorted set's member are the block of a counter (counters/block.ts).
 
 const LONG: u32 = 0xfd;
 const ELSEWHERE: u32 = 0xfe;
@@ -210,6 +211,12 @@ export let newExtraLength: u32 = 0;
 export function setNewExtra(at: u32, length: u32): void {
   newExtra = at;
   newExtraLength = length;
+}
+
+/** Overwrites the open element's extra bytes with those of setNewExtra(), which have the same length. */
+export function overwriteExtra(): void {
+  copyCalled(extraAt(), newExtra, newExtraLength);
+  newExtraLength = 0;
 }
 
 /** Gets an element ready for putPrepared(), which must follow. False: there is no memory for it. */

@@ -1,14 +1,27 @@
 // INCR and its kind, APPEND: writes whose result depends on the value that is there.
 
 import { accessClock } from "../clock";
+import { DECIMAL } from "../counters/amounts";
+import { writeCounterString } from "../counters/strings";
 import { RING } from "../features";
 import { copyCalled } from "../memory/bytes";
-import { integerLength, parsedInteger, parseInteger, writeInteger } from "../number";
+import { integerLength, parsedInteger, parseInteger, putInteger, writeInteger } from "../number";
 import { FLAG_RAW, FLAG_TAGGED, recordBytes, recordExpiry, recordFlags, recordRoom, recordSetAccess, recordSetFlags, recordSetValueLength, recordValue, recordValueLength } from "../records/record";
 import { noRoom, NOT_AN_INTEGER, outEnd, outNext, replyInteger, setOutput, STRING_TOO_LONG, WRONG_TYPE } from "../reply";
 import { entryChanged, entryWrite } from "../table/entries";
 import { makeRoom } from "../table/room";
-import { argument, argumentLength, database, DONE, findKey, isObject, maxValueBytes, refuse, touch } from "./command";
+import {
+  answer,
+  argument,
+  argumentLength,
+  database,
+  DONE,
+  findKey,
+  isObject,
+  maxValueBytes,
+  refuse,
+  touch,
+} from "./command";
 
 /** Bytes that APPEND keeps free behind a value that grows: as many as it has, at most this. */
 const MAX_SLACK_BYTES: u32 = 1024 * 1024;
@@ -40,6 +53,9 @@ function incrementByArgument(argv: u32, hash: u32, negated: bool): i32 {
   return incrementBy(argv, hash, negated ? -parsedInteger : parsedInteger);
 }
 
+/** The result of an increment as text. */
+const sumText: u32 = <u32>memory.data(32, 8);
+
 function incrementBy(argv: u32, hash: u32, by: i64): i32 {
   const keyLength = argumentLength(argv, 1);
   if (!makeRoom(recordBytes(keyLength, 24))) {
@@ -65,6 +81,9 @@ function incrementBy(argv: u32, hash: u32, by: i64): i32 {
     return refuse("ERR increment or decrement would overflow");
   }
   value += by;
+  if (RING && writeCounterString(database, argument(argv, 1), keyLength, sumText, putInteger(sumText, value) - sumText, DECIMAL)) {
+    return answer(value);
+  }
   const written = entryWrite(database, hash, argument(argv, 1), keyLength, integerLength(value), 0, expiry, 0);
   if (written == 0) {
     return refuse(noRoom());

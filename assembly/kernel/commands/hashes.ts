@@ -2,6 +2,8 @@
 
 import { bytesInLeaf, expiryOf, setNewExpiry, valueAt, valueLength } from "../collections/element";
 import { HASH } from "../collections/kinds";
+import { prepareIncrement } from "../counters/elements";
+import { RING } from "../features";
 import { integerLength, parsedInteger, parseInteger, writeInteger } from "../number";
 import { NOT_AN_INTEGER, outNext, replyArray, replyInteger, replyMap, replyNull, replyOk } from "../reply";
 import { create, settle, size } from "../types/collection";
@@ -127,9 +129,9 @@ export function commandHincrby(argv: u32, argc: u32, hash: u32): i32 {
   writeInteger(digits, value);
   const bytes = bytesInLeaf(argumentLength(argv, 2), length, true);
   if (element != 0) setNewExpiry(expiryOf(element));
-  if ((found == NOTHING && !create(HASH, 1, bytes)) || put(argument(argv, 2), argumentLength(argv, 2), digits, length) == PUT_NOTHING) {
-    return outOfMemory();
-  }
+  if (found == NOTHING && !create(HASH, 1, bytes)) return outOfMemory();
+  if (RING) prepareIncrement(argument(argv, 2), argumentLength(argv, 2), digits, length);
+  if (put(argument(argv, 2), argumentLength(argv, 2), digits, length) == PUT_NOTHING) return outOfMemory();
   noteAdded(argumentLength(argv, 2));
   settle();
   return answer(value);

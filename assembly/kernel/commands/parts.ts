@@ -87,13 +87,14 @@ export function commandSetrange(argv: u32, argc: u32, hash: u32): i32 {
 }
 
 /**
- * Makes the string of a record, which may be 0, at least `length` bytes long, to be changed in
+ * Makes the string of a record, which may be 0, at least `least` bytes long, to be changed in
  * place. 0: there is no memory.
  */
-function extend(argv: u32, hash: u32, record: u32, length: u32): u32 {
+function extend(argv: u32, hash: u32, record: u32, least: u32): u32 {
   const before: u32 = record == 0 ? 0 : recordValueLength(record);
+  const length = max(before, least);
   const keyLength = argumentLength(argv, 1);
-  if (record != 0 && recordRoom(record) >= max(before, length)) {
+  if (record != 0 && recordRoom(record) >= length) {
     let flags = recordFlags(record) | FLAG_RAW;
     if (length > before) {
       memory.fill(recordValue(record) + before, 0, length - before);

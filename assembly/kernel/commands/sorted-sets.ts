@@ -1,7 +1,8 @@
 // Sorted sets: members and their scores. Ranges are in sorted-ranges.ts.
 
-import { bytesInLeaf } from "../collections/element";
+import { bytesInLeaf, extraLength, newExtraLength } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
+import { prepareIncrement } from "../counters/elements";
 import { NO_DECIMAL, parsedDecimal, parseDecimal, READ_AS_VALUE, UNREAD } from "../decimal";
 import { RING } from "../features";
 import { noRoom, outNext, replyArray, replyDouble, replyInteger, replyNull, replyNullArray, SYNTAX_ERROR } from "../reply";
@@ -97,15 +98,17 @@ function add(argv: u32, argc: u32, hash: u32, first: u32, options: u32): i32 {
       if (isNaN(score)) return refuse("ERR resulting score is not a number (NaN)");
       if ((above && score <= before) || (below && score >= before)) continue;
       isDone = true;
+      if (RING && increments) prepareScore(member, length, score == before ? before : kept(score));
       if (score == before) {
         // In a ring, the member must still win over an earlier removal elsewhere.
-        if (RING && openMember(member, length)) restamp();
+        if (RING && !rewriteMember(member, length, before)) return outOfMemory();
         continue;
       }
       if (!moveMember(member, length, before, kept(score))) return outOfMemory();
       changed++;
     } else if (!(options & OPTION_XX)) {
       if (flags() == PACKED && (size() >= mostPacked(SORTED_SET) || length > longestPacked(SORTED_SET))) setFlags(SPREAD);
+      if (RING && increments) prepareScore(member, length, kept(score));
       if (!addMember(member, length, kept(score))) return outOfMemory();
       isDone = true;
       added++;
@@ -116,6 +119,23 @@ function add(argv: u32, argc: u32, hash: u32, first: u32, options: u32): i32 {
   else if (isDone) replyDouble(score);
   else replyNull();
   return DONE;
+}
+
+const newScore: u32 = <u32>memory.data(8, 8);
+
+/** In a ring, prepares to write a score as the result of an increment, and finds the member again. */
+function prepareScore(member: u32, length: u32, score: f64): void {
+  store<f64>(newScore, score);
+  prepareIncrement(member, length, newScore, 8);
+  findMember(member, length);
+}
+
+/** In a ring, writes a member whose score has not changed. Returns false if there is no memory. */
+function rewriteMember(member: u32, length: u32, score: f64): bool {
+  openMember(member, length);
+  if (extraLength() != 0 || newExtraLength != 0) return findMember(member, length) && moveMember(member, length, score, score);
+  restamp();
+  return true;
 }
 
 /** A score as Redis keeps it: a listpack knows no -0. */

@@ -155,6 +155,8 @@ function tell(record: u32): void {
   const at = takeFrame(bytes);
   if (at == 0) return;
   putWrite(at, record, bytes, recordDatabase(record));
+  // In the feed, the frame of a hidden counter says that its key is gone.
+  if (RING && recordFlags(record) & FLAG_TOMBSTONE) store<u8>(at, load<u8>(at, 5) | <u8>FRAME_TOMBSTONE, 5);
   if (load<u16>(at, 6) == 0) return;
   if (leftOut == NONE) leftOut = at - frames();
 }

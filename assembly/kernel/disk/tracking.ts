@@ -14,7 +14,7 @@ import {
   setElementStamp,
   setNoted,
 } from "../collections/element";
-import { hasValues, LIST } from "../collections/kinds";
+import { HASH, hasValues, LIST, SORTED_SET } from "../collections/kinds";
 import { elementAt, leafCount } from "../collections/leaf";
 import { childAt, childCount, LEAF_AT, TREE_HEIGHT } from "../collections/nodes";
 import { elementWord } from "../collections/removed";
@@ -145,6 +145,8 @@ function visitLeaf(record: u32, leaf: u32, end: u32, restamps: bool): void {
     openElement(elementAt(leaf, end, index), hasValues(kindOf(record)));
     if (restamps) {
       setElementStamp(pendingStamp, nodeIndex);
+      // The copy of a counter is a plain value.
+      if (kindOf(record) == HASH || kindOf(record) == SORTED_SET) memory.fill(extraAt(), 0, extraLength());
       addToSum(record, elementWord());
     } else {
       trackGone(record);

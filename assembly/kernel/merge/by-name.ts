@@ -28,6 +28,8 @@ import { addMember, foundScore, openMember, removeMember } from "../types/sorted
 import { findEntry, putEntry, removeEntry } from "../types/streams";
 import {
   itemExpiry,
+  itemExtra,
+  itemExtraLength,
   itemName,
   itemNameLength,
   itemNode,
@@ -76,6 +78,7 @@ export function takeLiveItem(): void {
 /** Makes the open tombstone the current item. */
 export function takeRemovedItem(): void {
   setItem(elementStamp(), elementNode(), false, nameAt, nameLength, removedExpiry());
+  setItemValue(0, 0, extraAt(), extraLength());
 }
 
 /** Removes the element that findByName() has just found. `name` must not lie in the collection. */
@@ -100,6 +103,7 @@ export function putItem(exists: bool): bool {
   if (kind == STREAM) return putEntry(itemName, itemNameLength, itemValue, itemValueLength);
   if (kind == SORTED_SET) {
     if (exists) removeMember(itemName, itemNameLength, foundScore);
+    setNewExtra(itemExtra, itemExtraLength);
     if (!addMember(itemName, itemNameLength, load<f64>(itemValue))) return false;
     noteAdded(itemNameLength);
     return true;
@@ -110,6 +114,7 @@ export function putItem(exists: bool): bool {
     setNewExpiry(itemExpiry);
   }
   if (kind == SET && size() == 0) setFlags(firstFlags(itemName, itemNameLength, 1));
+  setNewExtra(itemExtra, itemExtraLength);
   if (put(itemName, itemNameLength, itemValue, itemValueLength) == PUT_NOTHING) return false;
   if (kind == SET) noteMember(itemName, itemNameLength);
   else noteAdded(max(itemNameLength, itemValueLength));

@@ -29,8 +29,8 @@ import {
   setEffects,
 } from "../records/journal";
 import {
+  FLAG_OBJECT,
   FLAG_TOMBSTONE,
-  isMerged,
   recordFlags,
   recordIsJournaled,
   recordSetJournaled,
@@ -129,7 +129,7 @@ function encodeKey(entry: u32, end: u32): void {
   recordSetJournaled(held, false);
   // A key that has only expired is of no interest to other replicas.
   const isEffect = effectsOn && recordStamp(held) > stampBefore;
-  if (!isMerged(held)) {
+  if (!(recordFlags(held) & FLAG_OBJECT)) {
     if (!isFirst) return;
     noteWritten(held);
     if (isEffect) encodeRecord(held);

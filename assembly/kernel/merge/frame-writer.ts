@@ -11,7 +11,15 @@ import { frameBytes, putHeld, putWrite, writeBytes } from "../ring/links/record-
 import { kind, openRecord, record, size } from "../types/collection";
 import { walkFrom, walkOn } from "../types/walk";
 import { findByName, openByAddress, takeLiveItem, takeRemovedItem } from "./by-name";
-import { COUNT_AT, itemBytes, itemStamp, STATE_HEADER_BYTES, writeItem, writeStateHeader } from "./state-format";
+import {
+  COUNT_AT,
+  itemBytes,
+  itemExtraLength,
+  itemStamp,
+  STATE_HEADER_BYTES,
+  writeItem,
+  writeStateHeader,
+} from "./state-format";
 
 const encoded: u32 = <u32>memory.data(12, 4);
 
@@ -55,7 +63,7 @@ export function encodedTake(bytes: u32): u32 {
   return at;
 }
 
-/** Encodes a string or a tombstone. */
+/** Encodes a string, a counter string or a tombstone. */
 export function encodeRecord(held: u32): void {
   const bytes = frameBytes(held, u32.MAX_VALUE);
   const at = encodedTake(bytes);
@@ -127,6 +135,7 @@ export function encodeRanks(first: u32, count: u32, since: u64, until: u64, isJo
       takeRemovedItem();
     }
     if (isJournaled) setNoted(false);
-    if (itemStamp >= since && itemStamp <= until) encodeItem();
+    // A counter may have shares that are older than its stamp.
+    if (itemStamp >= since && (itemStamp <= until || itemExtraLength != 0)) encodeItem();
   }
 }

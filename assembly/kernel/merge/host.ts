@@ -2,8 +2,9 @@
 
 import { STREAM } from "../collections/kinds";
 import { removedCount } from "../collections/removed";
+import { isCounterRecord } from "../records/counter";
 import { keyHash } from "../records/key-hash";
-import { FLAG_TOMBSTONE, isMerged, recordFlags, recordNode, recordStamp } from "../records/record";
+import { FLAG_OBJECT, FLAG_TOMBSTONE, isMerged, recordFlags, recordNode, recordStamp } from "../records/record";
 import { stateExpiryStamp, stateLiveVersion, stateOf } from "../records/state";
 import { recordWord } from "../table/digests";
 import { entryBury, entryFind, entryRefresh, foundSlot } from "../table/entries";
@@ -12,7 +13,7 @@ import { slotMarks, slotRecord, tableFind } from "../table/table";
 import { kind, record, size } from "../types/collection";
 import { ID_BYTES } from "../types/streams";
 import { flushJournal } from "./effects";
-import { beginStateFrame, encodeItem, encodeRanks, takeNamedItem } from "./frame-writer";
+import { beginStateFrame, encodeItem, encodeRanks, encodeRecord, takeNamedItem } from "./frame-writer";
 
 /** Returns the record of a key after applying its expiry, or 0. The record may be hidden. */
 export function currentRecord(database: u32, hash: u32, key: u32, length: u32): u32 {
@@ -42,9 +43,12 @@ export function keyVersion(database: u32, key: u32, length: u32, withRemoved: bo
   const held = currentRecord(database, keyHash(key, length), key, length);
   if (held == 0) return 0;
   if (withRemoved) return recordWord(held);
-  if (isMerged(held)) return stateLiveVersion(stateOf(held));
+  if (recordFlags(held) & FLAG_OBJECT) return stateLiveVersion(stateOf(held));
   return recordFlags(held) & FLAG_TOMBSTONE ? 0 : recordWord(held);
 }
+
+/** True if encodeState() has encoded a counter string, whose one frame is already complete. */
+let isCounter: bool = false;
 
 /**
  * Starts state frames of about `frameBytes` each for a key, at encodedStart(). Returns the number of
@@ -55,6 +59,11 @@ export function encodeState(database: u32, key: u32, length: u32, frameBytes: u3
   const held = currentRecord(database, keyHash(key, length), key, length);
   if (held == 0 || !isMerged(held)) return -1;
   flushJournal();
+  isCounter = isCounterRecord(held);
+  if (isCounter) {
+    encodeRecord(held);
+    return 0;
+  }
   beginStateFrame(held, frameBytes);
   return size() + removedCount(stateOf(held));
 }
@@ -64,6 +73,7 @@ export function encodeState(database: u32, key: u32, length: u32, frameBytes: u3
  * with stamps in a range.
  */
 export function encodeStamped(first: u32, count: u32, since: u64, until: u64): void {
+  if (isCounter) return;
   const expiryStamp = stateExpiryStamp(stateOf(record));
   // A replica that has missed a new expiry may have dropped all elements at the old one.
   const needsAll = expiryStamp != 0 && expiryStamp >= since && expiryStamp <= until;
@@ -72,5 +82,5 @@ export function encodeStamped(first: u32, count: u32, since: u64, until: u64): v
 
 /** Appends the element or the tombstone with a name, if there is one. */
 export function encodeNamed(name: u32, length: u32): void {
-  if ((kind != STREAM || length >= ID_BYTES) && takeNamedItem(name, length)) encodeItem();
+  if (!isCounter && (kind != STREAM || length >= ID_BYTES) && takeNamedItem(name, length)) encodeItem();
 }

@@ -6,14 +6,29 @@
 // - The newest expiry wins. When it passes, it deletes the elements that are older than its time.
 // - If a key was written with two types, the type with the newest write wins, and the newest stamp
 //   of the other type becomes the floor.
+// - Counters merge by their shares (counters/combine.ts).
 
 import { noteChange } from "../clock";
-import { elementNode, elementStamp, nameLength, setNoted, valueLength } from "../collections/element";
-import { LIST, SORTED_SET, STREAM } from "../collections/kinds";
+import {
+  elementNode,
+  elementStamp,
+  extraAt,
+  extraLength,
+  nameAt,
+  nameLength,
+  setNewExtra,
+  setNoted,
+  valueLength,
+} from "../collections/element";
+import { HASH, LIST, SORTED_SET, STREAM } from "../collections/kinds";
 import { addRemoved, clearRemoved, dropRemoved, findRemoved, openRemoved, removedCount } from "../collections/removed";
 import { kindOf, sizeAt } from "../collections/shape";
+import { hasLostNewest, oldestNews, result } from "../counters/combine";
+import { isCounterBlock, mergeCounterItem } from "../counters/elements";
+import { mergeCounterDeletion, mergeCounterString } from "../counters/strings";
 import { changesOn } from "../disk/changes";
 import { mergeAs, mergeName, mergeNameLength, setMerging } from "../disk/tracking";
+import { COUNTER, COUNTER_STATE_BYTES, isCounterRecord } from "../records/counter";
 import { floorNode, floorStamp } from "../records/floors";
 import { ENTRY_NAME, journalElement, journalKey, KEY_VISIBLE } from "../records/journal";
 import {
@@ -26,6 +41,7 @@ import {
   recordKeyLength,
   recordNode,
   recordSetStamp,
+  recordSize,
   recordStamp,
 } from "../records/record";
 import {
@@ -43,7 +59,7 @@ import {
   stateSetExpiry,
   stateSetPassed,
 } from "../records/state";
-import { isNewer } from "../ring/links/frames";
+import { FRAME_OBJECT, isNewer } from "../ring/links/frames";
 import { isSettled, noteDeath, noteMerged, refusedBy } from "../table/graves";
 import { makeRoom, makeRoomInPlace } from "../table/room";
 import { completeWrite, raiseToDatabaseFloor, stateChanged, stateEmpty } from "../table/states";
@@ -53,7 +69,7 @@ import { ensureFacts } from "../types/streams";
 import { walkFrom, walkOn } from "../types/walk";
 import { findByName, openByAddress, putItem, removeFound } from "./by-name";
 import { flushJournal } from "./effects";
-import { encodedClear, encodedTake, encodedTruncate } from "./frame-writer";
+import { encodedClear, encodedLength, encodedStart, encodedTake, encodedTruncate } from "./frame-writer";
 import { noteRevived } from "./revived";
 import {
   COUNT_AT,
@@ -62,6 +78,8 @@ import {
   FLOOR_AT,
   FLOOR_NODE_AT,
   itemExpiry,
+  itemExtra,
+  itemExtraLength,
   itemIsLive,
   itemName,
   itemNameLength,
@@ -69,6 +87,7 @@ import {
   itemStamp,
   itemValueLength,
   readItem,
+  setItem,
   STATE_HEADER_BYTES,
 } from "./state-format";
 
@@ -119,16 +138,20 @@ export function mergeState(
   const isSameKind = held != 0 && (recordFlags(held) & FLAG_OBJECT) != 0 && kindOf(held) == frameKind;
   const grave = refusedBy(key, keyLength, stamp);
   if (held == 0 && grave != 0) return lose(grave, 0);
-  if (held != 0 && !isSameKind && !isNewer(stamp, node, recordStamp(held), recordNode(held))) {
+  const areCounters = frameKind == COUNTER && held != 0 && isCounterRecord(held);
+  if (held != 0 && !isSameKind && !areCounters && !isNewer(stamp, node, recordStamp(held), recordNode(held))) {
     if (stamp == recordStamp(held) && node == recordNode(held)) return MERGE_EQUAL;
     lose(recordStamp(held), recordNode(held));
     if (isMerged(held)) mergeFloor(database, held, stamp, node);
     return MERGE_STALE;
   }
+  if (frameKind == COUNTER) {
+    const outcome = mergeCounterString(database, hash, key, keyLength, value, length, stamp, expiryAndNode, FRAME_OBJECT);
+    return outcome != MERGE_NO_MEMORY && hasLostNewest ? lose(result.stamp, result.node) : outcome;
+  }
   beginMerge(held);
   openRecord(isSameKind ? held : 0, database, hash, key, keyLength);
   const count = load<u32>(value, COUNT_AT);
-  
   if (!isSameKind && !create(frameKind, count, length - STATE_HEADER_BYTES)) {
     setMerging(false);
     return MERGE_NO_MEMORY;
@@ -138,9 +161,10 @@ export function mergeState(
   const end = value + length;
   for (let at = value + STATE_HEADER_BYTES; at < end && hasMemory; ) {
     at = readItem(at, end);
+    const isNewest = itemStamp == stamp && itemNode == node;
     const outcome = mergeItem(key, keyLength, grave != 0);
     hasMemory = outcome != MERGE_NO_MEMORY;
-    if (outcome == MERGE_STALE && itemStamp == stamp && itemNode == node) isStale = true;
+    if (outcome == MERGE_STALE && isNewest) isStale = true;
   }
   if (!isSameKind) fit();
   lose(recordStamp(record), recordNode(record));
@@ -152,6 +176,10 @@ export function mergeState(
 /** Merges a deletion that is not newer than a record with a merge state. The record may move. */
 export function mergeFloor(database: u32, held: u32, stamp: u64, node: u32): void {
   completeWrite();
+  if (isCounterRecord(held)) {
+    mergeCounterDeletion(held, stamp, node);
+    return;
+  }
   beginMerge(held);
   openRecord(held, database, recordHash(held), recordKey(held), recordKeyLength(held));
   raiseFloor(database, stamp, node, true);
@@ -160,7 +188,7 @@ export function mergeFloor(database: u32, held: u32, stamp: u64, node: u32): voi
 
 function beginMerge(held: u32): void {
   setMerging(true);
-  const hasState = held != 0 && isMerged(held);
+  const hasState = held != 0 && (recordFlags(held) & FLAG_OBJECT) != 0;
   digestBefore = hasState ? stateDigest(stateOf(held)) ^ recordStamp(held) : 0;
   versionBefore = hasState ? stateLiveVersion(stateOf(held)) : 0;
   passedBefore = hasState && stateHasPassed(stateOf(held)) ? stateExpiry(stateOf(held)) : 0;
@@ -252,6 +280,29 @@ function dropOlder(database: u32, stamp: u64, node: u32, newest: u64): void {
     openRemoved(state, rank - 1);
     if (isNewer(stamp, node, elementStamp(), elementNode())) dropRemoved(state);
   }
+  if (kind == HASH || kind == SORTED_SET) trimCounters();
+}
+
+/** Applies the floor to the bases and shares of the counters that are newer than the floor. */
+function trimCounters(): void {
+  // The names are listed first, because a changed counter may move to another rank.
+  const live = size();
+  if (live != 0) walkFrom(0);
+  for (let rank: u32 = 0; rank < live + removedCount(stateOf(record)); rank++) {
+    if (rank < live) openByAddress(walkOn());
+    else openRemoved(stateOf(record), rank - live);
+    const entry = extraLength() == 0 ? 0 : encodedTake(4 + nameLength);
+    if (entry == 0) continue;
+    store<u32>(entry, nameLength);
+    memory.copy(entry + 4, nameAt, nameLength);
+  }
+  for (let entry = encodedStart(); entry < encodedStart() + encodedLength(); entry += 4 + load<u32>(entry)) {
+    setItem(0, 0, false, entry + 4, load<u32>(entry), 0);
+    const isLive = findByName(itemName, itemNameLength);
+    const isRemoved = !isLive && findRemoved(stateOf(record), itemName, itemNameLength);
+    if (isCounterBlock(extraAt(), extraLength()) && mergeCounterItem(isLive, isRemoved) == MERGE_CHANGED) storeItem(isLive, isRemoved);
+  }
+  encodedClear();
 }
 
 /**
@@ -262,31 +313,51 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
   const state = stateOf(record);
   if (isBelowFloor(state, itemStamp, itemNode)) return MERGE_STALE;
   if (stateHasPassed(state) && itemStamp >> 16 < stateExpiry(state)) return MERGE_EQUAL;
-  const writtenAt = itemIsLive ? itemStamp : max(itemStamp, itemExpiry << 16);
+  let writtenAt = itemIsLive ? itemStamp : max(itemStamp, itemExpiry << 16);
   const isLive = findByName(itemName, itemNameLength);
   const isRemoved = !isLive && findRemoved(state, itemName, itemNameLength);
-  if (isLive || isRemoved) {
-    if (isNewer(elementStamp(), elementNode(), itemStamp, itemNode)) return MERGE_STALE;
+  const exists = isLive || isRemoved;
+  const isOlder = exists && isNewer(elementStamp(), elementNode(), itemStamp, itemNode);
+  const isEqual = exists && elementStamp() == itemStamp && elementNode() == itemNode;
+  if (!exists && isBuried) return itemIsLive ? MERGE_STALE : MERGE_EQUAL;
+  // This replica has freed the tombstone, and the sender will do so too.
+  if (!exists && !itemIsLive && isSettled(key, keyLength, writtenAt)) return MERGE_EQUAL;
+  // A plain write that is newer than everything in a counter replaces it like any other element.
+  const holdsCounter = exists && isCounterBlock(extraAt(), extraLength());
+  const bringsCounter = isCounterBlock(itemExtra, itemExtraLength);
+  let hasLost = false;
+  if (isOlder ? holdsCounter : bringsCounter && (holdsCounter || !isEqual)) {
+    const stamp = itemStamp;
+    const merged = mergeCounterItem(isLive, isRemoved);
+    if (merged == MERGE_NO_MEMORY) return merged;
+    hasLost = bringsCounter ? hasLostNewest : result.baseStamp != stamp;
+    if (merged != MERGE_CHANGED) return hasLost ? MERGE_STALE : MERGE_EQUAL;
+    writtenAt = oldestNews;
+  } else if (isOlder) {
+    return MERGE_STALE;
+  } else if (isEqual && (isRemoved || itemIsLive)) {
     // The tombstone of an expired field has the same stamp as the field, and wins.
-    if (elementStamp() == itemStamp && elementNode() == itemNode && (isRemoved || itemIsLive)) return MERGE_EQUAL;
-  } else if (isBuried) {
-    return itemIsLive ? MERGE_STALE : MERGE_EQUAL;
-  } else if (!itemIsLive && isSettled(key, keyLength, writtenAt)) {
-    // This replica has freed the tombstone, and the sender will do so too.
     return MERGE_EQUAL;
   }
   noteMerged(key, keyLength, writtenAt);
+  if (!storeItem(isLive, isRemoved)) return MERGE_NO_MEMORY;
+  if (!itemIsLive) noteDeath(key, keyLength, writtenAt);
+  return hasLost ? MERGE_STALE : MERGE_CHANGED;
+}
+
+/** Stores the current item, directly after its element has been looked up. Returns false if there is no memory. */
+function storeItem(isLive: bool, isRemoved: bool): bool {
   if (itemIsLive) {
-    if (!putItem(isLive)) return MERGE_NO_MEMORY;
+    if (!putItem(isLive)) return false;
     if (isRemoved && findRemoved(stateOf(record), itemName, itemNameLength)) dropRemoved(stateOf(record));
   } else {
     if (isLive) removeFound(itemName, itemNameLength);
-    if (!addRemoved(state, itemName, itemNameLength, itemStamp, itemNode, itemExpiry)) return MERGE_NO_MEMORY;
+    setNewExtra(itemExtra, itemExtraLength);
+    if (!addRemoved(stateOf(record), itemName, itemNameLength, itemStamp, itemNode, itemExpiry)) return false;
     setNoted(changesOn);
-    noteDeath(key, keyLength, writtenAt);
   }
   if (changesOn && journalKey(record, 0)) journalElement(ENTRY_NAME, itemName, itemNameLength);
-  return MERGE_CHANGED;
+  return true;
 }
 
 /** Estimates how many bytes a frame adds, so that removals are accepted when memory is full. */
@@ -294,7 +365,7 @@ function growthBy(database: u32, hash: u32, key: u32, keyLength: u32, value: u32
   const slot = tableFind(database, hash, key, keyLength);
   const held = slot == 0 ? 0 : slotRecord(slot);
   const isSameKind = held != 0 && (recordFlags(held) & FLAG_OBJECT) != 0 && kindOf(held) == <u32>load<u8>(value);
-  if (!isSameKind) return keyLength + length;
+  if (!isSameKind) return held != 0 && isCounterRecord(held) && length <= recordSize(held) + COUNTER_STATE_BYTES ? 0 : keyLength + length;
   openRecord(held, database, hash, key, keyLength);
   let growth: i64 = 0;
   const end = value + length;

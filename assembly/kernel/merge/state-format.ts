@@ -11,10 +11,14 @@
 //             then, with HAS_EXPIRY: u64 ms since the epoch; with HAS_EXTRA: u32 length, bytes
 //
 // In a list, the name is the element's place. In a sorted set, the value is the score as an f64.
+// Extra bytes are the block of a counter (counters/block.ts). For counter strings, see records/counter.ts.
 // Before the ring has switched to all types, there are only hashes, and no element has flags.
 
 import { HASH, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
+import { DECIMAL, DOUBLE, SKETCH } from "../counters/amounts";
+import { formOf, isValidBlock } from "../counters/block";
 import { copyCalled } from "../memory/bytes";
+import { COUNTER, counterBlock, HAS_EXTRA } from "../records/counter";
 import { stateExpiryNode, stateExpiryStamp, stateFloor, stateFloorNode } from "../records/state";
 import { isNewer } from "../ring/links/frames";
 import { isPlaceLength } from "../types/list-places";
@@ -29,7 +33,6 @@ export const COUNT_AT: u32 = 24;
 
 const ELEMENT_HEADER_BYTES: u32 = 20;
 const HAS_EXPIRY: u32 = 1;
-const HAS_EXTRA: u32 = 2;
 
 // The element that readItem() has read, or that writeItem() will write.
 export let itemStamp: u64 = 0;
@@ -118,9 +121,13 @@ export function isValidState(value: u32, length: u32, stamp: u64, node: u32, exp
   if (length < STATE_HEADER_BYTES) return false;
   const kind = <u32>load<u16>(value);
   const expiryStamp = load<u64>(value, EXPIRY_STAMP_AT);
-  if (kind < HASH || kind > STREAM || load<u16>(value, 6) != 0) return false;
+  if (kind < HASH || kind > COUNTER || load<u16>(value, 6) != 0) return false;
   if (isNewer(load<u64>(value, FLOOR_AT), load<u16>(value, FLOOR_NODE_AT), stamp, node)) return false;
   if (isNewer(expiryStamp, load<u16>(value, EXPIRY_NODE_AT), stamp, node)) return false;
+  if (kind == COUNTER) {
+    const isOneItem = load<u32>(value, COUNT_AT) == 1 && readItem(value + STATE_HEADER_BYTES, value + length) == value + length;
+    return isOneItem && itemNameLength == 0 && itemExtra == counterBlock(value) && hasValidBlock(stamp, DOUBLE);
+  }
   if (expiry != 0 && (expiryStamp == 0 || expiryStamp >> 16 >= expiry)) return false;
   const end = value + length;
   let at = value + STATE_HEADER_BYTES;
@@ -131,9 +138,19 @@ export function isValidState(value: u32, length: u32, stamp: u64, node: u32, exp
   return at == end;
 }
 
+/** Returns true if the item's extra bytes are the block of a counter that does not have `wrongForm`. */
+function hasValidBlock(stamp: u64, wrongForm: u32): bool {
+  return formOf(itemExtra, itemExtraLength) != wrongForm && isValidBlock(itemExtra, itemExtraLength, itemValueLength, stamp);
+}
+
 /** Returns true if the item can be an element of a collection of this kind. */
 function fitsKind(kind: u32): bool {
-  if (itemExtraLength != 0 || (itemExpiry != 0 && kind != HASH) || itemExpiry >> 48 != 0) return false;
+  if (itemExtraLength != 0) {
+    if (kind != HASH && kind != SORTED_SET) return false;
+    const form = formOf(itemExtra, itemExtraLength);
+    if (form != 0 && (form == SKETCH || !hasValidBlock(itemStamp, kind == HASH ? DOUBLE : DECIMAL))) return false;
+  }
+  if ((itemExpiry != 0 && kind != HASH) || itemExpiry >> 48 != 0) return false;
   if (kind == LIST && !isPlaceLength(itemNameLength)) return false;
   if (kind == STREAM && itemNameLength < ID_BYTES) return false;
   if (!itemIsLive || kind == SET) return itemValueLength == 0;

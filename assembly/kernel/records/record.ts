@@ -222,7 +222,7 @@ export function recordValue(record: u32): u32 {
 }
 /** Bytes that a value may take where the present one is. */
 export function recordRoom(record: u32): u32 {
-  return record + recordSize(record) - recordValue(record);
+  return isMerged(record) ? 0 : record + recordSize(record) - recordValue(record);
 }
 // @ts-ignore: decorator
 @inline

@@ -1,10 +1,11 @@
-// The merge state of a key in a ring. It follows the value in every record for which isMerged() is
-// true, and holds what replicas need to merge concurrent writes to the key.
+// The merge state of a collection in a ring. It follows the value in the record, and holds what
+// replicas need to merge concurrent writes to the key. A counter string has only the digest in common
+// with it (counter.ts).
 //
-//    0 u64 floor          everything with an older stamp is deleted
+//    0 u64 digest         what the record contributes to the digests of its range
 //    8 u64 expiry stamp   of the write that set or cleared the expiry; 0 if there was none
 //   16 u64 expiry         ms since the epoch << 16 (0: never) | node of the expiry stamp
-//   24 u64 digest         what the record contributes to the digests of its range
+//   24 u64 floor          everything with an older stamp is deleted
 //   32 u16 node of the floor
 //   34 u8  1 if the expiry has passed, and the elements that it covers have been dropped
 //   36 the tree of element tombstones (collections/removed.ts)
@@ -18,9 +19,10 @@ import { recordValue, recordValueLength } from "./record";
 
 export const STATE_BYTES: u32 = 64;
 
+export const DIGEST_AT: u32 = 0;
 const EXPIRY_STAMP: u32 = 8;
 const EXPIRY: u32 = 16;
-export const DIGEST_AT: u32 = 24;
+const FLOOR: u32 = 24;
 const FLOOR_NODE: u32 = 32;
 const PASSED: u32 = 34;
 export const REMOVED_AT: u32 = 36;
@@ -33,7 +35,7 @@ export function stateOf(record: u32): u32 {
 }
 
 export function stateFloor(state: u32): u64 {
-  return load<u64>(state);
+  return load<u64>(state, FLOOR);
 }
 
 export function stateFloorNode(state: u32): u32 {
@@ -51,7 +53,7 @@ export function isBelowFloor(state: u32, stamp: u64, node: u32): bool {
  */
 export function stateRaiseFloor(state: u32, stamp: u64, node: u32): bool {
   if (stamp < stateFloor(state) || (stamp == stateFloor(state) && node <= stateFloorNode(state))) return false;
-  store<u64>(state, stamp);
+  store<u64>(state, stamp, FLOOR);
   store<u16>(state, <u16>node, FLOOR_NODE);
   if (isBelowFloor(state, stateExpiryStamp(state), stateExpiryNode(state))) stateSetExpiry(state, 0, 0, 0);
   return true;

@@ -6,10 +6,12 @@
 
 import { expiredUpTo, mintStamp, nodeIndex, noteChange } from "../clock";
 import { hasExpiringFields } from "../collections/shape";
+import { hideCounter, writeCounterExpiry } from "../counters/strings";
 import { noteFreed, noteGone } from "../disk/changes";
 import { RING } from "../features";
 import { copyBytes } from "../memory/bytes";
 import { arenaFree, arenaTake } from "../records/arena";
+import { isCounterRecord } from "../records/counter";
 import { KEY_VISIBLE } from "../records/journal";
 import { loneWaste } from "../records/lone-record";
 import {
@@ -204,7 +206,7 @@ export function entryOverwrite(
 ): u32 {
   if (slotMarks(slot) != 0) return 0;
   const record = slotRecord(slot);
-  if (recordFlags(record) != database || !isKey(record, key, keyLength)) return 0;
+  if (recordFlags(record) != database || isMerged(record) || !isKey(record, key, keyLength)) return 0;
   const left = RING ? recordSize(record) - recordBytes(keyLength, valueLength) : recordRoom(record) - valueLength;
   if (left > (RING ? MAX_WASTE_BYTES : loneWaste(record, MAX_WASTE_BYTES))) return 0;
   fill(record, database, valueLength, 0);
@@ -227,12 +229,19 @@ function fitsInPlace(record: u32, needed: u32, slack: u32): bool {
 /** Has a record count for nothing, as if it had not been there before what takes its place. */
 function forgetStamp(record: u32): void {
   countGone(record);
-  store<u64>(record, 0, 8);
-  store<u64>(record, 0, 16);
+  recordSetStamp(record, 0, 0);
+}
+
+/** Turns a record with a merge state into a plain one, which the caller stamps next. */
+export function makePlain(record: u32): void {
+  forgetStamp(record);
+  if (recordFlags(record) & FLAG_OBJECT) freeValue(record);
+  recordSetMerged(record, false);
 }
 
 /** Notes that the value of a live record has been changed in place: a new stamp. */
 export function entryChanged(record: u32): void {
+  if (isMerged(record)) makePlain(record);
   written(record);
   if (!RING && observers & WAITS) noteReady(recordDatabase(record), recordHash(record));
   const stamp = mintStamp();
@@ -245,6 +254,7 @@ export function entryChanged(record: u32): void {
  * there is no memory for it.
  */
 export function entrySetExpiry(database: u32, slot: u32, expiry: u64): bool {
+  if (RING && isCounterRecord(slotRecord(slot))) return writeCounterExpiry(database, slot, expiry);
   if (isMerged(slotRecord(slot))) {
     stateWriteExpiry(database, slotRecord(slot), expiry);
     return true;
@@ -335,7 +345,7 @@ export function entryExpire(database: u32, slot: u32): bool {
 export function entryRefresh(database: u32, slot: u32): void {
   const record = slotRecord(slot);
   if (!(slotMarks(slot) & MARK_TOMBSTONE)) entryExpire(database, slot);
-  else if (isMerged(record) && recordExpiry(record) - 1 < expiredUpTo && !stateHasPassed(stateOf(record))) stateExpire(database, record);
+  else if (recordFlags(record) & FLAG_OBJECT && recordExpiry(record) - 1 < expiredUpTo && !stateHasPassed(stateOf(record))) stateExpire(database, record);
 }
 
 /** Whether what has expired is left in the table, unseen (CLIENT PAUSE). */
@@ -352,6 +362,7 @@ function expire(database: u32, slot: u32): void {
   // same one.
   const record = slotRecord(slot);
   if (!keepsTombstones() || database >= DATABASES) drop(database, slot);
+  else if (RING && isCounterRecord(record)) hideCounter(database, slot);
   else if (isMerged(record)) stateExpire(database, record);
   else entryBury(database, slot, recordStamp(record), recordExpiryAndNode(record));
 }
@@ -367,11 +378,7 @@ export function entryBury(database: u32, slot: u32, stamp: u64, expiryAndNode: u
   }
   if (observers & LISTS) listingChanges(database, slot, GONE);
   let record = slotRecord(slot);
-  if (isMerged(record)) {
-    forgetStamp(record);
-    if (recordFlags(record) & FLAG_OBJECT) freeValue(record);
-    recordSetMerged(record, false);
-  }
+  if (isMerged(record)) makePlain(record);
   const keyLength = recordKeyLength(record);
   const small = recordBytes(keyLength, 0);
   const next = recordSize(record) - small > MAX_WASTE_BYTES ? arenaTake(small) : 0;

@@ -9,9 +9,12 @@ import {
   elementNode,
   elementStamp,
   expiryOf,
+  extraAt,
+  extraLength,
   nameAt,
   nameLength,
   openElement,
+  setNewExtra,
   valueAt,
   valueLength,
 } from "../collections/element";
@@ -105,6 +108,11 @@ function removeField(record: u32, name: u32, length: u32): void {
   const node = elementNode();
   const expiry = expiryOf(elementAt(leaf, leafEnd, index));
   addToSum(record, 0 - elementWord());
+  if (keepsTombstones()) {
+    // A counter keeps its shares, because a newer expiry may still arrive.
+    setNewExtra(extraAt(), extraLength());
+    addRemoved(stateOf(record), name, length, stamp, node, expiry);
+    seekHash(tree, hash);
+  }
   removeAt(tree, HASH, index);
-  if (keepsTombstones()) addRemoved(stateOf(record), name, length, stamp, node, expiry);
 }

@@ -8,6 +8,7 @@ import { accessClock, nodeIndex, now } from "../clock";
 import { setNoted } from "../collections/element";
 import { addRemoved, clearRemoved, dropRemoved, findRemoved, removedCount } from "../collections/removed";
 import { freeCollection, hasExpiringFields, kindOf, sizeAt } from "../collections/shape";
+import { combineInit } from "../counters/combine";
 import { beginWrite, endWrite, isRecording, pendingFrom, pendingKey, pendingStamp, restampAll } from "../disk/tracking";
 import { copyCalled } from "../memory/bytes";
 import { arenaTake } from "../records/arena";
@@ -78,6 +79,11 @@ export let hasStates: bool = false;
 
 export function statesInit(): void {
   hasStates = false;
+  combineInit();
+}
+
+export function noteStates(): void {
+  hasStates = true;
 }
 
 /** Returns the slot of a record. */
@@ -117,7 +123,7 @@ function inherit(database: u32, slot: u32, record: u32): void {
   memory.copy(record + 8, old + 8, 16);
   recordSetFlags(record, recordFlags(record) | (recordFlags(old) & FLAG_TOMBSTONE));
   recordSetJournaled(record, recordIsJournaled(old));
-  if (isMerged(old)) {
+  if (recordFlags(old) & FLAG_OBJECT) {
     memory.copy(state, stateOf(old), STATE_BYTES);
     memory.fill(stateOf(old), 0, STATE_BYTES);
   } else {

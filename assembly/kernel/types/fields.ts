@@ -1,6 +1,8 @@
 // When fields of the open hash expire, for the commands of the host.
 
 import { expiryOf, setNewExpiry, valueAt, valueLength } from "../collections/element";
+import { prepareExpiry } from "../counters/elements";
+import { RING } from "../features";
 import { enlarge, isLarge, setFlags } from "./collection";
 import { SPREAD } from "./encoding";
 import { find, put, PUT_NOTHING } from "./named";
@@ -24,6 +26,7 @@ export function fieldExpire(name: u32, length: u32, expiry: f64): bool {
     if (!enlarge()) return false;
   }
   setFlags(SPREAD);
+  if (RING) prepareExpiry(name, length, <u64>expiry);
   find(name, length);
   let value = valueAt;
   const bytes = valueLength;

@@ -5,6 +5,7 @@ import {
   extraLength,
   newExpiry,
   newExtraLength,
+  overwriteExtra,
   prepare,
   setNewExpiry,
   unprepare,
@@ -17,6 +18,7 @@ import { nameHash } from "../collections/name-hash";
 import { leaf, leafEnd } from "../collections/nodes";
 import { mark } from "../collections/readers";
 import { insertHashed, removeAt, seekHash, seekToLook, takeOut } from "../collections/tree";
+import { trackAdded, trackGone } from "../disk/tracking";
 import { RING } from "../features";
 import { copyBytes } from "../memory/bytes";
 import { elementHash } from "../records/key-hash";
@@ -28,8 +30,8 @@ import {
   isLarge,
   kind,
   putSmall,
+  record,
   removeSmall,
-  restamp,
   root,
   rootEnd,
   scores,
@@ -101,13 +103,17 @@ function removeFound(tree: u32, kind: u32): void {
  * or a reader holds the collection. `kind` is that of the element's tree.
  */
 export function overwrite(kind: u32, value: u32, length: u32): bool {
-  if (RING && (extraLength() != 0 || newExtraLength != 0)) return false;
+  if (RING && extraLength() != newExtraLength) return false;
   if (hasValues(kind)) {
     if (valueLength != length || mark != 0) return false;
     copyBytes(valueAt, value, length);
   }
   // A set's member is stamped again too, so that it wins over an earlier removal elsewhere.
-  if (kind != SCORES) restamp();
+  if (RING && kind != SCORES) {
+    trackGone(record);
+    overwriteExtra();
+    trackAdded(record);
+  }
   return true;
 }
 

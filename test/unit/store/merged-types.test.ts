@@ -9,7 +9,7 @@ import { RandomSource } from "./random-source.ts";
 import { contentOf, Replica } from "./replica.ts";
 
 const START = 1_800_000_000_000;
-const KEYS = ["h", "s", "z", "l", "x", "any"];
+const KEYS = ["h", "s", "z", "l", "x", "n", "p", "any"];
 
 /** Returns a source of commands. `names` is the number of different elements. */
 function commandsOf(random: RandomSource, names: number, hasExpiry: boolean): () => Argument[] {
@@ -22,6 +22,8 @@ function commandsOf(random: RandomSource, names: number, hasExpiry: boolean): ()
   const key = (usual: string) => (random.chance(0.9) ? usual : "any");
   const index = () => random.below(8) - 4;
   const side = () => random.pick(["left", "right"]);
+  const amount = () =>
+    random.chance(0.02) ? random.pick(["1e30", "-1e30", "1e-30"]) : index() / 10;
   let id = 0;
   const usual: (() => Argument[])[] = [
     () => ["hset", key("h"), ...some(() => [name(), name()])],
@@ -45,11 +47,23 @@ function commandsOf(random: RandomSource, names: number, hasExpiry: boolean): ()
     () => ["xadd", key("x"), `${++id}-1`, name(), name()],
     () => ["xdel", key("x"), `${id - random.below(5)}-1`],
     () => ["xtrim", key("x"), "maxlen", names],
+    () => ["incrby", key("n"), index()],
+    () => ["incrbyfloat", key("n"), random.pick([amount(), 1, -1])],
+    () => ["hincrby", key("h"), name(), index()],
+    () => ["hincrbyfloat", key("h"), name(), amount()],
+    () => ["hset", key("h"), name(), index()],
+    () => ["zincrby", key("z"), amount(), name()],
+    () => ["zadd", key("z"), "incr", index(), name()],
+    () => ["pfadd", key("p"), ...some(() => [random.below(10_000)])],
   ];
   const anyKey = () => random.pick(KEYS);
   const rare: (() => Argument[])[] = [
     () => ["del", anyKey()],
     () => ["set", "any", name()],
+    () => ["set", random.pick(["n", "any"]), random.pick([index(), "1.50", name()])],
+    () => ["append", random.pick(["n", "any"]), 1],
+    () => ["setrange", "n", 0, 2],
+    () => ["pfmerge", key("p"), "p", "any"],
     () => ["rename", anyKey(), "any"],
     () => ["copy", anyKey(), "any", "replace"],
     () => ["sunionstore", "any", "s", "s"],

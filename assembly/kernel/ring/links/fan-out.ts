@@ -6,6 +6,8 @@ import { floorNode, floorStamp } from "../../records/floors";
 import { FLAG_TOMBSTONE, recordBodyLength, recordFlags, recordKey, recordNode, recordStamp } from "../../records/record";
 import { slotRecord, tableFind, tableFindHinted } from "../../table/table";
 import { incrementCounter, FRAMES_OUT } from "../counters";
+import { counterMark, keepOwnRecord } from "../replica/counter-reads";
+import { KIND_CLIENT, slotKind, slotOf } from "../waiting/slot";
 import {
   FRAME_FIRST,
   FRAME_READ,
@@ -209,7 +211,10 @@ export function sendRead(set: u32, handle: u32, database: u32, hash: u32, key: u
   const slot = tableFindHinted(database, hash, key, keyLength);
   if (slot == 0) return sendReadOfNothing(set, handle, database, key, keyLength);
   const record = slotRecord(slot);
-  return sendReadOf(set, handle, database, recordStamp(record), recordNode(record), key, keyLength);
+  const mark = counterMark(record);
+  // Without memory for the counter, the reply is made from the answers alone.
+  if (mark != 0 && slotKind(slotOf(handle)) == KIND_CLIENT) keepOwnRecord(slotOf(handle), record);
+  return sendReadOf(set, handle, database, recordStamp(record), (mark << 16) | recordNode(record), key, keyLength);
 }
 
 /** As sendRead(), of what is not here: only what is above the floor is newer. */
@@ -223,7 +228,7 @@ function sendReadOf(
   handle: u32,
   database: u32,
   stamp: u64,
-  node: u32,
+  markAndNode: u64,
   key: u32,
   keyLength: u32,
 ): u32 {
@@ -237,7 +242,7 @@ function sendReadOf(
     linkExpectAt(at, handle);
     const frame = outboxTake(at, bytes);
     if (first == 0) {
-      putRecord(frame, bytes, FRAME_READ, database, stamp, <u64>node, key, keyLength, 0, 0);
+      putRecord(frame, bytes, FRAME_READ, database, stamp, markAndNode, key, keyLength, 0, 0);
       first = frame;
     } else {
       copyFrame(frame, first, bytes);

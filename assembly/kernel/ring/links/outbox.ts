@@ -6,7 +6,7 @@
 import { copyBytes } from "../../memory/bytes";
 import { floorNode, floorStamp } from "../../records/floors";
 import { keyHash } from "../../records/key-hash";
-import { FLAG_TOMBSTONE, isMerged, recordBodyLength, recordFlags, recordKeyLength } from "../../records/record";
+import { FLAG_OBJECT, recordFlags } from "../../records/record";
 import { slotRecord, tableFind } from "../../table/table";
 import {
   ACKS_BYTES,
@@ -25,9 +25,8 @@ import {
   PRIOR_BYTES,
   putHeader,
   STALE_HEADER_BYTES,
-  tagFlag,
 } from "./frames";
-import { putHeld, writeBytes } from "./record-frames";
+import { putWrite, wholeFrameBytes, writeBytes } from "./record-frames";
 import { ACKS_SENT, incrementCounter, FRAMES_OUT, REPAIRS_SENT } from "../counters";
 import { OUTBOX_BYTES, NO_SLOT } from "../limits";
 import {
@@ -204,8 +203,10 @@ export function answerStale(link: u32, stamp: u64, node: u32, refused: u32): voi
 /** Answers a READ with a newer record of the table that is alive. Takes writeBytes(). */
 export function answerRecord(link: u32, database: u32, record: u32): void {
   putAcks(link);
-  const bytes = writeBytes(recordKeyLength(record), recordBodyLength(record));
-  putHeld(take(link, bytes, FRAME_NEWER), bytes, FRAME_NEWER, database | tagFlag(record), record);
+  const bytes = wholeFrameBytes(record);
+  const frame = take(link, bytes, FRAME_NEWER);
+  putWrite(frame, record, bytes, database);
+  store<u8>(frame, <u8>FRAME_NEWER, 4);
 }
 
 /**
@@ -261,13 +262,11 @@ export function repairTo(link: u32, database: u32, key: u32, keyLength: u32, slo
   const place = tableFind(database, keyHash(key, keyLength), key, keyLength);
   if (place == 0) return buryAt(link, database, key, keyLength, slot);
   const record = slotRecord(place);
-  const flags = recordFlags(record);
-  if (isMerged(record)) return REPAIR_HOST;
-  const bytes = writeBytes(keyLength, recordBodyLength(record));
+  if (recordFlags(record) & FLAG_OBJECT) return REPAIR_HOST;
+  const bytes = wholeFrameBytes(record);
   if (!outboxRoom(link, bytes)) return bytes > OUTBOX_ROOM ? REPAIR_HOST : REPAIR_NO_ROOM;
   linkExpect(link, slot);
-  const frameFlags = flags & FLAG_TOMBSTONE ? FRAME_TOMBSTONE : tagFlag(record);
-  putHeld(take(link, bytes, FRAME_WRITE), bytes, FRAME_WRITE, database | frameFlags, record);
+  putWrite(take(link, bytes, FRAME_WRITE), record, bytes, database);
   incrementCounter(REPAIRS_SENT, 1);
   return REPAIR_SENT;
 }

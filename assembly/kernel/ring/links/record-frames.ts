@@ -2,6 +2,7 @@
 
 import { RING } from "../../features";
 import { copyCalled } from "../../memory/bytes";
+import { COUNTER_STATE_BYTES, putCounterState, recordBlock, recordBlockLength } from "../../records/counter";
 import {
   FLAG_OBJECT,
   FLAG_TOMBSTONE,
@@ -11,7 +12,10 @@ import {
   recordFlags,
   recordKey,
   recordKeyLength,
+  recordNode,
   recordStamp,
+  recordValue,
+  recordValueLength,
 } from "../../records/record";
 import { FRAME_OBJECT, FRAME_TOMBSTONE, FRAME_WRITE, KEY_HEADER_BYTES, putHeader, tagFlag } from "./frames";
 
@@ -48,21 +52,33 @@ export function putHeld(at: u32, bytes: u32, type: u32, flags: u32, record: u32)
  */
 export function frameBytes(record: u32, room: u32): u32 {
   const keyLength = recordKeyLength(record);
-  if (recordFlags(record) & FLAG_OBJECT || isMerged(record)) return writeBytes(keyLength, 0);
-  const bytes = writeBytes(keyLength, recordBodyLength(record));
+  if (recordFlags(record) & FLAG_OBJECT) return writeBytes(keyLength, 0);
+  const bytes = wholeFrameBytes(record);
   return bytes > room ? writeBytes(keyLength, 0) : bytes;
 }
 
 /** Writes it: `bytes` are those of frameBytes(). */
 export function putWrite(at: u32, record: u32, bytes: u32, database: u32): void {
   const flags = recordFlags(record);
-  const keyLength = recordKeyLength(record);
-  const object = (flags & FLAG_OBJECT) != 0 || isMerged(record);
-  const leftOut = object || bytes != writeBytes(keyLength, recordBodyLength(record));
+  const head = writeBytes(recordKeyLength(record), 0);
+  const leftOut = (flags & FLAG_OBJECT) != 0 || bytes != wholeFrameBytes(record);
   let frameFlags: u32 = flags & FLAG_TOMBSTONE ? FRAME_TOMBSTONE : 0;
-  if (object) frameFlags = FRAME_OBJECT;
+  if (flags & FLAG_OBJECT || isMerged(record)) frameFlags = FRAME_OBJECT;
   // A value that is left out has no tag either.
   else if (!leftOut) frameFlags |= tagFlag(record);
-  putHeld(at, bytes, FRAME_WRITE, frameFlags | database, record);
-  if (leftOut) store<u16>(at, <u16>AUX_LEFT_OUT, 6);
+  putHeld(at, isMerged(record) ? head : bytes, FRAME_WRITE, frameFlags | database, record);
+  if (leftOut) {
+    store<u16>(at, <u16>AUX_LEFT_OUT, 6);
+  } else if (isMerged(record)) {
+    store<u32>(at, bytes);
+    const length = recordValueLength(record);
+    const hasValue = length != 0 || !(flags & FLAG_TOMBSTONE);
+    putCounterState(at + head, recordStamp(record), recordNode(record), hasValue, recordValue(record), length, recordBlock(record), recordBlockLength(record));
+  }
+}
+
+/** Returns the length of the frame of a string, a counter string or a tombstone, with its value. */
+export function wholeFrameBytes(record: u32): u32 {
+  const counterBytes = isMerged(record) ? COUNTER_STATE_BYTES + recordBlockLength(record) : 0;
+  return writeBytes(recordKeyLength(record), recordBodyLength(record) + counterBytes);
 }

@@ -2,6 +2,7 @@
 // or repairs what it concerns, and counts for the slot that waits, if there still is one. A write
 // that is refused for something newer: stale-writes.ts.
 
+import { isCounterFrame, isCounterRecord } from "../../records/counter";
 import { keyHash } from "../../records/key-hash";
 import { recordStamp } from "../../records/record";
 import { hasRoom } from "../../table/room";
@@ -70,6 +71,7 @@ import {
 } from "../waiting/slot";
 import { isWrittenSince } from "../waiting/earlier-reads";
 import { slotFail, slotAnswered, slotFailed, slotExpects, slotOpenChild, slotRetry, slotSeal } from "../waiting/slots";
+import { keepOwnRecord, mergedRecord, newerCounter } from "./counter-reads";
 
 /**
  * What slotOlder(), slotNewer() and slotStale() return: done; done, but the host must repair; else
@@ -152,7 +154,8 @@ export function slotNewer(handle: u32, link: u32, frame: u32): i32 {
     return SLOT_DONE;
   }
   const set = routeMembers(frameKey(frame), frameKeyLength(frame));
-  const isObject = (frameFlags(frame) & FRAME_OBJECT) != 0;
+  const isCounter = isCounterFrame(frame);
+  const isObject = (frameFlags(frame) & FRAME_OBJECT) != 0 && !isCounter;
   const length = frameLength(frame);
   const passes = length <= OUTBOX_ROOM;
   let isHere = true;
@@ -161,11 +164,18 @@ export function slotNewer(handle: u32, link: u32, frame: u32): i32 {
       const full = fullLocal(set, link, length);
       if (full >= 0) return full;
     }
+    const own = ownRecordOf(frame);
+    const holdsCounter = own != 0 && isCounterRecord(own);
+    // The string that was read here may be the counter's base.
+    if (isCounter && own != 0 && recordStamp(own) < frameStamp(frame) && waiting != 0 && slotKind(waiting) == KIND_CLIENT) {
+      if (slotHas(waiting, SLOT_SELF) && recordFor(waiting, frame) == 0) keepOwnRecord(waiting, own);
+    }
     const merged = isObject ? APPLY_APPLIED : applyFrame(frame);
     isHere = isObject ? !isUntold(frame) && wasMerged(frame) : merged != APPLY_NO_MEMORY;
     const slot = openSlotOf(handle);
     const isSafe = slot != 0 && slotHas(slot, SLOT_SAFE);
-    if (isSafe && (isObject || !passes)) {
+    if (holdsCounter || (isCounter && own != 0)) repairTo(link, frameDatabase(frame), frameKey(frame), frameKeyLength(frame), NO_SLOT);
+    if (isSafe && (isObject || isCounter || holdsCounter || !passes)) {
       slotRetry(slot);
       return SLOT_DONE;
     }
@@ -187,10 +197,16 @@ export function slotNewer(handle: u32, link: u32, frame: u32): i32 {
 /** Whether the host had the room to merge the object in a frame: then what is here is as new. */
 function wasMerged(frame: u32): bool {
   if (hasRoom(frameLength(frame))) return true;
+  const own = ownRecordOf(frame);
+  return own != 0 && recordStamp(own) >= frameStamp(frame);
+}
+
+/** Returns this node's record for the key of a frame, or 0. */
+function ownRecordOf(frame: u32): u32 {
   const key = frameKey(frame);
   const keyLength = frameKeyLength(frame);
   const slot = tableFind(frameDatabase(frame), keyHash(key, keyLength), key, keyLength);
-  return slot != 0 && recordStamp(slotRecord(slot)) >= frameStamp(frame);
+  return slot == 0 ? 0 : slotRecord(slot);
 }
 
 function applyFrame(frame: u32): i32 {
@@ -275,6 +291,8 @@ function keepRecord(slot: u32, link: u32, frame: u32, set: u32): bool {
   const before = recordFor(slot, frame);
   if (before != 0) {
     const known = attachmentBody(before);
+    const newer = newerCounter(frame, known);
+    if (newer != 0) return keepMerged(slot, link, before, mergedRecord(newer, newer == frame ? known : frame), frame);
     if (isKnown(slot, frame)) return true;
     if (!isNewer(frameStamp(frame), frameNode(frame), frameStamp(known), frameNode(known))) {
       if (elsewhere) repairWith(link, known);
@@ -298,6 +316,28 @@ function keepRecord(slot: u32, link: u32, frame: u32, set: u32): bool {
   attachmentSetLink(record, link);
   slotAttach(slot, record);
   return true;
+}
+
+/**
+ * Replaces a slot's RECORD attachment with its merge with another answer. A node that is no replica
+ * also repairs the replicas whose answers differ from the merge. Returns false if `merged` is 0.
+ */
+function keepMerged(slot: u32, link: u32, before: u32, merged: u32, frame: u32): bool {
+  if (merged == 0) return false;
+  if (!slotHas(slot, SLOT_SELF)) {
+    repairIfDifferent(link, frame, attachmentBody(merged));
+    repairIfDifferent(attachmentLink(before), attachmentBody(before), attachmentBody(merged));
+  }
+  slotDetach(slot, before);
+  attachmentFree(before);
+  attachmentSetLink(merged, link);
+  slotAttach(slot, merged);
+  return true;
+}
+
+function repairIfDifferent(link: u32, answered: u32, merged: u32): void {
+  const length = frameLength(merged);
+  if (frameLength(answered) != length || !sameBytes(answered, merged, length)) repairWith(link, merged);
 }
 
 /** Whether the newest record that has come for a slot is that of a frame. */

@@ -1,11 +1,13 @@
 // Applying records of other nodes by stamp: the newer of two wins, whichever comes first, so that
 // replicas that have seen the same records hold the same. Tombstones and floors count as records.
 
+import { mergeCounterString } from "../../counters/strings";
 import { MERGE_STALE, mergeFloor, mergeState, winnerNode, winnerStamp } from "../../merge/merge";
 import { isValidState } from "../../merge/state-format";
 import { arenaHasRoom } from "../../records/arena";
 import { noteChange, now } from "../../clock";
 import { RING } from "../../features";
+import { isCounterRecord } from "../../records/counter";
 import { recordStampWith } from "../../table/digests";
 import { copyBytes } from "../../memory/bytes";
 import { entryBury, entryOverwrite, entryPut, entryPutCalled } from "../../table/entries";
@@ -18,8 +20,11 @@ import {
   isMerged,
   recordBodyLength,
   recordBytes,
+  recordDatabase,
   recordExpiry,
   recordFlags,
+  recordHash,
+  recordKey,
   recordKeyLength,
   recordNode,
   recordStamp,
@@ -104,7 +109,7 @@ export function entryApplyAt(
     beforeNode = recordNode(record);
     if (!isNewer(stamp, node, beforeStamp, beforeNode)) {
       if (stamp == beforeStamp && node == beforeNode) return APPLY_EQUAL;
-      if (isMerged(record)) mergeFloor(database, record, stamp, node);
+      if (isMerged(record) && !mergeOlder(record, value, valueLength, stamp, expiryAndNode, flags)) return APPLY_NO_MEMORY;
       return stale(beforeStamp, beforeNode);
     }
   } else if (RING && stamp <= newestGrave) {
@@ -146,6 +151,17 @@ function growthOf(record: u32, bytes: u32, value: u32, valueLength: u32, frameFl
     if (isSame) return 0;
   }
   return bytes > taken ? <u32>(bytes - taken) : 1;
+}
+
+/** Merges a plain write that is older than a collection or a counter. Returns false if there is no memory. */
+function mergeOlder(record: u32, value: u32, length: u32, stamp: u64, expiryAndNode: u64, flags: u32): bool {
+  const database = recordDatabase(record);
+  if (isCounterRecord(record)) {
+    const key = recordKey(record);
+    return mergeCounterString(database, recordHash(record), key, recordKeyLength(record), value, length, stamp, expiryAndNode, flags) != APPLY_NO_MEMORY;
+  }
+  mergeFloor(database, record, stamp, <u32>expiryAndNode & 0xffff);
+  return true;
 }
 
 /** Merges a state frame. The MERGE_ results have the same numbers as the APPLY_ results. */

@@ -3,13 +3,13 @@
 // Not for secrets.
 
 import { now } from "../../clock";
+import { RING } from "../../features";
 import { stateLiveVersion, stateOf } from "../../records/state";
 import { entryExpire, expiryHeld } from "../../table/entries";
 import { hashBytes, mix } from "../../records/hash-bytes";
 import {
   FLAG_OBJECT,
   FLAG_TOMBSTONE,
-  isMerged,
   recordBodyLength,
   recordExpiry,
   recordFlags,
@@ -63,6 +63,6 @@ function entryDigest(record: u32, covers: u32): u64 {
   else if (covers & ELEMENTS) hash = collectionDigest(record, hash);
   hash = mix(hash ^ expiry);
   // Replicas with the same elements may have seen different removals.
-  if (isMerged(record)) return mix(hash ^ stateLiveVersion(stateOf(record)));
+  if (RING && flags & FLAG_OBJECT) return mix(hash ^ stateLiveVersion(stateOf(record)));
   return covers & STAMPS ? mix(mix(hash ^ recordStamp(record)) ^ <u64>recordNode(record)) : hash;
 }

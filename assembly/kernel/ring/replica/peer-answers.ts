@@ -2,6 +2,8 @@
 // answer to nothing breaks the link.
 
 import { observeStamp } from "../../clock";
+import { isValidState } from "../../merge/state-format";
+import { isCounterFrame } from "../../records/counter";
 import { isTooFarAhead, NO_SLOT } from "../limits";
 import { ACKS_RECEIVED, incrementCounter, REFUSED_AHEAD } from "../counters";
 import {
@@ -17,6 +19,8 @@ import {
   frameNode,
   frameStamp,
   frameType,
+  frameValue,
+  frameValueLength,
   isUntold,
 } from "../links/frames";
 import {
@@ -58,7 +62,11 @@ export function runAnswer(link: u32, frame: u32, seen: bool): i32 {
     return RUN_DONE;
   }
   // The object must be merged before the slot looks at the outcome.
-  if (type == FRAME_NEWER && frameFlags(frame) & FRAME_OBJECT && !seen && !isUntold(frame)) return RUN_HOST_FIRST;
+  if (type == FRAME_NEWER && isCounterFrame(frame)) {
+    if (!isValidState(frameValue(frame), frameValueLength(frame), stamp, frameNode(frame), 0)) return RUN_BROKEN;
+  } else if (type == FRAME_NEWER && frameFlags(frame) & FRAME_OBJECT && !seen && !isUntold(frame)) {
+    return RUN_HOST_FIRST;
+  }
   observeStamp(stamp);
   if (type == FRAME_PRIOR) {
     linkAnswered(at);

@@ -4,9 +4,9 @@
 import { now, observeStamp } from "../../clock";
 import { floorNode, floorStamp } from "../../records/floors";
 import {
+  FLAG_OBJECT,
   FLAG_TOMBSTONE,
   isMerged,
-  recordBodyLength,
   recordExpiry,
   recordFlags,
   recordNode,
@@ -66,7 +66,7 @@ import {
 } from "../links/frames";
 import { hintFor } from "../links/hints";
 import { LINK_NEWEST, linkAddress, linkExpect, linkIsBehind, linkIsUp } from "../links/links";
-import { writeBytes } from "../links/record-frames";
+import { wholeFrameBytes, writeBytes } from "../links/record-frames";
 import {
   answerAck,
   answerFail,
@@ -80,6 +80,7 @@ import {
   OUTBOX_ROOM,
   outboxRoom,
 } from "../links/outbox";
+import { counterMark } from "./counter-reads";
 import { fullOutbox, NO_LINK, RUN_DONE, RUN_HOST, RUN_HOST_ANSWERS, RUN_NO_MEMORY } from "./run";
 import { ringOn, routeMembers, selfInAllSets, setAnswersHere, setLocal, setTakers, setTakesHere } from "../coordinate/route";
 
@@ -312,19 +313,22 @@ export function runRead(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   const stamp = recordStamp(record);
   const node = recordNode(record);
   const flags = recordFlags(record);
-  // Objects of one stamp may still differ in older elements.
-  if (isMerged(record)) return RUN_HOST_ANSWERS;
-  if (stamp == asked && node == askedNode) {
+  // Collections with the same stamp may still differ in older elements.
+  if (flags & FLAG_OBJECT) return RUN_HOST_ANSWERS;
+  const askedMark = frameExpiryAndNode(frame) >> 16;
+  if (stamp == asked && node == askedNode && counterMark(record) == askedMark) {
     answerAck(link);
     return RUN_DONE;
   }
-  if (!isNewer(stamp, node, asked, askedNode)) return answer(link, FRAME_OLDER, database, stamp, node, key, keyLength);
-  const expiry = recordExpiry(record);
-  // What has expired is a tombstone, whether it was found yet or not.
-  if ((flags & FLAG_TOMBSTONE) != 0 || (expiry != 0 && expiry <= now)) {
-    return answer(link, FRAME_NEWER, database | FRAME_TOMBSTONE, stamp, node, key, keyLength);
+  // An asker that holds a counter needs even an older record, to merge it.
+  if (askedMark == 0) {
+    if (!isNewer(stamp, node, asked, askedNode)) return answer(link, FRAME_OLDER, database, stamp, node, key, keyLength);
+    // An expired string counts as a tombstone, even if it has not been removed yet.
+    if (!isMerged(record) && ((flags & FLAG_TOMBSTONE) != 0 || recordExpiry(record) - 1 < now)) {
+      return answer(link, FRAME_NEWER, database | FRAME_TOMBSTONE, stamp, node, key, keyLength);
+    }
   }
-  const bytes = writeBytes(keyLength, recordBodyLength(record));
+  const bytes = wholeFrameBytes(record);
   if (!answerFits(bytes)) return RUN_HOST_ANSWERS;
   if (!answerRoom(link, bytes)) return fullOutbox(link);
   answerRecord(link, database, record);

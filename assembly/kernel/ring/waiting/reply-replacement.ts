@@ -6,6 +6,7 @@ import { connectionFlags, CONNECTION_RESP3 } from "../../connection";
 import { now } from "../../clock";
 import { GET, MGET, PTTL, STRLEN, TTL } from "../../generated/commands";
 import { writeInteger } from "../../number";
+import { counterHasValue, counterLength, counterValue, isCounterFrame } from "../../records/counter";
 import {
   BULK_OVERHEAD,
   outEnd,
@@ -21,6 +22,7 @@ import {
   WRONG_TYPE,
 } from "../../reply";
 import { sameBytes } from "../../memory/bytes";
+import { OWN_RECORD } from "../replica/counter-reads";
 import {
   ATTACHMENT_KEYS,
   ATTACHMENT_PRIOR,
@@ -30,6 +32,7 @@ import {
   attachmentFind,
   attachmentFree,
   attachmentKind,
+  attachmentLink,
   attachmentNext,
   attachmentSetLength,
   attachmentTake,
@@ -78,7 +81,7 @@ export function decideReply(slot: u32): void {
   if (!isAttachment(extra)) return;
   const record = attachmentFind(extra, ATTACHMENT_RECORD);
   const prior = attachmentFind(extra, ATTACHMENT_PRIOR);
-  if (record == 0 && prior == 0) return;
+  if (prior == 0 && !hasAnswer(extra)) return;
   incrementCounter(REPLIES_CHANGED, 1);
   const connection = slotConnection(slot);
   setProtocol((connectionFlags(connection) & CONNECTION_RESP3) != 0);
@@ -100,6 +103,14 @@ export function decideReply(slot: u32): void {
   }
   if (slotCommand(slot) == MGET) mergeValues(slot, attachmentBody(keys));
   else mergeCount(slot, attachmentBody(keys));
+}
+
+/** Returns true if a list of attachments has a record from another replica. */
+function hasAnswer(first: u32): bool {
+  for (let at = first; isAttachment(at); at = attachmentNext(at)) {
+    if (attachmentKind(at) == ATTACHMENT_RECORD && attachmentLink(at) != OWN_RECORD) return true;
+  }
+  return false;
 }
 
 /** Writes the error of a slot that did not get what it needs. */
@@ -192,11 +203,22 @@ function spoilReply(slot: u32): void {
 // ---- Replies from records
 // -------------------------------------------------------------------------------------------
 
-// @ts-ignore: decorator
-@inline
 function isAlive(frame: u32): bool {
   const expiry = frameExpiryAndNode(frame) >> 16;
-  return (frameFlags(frame) & FRAME_TOMBSTONE) == 0 && (expiry == 0 || expiry > now);
+  const hasValue = isCounterFrame(frame) ? counterHasValue(frameValue(frame)) : (frameFlags(frame) & FRAME_TOMBSTONE) == 0;
+  return hasValue && (expiry == 0 || expiry > now);
+}
+
+function isCollection(frame: u32): bool {
+  return (frameFlags(frame) & FRAME_OBJECT) != 0 && !isCounterFrame(frame);
+}
+
+function stringLength(frame: u32): u32 {
+  return isCounterFrame(frame) ? counterLength(frameValue(frame)) : frameStringLength(frame);
+}
+
+function replyString(frame: u32): void {
+  replyBulkCalled(isCounterFrame(frame) ? counterValue(frameValue(frame)) : frameValue(frame), stringLength(frame));
 }
 
 /** The reply of a command with one key that reads, from the record in a NEWER frame. */
@@ -208,12 +230,12 @@ function replyRecord(command: u32, frame: u32): void {
       if (!alive) {
         if (command == GET) replyNull();
         else replyInteger(0);
-      } else if (frameFlags(frame) & FRAME_OBJECT) {
+      } else if (isCollection(frame)) {
         replyError(WRONG_TYPE);
       } else if (command == GET) {
-        replyBulkCalled(frameValue(frame), frameStringLength(frame));
+        replyString(frame);
       } else {
-        replyInteger(frameStringLength(frame));
+        replyInteger(stringLength(frame));
       }
       return;
     case TTL:
@@ -290,8 +312,8 @@ function mergeValues(slot: u32, keys: u32): void {
       if (frame == 0) {
         memory.copy(outNext, element, next - element);
         setOutput(outNext + (next - element), outEnd);
-      } else if (isAlive(frame) && (frameFlags(frame) & FRAME_OBJECT) == 0) {
-        replyBulkCalled(frameValue(frame), frameStringLength(frame));
+      } else if (isAlive(frame) && !isCollection(frame)) {
+        replyString(frame);
       } else {
         replyNull();
       }

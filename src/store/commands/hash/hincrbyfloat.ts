@@ -12,6 +12,7 @@ import {
   parseLongDouble,
 } from "../long-double.ts";
 import { MAX_FLOAT_CHARACTERS, readFloat } from "../parse.ts";
+import { shareField } from "../shares.ts";
 import { expireFields, expiriesOf } from "./field-expiry.ts";
 
 export const hincrbyfloat: Command = {
@@ -32,9 +33,11 @@ export const hincrbyfloat: Command = {
     const increment = readFloat(args, 3);
     if (isInfinite(increment)) throw new CommandError("ERR value is NaN or Infinity");
     const sum = sumOf(findField(call) ?? ZERO, increment);
-    const [expiry] = expiriesOf(call, [2]);
-    runWords(call, [HSET, args.bytes(1), args.bytes(2), fromLatin1(sum)]);
-    if (expiry! > 0) expireFields(call, [2], expiry!);
+    if (!shareField(call, fromLatin1(sum))) {
+      const [expiry] = expiriesOf(call, [2]);
+      runWords(call, [HSET, args.bytes(1), args.bytes(2), fromLatin1(sum)]);
+      if (expiry! > 0) expireFields(call, [2], expiry!);
+    }
     reply.latin1(sum);
   },
 };

@@ -1,6 +1,7 @@
 // HyperLogLogs at keys.
 
 import type { CommandKeys } from "../long-look.ts";
+import { shareString } from "../shares.ts";
 import { findString } from "../string-value.ts";
 import { Sketch } from "./sketch.ts";
 
@@ -16,6 +17,7 @@ export function readSketch(call: CommandKeys, index: number): { sketch: Sketch; 
 
 /** Writes it to the key that an argument is, which keeps its expiry. */
 export function writeSketch(call: CommandKeys, { bytes }: Sketch, index = 1): void {
+  if (shareString(call, index, bytes, "sketch")) return;
   const { database } = call;
   const entry = database.peek(call.key(index));
   const expiry = entry === 0 ? 0 : database.expiry(entry);

@@ -1,8 +1,11 @@
 // INCR key
 
+import { fromLatin1 } from "../../../base/latin1.ts";
+import type { Entry } from "../../database.ts";
 import { type Call, type Command, CommandError, notAnInteger, ONE_KEY } from "../command.ts";
 import { addToCounter, isCounter } from "../counter-value.ts";
 import { MAX_INTEGER_CHARACTERS, parseInteger } from "../parse.ts";
+import { shareString } from "../shares.ts";
 import { findString, shortText, writeText } from "../string-value.ts";
 
 export const incr: Command = {
@@ -41,6 +44,13 @@ export function increaseBy(call: Call, by: bigint): void {
   if (BigInt.asIntN(64, sum) !== sum) {
     throw new CommandError("ERR increment or decrement would overflow");
   }
-  writeText(call, 1, String(sum), entry === 0 ? 0 : database.expiry(entry));
+  writeSum(call, entry, String(sum));
   call.reply.integer(sum);
+}
+
+/** Stores the result of an increment of the key at argument 1, whose entry may be 0. */
+export function writeSum(call: Call, entry: Entry, sum: string): void {
+  const expiry = entry === 0 ? 0 : call.database.expiry(entry);
+  const isShared = !isCounter(call, 1) && shareString(call, 1, fromLatin1(sum), "decimal");
+  if (!isShared) writeText(call, 1, sum, expiry);
 }

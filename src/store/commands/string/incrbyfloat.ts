@@ -3,7 +3,8 @@
 import { type Command, CommandError, ONE_KEY } from "../command.ts";
 import { addLongDoubles, formatLongDouble, isInfinite, parseLongDouble } from "../long-double.ts";
 import { MAX_FLOAT_CHARACTERS, notAFloat, readFloat } from "../parse.ts";
-import { findString, shortText, writeText } from "../string-value.ts";
+import { findString, shortText } from "../string-value.ts";
+import { writeSum } from "./incr.ts";
 
 export const incrbyfloat: Command = {
   name: "incrbyfloat",
@@ -28,7 +29,7 @@ export const incrbyfloat: Command = {
       throw new CommandError("ERR increment would produce NaN or Infinity");
     }
     const result = formatLongDouble(sum);
-    writeText(call, 1, result, entry === 0 ? 0 : database.expiry(entry));
+    writeSum(call, entry, result);
     call.reply.latin1(result);
   },
 };

@@ -1,0 +1,74 @@
+// The record and the frame of a counter string in a ring. The record is a string for which
+// isMerged() is true. Instead of a merge state, this follows its value:
+//
+//   0 u64 digest, as in a merge state   8 u32 length of the block   12 block (counters/block.ts)
+//
+// A counter without a value, or one that has expired, is hidden like a tombstone. Its frame is a state
+// frame (merge/state-format.ts) of the kind COUNTER. That has an empty header and one element without
+// a name, which holds the value and, as its extra bytes, the block.
+
+import { copyCalled } from "../memory/bytes";
+import { FRAME_OBJECT, frameFlags, frameValue, frameValueLength } from "../ring/links/frames";
+import { FLAG_OBJECT, isMerged, recordFlags } from "./record";
+import { stateOf } from "./state";
+
+export const COUNTER: u32 = 6;
+export const COUNTER_TAIL_BYTES: u32 = 12;
+
+/** Offsets in the value of a counter's frame. */
+const HAS_VALUE_AT: u32 = 38;
+const LENGTH_AT: u32 = 44;
+const VALUE_AT: u32 = 48;
+/** The bytes of a frame's value without the counter's value and block. */
+export const COUNTER_STATE_BYTES: u32 = VALUE_AT + 4;
+
+/** The flag of an element with extra bytes. */
+export const HAS_EXTRA: u32 = 2;
+
+export function isCounterRecord(record: u32): bool {
+  return isMerged(record) && (recordFlags(record) & FLAG_OBJECT) == 0;
+}
+
+export function recordBlock(record: u32): u32 {
+  return stateOf(record) + COUNTER_TAIL_BYTES;
+}
+
+export function recordBlockLength(record: u32): u32 {
+  return load<u32>(stateOf(record), 8);
+}
+
+/** Writes the value of a counter's frame. `hasValue` may also be true if the counter has expired. */
+export function putCounterState(at: u32, stamp: u64, node: u32, hasValue: bool, value: u32, length: u32, block: u32, blockLength: u32): void {
+  memory.fill(at, 0, VALUE_AT);
+  store<u8>(at, <u8>COUNTER);
+  store<u32>(at, 1, 24);
+  store<u64>(at, stamp, 28);
+  store<u32>(at, node | (<u32>hasValue << 16) | (HAS_EXTRA << 24), 36);
+  store<u32>(at, length, LENGTH_AT);
+  copyCalled(at + VALUE_AT, value, length);
+  store<u32>(at + length, blockLength, VALUE_AT);
+  copyCalled(at + COUNTER_STATE_BYTES + length, block, blockLength);
+}
+
+/** Returns true if a WRITE or NEWER frame has the kind COUNTER. It may still be malformed. */
+export function isCounterFrame(frame: u32): bool {
+  return (frameFlags(frame) & FRAME_OBJECT) != 0 && frameValueLength(frame) != 0 && <u32>load<u8>(frameValue(frame)) == COUNTER;
+}
+
+// The following functions take the value of a valid counter frame.
+
+export function counterHasValue(state: u32): bool {
+  return load<u8>(state, HAS_VALUE_AT) != 0;
+}
+
+export function counterValue(state: u32): u32 {
+  return state + VALUE_AT;
+}
+
+export function counterLength(state: u32): u32 {
+  return load<u32>(state, LENGTH_AT);
+}
+
+export function counterBlock(state: u32): u32 {
+  return state + COUNTER_STATE_BYTES + counterLength(state);
+}
