@@ -46,6 +46,7 @@ import { goneInit } from "./kernel/types/gone-members";
 
 export * from "./kernel/type-exports";
 export * from "./kernel/ring/execute/exports";
+export * from "./kernel/counters/exports";
 export { holdExpiry } from "./kernel/table/entries";
 export {
   collectedTombstones,

@@ -3,7 +3,7 @@
 
 import { argument, argumentLength, database, DONE } from "../../commands/command";
 import { run } from "../../generated/commands";
-import { isMerged } from "../../records/record";
+import { FLAG_OBJECT, recordFlags } from "../../records/record";
 import { outEnd, outNext, setOutput } from "../../reply";
 import { hasStates } from "../../table/states";
 import { slotRecord, tableFind } from "../../table/table";
@@ -29,7 +29,7 @@ export function runHere(command: u32, argv: u32, argc: u32, hash: u32): i32 {
 export function hasObject(argv: u32, index: u32, hash: u32): bool {
   if (!hasStates) return false;
   const slot = tableFind(database, hash, argument(argv, index), argumentLength(argv, index));
-  return slot != 0 && isMerged(slotRecord(slot));
+  return slot != 0 && (recordFlags(slotRecord(slot)) & FLAG_OBJECT) != 0;
 }
 
 /** Leaves a write that found no memory to the host, which tries another replica. */
