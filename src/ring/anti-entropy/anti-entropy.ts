@@ -25,6 +25,7 @@ import { readStamp } from "../stamps/stamp-text.ts";
 import { answerCompare, Comparison, type RangeOutcome } from "./comparison.ts";
 import { leavesApart } from "./leaves-apart.ts";
 import { beginsComparison } from "./messages.ts";
+import type { Reconciler } from "./reconciler.ts";
 import type { TableRecords } from "./table-records.ts";
 
 export interface AntiEntropyParts {
@@ -37,6 +38,7 @@ export interface AntiEntropyParts {
   /** Those that this node is a replica of. */
   readonly ranges: readonly Range[];
   readonly records: TableRecords;
+  readonly reconciler: Reconciler;
   /** Whether what this node has missed is on its way to it. */
   isBehind(): boolean;
 }
@@ -98,6 +100,11 @@ const LOOK_MS = 100;
  */
 const COUNTING_REST = 20;
 /**
+ * How much each slice of a large collection delays an early comparison, in ms. A busy collection
+ * always differs, and must not be scanned all the time.
+ */
+const SLICE_REST_MS = 50;
+/**
  * Times that repair() goes through all members at most: what one lacks may come from a later one.
  */
 const MAX_PASSES = 4;
@@ -130,27 +137,16 @@ export class AntiEntropy {
     parts.ring.onRequest(REQUEST_KIND.compare, ({ link, body }) => this.#answer(link, body));
   }
 
-  /**
-   * This node is a replica of other ranges from now on. What has gone of any of the former ones may
-   * have been of each.
-   */
-  setRanges(ranges: readonly Range[], makeRecords: () => TableRecords): void {
-    const { kernel } = this.#parts.store;
-    let newest = 0n;
-    for (const { number } of this.#ranges) {
-      const grave = BigInt.asUintN(64, kernel.graveOf(number));
-      if (grave > newest) newest = grave;
-    }
-    this.#records.end();
-    this.#records = makeRecords();
+  /** Switches to other ranges, for which nothing has been proven yet. */
+  setRanges(ranges: readonly Range[], records: TableRecords): void {
+    this.#records = records;
     this.#ranges = ranges;
     this.#proofs.clear();
-    if (newest !== 0n) for (const { number } of ranges) kernel.noteGrave(number, newest);
   }
 
   /** The work of every tick: begins the comparisons that are due. */
   tick(): void {
-    const { settings, peers, ring, runtime } = this.#parts;
+    const { settings, peers, ring, runtime, reconciler } = this.#parts;
     const intervalMs = settings.get("repairIntervalMs");
     const now = runtime.monotonic();
     if (intervalMs === 0 || ring.isFenced || now < this.#restsUntil) return;
@@ -161,9 +157,11 @@ export class AntiEntropy {
       if (due.at > now || this.#running.has(index)) continue;
       if (this.#running.size >= settings.get("repairParallel")) return;
       due.at = now + intervalMs;
+      const { slices } = reconciler;
       this.#compare(peer).then(({ repairedHere, repairedThere }) => {
         const isQuiet = repairedHere + repairedThere === 0;
-        if (!isQuiet) due.at = Math.min(due.at, runtime.monotonic() + SOON_MS);
+        const restMs = Math.max(SOON_MS, SLICE_REST_MS * (reconciler.slices - slices));
+        if (!isQuiet) due.at = Math.min(due.at, runtime.monotonic() + restMs);
       });
     }
   }
@@ -301,7 +299,7 @@ export class AntiEntropy {
   }
 
   async #round({ member, state }: Peer): Promise<RepairOutcome> {
-    const { store, settings, log } = this.#parts;
+    const { store, settings, log, reconciler } = this.#parts;
     await this.#caughtUp();
     const records = this.#records;
     const startedAt = store.now;
@@ -309,6 +307,8 @@ export class AntiEntropy {
       records,
       settledBefore: stampOf(startedAt - settings.get("repairSettleMs")),
       ask: (request) => this.#ask(member, request),
+      reconcile: (database, key) =>
+        reconciler.reconcile(member, database, key, (bytes) => this.#pace(bytes)),
     });
     const result = { member, ranges: 0, repairedHere: 0, repairedThere: 0, failure: undefined };
     this.counters.rounds++;
@@ -351,15 +351,20 @@ export class AntiEntropy {
   }
 
   async #ask(member: Member, request: Uint8Array): Promise<Uint8Array> {
-    const { ring, runtime, settings } = this.#parts;
+    const { ring } = this.#parts;
     if (this.#stopped) throw new RingletError("CLOSED", "the node is closing");
     const answer = await ring.request(member, REQUEST_KIND.compare, request, PATIENT_MS);
-    const bytes = request.length + answer.length;
+    await this.#pace(request.length + answer.length);
+    return answer;
+  }
+
+  /** Counts the bytes of a request and its answer, and waits as `repairBytesPerSecond` requires. */
+  async #pace(bytes: number): Promise<void> {
+    const { runtime, settings } = this.#parts;
     this.counters.bytes += bytes;
     // Short ones need no wait: there are few of them.
     const waitMs = (bytes / settings.get("repairBytesPerSecond")) * 1000;
     if (waitMs >= 1) await new Promise<void>((resolve) => runtime.after(waitMs, resolve));
-    return answer;
   }
 
   /** Resolves when this node has got what it missed, or has waited for that for long enough. */
@@ -425,11 +430,20 @@ export class AntiEntropy {
       if (others.some(({ index }) => peers.of(index)?.state?.repairSettleMs !== settleMs)) continue;
       const settledAt = Math.min(...(proofs as number[])) - settleMs;
       const ahead = settledAt - Number(records.horizon(range.number) >> 16n);
-      if (ahead >= settleMs && records.hasDead) {
-        horizons.set(range.number, stampOf(settledAt));
+      // The horizon also moves if this node has nothing to free, because another replica may have.
+      if (ahead >= records.stepMs) horizons.set(range.number, stampOf(settledAt));
+    }
+    const { collected } = records;
+    await records.follow(horizons);
+    if (records.collected === collected) return;
+    // The other replicas follow when they are compared. Until then, their tombstones differ.
+    for (const { number, members } of ranges) {
+      if (records.horizon(number) !== horizons.get(number)) continue;
+      for (const { index } of members) {
+        const due = this.#due.get(index);
+        if (due !== undefined) due.at = Math.min(due.at, this.#parts.runtime.monotonic());
       }
     }
-    await records.follow(horizons);
   }
 }
 
@@ -437,7 +451,7 @@ const OTHER_RELEASE =
   "it runs a different release, so repair is paused until both members run the same one";
 
 /** Returns true if the peer computes the same digests as this node. */
-function comparesRanges(session: Peer["session"]): boolean {
+export function comparesRanges(session: Peer["session"]): boolean {
   const level = session?.capability(ANTI_ENTROPY.name);
   return typeof level === "number" && level >= COMPARES_RANGES;
 }

@@ -9,7 +9,10 @@
  * Equal ranges end with the first. Where much differs, leaves are gone through a batch at a time.
  */
 import { RingletError } from "../../base/errors.ts";
+import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
+import { decodeWrite, type WriteFrame } from "../../link/frame.ts";
+import { framesOf } from "../catch-up/copies.ts";
 import { type LeafSet, leafSet } from "../placement/leaf-set.ts";
 import type { Range } from "../placement/ranges.ts";
 import {
@@ -23,13 +26,22 @@ import {
   type RecordsRequest,
   VERDICT,
 } from "./messages.ts";
-import { NEVER, type Place, type RangeSums, type ReplicaRecords } from "./replica-records.ts";
-import { type Difference, type Element, Sketch, SYMBOL_BYTES } from "./sketch.ts";
+import type { KeyOutcome } from "./reconciliation.ts";
+import {
+  isLargeKeyFrame,
+  NEVER,
+  type Place,
+  type RangeSums,
+  type ReplicaRecords,
+} from "./replica-records.ts";
+import { type Difference, type Element, Sketch, SYMBOL_BYTES, wordsOf } from "./sketch.ts";
 
 export interface ComparisonParts {
   readonly records: ReplicaRecords;
   /** Sends a request to the other replica; its answer. */
   ask(request: Uint8Array): Promise<Uint8Array>;
+  /** Required by run(). */
+  readonly reconcile?: Reconcile;
   /** Bits that tell leaves apart; left out: as many as this side has. */
   readonly bits?: number;
   /** What is older than this stamp should have come everywhere by itself. */
@@ -60,6 +72,11 @@ const FIRST_SYMBOLS = 384;
 const LEAST_SYMBOLS = 32;
 /** Leaves whose entries are compared at a time, at most. */
 const MAX_BATCH = 256;
+/** The number of large collections that are reconciled at a time. */
+const PARALLEL_KEYS = 8;
+
+/** Reconciles a large collection with the other replica, element by element. */
+export type Reconcile = (database: number, key: Uint8Array) => Promise<KeyOutcome>;
 
 export class Comparison {
   readonly #parts: ComparisonParts;
@@ -96,6 +113,8 @@ export class Comparison {
   ): Promise<RangeOutcome[]> {
     const { records } = this.#parts;
     const bits = this.#bits;
+    // Tombstones that are being freed would look like differences.
+    await records.follow(new Map());
     await records.count();
     const sums = ranges.map(({ number }) => records.sums(number, bits));
     const answer = await this.#ask({
@@ -222,7 +241,9 @@ export class Comparison {
     difference: Difference | undefined,
   ): Promise<Omit<RangeOutcome, "range" | "isKnown">> {
     const { records, settledBefore } = this.#parts;
-    const [lacking, wanted] = [elementsOf(difference?.onlyHere), elementsOf(difference?.onlyThere)];
+    const lacking = difference && wordsOf(difference.onlyHere);
+    const wanted = difference && wordsOf(difference.onlyThere);
+    const large = new Map<string, WriteFrame>();
     let oldest = NEVER;
     let repairedHere = 0;
     let repairedThere = 0;
@@ -246,6 +267,20 @@ export class Comparison {
       repairedThere += answer.applied.count;
       here = page.next;
       there = answer.next;
+      for (const frame of [page, answer].flatMap(({ frames }) => framesOf(frames, 0))) {
+        if (!isLargeKeyFrame(frame)) continue;
+        const write = decodeWrite(new Uint8Array(frame));
+        large.set(`${write.database} ${latin1(write.key)}`, write);
+      }
+    }
+    for (const keys = [...large.values()]; keys.length > 0; ) {
+      const some = keys.splice(0, PARALLEL_KEYS);
+      const outcomes = some.map(({ database, key }) => this.#parts.reconcile!(database, key));
+      for (const outcome of await Promise.all(outcomes)) {
+        if (outcome.oldest < oldest) oldest = outcome.oldest;
+        repairedHere += Number(outcome.changedHere);
+        repairedThere += Number(outcome.changedThere);
+      }
     }
     // What one side had not heard of yet was on its way.
     return { wasEqual: oldest >= settledBefore, repairedHere, repairedThere };
@@ -394,15 +429,6 @@ function sketchOfEntries(entries: Int32Array, symbols: number): Sketch {
   const sketch = new Sketch(symbols);
   for (let i = 0; i < entries.length; i += 4) sketch.add(entries[i]!, entries[i + 1]!);
   return sketch;
-}
-
-function elementsOf(elements: readonly Element[] | undefined): BigUint64Array | undefined {
-  if (elements === undefined) return undefined;
-  return BigUint64Array.from(elements, wordOf).sort();
-}
-
-function wordOf({ low, high }: Element): bigint {
-  return (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
 }
 
 // ---- Pages

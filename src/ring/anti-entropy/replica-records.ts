@@ -2,6 +2,8 @@
  * What the comparison of ranges needs of a replica: what its digests say, which entries it holds,
  * and their records.
  */
+import { encodeWrite, FRAME, frameHead } from "../../link/frame.ts";
+import { AUX_LEFT_OUT } from "../../store/kernel/kernel-ring.ts";
 import type { LeafSet } from "../placement/leaf-set.ts";
 
 /** Sums of the leaves of a range, the lower and the upper half of each, and of all of them. */
@@ -17,6 +19,7 @@ export interface Place {
 }
 
 export interface RecordsPage {
+  /** The frames of the records. A large collection has only a key frame: see largeKeyFrame(). */
   readonly frames: Uint8Array;
   /** Where to go on; undefined: there is nothing more. */
   readonly next: Place | undefined;
@@ -30,6 +33,21 @@ export interface AppliedRecords {
 
 /** Later than every stamp. */
 export const NEVER = 0xffff_ffff_ffff_ffffn;
+
+/** Returns the frame that stands for a collection which is too large to be sent whole. */
+export function largeKeyFrame(database: number, key: Uint8Array): Uint8Array {
+  const value = new Uint8Array(0);
+  const frame = encodeWrite({ database, key, value, flags: 0, stamp: 0n, node: 0, expiry: 0n });
+  frame[AUX_AT] = AUX_LEFT_OUT;
+  return frame;
+}
+
+export function isLargeKeyFrame(frame: Uint8Array): boolean {
+  const { type, aux } = frameHead(frame);
+  return type === FRAME.write && aux === AUX_LEFT_OUT;
+}
+
+const AUX_AT = 6;
 
 export interface ReplicaRecords {
   /** Bits that say in which leaf a key counts. */

@@ -1,61 +1,124 @@
-/** Whether and how the replicas of a node's ranges are kept equal. */
+/** Creates and drives the parts that repair this node's replicas and free its tombstones. */
+import { RingletError } from "../../base/errors.ts";
 import type { RecordPages } from "../catch-up/copies.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Placement } from "../placement/placement.ts";
-import { rangesOf } from "../placement/ranges.ts";
+import { type Range, rangesOf } from "../placement/ranges.ts";
+import type { Member } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import type { RingParts } from "../ring-parts.ts";
-import { AntiEntropy } from "./anti-entropy.ts";
+import { AntiEntropy, comparesRanges } from "./anti-entropy.ts";
+import { Reconciler } from "./reconciler.ts";
+import { Retention, type RetentionParts, type TombstoneReport } from "./retention.ts";
 import { TableRecords } from "./table-records.ts";
 
-export interface SetUpParts extends Pick<RingParts, "runtime" | "store" | "settings" | "log"> {
+export interface RepairsParts
+  extends Pick<RingParts, "runtime" | "store" | "settings" | "log">,
+    Pick<RetentionParts, "isBehind" | "isOwed"> {
   readonly ring: RingPort & { holds(key: Uint8Array): boolean };
   readonly placement: Placement;
   readonly peers: Peers;
   readonly pages: RecordPages;
-  /** The node keeps the data in a server behind it. */
+  /** True if the node stores its data in a backend. */
   readonly isServers: boolean;
-  /** Whether what this node has missed is on its way to it. */
-  isBehind(): boolean;
-  /** A record was not applied because its stamp is too far ahead. */
+  /** Reports that a record was not applied because its stamp is too far ahead. */
   refused(stamp: bigint): void;
 }
 
-/** Why replicas are not compared, or what compares them. */
-export function antiEntropyOf(parts: SetUpParts): AntiEntropy | string {
-  const { ring, runtime, store, settings, log, placement, peers } = parts;
-  if (parts.isServers) return "the data is stored in a backend";
-  if (settings.get("cache")) return "the ring is a cache, whose members evict keys independently";
-  const ranges = rangesOf(placement).own;
-  return new AntiEntropy({
-    ring,
-    runtime,
-    store,
-    settings,
-    log,
-    peers,
-    ranges,
-    records: recordsOf(parts, ranges.length),
-    isBehind: parts.isBehind,
-  });
-}
+const IN_BACKEND = "the data is stored in a backend";
 
-/** Has the replicas of the ranges compared that this node has now. */
-export function compareAgain(antiEntropy: AntiEntropy, parts: SetUpParts): void {
-  const ranges = rangesOf(parts.placement).own;
-  antiEntropy.setRanges(ranges, () => recordsOf(parts, ranges.length));
-}
+export class Repairs {
+  readonly #parts: RepairsParts;
+  readonly #retention: Retention;
+  /** These two are undefined if the data is stored in a backend. */
+  readonly #reconciler: Reconciler | undefined;
+  #records: TableRecords | undefined;
+  #ranges: readonly Range[] = [];
+  /** The comparison of ranges, or the reason why they are not compared. */
+  readonly antiEntropy: AntiEntropy | string;
 
-function recordsOf(parts: SetUpParts, ranges: number): TableRecords {
-  const { ring, store, runtime, pages, refused, settings } = parts;
-  return new TableRecords({
-    store,
-    runtime,
-    pages,
-    refused,
-    ranges,
-    settleMs: settings.get("repairSettleMs"),
-    pageBytes: () => settings.get("copyPageBytes"),
-    holds: (key) => ring.holds(key),
-  });
+  constructor(parts: RepairsParts) {
+    const { ring, settings } = parts;
+    this.#parts = parts;
+    this.#retention = new Retention(parts);
+    if (parts.isServers) {
+      this.antiEntropy = IN_BACKEND;
+      return;
+    }
+    const records = this.#openRanges();
+    const reconciler = new Reconciler({
+      ...parts,
+      holds: (key) => ring.holds(key),
+      pageBytes: () => settings.get("copyPageBytes"),
+      apply: (frames) => this.#records!.apply(frames),
+      partnersOf: (key) => this.#partnersOf(key),
+    });
+    this.#reconciler = reconciler;
+    this.antiEntropy = settings.get("cache")
+      ? "the ring is a cache, whose members evict keys independently"
+      : new AntiEntropy({ ...parts, ranges: this.#ranges, records, reconciler });
+  }
+
+  get tombstones(): TombstoneReport {
+    return this.#retention.report(this.#ranges);
+  }
+
+  /** Implements RingPort.reconcile(). */
+  reconcile(member: Member, database: number, key: Uint8Array, deadline: number): Promise<void> {
+    return (
+      this.#reconciler?.within(member, database, key, deadline) ??
+      Promise.reject(new RingletError("NOT_HERE", IN_BACKEND))
+    );
+  }
+
+  /** Switches to the ranges that this node replicates after a membership change. */
+  rangesChanged(): void {
+    if (this.#records === undefined) return;
+    const { kernel } = this.#parts.store;
+    // A tombstone that was freed in any former range may have belonged to any new one.
+    let newest = 0n;
+    for (const { number } of this.#ranges) {
+      const grave = BigInt.asUintN(64, kernel.graveOf(number));
+      if (grave > newest) newest = grave;
+    }
+    this.#records.end();
+    const records = this.#openRanges();
+    if (newest !== 0n) for (const { number } of this.#ranges) kernel.noteGrave(number, newest);
+    if (typeof this.antiEntropy !== "string") this.antiEntropy.setRanges(this.#ranges, records);
+  }
+
+  tick(): void {
+    if (this.#records === undefined) return;
+    this.#reconciler?.tick();
+    this.#retention.tick(this.#ranges, this.#records);
+    if (typeof this.antiEntropy !== "string") this.antiEntropy.tick();
+  }
+
+  stop(): void {
+    this.#reconciler?.stop();
+    this.#records?.end();
+    if (typeof this.antiEntropy !== "string") this.antiEntropy.stop();
+  }
+
+  #openRanges(): TableRecords {
+    const { ring, settings, placement } = this.#parts;
+    this.#ranges = rangesOf(placement).own;
+    this.#records = new TableRecords({
+      ...this.#parts,
+      ranges: this.#ranges.length,
+      settleMs: settings.get("repairSettleMs"),
+      isCache: settings.get("cache"),
+      pageBytes: () => settings.get("copyPageBytes"),
+      holds: (key) => ring.holds(key),
+    });
+    return this.#records;
+  }
+
+  #partnersOf(key: Uint8Array): Member[] {
+    const { ring, peers } = this.#parts;
+    const { local, remote } = ring.replicasOf(key);
+    return [...local, ...remote.flat()].filter(({ index }) =>
+      comparesRanges(peers.of(index)?.session),
+    );
+  }
 }

@@ -48,11 +48,11 @@ export class Sketch {
     this.#apply(low, high, checkOf(low, high), 1);
   }
 
-  /** The symbols from `first` on as bytes. */
-  encode(first = 0): Uint8Array {
-    const bytes = new Uint8Array((this.length - first) * SYMBOL_BYTES);
+  /** Encodes the symbols from `first` to before `end`. */
+  encode(first = 0, end = this.length): Uint8Array {
+    const bytes = new Uint8Array((end - first) * SYMBOL_BYTES);
     const data = new DataView(bytes.buffer);
-    for (let i = first, at = 0; i < this.length; i++, at += SYMBOL_BYTES) {
+    for (let i = first, at = 0; i < end; i++, at += SYMBOL_BYTES) {
       data.setInt32(at, this.#low[i]!, true);
       data.setInt32(at + 4, this.#high[i]!, true);
       data.setInt32(at + 8, this.#check[i]!, true);
@@ -113,6 +113,12 @@ export class Sketch {
       i += Math.max(1, Math.ceil((i + 1.5) * (1 / Math.sqrt(chance) - 1)));
     }
   }
+}
+
+/** Returns elements as 64-bit words in ascending order. */
+export function wordsOf(elements: readonly Element[]): BigUint64Array {
+  const wordOf = ({ low, high }: Element) => (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
+  return BigUint64Array.from(elements, wordOf).sort();
 }
 
 const TWO_32 = 2 ** 32;

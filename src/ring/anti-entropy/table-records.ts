@@ -2,16 +2,19 @@
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
-import { decodeWrite, FRAME } from "../../link/frame.ts";
+import { decodeWrite, FRAME, FRAME_FLAG } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { ANY_LINK } from "../../store/kernel/kernel-ring.ts";
+import { splitFrames, takeEncoded } from "../../store/replication/state-frames.ts";
 import { TablePages } from "../../store/replication/table-pages.ts";
 import { framesOf, type RecordPages } from "../catch-up/copies.ts";
 import type { LeafSet } from "../placement/leaf-set.ts";
 import { leafBitsFor } from "../placement/ranges.ts";
 import {
   type AppliedRecords,
+  isLargeKeyFrame,
+  largeKeyFrame,
   NEVER,
   type Place,
   type RangeSums,
@@ -26,6 +29,11 @@ export interface TableRecordsParts {
   readonly ranges: number;
   /** How old a write must be to have come everywhere by itself, in ms. */
   readonly settleMs: number;
+  /**
+   * True if keys may be evicted. The tombstones of keys are then left to eviction, and no graves are
+   * recorded, because they would refuse the repair of an evicted key.
+   */
+  readonly isCache?: boolean;
   /** Bytes of frames in one page, about. */
   readonly pageBytes: () => number;
   /** Whether this node is a replica of a key. */
@@ -43,6 +51,10 @@ const ENTRY_BYTES = 16;
 const BUILD_SLOTS = 32_768;
 /** Slots that are looked through for tombstones at a time. */
 const COLLECT_SLOTS = 65_536;
+/** The same for element tombstones, for which each record is loaded. */
+const FREE_SLOTS = 16_384;
+/** The number of element tombstones from which they are freed more often. */
+const MANY_ELEMENTS = 50_000;
 /**
  * Of the time that a write has to come everywhere: a deletion that takes longer than this part of
  * it is late.
@@ -55,6 +67,7 @@ export class TableRecords implements ReplicaRecords {
   readonly #parts: TableRecordsParts;
   readonly #bits: number;
   #counting: Promise<boolean> | undefined;
+  #collecting: Promise<void> | undefined;
   #isOver = false;
   #pages: TablePages | undefined;
 
@@ -109,10 +122,24 @@ export class TableRecords implements ReplicaRecords {
 
   /** Whether there is something that is dead, or may be one day. */
   get hasDead(): boolean {
-    const { kernel, databases } = this.#parts.store;
-    return databases.some(
-      ({ index }) => kernel.tombstoneCount(index) !== 0 || kernel.volatileCount(index) !== 0,
+    const { store, isCache } = this.#parts;
+    const { kernel, databases } = store;
+    if (store.counter("removedElements") !== 0) return true;
+    return (
+      !isCache &&
+      databases.some(
+        ({ index }) => kernel.tombstoneCount(index) !== 0 || kernel.volatileCount(index) !== 0,
+      )
     );
+  }
+
+  /**
+   * The least distance between two horizons, in ms. Each horizon costs a walk through the table, so
+   * they are closer only if that frees much memory.
+   */
+  get stepMs(): number {
+    const { store, settleMs } = this.#parts;
+    return store.counter("removedElements") < MANY_ELEMENTS ? settleMs : Math.ceil(settleMs / 4);
   }
 
   /** Tombstones that were collected. */
@@ -138,19 +165,52 @@ export class TableRecords implements ReplicaRecords {
       kernel.settleRange(range, horizon);
       isBehind = true;
     }
-    if (isBehind) await this.#collect();
+    if (isBehind) {
+      const collect = () => this.#collect();
+      const collecting = (this.#collecting?.then(collect, collect) ?? collect()).finally(() => {
+        if (this.#collecting === collecting) this.#collecting = undefined;
+      });
+      this.#collecting = collecting;
+    }
+    await this.#collecting;
   }
 
   async #collect(): Promise<void> {
-    const { store } = this.#parts;
+    this.#requireRanges();
     for (let database = 0; database < DATABASES; database++) {
-      let hash = 0;
-      do {
-        hash = store.kernel.collectTombstones(database, hash, COLLECT_SLOTS) >>> 0;
-        store.afterCommand();
-        if (hash !== 0) await this.#pause();
-        this.#requireRanges();
-      } while (hash !== 0);
+      if (!this.#parts.isCache) await this.#collectKeys(database);
+      await this.#collectElements(database);
+    }
+  }
+
+  async #collectKeys(database: number): Promise<void> {
+    const { store } = this.#parts;
+    for (let hash = 0; ; await this.#pause()) {
+      this.#requireRanges();
+      hash = store.kernel.collectTombstones(database, hash, COLLECT_SLOTS) >>> 0;
+      store.afterCommand();
+      if (hash === 0) return;
+    }
+  }
+
+  async #collectElements(database: number): Promise<void> {
+    const { store, isCache } = this.#parts;
+    const keepsGraves = isCache ? 0 : 1;
+    for (let hash = 0; ; await this.#pause()) {
+      this.#requireRanges();
+      hash = store.kernel.freeRemoved(database, hash, FREE_SLOTS, keepsGraves) >>> 0;
+      for (const frame of splitFrames(takeEncoded(store))) {
+        const { key } = decodeWrite(frame);
+        let from = 0n;
+        do {
+          await this.#pause();
+          this.#requireRanges();
+          const { pointer, length } = store.place(key);
+          from = store.kernel.freeRemovedAt(database, pointer, length, from, keepsGraves);
+          store.afterCommand();
+        } while (from !== 0n);
+      }
+      if (hash === 0) return;
     }
   }
 
@@ -188,7 +248,10 @@ export class TableRecords implements ReplicaRecords {
     let place = from;
     let bytes = 0;
     while (place.database < DATABASES && bytes < pageBytes) {
-      const page = this.#read(leaves, elements, place, pageBytes - bytes);
+      const page = this.#read(leaves, elements, place, pageBytes - bytes, (database, key) => {
+        parts.push(largeKeyFrame(database, key));
+        bytes += parts.at(-1)!.length;
+      });
       for (const part of page.parts) {
         parts.push(part);
         bytes += part.length;
@@ -201,20 +264,27 @@ export class TableRecords implements ReplicaRecords {
 
   apply(frames: Uint8Array): AppliedRecords {
     if (frames.length === 0) return { count: 0, oldest: NEVER };
-    const own = framesOf(frames, 0).filter((frame) => this.#isOurs(frame));
-    // The table applies at once.
-    const outcomes = this.#parts.pages.apply(own) as readonly string[];
+    const { store, pages, refused } = this.#parts;
     let count = 0;
     let oldest = NEVER;
-    for (const [i, outcome] of outcomes.entries()) {
-      if (outcome === "equal" || outcome === "stale" || own[i]![4] !== FRAME.write) continue;
-      const { stamp } = decodeWrite(own[i]!);
+    store.kernel.takeOldestMerged();
+    for (const frame of framesOf(frames, 0)) {
+      if (isLargeKeyFrame(frame) || !this.#isOurs(frame)) continue;
+      // The embedded table applies synchronously.
+      const [outcome] = pages.apply([frame]) as readonly string[];
+      const merged = BigInt.asUintN(64, store.kernel.takeOldestMerged());
+      if (frame[4] !== FRAME.write) continue;
+      const { stamp, flags } = decodeWrite(frame);
+      const isState = (flags & FRAME_FLAG.object) !== 0;
       if (outcome === "refused") {
-        this.#parts.refused(stamp);
-        continue;
+        refused(stamp);
+        // The state may have elements of any age that this replica still lacks.
+        if (isState) oldest = 0n;
+      } else if (outcome === "applied" || merged !== NEVER) {
+        count++;
+        if (merged < oldest) oldest = merged;
+        if (stamp < oldest) oldest = stamp;
       }
-      count++;
-      if (stamp < oldest) oldest = stamp;
     }
     return { count, oldest };
   }
@@ -247,6 +317,7 @@ export class TableRecords implements ReplicaRecords {
     elements: BigUint64Array | undefined,
     from: Place,
     pageBytes: number,
+    onLarge: (database: number, key: Uint8Array) => void,
   ): ReturnType<TablePages["read"]> {
     const { store } = this.#parts;
     this.#pages ??= new TablePages(store, this.#parts.pageBytes());
@@ -261,7 +332,7 @@ export class TableRecords implements ReplicaRecords {
       }
       kernel.copyChoose(area, bits, elements === undefined ? 0 : wanted, count);
       try {
-        return pages.read(from, { since: 0n, until: NEVER, link: ANY_LINK, pageBytes });
+        return pages.read(from, { since: 0n, until: NEVER, link: ANY_LINK, pageBytes, onLarge });
       } finally {
         kernel.copyChoose(0, 0, 0, 0);
       }

@@ -31,6 +31,11 @@ export interface RecordPages {
    * one by one.
    */
   applyRow?(row: Uint8Array): number;
+  /**
+   * Returns the oldest stamp of the elements that have been merged since the last call, or 2^64 - 1.
+   * The stamp of a state frame is the newest of its key, so it says nothing about them.
+   */
+  takeOldestMerged?(): bigint;
 }
 
 export interface CopiesParts {
@@ -126,9 +131,11 @@ export class Copies {
   async #apply(page: Uint8Array): Promise<bigint | undefined> {
     const { pages } = this.#parts;
     const frames = framesOf(page).filter((frame) => this.#isOurs(frame));
+    pages.takeOldestMerged?.();
     const applied = pages.apply(frames);
+    const merged = pages.takeOldestMerged?.();
     const outcomes = applied instanceof Promise ? await applied : applied;
-    let oldest: bigint | undefined;
+    let oldest = merged === NO_STAMP ? undefined : merged;
     this.records += frames.length;
     for (const [i, outcome] of outcomes.entries()) {
       const stamp = stampOf(frames[i]!);
@@ -178,3 +185,4 @@ function stampOf(frame: Uint8Array): bigint {
 
 /** Shortest frame of a page: a FLOOR. */
 const MIN_FRAME_BYTES = 24;
+const NO_STAMP = 2n ** 64n - 1n;

@@ -7,7 +7,7 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { ANY_LINK, RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import { type Applied, applyFrame } from "../../store/replication/apply.ts";
 import { RecordFeed } from "../../store/replication/record-feed.ts";
-import { TablePages } from "../../store/replication/table-pages.ts";
+import { type PagePlace, TablePages } from "../../store/replication/table-pages.ts";
 import type { LeafSet } from "../placement/leaf-set.ts";
 import type { RingPort } from "../ring-api.ts";
 import { PAGE_FORMAT, type RecordPages } from "./copies.ts";
@@ -32,10 +32,27 @@ const TRAFFIC = [
   RING_COUNTER.framesIn + FRAME.read - 0x10,
   RING_COUNTER.commandsCoordinated,
 ] as const;
+
+/**
+ * A copy whose last page ended inside a collection. The cursor in a request is too short for such a
+ * place, so the place stays here.
+ */
+interface OpenCopy {
+  /** The request that continues it, without the bytes that do not affect the place. */
+  readonly request: string;
+  readonly place: PagePlace;
+}
+
+/** The number of different cursors that stand for places in the same collection. */
+const OPEN_CURSORS = 1024;
+
 export class EmbeddedPages implements RecordPages {
   readonly #parts: EmbeddedPagesParts;
   readonly #pages: TablePages;
   readonly #feed: RecordFeed;
+  /** The copies that have stopped inside a collection, by link and by whether ranges move. */
+  readonly #open = new Map<string, OpenCopy>();
+  #openCount = 0;
   #traffic = 0;
   /** Where the kernel reads which leaves are wanted; 0: nowhere yet. */
   #leaves = 0;
@@ -60,6 +77,10 @@ export class EmbeddedPages implements RecordPages {
       store.kernel.trustRecords(0);
       store.afterCommand();
     }
+  }
+
+  takeOldestMerged(): bigint {
+    return BigInt.asUintN(64, this.#parts.store.kernel.takeOldestMerged());
   }
 
   applyRow(row: Uint8Array): number {
@@ -116,8 +137,14 @@ export class EmbeddedPages implements RecordPages {
     const isBusy = isMoving && this.#isUsed();
     const by = data.getUint16(2, true);
     const asker = topology.memberAt(link);
+    const name = `${link} ${isMoving}`;
+    const requestAt = ({ database, cursor }: PagePlace) =>
+      `${database} ${cursor} ${by} ${body.subarray(PAGE_FORMAT.header, PAGE_FORMAT.request).join()}`;
+    const asked = { database: body[0]!, cursor: data.getUint32(4, true) };
+    const open = this.#open.get(name);
+    this.#open.delete(name);
     const { parts, next } = this.#pages.read(
-      { database: body[0]!, cursor: data.getUint32(4, true) },
+      open?.request === requestAt(asked) ? open.place : asked,
       {
         since: data.getBigUint64(8, true),
         until: data.getBigUint64(16, true),
@@ -127,9 +154,15 @@ export class EmbeddedPages implements RecordPages {
         pageBytes: isBusy ? Math.min(pageBytes, BUSY_PAGE_BYTES) : pageBytes,
       },
     );
+    let { cursor } = next;
+    if (next.within !== undefined) {
+      // A lower cursor only repeats records if the place is lost, and no other copy will ask for it.
+      cursor = Math.max(Math.min(cursor, 1), cursor - 1 - (this.#openCount++ % OPEN_CURSORS));
+      this.#open.set(name, { request: requestAt({ ...next, cursor }), place: next });
+    }
     const header = new Uint8Array(PAGE_FORMAT.header);
     header.set([next.database, isBusy ? PAGE_FLAG.busy : 0]);
-    new DataView(header.buffer).setUint32(4, next.cursor, true);
+    new DataView(header.buffer).setUint32(4, cursor, true);
     return concat([header, ...parts]);
   }
 

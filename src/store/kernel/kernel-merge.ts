@@ -27,6 +27,38 @@ export interface MergeKernelExports {
    * `withRemoved` 1, they must also know of the same deletions.
    */
   keyVersion(database: number, key: number, length: number, withRemoved: number): bigint;
+  /**
+   * Selects what scanState() encodes: the elements between two stamps, without the tombstones up to
+   * `horizon`. Unless `count` is 0, an element must have one of the ascending u64 at `words`.
+   */
+  scanSelect(since: bigint, until: bigint, horizon: bigint, words: number, count: number): void;
+  /**
+   * Encodes a slice of the state that encodeState() has opened, as frames or as words, followed by
+   * the next cursor. Returns the length of that cursor, or 0 at the end.
+   */
+  scanState(cursor: number, length: number, maxBytes: number, asWords: number): number;
+  /** Appends the tombstones up to `horizon` of the elements that are live in a received state. */
+  encodeBuried(value: number, length: number, horizon: bigint): void;
+  /** Returns the stamp up to which the tombstones of a key may be freed. */
+  horizonAt(key: number, length: number): bigint;
+  /** Returns the oldest stamp that merges have brought since the last call, or 2^64 - 1. */
+  takeOldestMerged(): bigint;
+  /**
+   * Frees element tombstones in some slots, and encodes an empty state frame for each key that has
+   * too many for that. Returns the hash at which to continue, or 0 at the end.
+   */
+  freeRemoved(database: number, hash: number, slots: number, keepsGraves: number): number;
+  /** Frees a slice of a key's element tombstones. Returns where to continue, or 0 at the end. */
+  freeRemovedAt(
+    database: number,
+    key: number,
+    length: number,
+    from: bigint,
+    keepsGraves: number,
+  ): bigint;
+  /** The address and the length of the list in assembly/kernel/merge/revived.ts, which is emptied. */
+  revivedStart(): number;
+  revivedTake(): number;
   /** Replaces a string with a tombstone that has the string's own stamp. */
   retireString(database: number, key: number, length: number): void;
 }

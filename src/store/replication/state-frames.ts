@@ -65,7 +65,7 @@ export function splitFrames(frames: Uint8Array): Uint8Array[] {
   return each;
 }
 
-const STATE_HEADER_BYTES = 28;
+export const STATE_HEADER_BYTES = 28;
 const ELEMENT_HEADER_BYTES = 20;
 const HAS_EXPIRY = 1;
 const HAS_EXTRA = 2;

@@ -7,7 +7,7 @@ import type { EmbeddedStore } from "../embedded-store.ts";
 import { DATABASES } from "../kernel/kernel.ts";
 import { ANY_NODE, AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
 import { recordFrames } from "./record-frames.ts";
-import { stateFrames } from "./state-frames.ts";
+import { FIRST_SLICE, scanState } from "./state-scan.ts";
 
 /**
  * Where a page begins: a database, and a cursor of its walk, 0 for its beginning. From `database`
@@ -16,6 +16,23 @@ import { stateFrames } from "./state-frames.ts";
 export interface PagePlace {
   readonly database: number;
   readonly cursor: number;
+  /**
+   * Set if the last page ended inside a collection of a ring. Without it, the place is still valid,
+   * but repeats that collection.
+   */
+  readonly within?: Unfinished | undefined;
+}
+
+/** The collections that have been read in part. There are several only if their hashes are equal. */
+interface Unfinished {
+  readonly scans: readonly Scan[];
+  /** Where the walk continues afterwards. */
+  readonly after: PagePlace;
+}
+
+interface Scan {
+  readonly key: Uint8Array;
+  readonly slice: Uint8Array;
 }
 
 export interface PageOptions {
@@ -42,6 +59,8 @@ export interface PageOptions {
   readonly isForDisk?: boolean;
   /** The parts are needed only until the next page is read. */
   readonly isBrief?: boolean;
+  /** Receives the keys of the collections above WHOLE_STATE_BYTES, which are then left out. */
+  readonly onLarge?: (database: number, key: Uint8Array) => void;
 }
 
 /** Frames of records, whole ones in each part, and where the next page begins. */
@@ -51,6 +70,8 @@ export interface TablePage {
 }
 
 const PAGE_BYTES = 65536;
+/** The size up to which sending a whole collection is cheaper than finding its differences. */
+export const WHOLE_STATE_BYTES = 16 * 1024;
 
 export class TablePages {
   readonly #store: EmbeddedStore;
@@ -95,27 +116,64 @@ export class TablePages {
     return this.#brief.bytes.subarray(at, this.#brief.length);
   }
 
-  #read({ database, cursor }: PagePlace, pageOptions: PageOptions): TablePage {
-    const { pageBytes } = pageOptions;
-    const { kernel, memory } = this.#store;
-    const parts: Uint8Array[] = [];
+  #read(from: PagePlace, pageOptions: PageOptions): TablePage {
+    const page: Filling = { parts: [], bytes: 0, steps: 0 };
     this.#brief.length = 0;
-    let bytes = 0;
-    for (let steps = 0; steps < MAX_STEPS && database < DATABASES && bytes < pageBytes; steps++) {
-      if (cursor === 0) parts.push(...this.#floor(database));
-      cursor = this.#walk(database, cursor, pageOptions);
-      const length = kernel.copiedBytes() >>> 0;
-      const walked = memory.bytes.subarray(this.#area, this.#area + length);
-      const frames = pageOptions.isBrief === true ? this.#briefCopy(walked) : walked.slice();
-      const filled = this.#fillIn(frames, parts, pageOptions);
-      bytes += filled.bytes;
-      if (filled.stoppedAt !== undefined) {
-        cursor = filled.stoppedAt;
-        break;
-      }
-      if (cursor === 0) database++;
+    let place = from;
+    while (place.database < DATABASES && !isFull(page, pageOptions)) {
+      const { scans, after } =
+        place.within === undefined
+          ? this.#readRecords(place, page, pageOptions)
+          : this.#resume(place.database, place.within, page, pageOptions);
+      const [first] = scans;
+      const { database } = place;
+      place = first
+        ? { database, cursor: this.#hashOf(first.key), within: { scans, after } }
+        : after;
+      page.steps++;
     }
-    return { parts, next: { database, cursor } };
+    return { parts: page.parts, next: place };
+  }
+
+  #readRecords({ database, cursor }: PagePlace, page: Filling, options: PageOptions): Unfinished {
+    const { kernel, memory } = this.#store;
+    if (cursor === 0) page.parts.push(...this.#floor(database));
+    const next = this.#walk(database, cursor, options);
+    const walked = memory.bytes.subarray(this.#area, this.#area + (kernel.copiedBytes() >>> 0));
+    const frames = options.isBrief === true ? this.#briefCopy(walked) : walked.slice();
+    const { scans, stoppedAt } = this.#fillIn(frames, page, options);
+    if (stoppedAt !== undefined) return { scans, after: { database, cursor: stoppedAt } };
+    return { scans, after: { database: next === 0 ? database + 1 : database, cursor: next } };
+  }
+
+  #resume(database: number, within: Unfinished, page: Filling, options: PageOptions): Unfinished {
+    const scans = within.scans.flatMap((scan) => this.#readSlice(database, scan, page, options));
+    return { scans, after: within.after };
+  }
+
+  /** Adds a record, or a slice of a ring's collection. Returns the scan if it is not finished. */
+  #readSlice(database: number, { key, slice }: Scan, page: Filling, options: PageOptions): Scan[] {
+    const store = this.#store;
+    const { until, onLarge, pageBytes } = options;
+    const maxBytes = onLarge
+      ? WHOLE_STATE_BYTES
+      : Math.max(MIN_SLICE_BYTES, pageBytes - page.bytes);
+    const since = options.since > BATCH_SPAN ? options.since - BATCH_SPAN : 0n;
+    const read = store.hasRingKernel
+      ? scanState(store, database, key, slice, { since, until, maxBytes })
+      : undefined;
+    if (read?.next === undefined) {
+      for (const part of read ? [read.bytes] : recordFrames(store, database, key)) add(page, part);
+      return [];
+    }
+    if (onLarge !== undefined) {
+      onLarge(database, key.slice());
+      page.bytes += WHOLE_STATE_BYTES;
+      return [];
+    }
+    add(page, read.bytes);
+    page.steps += SLICE_STEPS;
+    return [{ key: key.slice(), slice: read.next }];
   }
 
   /**
@@ -155,61 +213,42 @@ export class TablePages {
   }
 
   /**
-   * Puts frames into `parts`, and what the kernel leaves out: the values of host objects, and of
-   * what is larger than a page. They may be long: where there are `pageBytes`, it stops, and says
-   * from which cursor to go on.
+   * Adds the frames of a step to a page, with the values that the kernel has left out: collections,
+   * and records that are larger than a page. If those fill the page, it returns where it stopped.
    */
   #fillIn(
     frames: Uint8Array,
-    parts: Uint8Array[],
-    pageOptions: PageOptions,
-  ): { bytes: number; stoppedAt?: number } {
-    let bytes = 0;
+    page: Filling,
+    options: PageOptions,
+  ): { scans: Scan[]; stoppedAt?: number } {
+    const scans: Scan[] = [];
     let start = 0;
     let at = 0;
     let hashBefore = -1;
-    const take = (part: Uint8Array) => {
-      parts.push(part);
-      bytes += part.length;
-    };
     while (at < frames.length) {
       const { length, aux } = frameHead(frames, at);
       const begin = at;
       at += length;
-      if (aux === AUX_LEFT_OUT) {
-        take(frames.subarray(start, begin));
-        start = at;
-        const { database, key } = decodeWrite(frames.subarray(begin, at));
-        const hash = this.#hashOf(database, key);
-        // Keys of one hash go together: the cursor is a hash.
-        if (bytes > pageOptions.pageBytes && hash !== undefined && hash !== hashBefore) {
-          return { bytes, stoppedAt: hash };
-        }
-        hashBefore = hash ?? hashBefore;
-        for (const whole of this.#framesOf(database, key, pageOptions)) take(whole);
+      if (aux !== AUX_LEFT_OUT) continue;
+      if (begin > start) add(page, frames.subarray(start, begin));
+      start = at;
+      const { database, key } = decodeWrite(frames.subarray(begin, at));
+      const hash = this.#hashOf(key);
+      // The cursor is a hash, so keys with the same hash must be in the same step.
+      if ((page.bytes > options.pageBytes || scans.length > 0) && hash !== hashBefore) {
+        return { scans, stoppedAt: hash };
       }
+      hashBefore = hash;
+      scans.push(...this.#readSlice(database, { key, slice: FIRST_SLICE }, page, options));
     }
-    take(frames.subarray(start));
-    return { bytes };
+    add(page, frames.subarray(start));
+    return { scans };
   }
 
-  /**
-   * What is wanted of a record whose value the kernel leaves out: of a hash the kernel knows the
-   * newest stamp alone.
-   */
-  #framesOf(database: number, key: Uint8Array, { since, until }: PageOptions): Uint8Array[] {
-    const store = this.#store;
-    return (
-      stateFrames(store, database, key, { since, until }) ?? recordFrames(store, database, key)
-    );
-  }
-
-  /** Where the walk meets a key; undefined when it is gone. */
-  #hashOf(database: number, key: Uint8Array): number | undefined {
-    const { kernel, types } = this.#store;
+  /** Returns the cursor at which the walk meets a key. */
+  #hashOf(key: Uint8Array): number {
     const { pointer, length } = this.#store.place(key);
-    if (kernel.hostPeek(database, pointer, length) === 0) return undefined;
-    return types.hashOfKey(pointer, length) >>> 0;
+    return this.#store.types.hashOfKey(pointer, length) >>> 0;
   }
 }
 
@@ -217,3 +256,27 @@ export class TablePages {
  * Steps through the table for one page at most: a page of few records must not hold the others up.
  */
 const MAX_STEPS = 64;
+/** The number of steps that a slice of a large collection counts as. */
+const SLICE_STEPS = 16;
+const MIN_SLICE_BYTES = 4096;
+/**
+ * The range of stamps in one frame of batched writes: a millisecond. A replica that has missed the
+ * frame is told only its newest stamp.
+ */
+const BATCH_SPAN = 1n << 16n;
+
+/** A page that is being filled. */
+interface Filling {
+  readonly parts: Uint8Array[];
+  bytes: number;
+  steps: number;
+}
+
+function add(page: Filling, part: Uint8Array): void {
+  page.parts.push(part);
+  page.bytes += part.length;
+}
+
+function isFull({ bytes, steps }: Filling, { pageBytes }: PageOptions): boolean {
+  return bytes >= pageBytes || steps >= MAX_STEPS;
+}

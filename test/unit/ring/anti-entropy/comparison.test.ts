@@ -10,40 +10,12 @@ import {
   type RangeOutcome,
 } from "../../../../src/ring/anti-entropy/comparison.ts";
 import { leavesApart } from "../../../../src/ring/anti-entropy/leaves-apart.ts";
-import { TableRecords } from "../../../../src/ring/anti-entropy/table-records.ts";
 import type { Range } from "../../../../src/ring/placement/ranges.ts";
-import { applyFrame } from "../../../../src/store/replication/apply.ts";
 import { breadth } from "../../../breadth.ts";
-import { Replica } from "../../store/replica.ts";
 import { START_MS } from "../../store/store-under-test.ts";
+import { Side, write } from "./side.ts";
 
-const SETTLE_MS = 60_000;
 const RANGES: readonly Range[] = [{ number: 0, name: 7, members: [] }];
-
-class Side {
-  readonly replica: Replica;
-  readonly records: TableRecords;
-
-  constructor(node: number, pageBytes = 65_536) {
-    this.replica = new Replica(node);
-    const { store } = this.replica;
-    this.records = new TableRecords({
-      store,
-      runtime: {
-        after: (_, task) => {
-          queueMicrotask(task);
-          return { cancel: () => {} };
-        },
-      },
-      ranges: 1,
-      settleMs: SETTLE_MS,
-      pageBytes: () => pageBytes,
-      holds: () => true,
-      refused: () => {},
-      pages: { apply: (frames) => frames.map((frame) => applyFrame(store, frame)) },
-    });
-  }
-}
 
 /** The outcome and cost of one comparison. */
 interface Run {
@@ -61,6 +33,7 @@ async function compare(here: Side, there: Side, settledBefore = 2n ** 63n): Prom
   const comparison = new Comparison({
     records: here.records,
     settledBefore,
+    reconcile: (database, key) => here.reconcile(there, database, key),
     ask: async (request) => {
       const answer = await answerCompare(there.records, RANGES, request, () => {});
       requests++;
@@ -71,16 +44,6 @@ async function compare(here: Side, there: Side, settledBefore = 2n ** 63n): Prom
   });
   const [outcome] = await comparison.run(RANGES);
   return { outcome: outcome!, requests, bytes, detectedWith };
-}
-
-/** Writes to the given sides. A side that is left out misses the write. */
-function write(sides: readonly Side[], ...commands: readonly (readonly string[])[]): void {
-  const [first, ...others] = sides;
-  for (const command of commands) {
-    for (const frame of first!.replica.run(command)) {
-      for (const { replica } of others) replica.apply(frame);
-    }
-  }
 }
 
 const sets = (prefix: string, count: number) =>

@@ -1,0 +1,165 @@
+/**
+ * Runs the reconciliations of single keys (reconciliation.ts) over the ring's links, one at a time
+ * for each key and member. Quorum reads, anti-entropy and late expiry changes start them.
+ */
+import { RingletError } from "../../base/errors.ts";
+import { latin1 } from "../../base/latin1.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { memberName } from "../placement/member.ts";
+import type { Member } from "../placement/topology.ts";
+import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
+import { KeyState, type KeyStateParts } from "./key-state.ts";
+import { KeyAnswers, type KeyOutcome, reconcileKey } from "./reconciliation.ts";
+
+export interface ReconcilerParts extends Pick<KeyStateParts, "pageBytes" | "apply"> {
+  readonly ring: Pick<RingPort, "isFenced" | "request" | "onRequest">;
+  readonly runtime: Runtime;
+  readonly store: EmbeddedStore;
+  /** Returns true if this node is a replica of a key. */
+  holds(key: Uint8Array): boolean;
+  /** Returns the other replicas of a key with which it can be reconciled now. */
+  partnersOf(key: Uint8Array): readonly Member[];
+}
+
+/** Is called after each request with the bytes sent and received, and may delay the next one. */
+export type Pacer = (bytes: number) => Promise<void>;
+
+/** The timeout of a request, in ms. As long as the link is open, the answer will come. */
+const TIMEOUT_MS = 600_000;
+/** The interval at which the sessions of askers that have gone are dropped, in ms. */
+const IDLE_MS = 60_000;
+/** The number of revived keys that are reconciled at a time. */
+const MAX_REVIVED = 256;
+
+interface Running {
+  readonly current: Promise<KeyOutcome>;
+  /** The run that follows, for the callers that have come since the current one began. */
+  next?: Promise<KeyOutcome>;
+}
+
+export class Reconciler {
+  readonly #parts: ReconcilerParts;
+  readonly #stateParts: KeyStateParts;
+  readonly #answers: KeyAnswers;
+  readonly #running = new Map<string, Running>();
+  #forgottenAt = 0;
+  #revived = 0;
+  #isStopped = false;
+  /** The number of slices that scans have taken beyond their first, which measures their cost. */
+  slices = 0;
+
+  constructor(parts: ReconcilerParts) {
+    this.#parts = parts;
+    this.#stateParts = { ...parts, pause: () => this.#pause() };
+    this.#answers = new KeyAnswers((database, key) => this.#stateOf(database, key));
+    parts.ring.onRequest(REQUEST_KIND.reconcile, ({ link, body }) =>
+      this.#answers.answer(link, body),
+    );
+  }
+
+  /** Implements RingPort.reconcile(). */
+  within(member: Member, database: number, key: Uint8Array, deadline: number): Promise<void> {
+    const { runtime } = this.#parts;
+    return new Promise((resolve, reject) => {
+      const timer = runtime.after(Math.max(0, deadline - runtime.monotonic()), () => {
+        const text = `the key is still being repaired with ${memberName(member)}`;
+        reject(new RingletError("DEADLINE", text));
+      });
+      this.reconcile(member, database, key)
+        .then(() => resolve(), reject)
+        .finally(() => timer.cancel());
+    });
+  }
+
+  /** Reconciles a key with a member, however long it takes. Rejects with RingletError. */
+  reconcile(member: Member, database: number, key: Uint8Array, pace?: Pacer): Promise<KeyOutcome> {
+    const name = `${member.index} ${database} ${latin1(key)}`;
+    const ownKey = new Uint8Array(key);
+    const start = (): Promise<KeyOutcome> => {
+      const current = this.#run(member, database, ownKey, pace).finally(() => {
+        if (running.next === undefined) this.#running.delete(name);
+      });
+      const running: Running = { current };
+      this.#running.set(name, running);
+      return current;
+    };
+    const running = this.#running.get(name);
+    if (running === undefined) return start();
+    // The current run may already have passed what this caller needs.
+    running.next ??= running.current.then(start, start);
+    return running.next;
+  }
+
+  tick(): void {
+    const now = this.#parts.runtime.monotonic();
+    if (now - this.#forgottenAt >= IDLE_MS) {
+      this.#forgottenAt = now;
+      this.#answers.forgetIdle();
+    }
+    if (this.#revived < MAX_REVIVED && !this.#parts.ring.isFenced) this.#fetchRevived();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Fetches the elements that were dropped at an expiry which has since been changed. */
+  #fetchRevived(): void {
+    const { kernel, memory } = this.#parts.store;
+    const length = kernel.revivedTake();
+    if (length === 0) return;
+    const start = kernel.revivedStart() >>> 0;
+    const entries = memory.bytes.slice(start, start + length);
+    const data = new DataView(entries.buffer);
+    for (let at = 0; at < length; ) {
+      const database = data.getUint32(at, true);
+      const key = entries.subarray(at + 8, at + 8 + data.getUint32(at + 4, true));
+      at += 8 + key.length;
+      this.#revived++;
+      this.#fetch(database, key).finally(() => this.#revived--);
+    }
+  }
+
+  async #fetch(database: number, key: Uint8Array): Promise<void> {
+    for (const member of this.#parts.partnersOf(key)) {
+      try {
+        await this.reconcile(member, database, key);
+      } catch (error) {
+        // The next comparison of the range, or the next quorum read, repairs the key.
+        if (!(error instanceof RingletError)) throw error;
+      }
+    }
+  }
+
+  async #run(member: Member, database: number, key: Uint8Array, pace?: Pacer): Promise<KeyOutcome> {
+    return reconcileKey(this.#stateOf(database, key), async (request) => {
+      const { ring } = this.#parts;
+      const answer = await ring.request(member, REQUEST_KIND.reconcile, request, TIMEOUT_MS);
+      await pace?.(request.length + answer.length);
+      this.#requireRunning();
+      return answer;
+    });
+  }
+
+  #stateOf(database: number, key: Uint8Array): KeyState {
+    this.#requireRunning();
+    if (this.#parts.ring.isFenced) {
+      throw new RingletError("FENCED", "the replica is still copying its ranges");
+    }
+    if (!this.#parts.holds(key)) {
+      throw new RingletError("NOT_HERE", "the member is not a replica of the key");
+    }
+    return new KeyState(this.#stateParts, database, key);
+  }
+
+  async #pause(): Promise<void> {
+    this.slices++;
+    await new Promise<void>((resolve) => this.#parts.runtime.after(0, resolve));
+    this.#requireRunning();
+  }
+
+  #requireRunning(): void {
+    if (this.#isStopped) throw new RingletError("CLOSED", "the node is closing");
+  }
+}

@@ -1,0 +1,240 @@
+/**
+ * Makes two replicas equal at one key, at a cost that depends on the difference and not on the size.
+ * One replica runs reconcileKey(), and the other answers with KeyAnswers. Neither uses a socket or
+ * a clock.
+ *
+ * 1. They exchange small states whole, and only the headers of large ones.
+ * 2. Each scans its elements into a sketch. The asker fetches symbols until it can decode the
+ *    difference. Elements that are written after the first step are left to normal replication.
+ * 3. They exchange the elements that differ, in pages. If nearly all differ, they exchange all.
+ */
+import { RingletError } from "../../base/errors.ts";
+import { latin1 } from "../../base/latin1.ts";
+import { concat } from "../../codec/concat.ts";
+import {
+  decodeKeyMessage,
+  encodeKeyMessage,
+  type KeyMessage,
+  malformedKeyMessage,
+  STEP,
+} from "./key-messages.ts";
+import type { Bounds, KeyState, Pager } from "./key-state.ts";
+import { type AppliedRecords, NEVER } from "./replica-records.ts";
+import { type Difference, type Sketch, SYMBOL_BYTES, wordsOf } from "./sketch.ts";
+
+export interface KeyOutcome {
+  /** Whether this replica, and the other one, has received something new. */
+  changedHere: boolean;
+  changedThere: boolean;
+  /** The oldest stamp that was new to either replica, or NEVER. */
+  oldest: bigint;
+}
+
+/** The number of symbols in the first request: enough for about 60 differences. */
+const FIRST_SYMBOLS = 96;
+/** The longest sketch, which takes 2 MB and decodes about 90,000 differences. */
+const MAX_SYMBOLS = 131_072;
+/** The number of symbols that decoding needs per difference, with a margin. */
+const SYMBOLS_PER_DIFFERENCE = 1.5;
+
+/** Reconciles a key with the replica that `send` reaches. Rejects with RingletError. */
+export async function reconcileKey(
+  state: KeyState,
+  send: (request: Uint8Array) => Promise<Uint8Array>,
+): Promise<KeyOutcome> {
+  const asker = new Asker(state, send);
+  await asker.run();
+  return asker.outcome;
+}
+
+class Asker {
+  readonly #state: KeyState;
+  readonly #send: (request: Uint8Array) => Promise<Uint8Array>;
+  readonly outcome: KeyOutcome = { changedHere: false, changedThere: false, oldest: NEVER };
+
+  constructor(state: KeyState, send: (request: Uint8Array) => Promise<Uint8Array>) {
+    this.#state = state;
+    this.#send = send;
+  }
+
+  async run(): Promise<void> {
+    const state = this.#state;
+    const { version } = state;
+    const own = state.summary();
+    const other = await this.#ask({ step: STEP.open, version, ...own });
+    this.#apply(other.payload);
+    const isEqual = other.version === version || other.version === state.version;
+    if (isEqual || (own.isComplete && other.isComplete)) return;
+    const bounds = {
+      stamp: newer(state.stamp, other.stamp),
+      horizon: newer(state.horizon, other.horizon),
+    };
+    // If only one state is small, nearly all of the other one is missing.
+    if (own.isComplete || other.isComplete) return this.#exchange(bounds, undefined);
+    const size = Math.max(state.size, other.size);
+    await this.#compare(bounds, Math.min(MAX_SYMBOLS, Math.max(FIRST_SYMBOLS, size >>> 1)));
+  }
+
+  async #compare(bounds: Bounds, size: number): Promise<void> {
+    const ask = (first: number, end: number) =>
+      this.#ask({ step: STEP.sketch, ...bounds, size, first, end });
+    const [answer, [sketch, count]] = await Promise.all([
+      ask(0, FIRST_SYMBOLS),
+      this.#state.sketch(bounds, size),
+    ]);
+    // Tombstones that were freed during the scans would look like differences.
+    const horizon = newer(this.#state.horizon, answer.horizon);
+    if (horizon > bounds.horizon) return this.#compare({ ...bounds, horizon }, size);
+    const needed = Math.ceil(SYMBOLS_PER_DIFFERENCE * Math.abs(count - answer.size));
+    let symbols = answer.payload;
+    let difference: Difference | undefined;
+    for (let end = FIRST_SYMBOLS; ; ) {
+      if (symbols.length !== end * SYMBOL_BYTES) throw malformedKeyMessage();
+      difference = sketch.difference(symbols);
+      if (difference !== undefined || end === size || needed > size) break;
+      const first = end;
+      end = Math.min(size, Math.max(needed, 3 * end));
+      symbols = concat([symbols, (await ask(first, end)).payload]);
+    }
+    await this.#exchange(bounds, difference);
+  }
+
+  /** Exchanges the elements of a difference, or all elements if it is undefined. */
+  async #exchange(bounds: Bounds, difference: Difference | undefined): Promise<void> {
+    const state = this.#state;
+    const nextPage = state.pages(bounds, difference && wordsOf(difference.onlyHere));
+    const words = wordsOf(difference?.onlyThere ?? []);
+    let request: Partial<KeyMessage> = { step: STEP.select, wantsAll: !difference, words };
+    let buried: Uint8Array = new Uint8Array(0);
+    for (let isComplete = false; !isComplete || buried.length > 0; ) {
+      const page = await nextPage();
+      const payload = concat([buried, page.frames]);
+      const answer = await this.#ask({ ...request, ...bounds, payload });
+      this.#apply(answer.payload);
+      buried = state.buried(answer.payload, bounds);
+      isComplete = page.isComplete && answer.isComplete;
+      request = { step: answer.isComplete ? STEP.push : STEP.page };
+    }
+  }
+
+  async #ask(request: Partial<KeyMessage>): Promise<KeyMessage> {
+    const { database, key } = this.#state;
+    const body = await this.#send(encodeKeyMessage({ ...request, database, key }));
+    const answer = decodeKeyMessage(body);
+    if (answer.hasChanged) {
+      this.outcome.changedThere = true;
+      this.#note(answer.oldest);
+    }
+    return answer;
+  }
+
+  #apply(frames: Uint8Array): void {
+    const { count, oldest } = this.#state.apply(frames);
+    if (count > 0) this.outcome.changedHere = true;
+    this.#note(oldest);
+  }
+
+  #note(oldest: bigint): void {
+    if (oldest < this.outcome.oldest) this.outcome.oldest = oldest;
+  }
+}
+
+/** The data that an answering replica needs again for the next request about a key. */
+interface Session {
+  readonly sketch?: Sketch;
+  readonly nextPage?: Pager;
+  /** True if no request has used the session since the last call of forgetIdle(). */
+  isIdle: boolean;
+}
+
+/** Answers the requests of reconcileKey(). */
+export class KeyAnswers {
+  readonly #stateOf: (database: number, key: Uint8Array) => KeyState;
+  readonly #sessions = new Map<string, Session>();
+
+  /** `stateOf` may refuse a key by throwing a RingletError. */
+  constructor(stateOf: (database: number, key: Uint8Array) => KeyState) {
+    this.#stateOf = stateOf;
+  }
+
+  /** Answers a request from the member `link`, which reconciles each key only once at a time. */
+  async answer(link: number, body: Uint8Array): Promise<Uint8Array> {
+    const request = decodeKeyMessage(body);
+    const { database, key } = request;
+    const state = this.#stateOf(database, new Uint8Array(key));
+    const name = `${link} ${database} ${latin1(key)}`;
+    switch (request.step) {
+      case STEP.open:
+        return encodeKeyMessage(answerOpen(state, request));
+      case STEP.sketch:
+        return encodeKeyMessage(await this.#sketch(name, state, request));
+      case STEP.select: {
+        const nextPage = state.pages(request, request.wantsAll ? undefined : request.words);
+        this.#sessions.set(name, { nextPage, isIdle: false });
+        return encodeKeyMessage(await this.#page(name, state, request));
+      }
+      case STEP.page:
+        return encodeKeyMessage(await this.#page(name, state, request));
+      case STEP.push:
+        return encodeKeyMessage({ ...applyPage(state, request), isComplete: true });
+      default:
+        throw malformedKeyMessage();
+    }
+  }
+
+  /** Forgets the sessions that have not been used since the last call. Their askers are gone. */
+  forgetIdle(): void {
+    for (const [name, session] of this.#sessions) {
+      if (session.isIdle) this.#sessions.delete(name);
+      session.isIdle = true;
+    }
+  }
+
+  async #sketch(name: string, state: KeyState, request: KeyMessage): Promise<Partial<KeyMessage>> {
+    const { first, end, size } = request;
+    if (first > end || end > size || size > MAX_SYMBOLS) throw malformedKeyMessage();
+    if (first !== 0) return { payload: this.#resume(name, "sketch").encode(first, end) };
+    const [sketch, count] = await state.sketch(request, size);
+    this.#sessions.set(name, { sketch, isIdle: false });
+    return { size: count, horizon: state.horizon, payload: sketch.encode(0, end) };
+  }
+
+  async #page(name: string, state: KeyState, request: KeyMessage): Promise<Partial<KeyMessage>> {
+    const nextPage = this.#resume(name, "nextPage");
+    const { frames, isComplete } = await nextPage();
+    if (isComplete && this.#sessions.get(name)?.nextPage === nextPage) this.#sessions.delete(name);
+    const applied = applyPage(state, request);
+    return { ...applied, isComplete, payload: concat([applied.payload, frames]) };
+  }
+
+  #resume<Part extends "sketch" | "nextPage">(name: string, part: Part) {
+    const session = this.#sessions.get(name);
+    const value = session?.[part];
+    if (session === undefined || value === undefined) {
+      throw new RingletError("DEADLINE", "the reconciliation of a key was idle for too long");
+    }
+    session.isIdle = false;
+    return value as NonNullable<Session[Part]>;
+  }
+}
+
+function answerOpen(state: KeyState, request: KeyMessage): Partial<KeyMessage> {
+  if (state.version === request.version) return { version: request.version };
+  const applied = changesOf(state.apply(request.payload));
+  const { version, stamp, horizon, size } = state;
+  const summary = version === request.version ? {} : state.summary();
+  return { ...applied, ...summary, version, stamp, horizon, size };
+}
+
+function applyPage(state: KeyState, request: KeyMessage) {
+  const applied = changesOf(state.apply(request.payload));
+  return { ...applied, payload: state.buried(request.payload, request) };
+}
+
+function changesOf({ count, oldest }: AppliedRecords) {
+  return { hasChanged: count > 0 || oldest !== NEVER, oldest };
+}
+
+function newer(one: bigint, other: bigint): bigint {
+  return one > other ? one : other;
+}

@@ -1,0 +1,124 @@
+/**
+ * Frees tombstones in the ranges that are never compared, and warns when element tombstones pile up.
+ *
+ * A range with a single replica needs no proof, so its tombstones are freed once they are older than
+ * `repairSettleMs`. A cache cannot have a proof. Its element tombstones are freed at the same age if
+ * all replicas have been connected for that long, and none is owed any writes.
+ */
+import { RingletError } from "../../base/errors.ts";
+import type { Logger } from "../../base/logger.ts";
+import type { Settings } from "../../base/settings/settings.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { oldestOf } from "../catch-up/oldest.ts";
+import type { Peers } from "../peers/peers.ts";
+import { memberName } from "../placement/member.ts";
+import type { Range } from "../placement/ranges.ts";
+import type { Member } from "../placement/topology.ts";
+import type { RingPort } from "../ring-api.ts";
+import type { TableRecords } from "./table-records.ts";
+
+export interface RetentionParts {
+  readonly ring: Pick<RingPort, "topology" | "isFenced">;
+  readonly store: EmbeddedStore;
+  readonly settings: Settings;
+  readonly log: Logger;
+  readonly peers: Peers;
+  /** Returns true while this node is copying writes that it has missed. */
+  isBehind(): boolean;
+  /** Returns true if a member has missed writes of this node that it has not received yet. */
+  isOwed(member: Member): boolean;
+}
+
+/** The element tombstones of this node. */
+export interface TombstoneReport {
+  readonly elements: number;
+  /** How long freeing has been overdue in the slowest range, in ms. 0 if it is on schedule. */
+  readonly overdueMs: number;
+  /** The replicas that are down or fenced, and therefore prevent freeing. */
+  readonly waitingFor: readonly Member[];
+}
+
+/** The interval between two checks, as a share of `repairSettleMs`. */
+const CHECK_SHARE = 1 / 60;
+/** The number of element tombstones at which the first warning is logged: about 4 MB. */
+const FIRST_WARNING = 100_000;
+
+export class Retention {
+  readonly #parts: RetentionParts;
+  #checkedAt = 0;
+  /** The lowest horizon, and since when it has not moved although there were tombstones. */
+  #lowest = 0n;
+  #stalledAt: number | undefined;
+  #warnsAt = FIRST_WARNING;
+
+  constructor(parts: RetentionParts) {
+    this.#parts = parts;
+  }
+
+  tick(ranges: readonly Range[], records: TableRecords): void {
+    const { store, settings, ring } = this.#parts;
+    const settleMs = settings.get("repairSettleMs");
+    if (Math.abs(store.now - this.#checkedAt) < settleMs * CHECK_SHARE || ring.isFenced) return;
+    this.#checkedAt = store.now;
+    this.#free(ranges, records);
+    this.#watch(ranges, records);
+  }
+
+  report(ranges: readonly Range[]): TombstoneReport {
+    const { ring, peers, store, settings } = this.#parts;
+    // A healthy range moves its horizon once per `repairSettleMs`, in the next comparison.
+    const usualMs = 2 * (settings.get("repairSettleMs") + settings.get("repairIntervalMs"));
+    const overdueMs = Math.max(0, store.now - (this.#stalledAt ?? store.now) - usualMs);
+    const waitingFor = [...new Set(ranges.flatMap(({ members }) => members))].filter((member) => {
+      const peer = peers.of(member.index);
+      return member !== ring.topology.self && (peer?.session === undefined || peer.state?.fenced);
+    });
+    return { elements: store.counter("removedElements"), overdueMs, waitingFor };
+  }
+
+  #free(ranges: readonly Range[], records: TableRecords): void {
+    const { store, settings } = this.#parts;
+    const { stepMs } = records;
+    // Replicas of a cache choose the same horizons, so that they differ only briefly.
+    const settledAt = Math.floor((store.now - settings.get("repairSettleMs")) / stepMs) * stepMs;
+    const horizon = BigInt(Math.max(0, settledAt)) << 16n;
+    const due = ranges.filter((range) => this.#needsNoProof(range));
+    if (due.length === 0 || !records.hasDead) return;
+    records.follow(new Map(due.map(({ number }) => [number, horizon]))).catch((error: unknown) => {
+      if (!(error instanceof RingletError)) throw error;
+    });
+  }
+
+  #needsNoProof({ members }: Range): boolean {
+    if (members.length === 1) return true;
+    const { ring, peers, store, settings, isBehind, isOwed } = this.#parts;
+    if (!settings.get("cache") || isBehind()) return false;
+    return members.every((member) => {
+      if (member === ring.topology.self) return true;
+      const peer = peers.of(member.index);
+      if (peer?.session === undefined || peer.state?.fenced !== false) return false;
+      return store.now - peer.since >= settings.get("repairSettleMs") && !isOwed(member);
+    });
+  }
+
+  #watch(ranges: readonly Range[], records: TableRecords): void {
+    const { store, log } = this.#parts;
+    const horizons = ranges.map(({ number }) => records.horizon(number));
+    const lowest = horizons.reduce((one, other) => oldestOf(one, other)!, horizons[0] ?? 0n);
+    const count = store.counter("removedElements");
+    if (count === 0 || lowest !== this.#lowest) {
+      this.#stalledAt = undefined;
+      this.#warnsAt = FIRST_WARNING;
+    }
+    this.#lowest = lowest;
+    if (count !== 0) this.#stalledAt ??= store.now;
+    if (count < this.#warnsAt) return;
+    const { overdueMs, waitingFor } = this.report(ranges);
+    if (overdueMs === 0) return;
+    this.#warnsAt = 2 * count;
+    log.warn(
+      "Tombstones of removed elements are piling up, because not all replicas are known to have them. They count toward the memory limit, at which writes that add data are refused. Bring the missing members back, or remove them with `ringlet member remove`. If none is missing, run `ringlet repair`.",
+      { tombstones: count, waitingFor: waitingFor.map(memberName).join(", ") },
+    );
+  }
+}
