@@ -103,6 +103,7 @@ export { listingBegin, listingNext } from "./kernel/table/listing";
 export { effectsBegin, effectsEnd, gatherChanges as changesGather } from "./kernel/merge/effects";
 export { encodedClear, encodedLength, encodedStart, encodingFailed } from "./kernel/merge/frame-writer";
 export { encodeNamed, encodeStamped, encodeState, keyVersion, retireString } from "./kernel/merge/host";
+export * from "./kernel/merge/repair-exports";
 export { setAllTypes } from "./kernel/ring-format";
 export { hostWatch } from "./kernel/table/watched";
 export { assertIntact } from "./kernel/intact";

@@ -94,6 +94,8 @@ export const REQUEST_KIND = {
   blocked: 52,
   /** The sender's notify-keyspace-events setting (messages/event-settings.ts). One-way. */
   eventSettings: 53,
+  /** Makes two replicas equal at one key (anti-entropy/key-messages.ts). */
+  reconcile: 48,
   /** Exchanges function libraries. */
   libraries: 58,
   /** Stores a script that a client has loaded on another member. */
@@ -272,6 +274,12 @@ export interface RingPort {
     need: number,
     quorumOptions?: QuorumOptions,
   ): Promise<QuorumOutcome>;
+  /**
+   * Resolves when this node and another replica each hold all that the other held at a key. The
+   * cost depends on the difference. `deadline` is in ms of Runtime.monotonic(). Rejects with
+   * RingletError; after DEADLINE, the repair continues in the background.
+   */
+  reconcile(member: Member, database: number, key: Uint8Array, deadline: number): Promise<void>;
   /**
    * Sends one data frame (link/frame.ts) to each of `members`. Resolves when `need` have
    * acknowledged it, or when that has become impossible. A member that holds a newer version does

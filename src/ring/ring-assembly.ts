@@ -8,7 +8,7 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { MemoryPersistence } from "../store/memory-persistence.ts";
 import { strictNameOf } from "../store/strict-setting.ts";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
-import { antiEntropyOf, compareAgain } from "./anti-entropy/set-up.ts";
+import { Repairs } from "./anti-entropy/set-up.ts";
 import { CatchingUp, PATIENT_MS } from "./catch-up/catch-up-driver.ts";
 import { encodeMissed } from "./catch-up/missed-message.ts";
 import { DnodeKernel } from "./dynomite/dnode-kernel.ts";
@@ -267,7 +267,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   parts.server?.onTrouble(() => status.sayToAll());
   setUpKernel(store, settings, placement);
   writeTables(store, placement, peers);
-  const compared = {
+  const repairs = new Repairs({
     ring,
     runtime,
     store,
@@ -279,8 +279,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     pages: catchingUp.pages,
     isServers: parts.server !== undefined,
     isBehind: () => catchingUp.isBehind,
-  };
-  const antiEntropy = antiEntropyOf(compared);
+    isOwed: ({ index }) => (hints.oldestOf(index) ?? heldBack.oldestMissed(index)) !== undefined,
+  });
+  const antiEntropy: AntiEntropy | string = repairs.antiEntropy;
   const foreign = new ForeignRecords({ runtime, store, mayCome: () => keeper.mayLag });
   const installation = new Installation({
     placement,
@@ -296,9 +297,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     hub: () => hub,
     copies: () => copies,
     now: () => runtime.now(),
-    compareAgain: () => {
-      if (typeof antiEntropy !== "string") compareAgain(antiEntropy, compared);
-    },
+    compareAgain: () => repairs.rangesChanged(),
     lose: (reason) => ring.lose(reason),
   });
   const keeper: TopologyKeeper = new TopologyKeeper({
@@ -395,6 +394,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     capabilities,
     members,
     antiEntropy,
+    repairs,
     keeper,
     copies,
     turns,

@@ -71,11 +71,10 @@ export class RingLife {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    const { antiEntropy, catchingUp, gossiping, heartbeats, hints, hub, members, turns } =
-      this.#own;
+    const { catchingUp, gossiping, heartbeats, hints, hub, members, repairs, turns } = this.#own;
     for (const timer of this.#timers) timer.cancel();
     despiteTrap(() => catchingUp.stop());
-    if (typeof antiEntropy !== "string") despiteTrap(() => antiEntropy.stop());
+    despiteTrap(() => repairs.stop());
     despiteTrap(() => turns.flush());
     hints.stop();
     try {
@@ -91,7 +90,7 @@ export class RingLife {
   tick(): void {
     if (this.#isClosed) return;
     const { kernel } = this.#parts.store;
-    const { antiEntropy, catchingUp, clockWatch, heartbeats, heldBack } = this.#own;
+    const { catchingUp, clockWatch, heartbeats, heldBack, repairs } = this.#own;
     const { hints, keeper, members, peers, readiness, turns } = this.#own;
     kernel.ringSetClock(this.#parts.runtime.monotonic());
     if (kernel.expireSlots() !== 0) turns.touch();
@@ -109,7 +108,7 @@ export class RingLife {
     keeper.tick();
     this.#own.format.consider();
     catchingUp.begin();
-    if (typeof antiEntropy !== "string") antiEntropy.tick();
+    repairs.tick();
   }
 
   /** Persists the state from which this node resumes after a restart. */

@@ -14,6 +14,7 @@ import type { ServerTrouble } from "../store/backend/server-health.ts";
 import type { Key } from "../store/database.ts";
 import type { Listener } from "../transport/stream.ts";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
+import type { TombstoneReport } from "./anti-entropy/retention.ts";
 import { PATIENT_MS } from "./catch-up/catch-up-driver.ts";
 import { Claims } from "./commands/claims.ts";
 import { maxDnodeKeyBytes } from "./dynomite/dnode-commands.ts";
@@ -352,6 +353,10 @@ export class Ring implements RingDriver {
     return this.#states.holdingOf(member);
   }
 
+  get tombstones(): TombstoneReport {
+    return this.#own.repairs.tombstones;
+  }
+
   get catchUpOff(): string | undefined {
     return this.#parts.server?.catchUpOff;
   }
@@ -415,6 +420,10 @@ export class Ring implements RingDriver {
       this.#own.quorums.byKernel("readAround", database, key, need, quorumOptions) ??
       this.#own.frames.readAround(database, key, need, quorumOptions)
     );
+  }
+
+  reconcile(member: Member, database: number, key: Uint8Array, deadline: number): Promise<void> {
+    return this.#own.repairs.reconcile(member, database, key, deadline);
   }
 
   send(
