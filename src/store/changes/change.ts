@@ -1,6 +1,8 @@
 /** Decodes the frames of the change feed into the events of a change stream. */
+import { u32At } from "../../base/little-endian.ts";
 import {
   decodeWrite,
+  encodeWrite,
   FRAME,
   FRAME_BYTES,
   FRAME_FLAG,
@@ -32,6 +34,34 @@ export function isChange(frame: Uint8Array): boolean {
 
 /** Returns true if the key of a "deleted" frame was evicted. */
 export const isEviction = (frame: Uint8Array): boolean => frameHead(frame).aux === AUX_EVICTED;
+
+/** Longer values are not included in events. */
+const MAX_VALUE_BYTES = 64 * 1024;
+/** The state frame of a counter has this kind, and one element whose value is the visible string. */
+const COUNTER = { kind: 6, valueLengthAt: 44, valueAt: 48 } as const;
+
+/**
+ * Reduces a ring's state frame to what followers need, so that elements take no space in the change
+ * log. A counter becomes a plain string. Returns other frames unchanged. `now` is in ms since the
+ * epoch.
+ */
+export function withoutState(frame: Uint8Array, now: number): Uint8Array {
+  const { type, flags } = frameHead(frame);
+  if (type !== FRAME.write || (flags & FRAME_FLAG.object) === 0) return frame;
+  const write = decodeWrite(frame);
+  const { value, stamp, expiry } = write;
+  if ((flags & FRAME_FLAG.tombstone) !== 0) {
+    // A collection keeps its expiry when it loses its last element, before or after that time.
+    const hasExpired = expiry <= now && expiry >= stamp >> 16n;
+    return encodeWrite({ ...write, value: NO_VALUE, expiry: hasExpired ? expiry : 0n });
+  }
+  const length = value[0] === COUNTER.kind ? u32At(value, COUNTER.valueLengthAt) : Infinity;
+  if (length > MAX_VALUE_BYTES) return encodeWrite({ ...write, value: NO_VALUE });
+  const visible = value.subarray(COUNTER.valueAt, COUNTER.valueAt + length);
+  return encodeWrite({ ...write, flags: 0, value: visible });
+}
+
+const NO_VALUE = new Uint8Array(0);
 
 /** Decodes a frame for which isChange() is true. */
 export function readChange(frame: Uint8Array): TableChange {

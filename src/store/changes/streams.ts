@@ -8,7 +8,7 @@ import type { Runtime, Timer } from "../../base/runtime.ts";
 import { frameHead } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import type { FieldEvent } from "../field-events.ts";
-import { GAP, isChange } from "./change.ts";
+import { GAP, isChange, withoutState } from "./change.ts";
 import type { FeedListener } from "./feed.ts";
 import { type FollowedKeys, Followers } from "./followers.ts";
 import { type ChangeCursor, ChangeLog, type ChangePlace } from "./log.ts";
@@ -146,8 +146,10 @@ export class ChangeStreams implements FeedListener {
     const concerned = new Set<ChangeFollower>();
     for (let at = 0; at < frames.length; ) {
       const frame = frames.subarray(at, at + frameHead(frames, at).length);
-      if (isChange(frame)) this.#add(frame, this.#followers.find(frame), concerned);
       at += frame.length;
+      if (!isChange(frame)) continue;
+      const change = this.#store?.replicated ? withoutState(frame, this.#store.now) : frame;
+      this.#add(change, this.#followers.find(change), concerned);
     }
     for (const follower of concerned) follower.more();
   }

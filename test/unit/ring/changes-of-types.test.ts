@@ -46,6 +46,13 @@ describe("change streams of a ring", () => {
       [empty, ["deleted"]],
       [first, ["set"]],
       ["PEXPIRE k 500", ["set", "expired"]],
+      [first, ["set"]],
+      [second, ["set"]],
+      [empty, ["deleted"]],
+      [first, ["set"]],
+      [second, ["set"]],
+      ["PEXPIRE k 5000", ["set"]],
+      [empty, ["deleted"]],
     ] as const;
     for (const [line, events] of steps) {
       await writer.run(line);

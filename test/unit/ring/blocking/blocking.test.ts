@@ -68,6 +68,27 @@ describe.each([
       expect(await client.read()).toEqual(["q", String(i)]);
     }
   });
+
+  it("waits for keys with different owners, and prefers earlier keys", async () => {
+    const ring = await SimulatedRing.start(shape, settings);
+    const keys = ["celery", "celery3", "celery6", "celery9", "a", "b", "c", "d"];
+    const writer = await ring.connect(ring.nodes[1]!);
+    for (const key of keys) {
+      const blocked = await ring.block(ring.nodes[0]!, `BRPOP ${keys.join(" ")} 0`);
+      await writer.run(`LPUSH ${key} job`);
+      expect(await blocked.read()).toEqual([key, "job"]);
+    }
+    for (const key of keys.toReversed()) await writer.run(`LPUSH ${key} job`);
+    for (const key of keys) {
+      expect(await writer.run(`BRPOP ${keys.join(" ")} 1`)).toEqual([key, "job"]);
+    }
+    for (const key of keys) {
+      const line = `XREAD BLOCK 0 STREAMS ${keys.join(" ")} ${keys.map(() => "$").join(" ")}`;
+      const blocked = await ring.block(ring.nodes[0]!, line);
+      await writer.run(`XADD ${key} 1 f v`);
+      expect(await blocked.read()).toEqual([[key, [entry("1-0")]]]);
+    }
+  });
 });
 
 describe("blocked clients of a ring", () => {
