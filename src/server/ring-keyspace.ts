@@ -16,8 +16,10 @@ import type {
 import type { AntiEntropy } from "../ring/anti-entropy/anti-entropy.ts";
 import { runBlocking } from "../ring/blocking/blocked-client.ts";
 import { type BlockingCommand, readBlocking } from "../ring/blocking/blocking-command.ts";
+import { ServedKeys } from "../ring/blocking/served-keys.ts";
 import { Waiters } from "../ring/blocking/waiters.ts";
 import type { ClientOptions } from "../ring/commands/client-command.ts";
+import { keyIndexes } from "../ring/commands/command-keys.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/own-copy.ts";
 import { ringErrorText } from "../ring/commands/ring-error.ts";
 import type { PeerCommandHandler } from "../ring/dynomite/dnode-peers.ts";
@@ -92,6 +94,7 @@ export class RingKeyspace extends LocalKeyspace {
   /** The clients of this member that are in a blocking command. */
   readonly waiters: Waiters;
   readonly #hasBackend: boolean;
+  readonly #served: ServedKeys;
   readonly #parts: RingKeyspaceParts;
 
   constructor(parts: RingKeyspaceParts) {
@@ -122,6 +125,7 @@ export class RingKeyspace extends LocalKeyspace {
     });
     const { store, runtime } = parts;
     this.waiters = new Waiters({ ring, store, runtime, executorOf: (key) => this.executorOf(key) });
+    this.#served = new ServedKeys(store);
     ring.keeper?.onChange(() => this.waiters.rearrange());
     ring.onRetry = (retry) => this.#runAgain(retry);
     ring.onPeerCommand = (args, isForwarded) => this.commands.runForPeer(args, isForwarded);
@@ -135,10 +139,7 @@ export class RingKeyspace extends LocalKeyspace {
 
   /** Returns the replica that runs the commands on a key, or undefined if none is connected. */
   executorOf(key: Uint8Array): Member | undefined {
-    const { ring } = this;
-    const connected = ring.replicasOf(key).local.filter((member) => ring.isUp(member));
-    const readable = connected.filter((member) => ring.isReadable(member));
-    return readable.find((member) => !ring.isDoubted(member)) ?? readable[0] ?? connected[0];
+    return this.commands.executorOf(this.ring.replicasOf(key));
   }
 
   /** Runs RINGLET MEMBER. */
@@ -183,12 +184,23 @@ export class RingKeyspace extends LocalKeyspace {
       name: row.fullName,
       args: words,
       client: this.#optionsOf(client),
-      after,
+      after: row.write || this.#served.isEmpty ? after : this.#afterPops(client, row, words, after),
       share: () => this.#parts.shares().keysOf(client),
     });
     // A command without keys runs as on a standalone node.
     if (routed === undefined) return super.run(client, row, args, reply, inTransaction);
     return laterBytes(this.#counted(row, routed));
+  }
+
+  /** Delays a read until the woken clients of this member have popped from its keys. */
+  async #afterPops(
+    { database }: ClientState,
+    row: CommandRow,
+    args: readonly Uint8Array[],
+    after: Promise<void> | undefined,
+  ): Promise<void> {
+    await after;
+    await this.#served.settled(database, keysOf(row, args));
   }
 
   /** Runs a blocking command. The time that the client is blocked does not count as its duration. */
@@ -201,13 +213,14 @@ export class RingKeyspace extends LocalKeyspace {
   ): LaterReply {
     const { clients, runtime, statistics } = this.#parts;
     const reply = await runBlocking(
-      { waiters: this.waiters, clients, runtime },
+      { waiters: this.waiters, served: this.#served, clients, runtime },
       {
         ...blocking,
         clientId: client.id,
         database: client.database,
         name: row.fullName,
         args,
+        writtenKeys: row.write ? keysOf(row, args) : [],
         probePeer: client.facts.probePeer,
         run: (name, words) => this.#measured(row, this.runFor(client, name, words, after)!),
       },
@@ -370,6 +383,9 @@ export class RingKeyspace extends LocalKeyspace {
     return { database: 0, protocol: 2, noTouch: false, readLevel: read, writeLevel: write };
   }
 }
+
+const keysOf = (row: CommandRow, args: readonly Uint8Array[]): Uint8Array[] =>
+  keyIndexes(row.keyspace!, args).map((index) => args[index]!);
 
 /** The index of the first key of EVAL and similar commands, after the script and the key count. */
 const FIRST_KEY_OF_SCRIPT = 3;

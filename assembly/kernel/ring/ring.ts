@@ -15,6 +15,7 @@ import { routeInit, routeInstall } from "./coordinate/route";
 import { slotsCapacity, slotsInit, slotsPending, slotsReady } from "./waiting/slot";
 import { streamsInit } from "./waiting/streams";
 import { targetsInit } from "./links/targets";
+import { servedKeysInit } from "./coordinate/served-keys";
 import { dnodeInit } from "./dynomite/dnode-links";
 
 /** Pages for the next tables, 0 for none, and how many. */
@@ -26,6 +27,7 @@ export function ringInit(): void {
   reserved = 0;
   reservedPages = 0;
   routeInit();
+  servedKeysInit();
   targetsInit();
   dnodeInit();
   blocksInit();

@@ -11,10 +11,12 @@ import { parseId } from "../../store/commands/stream/ids.ts";
 import { isNothing } from "../../store/commands/waiting.ts";
 import { isError } from "../commands/reply-parts.ts";
 import type { BlockingCommand } from "./blocking-command.ts";
+import type { ServedKeys } from "./served-keys.ts";
 import type { Waiters } from "./waiters.ts";
 
 export interface BlockedClientParts {
   readonly waiters: Waiters;
+  readonly served: ServedKeys;
   readonly clients: BlockedClients;
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
 }
@@ -26,6 +28,8 @@ export interface BlockingCall extends BlockingCommand {
   /** The command name in lower case. */
   readonly name: string;
   readonly args: readonly Uint8Array[];
+  /** The keys that the command may change. */
+  readonly writtenKeys: readonly Uint8Array[];
   /** Routes a command for the client. Resolves to its reply, which may be an error reply. */
   readonly run: (name: string, args: readonly Uint8Array[]) => Promise<Uint8Array>;
   /** Resolves to false if the client has disconnected. See ByteStream.probePeer. */
@@ -37,7 +41,7 @@ export async function runBlocking(
   parts: BlockedClientParts,
   call: BlockingCall,
 ): Promise<Uint8Array | undefined> {
-  const { waiters, runtime } = parts;
+  const { waiters, served, runtime } = parts;
   const { name, database, type, group, count, keys, timeoutMs, run } = call;
   const start = runtime.monotonic();
   const isReader = name === "xread";
@@ -55,7 +59,7 @@ export async function runBlocking(
   const wait = new BlockedWait(parts, call.clientId);
   const place = waiters.enter(wanted, () => wait.call());
   const attempt = async () => {
-    const reply = await run(name, args);
+    const reply = await served.during(database, call.writtenKeys, run(name, args));
     if (!isNothing(reply)) return reply;
     place.foundNothing();
     return undefined;

@@ -1,10 +1,11 @@
 /**
  * Compares keyspace notifications with redis-server. Each command must emit the same events on a
- * standalone node and in a strict database.
+ * standalone node, in a strict database and in a ring.
  */
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-any-node.ts";
+import { startNodes } from "../strict/targets.ts";
 import { REDIS_IS_MISSING, RedisServer, redisServerPath } from "./redis-server.ts";
 
 /** Each line on its own; `|` stands between the arguments of those that have spaces. */
@@ -113,7 +114,10 @@ XDEL x 1-1
 XTRIM x MAXLEN 0
 SORT t STORE sorted
 SORT none STORE sorted
-EVAL|redis.call('SET', 'k', 1) redis.call('RPUSH', 'q', 1, 2) return redis.call('LPOP', 'q')|0
+EVAL|redis.call('SET', 'k', 1) redis.call('RPUSH', 'q', 1, 2) return redis.call('LPOP', 'q')|2|k|q
+EVAL|redis.call('SET', KEYS[1], 1) redis.call('SET', KEYS[1], 1) redis.call('DEL', KEYS[1], 'none')|2|a|none
+EVAL|redis.call('SADD', KEYS[2], 1) redis.call('SADD', KEYS[2], 1) for i = 1, 2 do redis.call('SUNIONSTORE', KEYS[1], KEYS[2]) end|2|a|b
+EVAL|redis.call('RPUSH', KEYS[1], 1, 2) redis.call('RPUSH', KEYS[2], 1) redis.call('LMPOP', 2, KEYS[1], KEYS[2], 'LEFT')|2|c|d
 GET missing
 FLUSHDB
 SET last 1`;
@@ -169,6 +173,12 @@ it.skipIf(redisServerPath === undefined)(
       const { port, host } = node.address;
       expect(await eventsOn(() => new Redis(port, host))).toEqual(theirs);
     }
+    const ring = await startNodes(3, {
+      readConsistency: "dc_quorum",
+      writeConsistency: "dc_quorum",
+    });
+    onTestFinished(async () => void (await Promise.all(ring.map((node) => node.close()))));
+    expect(await eventsOn(() => new Redis(ring[1]!.address))).toEqual(theirs);
   },
 );
 

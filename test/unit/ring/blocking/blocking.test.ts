@@ -55,6 +55,19 @@ describe.each([
     }
   });
 
+  it("serves a member's blocked clients before that member's next read", async () => {
+    const ring = await SimulatedRing.start(shape, settings);
+    for (const node of ring.nodes) {
+      const writer = await ring.connect(node);
+      await ring.block(node, "BRPOPLPUSH {k}a {k}b 0");
+      await ring.block(node, "BRPOPLPUSH {k}b {k}c 0");
+      await ring.settle();
+      expect(await writer.run("RPUSH {k}a x", "EXISTS {k}a")).toBe(0);
+      expect(await writer.run("LLEN {k}b")).toBe(0);
+      expect(await writer.run("LPOP {k}c")).toBe("x");
+    }
+  });
+
   it("serves clients of all members in the order in which they blocked", async () => {
     const ring = await SimulatedRing.start(shape, settings);
     const blocked = [];

@@ -49,7 +49,7 @@ describe.each([
       [["BZPOPMIN k 1"], ["zpopmin k", "del k"]],
       [["MULTI", "RPUSH k a", "RPUSH k b", "EXEC"], Array(2).fill("rpush k")],
       [["MULTI", "SET k a", "SET k a", "EXEC"], Array(2).fill("set k")],
-      [["EVAL|redis.call('DEL', KEYS[1]) redis.call('DEL', KEYS[1])|1|k"], ["del k"]],
+      [["DEL k"], ["del k"]],
       [["XADD k * f v"], ["xadd k"]],
       [["UNLINK k"], ["del k"]],
     ];
