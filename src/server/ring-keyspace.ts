@@ -14,6 +14,7 @@ import type {
   WatchedKey,
 } from "../engine/transaction.ts";
 import type { AntiEntropy } from "../ring/anti-entropy/anti-entropy.ts";
+import { runInBatch } from "../ring/blocking/batched-attempt.ts";
 import { runBlocking } from "../ring/blocking/blocked-client.ts";
 import { type BlockingCommand, readBlocking } from "../ring/blocking/blocking-command.ts";
 import { ServedKeys } from "../ring/blocking/served-keys.ts";
@@ -212,6 +213,16 @@ export class RingKeyspace extends LocalKeyspace {
     after: Promise<void> | undefined,
   ): LaterReply {
     const { clients, runtime, statistics } = this.#parts;
+    const writtenKeys = row.write ? keysOf(row, args) : [];
+    const batching = { ring: this.ring, store: this.store, runs: this.commands.runs };
+    const run = async (name: string, words: readonly Uint8Array[]) => {
+      const options = this.#optionsOf(client);
+      const batched = row.write
+        ? await runInBatch(batching, words, writtenKeys, options)
+        : undefined;
+      return batched ?? this.runFor(client, name, words, undefined)!;
+    };
+    if (after !== undefined) await after;
     const reply = await runBlocking(
       { waiters: this.waiters, served: this.#served, clients, runtime },
       {
@@ -220,9 +231,9 @@ export class RingKeyspace extends LocalKeyspace {
         database: client.database,
         name: row.fullName,
         args,
-        writtenKeys: row.write ? keysOf(row, args) : [],
+        writtenKeys,
         probePeer: client.facts.probePeer,
-        run: (name, words) => this.#measured(row, this.runFor(client, name, words, after)!),
+        run: (name, words) => this.#measured(row, run(name, words)),
       },
     );
     if (reply === undefined) return (writer) => writer.nullArray();

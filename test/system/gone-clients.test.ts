@@ -17,6 +17,7 @@ const SENT = ["BLPOP jobs 0\r\n", "SET a 1\r\nBLPOP jobs 0\r\n"];
 describe.each([
   ["a node that is alone", 1, {}],
   ["three strict members", 3, { strict: "all" }],
+  ["a ring of three", 3, { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" } as const],
 ])("at %s", (_, members, options) => {
   let nodes: Node[];
   beforeAll(async () => {

@@ -1,13 +1,13 @@
 // Tests blocking commands on simulated rings: order, cost, cancellation, and wake-ups after faults.
 import { describe, expect, it, vi } from "vitest";
-import { RingCommands } from "../../../../src/ring/ring-commands.ts";
+import { LocalCommands } from "../../../../src/ring/commands/local-commands.ts";
 import { QUORUM, SIX, SimulatedRing, THREE, TWO_DATACENTERS } from "../simulated-ring.ts";
 
 const entry = (id: string) => [id, ["f", "v"]];
 
-/** Returns a function that counts the commands of this name that all members have routed since. */
-function countRouted(name: string): () => number {
-  const spy = vi.spyOn(RingCommands.prototype, "run");
+/** Returns a function that counts the commands of this name that all members have run since. */
+function countRuns(name: string): () => number {
+  const spy = vi.spyOn(LocalCommands.prototype, "run");
   spy.mockClear();
   return () => spy.mock.calls.filter(([command]) => command.name === name).length;
 }
@@ -109,7 +109,7 @@ describe("blocked clients of a ring", () => {
     const ring = await SimulatedRing.start();
     const blocked = [];
     for (let i = 0; i < 300; i++) blocked.push(await ring.block(ring.nodes[i % 3]!, "BLPOP q 0"));
-    const attempts = countRouted("blpop");
+    const attempts = countRuns("blpop");
     await ring.settle(10_000);
     expect(attempts()).toBe(0);
     await (await ring.connect(ring.nodes[0]!)).run("RPUSH q a b c");

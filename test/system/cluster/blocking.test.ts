@@ -1,0 +1,33 @@
+// Tests blocking commands on a ring through HTTP, WebSockets, an edge node and the embedded client.
+import { afterAll, beforeAll, it } from "vitest";
+import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { checkDisconnects, overHttp, overWebSocket } from "../blocked-web-clients.ts";
+import { startNodes } from "../strict/targets.ts";
+
+let nodes: Node[];
+let url: string;
+
+beforeAll(async () => {
+  nodes = await startNodes(3, {
+    webListen: "127.0.0.1:0",
+    readConsistency: "dc_quorum",
+    writeConsistency: "dc_quorum",
+  });
+  url = `http://127.0.0.1:${nodes[1]!.webAddress!.port}`;
+});
+afterAll(() => Promise.all(nodes.map((node) => node.close())));
+
+it("serves HTTP clients, and removes nothing for one that has gone", () =>
+  checkDisconnects(url, overHttp(url)));
+
+it.each(["client", "edge"] as const)("does the same for a WebSocket %s", async (role) =>
+  checkDisconnects(url, await overWebSocket(url.replace("http", "ws"), role)),
+);
+
+it("does the same for the embedded client", () =>
+  checkDisconnects(url, async (command, signal) =>
+    JSON.stringify(await nodes[1]!.execute(command, { signal }), (_, value) => {
+      if (value instanceof Map) return [...value];
+      return value instanceof Uint8Array ? new TextDecoder().decode(value) : value;
+    }),
+  ));
