@@ -2,19 +2,28 @@
 // the batch as a whole needs one look and one replicated frame.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
+import { concat } from "../../codec/concat.ts";
 import { Arguments } from "../../store/arguments.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import { CONNECTION, CONTEXT } from "../../store/kernel/kernel.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import { type ConsistencyLevel, majority, readLevelOfWrite } from "../quorum/levels.ts";
-import { groupsOfKeys } from "./key-lists.ts";
+import { keyIndexes } from "./command-keys.ts";
+import { groupsOfKeys, keyListOf } from "./key-lists.ts";
 import type { LookingExecutor, Written } from "./looking-executor.ts";
+import type { PlacedKey } from "./own-copy.ts";
 import { errorReply, isError } from "./reply-parts.ts";
 import type { RingContext } from "./ring-context.ts";
 import { notHere } from "./ring-error.ts";
 import { RunContext } from "./run-context.ts";
-import { endRunResult, RESULT_HEADER_BYTES, type RunPlace, runsOf } from "./run-format.ts";
+import {
+  endRunResult,
+  hostRunAt,
+  RESULT_HEADER_BYTES,
+  type RunPlace,
+  runsOf,
+} from "./run-format.ts";
 import { EXECUTE, runKernelOf } from "./run-kernel.ts";
 
 /** A batch of runs with the same replicas and level, in the format of run-format.ts. */
@@ -118,11 +127,23 @@ export class RunExecutor {
       for (const { database, start, end } of runs) {
         out = kernel.listRunKeys(database, input + start, input + end, out) >>> 0;
       }
-      return store.memory.bytes.slice(list, out);
+      const keys = store.memory.bytes.slice(list, out);
+      const ofHost = runs.flatMap((run) => this.#keysOfHostRun(batch, run));
+      return ofHost.length === 0 ? keys : concat([keys, keyListOf(ofHost)]);
     } catch (error) {
       if (error instanceof OutOfMemory) return undefined;
       throw error;
     }
+  }
+
+  #keysOfHostRun(batch: Uint8Array, run: RunPlace): PlacedKey[] {
+    const args = hostRunAt(batch, run);
+    const found = args && this.#context.local.find(args);
+    if (found === undefined) return [];
+    return keyIndexes(found.command, args!).map((i) => ({
+      database: run.database,
+      key: args![i]!,
+    }));
   }
 
   #runAll(batch: Uint8Array, runs: readonly RunPlace[], writes: boolean): Uint8Array {
@@ -131,10 +152,22 @@ export class RunExecutor {
     const input = this.#kernelContext.place(batch);
     const result = new GrowingBytes(batch.length);
     const failures: number[] = [];
-    for (const run of runs) this.#run(run, input, writes, result, failures);
+    for (const run of runs) {
+      const args = hostRunAt(batch, run);
+      if (args === undefined) this.#run(run, input, writes, result, failures);
+      else this.#runHostRun(run, args, writes, result);
+    }
     if (failures.length > 0) result.add(Uint8Array.from(failures));
     // The result of a write is cached, and must not keep the larger buffer alive.
     return result.taken.slice();
+  }
+
+  /** Executes a host run, and appends the outcome to `result`. The sender counts its errors. */
+  #runHostRun(run: RunPlace, args: Uint8Array[], writes: boolean, result: GrowingBytes): void {
+    const header = result.take(RESULT_HEADER_BYTES);
+    const reply = result.length < MAX_RESULT_BYTES ? this.#runOnHost(run, args, writes) : undefined;
+    if (reply !== undefined) result.add(reply);
+    endRunResult(result, header, reply === undefined ? 0 : run.end - run.start, false);
   }
 
   /** Executes as much of a run as possible, and appends the outcome to `result` and `failures`. */
@@ -164,7 +197,8 @@ export class RunExecutor {
         failures.push(command, store.memory.bytes[context.field(CONTEXT.large) + 1]!);
         continue;
       }
-      const reply = status === EXECUTE.host ? this.#runOnHost(run, writes) : undefined;
+      const reply =
+        status === EXECUTE.host ? this.#runOnHost(run, this.#handedOver(), writes) : undefined;
       toHost = reply === undefined;
       if (reply === undefined) break;
       at = context.field(CONTEXT.large);
@@ -174,14 +208,22 @@ export class RunExecutor {
     endRunResult(result, header, at - start, toHost);
   }
 
+  /** Returns the arguments of the command that the kernel has handed to the host. */
+  #handedOver(): Uint8Array[] {
+    const context = this.#kernelContext;
+    return this.#args.point(context.field(CONTEXT.argv), context.field(CONTEXT.argc)).copy();
+  }
+
   /**
-   * Runs a write that the kernel has handed to the host. Returns undefined for a read, which may be
+   * Runs a write that the kernel cannot run. Returns undefined for a read, which may be
    * long enough to need time slices.
    */
-  #runOnHost({ database, flags }: RunPlace, writes: boolean): Uint8Array | undefined {
+  #runOnHost(
+    { database, flags }: RunPlace,
+    args: Uint8Array[],
+    writes: boolean,
+  ): Uint8Array | undefined {
     const { local, store } = this.#context;
-    const context = this.#kernelContext;
-    const args = this.#args.point(context.field(CONTEXT.argv), context.field(CONTEXT.argc)).copy();
     const found = local.find(args);
     if (!writes || !found?.writes) return undefined;
     const reply = local.run(found, args, {

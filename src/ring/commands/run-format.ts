@@ -5,8 +5,11 @@
 //   result   for each run: u32 bytes of requests that ran   u8 1 if the next request must go
 //            through the host   u32 length   the replies
 //            then, for each error reply: u8 command number   u8 first letter of the error code
+//
+// A host run has a single write that the kernel does not know: u8 0 and the list of its arguments.
 
 import { RingletError } from "../../base/errors.ts";
+import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { GrowingBytes } from "../../base/growing-bytes.ts";
 import { view } from "../../link/frame.ts";
 
@@ -32,6 +35,18 @@ export function appendRun(
   batch.bytes[at + 1] = flags;
   batch.view.setUint32(at + 2, requests.length, true);
   batch.add(requests);
+}
+
+export const encodeHostRun = (args: readonly Uint8Array[]): Uint8Array =>
+  new FieldWriter().u8(0).list(args).done();
+
+/**
+ * Returns the arguments of a host run, or undefined for any other run. Throws RingletError
+ * MALFORMED_REQUEST.
+ */
+export function hostRunAt(batch: Uint8Array, { start, end }: RunPlace): Uint8Array[] | undefined {
+  if (start === end || batch[start] !== 0) return undefined;
+  return new FieldReader(batch.subarray(start + 1, end)).list();
 }
 
 /** Returns the runs of a batch. Throws RingletError MALFORMED_REQUEST. */

@@ -14,6 +14,7 @@ import {
   BLIND,
   DELETE,
   EFFECT,
+  GET,
   KEYLESS,
   LAST_COORDINATED,
   MGET,
@@ -35,6 +36,7 @@ import { overtakesRead } from "../waiting/earlier-reads";
 import { LEVEL_ONE, LEVEL_QUORUM, LEVEL_SAFE } from "./levels";
 import { blind, effect, read } from "./one-key";
 import { routeMembers, setHasSelf, setReplicas } from "./route";
+import { mayBeServed, servedKeys } from "./served-keys";
 import { readMany, writeMany } from "./several-keys";
 
 /**
@@ -46,6 +48,8 @@ export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply:
   if (kind == KEYLESS) return runHere(command, argv, argc, hash);
   if (hasCounter(command, argv, argc, kind >= READ_MANY)) return leaveToHost();
   const reads = kind == READ || kind == READ_MANY;
+  // GET never reads a list or a sorted set, and stays on the fast path.
+  if (servedKeys != 0 && reads && command != GET && mayBeServed(hashOf(argv, 1))) return leaveToHost();
   const level = reads ? readLevel : writeLevel;
   const isCoordinating = (selfFlags & SELF_COORDINATING) != 0 && level <= LEVEL_SAFE;
   if (command > LAST_COORDINATED) {

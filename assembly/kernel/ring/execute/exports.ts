@@ -3,6 +3,7 @@
 
 export { failCall } from "../../calls";
 export { countRunFailed, gatherRun, returnRun } from "../coordinate/forward";
+export { countServed } from "../coordinate/served-keys";
 export { countLatency } from "../latency";
 export { executeRun } from "./execute";
 export { compareVersions, digestVersions, fillVersions, findGroups, listRunKeys } from "./key-lists";
