@@ -112,7 +112,7 @@ describe.each([
 
   it("pops from the first key that has elements, and reads groups of any owners", async () => {
     await same(DATA);
-    const group = `XREADGROUP GROUP g c STREAMS ${all("x")} > > > > > > > >`;
+    const group = `XREADGROUP GROUP g streams STREAMS ${all("x")} > > > > > > > >`;
     const pops = `LMPOP 8 ${all("l")} RIGHT COUNT 2; ZMPOP 8 ${all("z")} MIN COUNT 2`;
     await same(
       words(
