@@ -49,8 +49,13 @@ export function withTarget(from: number): FindKeys {
 
 /** Finds the stream keys, which are the first half of the arguments after STREAMS. */
 export const ofStreams: FindKeys = (args) => {
-  const first = args.findIndex((argument) => argument.toLowerCase() === "streams") + 1;
-  if (first === 0) return [];
+  let at = 1;
+  // A group or a consumer may be named "streams", too.
+  while (at < args.length && args[at]!.toLowerCase() !== "streams") {
+    at += args[at]!.toLowerCase() === "group" ? 3 : 1;
+  }
+  if (at >= args.length) return [];
+  const first = at + 1;
   const count = Math.floor((args.length - first) / 2);
   return Array.from({ length: count }, (_, i) => first + i);
 };
