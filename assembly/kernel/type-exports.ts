@@ -24,6 +24,8 @@ export { putWhole as collectionFrame, wholeBytes as collectionFrameBytes } from 
 export { settle as collectionSettle } from "./types/collection";
 export { fieldExpire, fieldExpiry } from "./types/fields";
 export { createStream as streamMake, putEntry as streamPut, rankOfName as streamRank, removeFrom as streamRemove } from "./types/streams";
+export { streamIsLarge, streamMergedFrom, streamRemovedAt } from "./types/streams";
+export { streamOrigin, streamSkip, streamWriter } from "./types/stream-origins";
 export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./table/field-events";
 export { setLogVersion } from "./log-version";
 export { setPacked } from "./types/encoding";

@@ -2,7 +2,7 @@
 
 import { putNumber } from "../number";
 import { replyError } from "../reply";
-import { ID_BYTES } from "../types/streams";
+import { ID_BYTES } from "../types/stream-elements";
 import { replyItem } from "./collection";
 import { argument, argumentLength } from "./command";
 

@@ -2,23 +2,23 @@
 
 import { valueLength } from "../collections/element";
 import { STREAM } from "../collections/kinds";
+import { RING } from "../features";
 import { parsedInteger } from "../number";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../reply";
 import { size } from "../types/collection";
 import { mostPacked } from "../types/encoding";
+import { FACT_BYTES, ID_BYTES, LAST, REMOVED } from "../types/stream-elements";
+import { ORIGIN_BYTES } from "../types/stream-origins";
 import {
-  FACT_BYTES,
-  factsAt,
-  ID_BYTES,
-  LAST,
   lastMs,
   lastSequence,
+  ownFacts,
   putId,
   rankOfId,
   readLast,
-  REMOVED,
+  removedEntries,
   removeFrom,
-  setFacts,
+  setOwnFacts,
 } from "../types/streams";
 import { argument, argumentLength, readInteger, refuse, word, wordAt } from "./command";
 import { letterAt, ms, name, readId, readIdAt, refuseId, sequence, STAR } from "./stream-ids";
@@ -126,8 +126,9 @@ export const facts: u32 = <u32>memory.data(FACT_BYTES, 8);
 /** Before entries are removed: notes the last id, which may go. */
 export function beginRemoving(): void {
   readLast();
-  lastBytes = valueLength + (valueLength >> 2) + 12;
-  memory.copy(facts, factsAt(), FACT_BYTES);
+  const bytes = RING ? max(valueLength, ORIGIN_BYTES) - ORIGIN_BYTES : valueLength;
+  lastBytes = bytes + (bytes >> 2) + 12;
+  memory.copy(facts, ownFacts(), FACT_BYTES);
   store<u64>(facts, lastMs, LAST);
   store<u64>(facts, lastSequence, LAST + 8);
 }
@@ -135,7 +136,7 @@ export function beginRemoving(): void {
 /** Afterwards: notes how many went. False: there was no memory for that. */
 export function endRemoving(count: u32): bool {
   store<u64>(facts, load<u64>(facts, REMOVED) + count, REMOVED);
-  return setFacts(facts);
+  return setOwnFacts(facts);
 }
 
 /** Removes the first entries as the options say; how many. */
@@ -152,7 +153,7 @@ export function trim(): u32 {
     // The first node has lost what was removed of it, the last one may be short.
     const few = nodeEntries();
     const most = few * lastBytes <= NODE_BYTES ? few : max(LONG_BYTES / lastBytes, 1);
-    let node = most - load<u64>(facts, REMOVED) % most;
+    let node = most - removedEntries % most;
     let whole: u64 = 0;
     while (whole < all) {
       const next = whole + min(node, all - whole);

@@ -5,15 +5,16 @@ import { now } from "../clock";
 import { giveBlock, takeBlock } from "../collections/blocks";
 import { STREAM } from "../collections/kinds";
 import { sought } from "../collections/order";
+import { RING } from "../features";
 import { copyBytes } from "../memory/bytes";
 import { parsedInteger } from "../number";
 import { NOT_AN_INTEGER, outNext, replyArray, replyNull, replyNullArray, SYNTAX_ERROR } from "../reply";
 import { settle, size } from "../types/collection";
+import { DELETED, ID_BYTES } from "../types/stream-elements";
+import { ORIGIN_BYTES, ownSequence, putOrigin } from "../types/stream-origins";
 import {
   addEntry,
   createStream,
-  DELETED,
-  ID_BYTES,
   lastMs,
   lastSequence,
   putId,
@@ -67,6 +68,7 @@ export function commandXadd(argv: u32, argc: u32, hash: u32): i32 {
   }
   const isBehind = addedMs > beforeMs || (addedMs == beforeMs && addedSequence > before);
   if (!isBehind) return refuse("ERR The ID specified in XADD is equal or smaller than the target stream top item");
+  if (RING && !isGiven) addedSequence = ownSequence(addedSequence, argument(argv, 1), argumentLength(argv, 1));
   if (!add(argv, argc, at + 1, found == NOTHING, addedMs, addedSequence)) return outOfMemory();
   trim();
   settle();
@@ -89,7 +91,7 @@ const short: u32 = <u32>memory.data(512, 8);
 
 /** Adds an entry with the fields from argv[first] on. */
 function add(argv: u32, argc: u32, first: u32, isNew: bool, addedMs: u64, addedSequence: u64): bool {
-  let bytes: u32 = 5;
+  let bytes: u32 = RING ? 5 + ORIGIN_BYTES : 5;
   for (let i = first; i < argc; i++) bytes += argumentLength(argv, i) + 5;
   const block = bytes <= 512 ? 0 : takeBlock(bytes + 8);
   if (block == 0 && bytes > 512) return false;
@@ -100,6 +102,10 @@ function add(argv: u32, argc: u32, first: u32, isNew: bool, addedMs: u64, addedS
     next = putLength(next, length);
     copyBytes(next, argument(argv, i), length);
     next += length;
+  }
+  if (RING) {
+    putOrigin(next, !isNew);
+    next += ORIGIN_BYTES;
   }
   const length = next - value;
   let isAdded = !isNew || createStream(length + ID_BYTES + 8);

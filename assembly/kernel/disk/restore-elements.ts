@@ -20,7 +20,8 @@ import { putNumbers } from "../types/list-numbers";
 import { push } from "../types/lists";
 import { put, PUT_NOTHING, remove } from "../types/named";
 import { addMember, findMember, foundScore, moveMember, removeMember } from "../types/sorted";
-import { createStream, ID_BYTES, putEntry, removeEntry } from "../types/streams";
+import { ID_BYTES, isEntryName, isStreamElement } from "../types/stream-elements";
+import { createStream, putEntry, removeEntry } from "../types/streams";
 import { AUX_WHOLE, ELEMENT_EXPIRING, ELEMENT_GONE, ELEMENT_RUN, ELEMENT_SET } from "./elements";
 
 export const TAKEN: i32 = 0;
@@ -104,7 +105,7 @@ function takeAll(from: u32, end: u32): i32 {
   while (at < end) {
     const left = end - at;
     const what = load<u8>(at);
-    const length = left < 5 ? 0 : load<u32>(at, 1);
+    const length: u32 = left < 5 ? 0 : load<u32>(at, 1);
     const behind: u32 = what == ELEMENT_EXPIRING && kind == HASH ? 8 : 0;
     if ((what == ELEMENT_SET || behind != 0) && left >= 9 && <u64>9 + length + load<u32>(at, 5) + behind <= left) {
       const value = at + 9 + length;
@@ -113,9 +114,12 @@ function takeAll(from: u32, end: u32): i32 {
         if (!isLarge && !enlarge()) return TAKEN_NO_MEMORY;
         setNewExpiry(load<u64>(value + bytes));
       }
+      if (kind == STREAM && !isStreamElement(at + 9, length, value, bytes)) return TAKEN_BROKEN;
       if (!setElement(at + 9, length, value, bytes)) return TAKEN_NO_MEMORY;
       at = value + bytes + behind;
     } else if (what == ELEMENT_GONE && left >= 5 && <u64>5 + length <= left) {
+      // A stream cannot lose its metadata.
+      if (kind == STREAM && (length < ID_BYTES || (length == ID_BYTES && !isEntryName(at + 5)))) return TAKEN_BROKEN;
       removeElement(at + 5, length);
       at += 5 + length;
     } else if (what == ELEMENT_RUN && left >= 21 && kind == LIST) {
@@ -158,7 +162,7 @@ const UNKNOWN_ENCODING: u32 = 0x7f;
 let isNoting: bool = false;
 
 function setElement(name: u32, length: u32, value: u32, bytes: u32): bool {
-  if (kind == STREAM) return length < ID_BYTES || putEntry(name, length, value, bytes);
+  if (kind == STREAM) return putEntry(name, length, value, bytes);
   if (kind != SORTED_SET) {
     if (put(name, length, value, kind == SET ? 0 : bytes) == PUT_NOTHING) return false;
     if (isNoting) noteAdded(max(length, bytes));

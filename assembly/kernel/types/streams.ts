@@ -1,34 +1,28 @@
-// Streams: entries in the order of their ids. The name of an element is its id, 16 bytes, the
-// highest first; its value is how many items there are, and each of them, fields and values by
-// turns, behind its length (see putLength()).
-//
-// In front of all lies an element with the id 0-0, which no entry can have. It holds what a stream
-// knows of itself:
-//
-//   0 u64, 8 u64  the last id, where that is above the last entry's      16 u64, 24 u64  the highest id that was deleted
-//  32 i64         entries that were added and are gone                   40 u32  number of the next group   44 u32  0
-//
-// Between it and the entries are its groups, with names that begin with that id and go on:
-// src/store/commands/stream/groups.ts draws them.
+// Streams: finds, adds and removes the elements of the open stream, and reads its metadata.
+// stream-elements.ts describes the layout.
 
-import { nameAt, nameLength, openElement, prepare, valueAt } from "../collections/element";
+import { nodeIndex } from "../clock";
+import { elementStamp, nameAt, nameLength, openElement, prepare, valueAt } from "../collections/element";
 import { STREAM } from "../collections/kinds";
 import { elementAt, leafCount } from "../collections/leaf";
 import { elementsBefore, leaf, leafEnd, nextLeaf } from "../collections/nodes";
 import { orderOf, sought } from "../collections/order";
+import { findRemoved } from "../collections/removed";
+import { SCORES_AT } from "../collections/shape";
 import { leafPlace, place, removeSeveral, seek } from "../collections/tree";
-import { create, elementsGo, isLarge, removeSmall, root, rootEnd, size, tree } from "./collection";
+import { isMerging } from "../disk/tracking";
+import { RING } from "../features";
+import { stateFloor, stateOf } from "../records/state";
+import { create, elementsGo, isLarge, record, removeSmall, root, rootEnd, size, tree } from "./collection";
 import { elementOf } from "./lists";
 import { overwrite } from "./named";
 import { noteElement, noteGoneElement } from "./notes";
 import { putOrdered } from "./ordered";
 import { FEW, removeMany } from "./ranges";
+import { FACT_BYTES, ID_BYTES, isEntryName, LAST, REMOVED, SHARE_NAME_BYTES } from "./stream-elements";
+import { walkFrom, walkOn } from "./walk";
 
-export const ID_BYTES: u32 = 16;
-export const FACT_BYTES: u32 = 48;
-export const LAST: u32 = 0;
-export const DELETED: u32 = 16;
-export const REMOVED: u32 = 32;
+export { ID_BYTES };
 
 /** The id 0-0, and the facts of a new stream. Nothing is ever written here. */
 const none: u32 = <u32>memory.data(ID_BYTES + FACT_BYTES, 8);
@@ -43,32 +37,87 @@ export function ensureFacts(): bool {
   return findEntry(none, ID_BYTES) || putEntry(none, ID_BYTES, none + ID_BYTES, FACT_BYTES);
 }
 
-/**
- * Where the facts of the open stream are, to be read until something is sought, added or removed.
- */
-export function factsAt(): u32 {
-  openElement(elementOf(0), true);
-  return valueAt;
+const shareName: u32 = <u32>memory.data(SHARE_NAME_BYTES, 8);
+
+/** Returns the name of the metadata that this node writes, which has OWN_NAME_BYTES. */
+function ownName(): u32 {
+  if (RING) store<u16>(shareName, bswap<u16>(<u16>nodeIndex), ID_BYTES + 1);
+  return shareName;
 }
 
-export function setFacts(facts: u32): bool {
-  return putEntry(none, ID_BYTES, facts, FACT_BYTES);
+const OWN_NAME_BYTES: u32 = RING ? SHARE_NAME_BYTES : ID_BYTES;
+
+/** Returns the address of the metadata that this node writes. It is valid until the next write. */
+export function ownFacts(): u32 {
+  return findEntry(ownName(), OWN_NAME_BYTES) ? valueAt : none + ID_BYTES;
 }
 
-/** The last id of the open stream. */
+export function setOwnFacts(facts: u32): bool {
+  return putEntry(ownName(), OWN_NAME_BYTES, facts, FACT_BYTES);
+}
+
+/** The results of readLast(): the last ID, and the number of entries that have been removed. */
 export let lastMs: u64 = 0;
 export let lastSequence: u64 = 0;
+export let removedEntries: u64 = 0;
 
+/** True once a standalone node has imported metadata shares from a ring. */
+let hasShares: bool = RING;
+
+function isShareName(name: u32, length: u32): bool {
+  return length > ID_BYTES && load<u8>(name, ID_BYTES) == 0;
+}
+
+/** Reads the metadata of the open stream, and opens its last element. */
 export function readLast(): void {
-  const facts = factsAt();
-  lastMs = load<u64>(facts, LAST);
-  lastSequence = load<u64>(facts, LAST + 8);
+  lastMs = 0;
+  lastSequence = 0;
+  removedEntries = 0;
+  walkFrom(0);
+  openElement(walkOn(), true);
+  for (let left = size(); ; ) {
+    raiseLast(load<u64>(valueAt, LAST), load<u64>(valueAt, LAST + 8));
+    removedEntries += load<u64>(valueAt, REMOVED);
+    if (!hasShares || --left == 0) break;
+    openElement(walkOn(), true);
+    if (!isShareName(nameAt, nameLength)) break;
+  }
   openElement(elementOf(size() - 1), true);
-  const ms = bswap(load<u64>(nameAt));
-  const sequence = bswap(load<u64>(nameAt, 8));
+  raiseLast(bswap(load<u64>(nameAt)), bswap(load<u64>(nameAt, 8)));
+}
+
+function raiseLast(ms: u64, sequence: u64): void {
   if (ms < lastMs || (ms == lastMs && sequence < lastSequence)) return;
   lastMs = ms;
   lastSequence = sequence;
+}
+
+/**
+ * A large stream has no second tree. In a ring, the tree's count and height hold a u64 instead: the
+ * lowest ms among the entries that have been merged since it was reset. It is never replicated.
+ */
+const MERGED_FROM_AT: u32 = SCORES_AT + 4;
+
+/**
+ * Returns that ms, or all bits set if nothing has been merged, and resets it if `resets`. A small
+ * stream always returns 0.
+ */
+export function streamMergedFrom(resets: bool): u64 {
+  if (!RING) return u64.MAX_VALUE;
+  if (!isLarge) return 0;
+  const ms = load<u64>(root, MERGED_FROM_AT);
+  if (resets) store<u64>(root, u64.MAX_VALUE, MERGED_FROM_AT);
+  return ms;
+}
+
+export function streamIsLarge(): bool {
+  return isLarge;
+}
+
+/** Returns the stamp of the last known deletion of an element that does not exist, or 0. */
+export function streamRemovedAt(name: u32, length: u32): u64 {
+  if (!RING) return 0;
+  return findRemoved(stateOf(record), name, length) ? elementStamp() : stateFloor(stateOf(record));
 }
 
 /** Elements in front of an id. */
@@ -120,6 +169,11 @@ export function findEntry(name: u32, length: u32): bool {
 
 /** Gives a name its value, whatever it had. False: there is no memory. */
 export function putEntry(name: u32, length: u32, value: u32, bytes: u32): bool {
+  if (!RING && isShareName(name, length)) hasShares = true;
+  if (RING && isMerging && isLarge && isEntryName(name)) {
+    const ms = min(bswap(load<u64>(name)), u64.MAX_VALUE - 1);
+    store<u64>(root, min(ms, load<u64>(root, MERGED_FROM_AT)), MERGED_FROM_AT);
+  }
   if (findEntry(name, length)) {
     if (overwrite(STREAM, value, bytes)) {
       noteElement(name, length, value, bytes);

@@ -1,82 +1,106 @@
 // Decodes the stored elements of a Redis stream. The layout of entries and metadata is described in
-// assembly/kernel/types/streams.ts, and that of groups in store/commands/stream/groups.ts.
+// assembly/kernel/types/stream-elements.ts, and that of groups in
+// store/commands/stream/group-elements.ts.
 
-import { latin1 } from "../../base/latin1.ts";
-import { formatId, ZERO_ID } from "../../store/commands/stream/ids.ts";
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { findRange } from "../../store/commands/stream/delivered.ts";
+import {
+  CONSUMERS,
+  GROUPS,
+  numbered,
+  PENDING,
+  PROGRESS,
+} from "../../store/commands/stream/group-elements.ts";
+import { NO_CONSUMER } from "../../store/commands/stream/groups.ts";
+import { formatId, laterOf, ZERO_ID } from "../../store/commands/stream/ids.ts";
+import { FIRST_EPOCH, progressOf, unionOf } from "../../store/commands/stream/progress.ts";
+import { factsPartOf, sumOfFacts } from "../../store/commands/stream/stream-value.ts";
 import { readItems } from "../../store/rdb/stream-items.ts";
-import type { PendingOfGroup, StreamData } from "./stream-commands.ts";
+import type { GroupData, PendingOfGroup, StreamData } from "./stream-commands.ts";
 
 const ID_BYTES = 16;
-/** The tag after the ID 0-0 in the element names of groups, consumers and pending entries. */
-const OF_GROUPS = { group: 1, consumer: 2, pending: 3 } as const;
-const NUMBER_BYTES = 4;
+const ORIGIN_BYTES = 8;
+/** The length of the type and the group's number, with which the names of its elements start. */
+const PREFIX_BYTES = GROUPS.length + 4;
 
-interface GroupElements {
-  readonly name: Uint8Array;
-  readonly lastId: string;
-  readonly entriesRead: number | undefined;
-  readonly consumers: Uint8Array[];
-  readonly pending: PendingOfGroup[];
+interface Element {
+  readonly name: string;
+  readonly value: Uint8Array;
 }
 
-const idAt = (bytes: Uint8Array, at = 0): string => formatId(latin1(bytes, at, ID_BYTES));
 const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** Reads an ID stored as two little-endian 64-bit numbers. */
-const idIn = (facts: DataView, at: number): string =>
-  `${facts.getBigUint64(at, true)}-${facts.getBigUint64(at + 8, true)}`;
-
 /** Decodes a stream. `items` holds alternating names and values, in stored order. */
 export function streamOfElements(items: readonly Uint8Array[]): StreamData {
-  const facts = viewOf(items[1]!);
-  const entries: { id: string; items: readonly Uint8Array[] }[] = [];
-  const groups = new Map<number, GroupElements>();
-  for (let at = 2; at < items.length; at += 2) {
-    const [name, value] = [items[at]!, items[at + 1]!];
-    if (latin1(name, 0, ID_BYTES) === ZERO_ID) addToGroups(groups, name, value);
-    else entries.push({ id: idAt(name), items: readItems(value) });
+  const facts: Element[] = [];
+  const groups: Element[] = [];
+  const entries: Element[] = [];
+  const owned = new Map<string, Element[]>();
+  for (let at = 0; at < items.length; at += 2) {
+    const name = latin1(items[at]!);
+    const element = { name, value: items[at + 1]! };
+    if (name < GROUPS) facts.push(element);
+    else if (name < CONSUMERS) groups.push(element);
+    else if (!name.startsWith(ZERO_ID)) entries.push(element);
+    else {
+      const prefix = name.slice(0, PREFIX_BYTES);
+      if (!owned.has(prefix)) owned.set(prefix, []);
+      owned.get(prefix)!.push(element);
+    }
   }
-  const known = idIn(facts, 0);
-  const last = entries.at(-1)?.id;
+  const { lastId, maxDeletedId, removed } = sumOfFacts(facts.map(factsPartOf));
   return {
-    entries,
-    lastId: last === undefined || isAbove(known, last) ? known : last,
-    past: {
-      added: Number(facts.getBigInt64(32, true)) + entries.length,
-      maxDeletedId: idIn(facts, 16),
-    },
-    groups: [...groups.values()],
+    entries: entries.map(({ name, value }) => ({ id: formatId(name), items: readItems(value) })),
+    lastId: formatId(laterOf(lastId, entries.at(-1)?.name ?? ZERO_ID)),
+    past: { added: removed + entries.length, maxDeletedId: formatId(maxDeletedId) },
+    groups: groups.map((group) => groupOf(group, owned, entries)),
   };
 }
 
-function addToGroups(groups: Map<number, GroupElements>, name: Uint8Array, value: Uint8Array) {
-  const data = viewOf(value);
-  const rest = name.subarray(ID_BYTES + 1);
-  if (name[ID_BYTES] === OF_GROUPS.group) {
-    const read = data.getFloat64(20, true);
-    groups.set(data.getUint32(0, true), {
-      name: rest,
-      lastId: idAt(value, 4),
-      consumers: [],
-      pending: [],
-      entriesRead: read < 0 ? undefined : read,
-    });
-    return;
-  }
-  const group = groups.get(viewOf(rest).getUint32(0));
-  if (name[ID_BYTES] === OF_GROUPS.consumer) group?.consumers.push(rest.subarray(NUMBER_BYTES));
-  else if (name[ID_BYTES] === OF_GROUPS.pending) {
-    group?.pending.push({
-      id: idAt(rest, NUMBER_BYTES),
-      consumer: value.subarray(12),
-      deliveredMs: data.getFloat64(0, true),
-      deliveries: data.getUint32(8, true),
-    });
-  }
+function groupOf(
+  { name, value }: Element,
+  owned: ReadonlyMap<string, readonly Element[]>,
+  entries: readonly Element[],
+): GroupData {
+  const number = viewOf(value).getUint32(0, true);
+  const ofType = (type: string) => owned.get(type + numbered(number)) ?? [];
+  const { start, lastId, entriesRead, ranges } = unionOf(
+    { number, lastId: latin1(value, 4, ID_BYTES), entriesRead: viewOf(value).getFloat64(20, true) },
+    latin1(value, 28) || FIRST_EPOCH,
+    ofType(PROGRESS).map((element) => progressOf(element.value)),
+  );
+  // As in DUMP, the late entries of a ring become pending for nobody.
+  const late = (start === lastId ? [] : entries)
+    .filter(({ name: id }) => id > start && id <= lastId)
+    .filter((entry) => findRange(ranges, writerOf(entry.value), entry.name) === undefined)
+    .map(({ name: id }) => ({
+      id: formatId(id),
+      consumer: fromLatin1(NO_CONSUMER),
+      deliveredMs: 0,
+      deliveries: 0,
+    }));
+  return {
+    name: fromLatin1(name.slice(GROUPS.length)),
+    lastId: formatId(lastId),
+    entriesRead: entriesRead < 0 ? undefined : entriesRead,
+    consumers: ofType(CONSUMERS).map((element) => fromLatin1(element.name.slice(PREFIX_BYTES))),
+    pending: [...late, ...ofType(PENDING).map(pendingOf)],
+  };
 }
 
-function isAbove(one: string, other: string): boolean {
-  const [a, b] = [one, other].map((id) => id.split("-").map(BigInt));
-  return a![0]! > b![0]! || (a![0] === b![0] && a![1]! > b![1]!);
+function pendingOf({ name, value }: Element): PendingOfGroup {
+  return {
+    id: formatId(name.slice(PREFIX_BYTES)),
+    consumer: value.subarray(12),
+    deliveredMs: viewOf(value).getFloat64(0, true),
+    deliveries: viewOf(value).getUint32(8, true),
+  };
+}
+
+/** Returns the writer in the origin that follows an entry's items, or 0 if there is none. */
+function writerOf(value: Uint8Array): number {
+  const last = readItems(value).at(-1);
+  const end = last === undefined ? 1 : last.byteOffset + last.length - value.byteOffset;
+  return value.length - end === ORIGIN_BYTES ? viewOf(value).getUint32(end, true) : 0;
 }

@@ -7,6 +7,9 @@ import type { AwaitedType } from "../waits/wait-request.ts";
 import { Group } from "./stream/groups.ts";
 import { StreamValue } from "./stream/stream-value.ts";
 
+/** Late entries of a stream are counted one by one, and only up to this number. */
+const MAX_LATE = 256;
+
 /** A key and the kind of data that clients wait for there. */
 export interface AwaitedData {
   readonly database: number;
@@ -28,8 +31,7 @@ export function availableAt(
   if (type === "stream") {
     const stream = StreamValue.peek(store, database, key);
     if (group === undefined) return stream === undefined ? 0 : 1;
-    const next = stream && Group.find(stream, group)?.nextRank;
-    return next === undefined ? Infinity : stream!.size - next;
+    return (stream && Group.find(stream, group)?.unreadCount(MAX_LATE)) ?? Infinity;
   }
   const table = store.databases[database]!;
   const placed = store.place(key);

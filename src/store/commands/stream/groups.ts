@@ -1,16 +1,12 @@
-// Consumer groups of a stream, as elements in front of its entries. Their names begin with the ID
-// 0-0 and go on:
-//
-//   1, name of a group                            u32 its number   4 last ID that was delivered   20 f64 entries that it has read, -1: not known
-//   2, u32 number, name of a consumer             f64 when it asked last   8 f64 when it got something last, -1: never   16 u32 what is pending for it
-//   3, u32 number, ID of an entry that is pending f64 when it was delivered last   8 u32 how often   12 name of the consumer
-//
-// Numbers in names have the highest byte first, those in values the lowest. Times are in ms since
-// the epoch.
+// The consumer groups of a stream, with their consumers and pending entries. group-elements.ts
+// describes how they are stored, and progress.ts what a ring adds so that they merge.
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { LOG_VERSION } from "../../../base/log-version.ts";
+import { CONSUMERS, GROUPS, numbered, PENDING, ranksOf, removeOwned } from "./group-elements.ts";
+import { newGroupNumber, removeOrphans } from "./group-numbers.ts";
 import { after, LAST_ID, type StreamId, ZERO_ID } from "./ids.ts";
+import { FIRST_EPOCH, nextEpoch, Progress } from "./progress.ts";
 import type { StreamFacts, StreamValue } from "./stream-value.ts";
 
 export interface Consumer {
@@ -31,12 +27,7 @@ export interface PendingEntry {
 const AT_ONCE = 256;
 const ID_BYTES = 16;
 
-const GROUPS = `${ZERO_ID}\x01`;
-const CONSUMERS = `${ZERO_ID}\x02`;
-const PENDING = `${ZERO_ID}\x03`;
-
-const numbered = (number: number): string =>
-  String.fromCharCode(number >>> 24, (number >>> 16) & 0xff, (number >>> 8) & 0xff, number & 0xff);
+const GROUP_BYTES = 28;
 
 /** Bytes that a pending entry takes at most beside the name of its consumer. */
 export const PENDING_BYTES = 96;
@@ -56,6 +47,9 @@ export class Group {
   /** -1: not known. */
   entriesRead: number;
   readonly #stream: StreamValue;
+  #epoch = FIRST_EPOCH;
+  /** Undefined unless the group is in a ring, or was read in a ring and then imported. */
+  #progress: Progress | undefined;
 
   constructor(
     stream: StreamValue,
@@ -71,6 +65,29 @@ export class Group {
     this.entriesRead = entriesRead;
   }
 
+  /** Creates a group that does not exist. */
+  static create(stream: StreamValue, name: string, lastId: StreamId, entriesRead: number): void {
+    if (!stream.isReplicated) {
+      const { facts } = stream;
+      new Group(stream, name, facts.nextGroup, lastId, entriesRead).save();
+      stream.setFacts({ ...facts, nextGroup: facts.nextGroup + 1 });
+      return;
+    }
+    const used = Group.#numbers(stream);
+    const number = newGroupNumber(stream, name, used);
+    removeOwned(stream, number);
+    removeOrphans(stream, used);
+    new Group(stream, name, number, lastId, entriesRead).save();
+    // Another member may create the same group with a later start, and overwrite the element.
+    Group.find(stream, name)!.#progress!.save();
+  }
+
+  static #numbers(stream: StreamValue): Set<number> {
+    const first = stream.rank(GROUPS);
+    const groups = stream.read(first, stream.rank(CONSUMERS) - first);
+    return new Set(groups.map(({ value }) => viewOf(value).getUint32(0, true)));
+  }
+
   static find(stream: StreamValue, name: string): Group | undefined {
     const value = stream.find(GROUPS + name);
     return value === undefined ? undefined : Group.#of(stream, name, value);
@@ -84,46 +101,121 @@ export class Group {
   }
 
   static #of(stream: StreamValue, name: string, value: Uint8Array): Group {
-    const data = new DataView(value.buffer, value.byteOffset);
-    return new Group(
-      stream,
-      name,
-      data.getUint32(0, true),
-      latin1(value, 4, ID_BYTES),
-      data.getFloat64(20, true),
-    );
+    const data = viewOf(value);
+    const number = data.getUint32(0, true);
+    const lastId = latin1(value, 4, ID_BYTES);
+    const group = new Group(stream, name, number, lastId, data.getFloat64(20, true));
+    if (value.length > GROUP_BYTES) group.#epoch = latin1(value, GROUP_BYTES);
+    const progress = Progress.read(stream, group, group.#epoch);
+    if (progress !== undefined) {
+      group.#progress = progress;
+      group.lastId = progress.lastId;
+      group.entriesRead = progress.entriesRead;
+    }
+    return group;
   }
 
-  /**
-   * The rank of the first entry that it has not been given; the size of the stream where there is
-   * none.
-   */
+  /** The rank of the first entry above the last delivered ID, or the size if there is none. */
   get nextRank(): number {
-    const next = after(this.lastId);
-    return next === undefined ? this.#stream.size : this.#stream.rank(next);
+    return this.#stream.rankAfter(this.lastId);
+  }
+
+  /** Returns the number of entries that `>` would deliver, counting at most `maxLate` late ones. */
+  unreadCount(maxLate = Number.POSITIVE_INFINITY): number {
+    return this.#stream.size - this.nextRank + this.lateIds(maxLate).length;
+  }
+
+  /** Returns up to `count` undelivered entries that a merge has put below the last delivered ID. */
+  lateIds(count: number): StreamId[] {
+    return this.#progress?.lateIds(count) ?? [];
+  }
+
+  /** Makes entries of a stream that was restored in a ring late again. */
+  restoreLate(ids: readonly StreamId[]): void {
+    if (ids.length > 0) Progress.read(this.#stream, this, this.#epoch)!.restoreLate(ids);
+  }
+
+  /** Returns the next entries to deliver, at most `count`. */
+  unreadIds(count: number): StreamId[] {
+    const late = this.lateIds(count);
+    return late.concat(this.#stream.names(this.nextRank, count - late.length));
+  }
+
+  /** Records the delivery of the entries that unreadIds() has returned, which may be none. */
+  deliver(ids: readonly StreamId[]): void {
+    const stream = this.#stream;
+    const progress = this.#progress;
+    const hasLate = ids.length > 0 && ids[0]! <= this.lastId;
+    const extent = ids.length > 0 ? extentOf(stream) : undefined;
+    for (const id of ids) {
+      if (id > this.lastId) noteRead(this, extent!, id);
+      else if (this.entriesRead !== -1) this.entriesRead++;
+    }
+    if (progress === undefined) {
+      if (ids.length > 0) this.save();
+      return;
+    }
+    if (extent !== undefined && (hasLate || this.#isMerged) && ids.at(-1)! >= this.lastId) {
+      this.entriesRead = extent.added - (stream.size - this.nextRank);
+    }
+    if (progress.isDueForCleanup) removeOrphans(stream, Group.#numbers(stream));
+    progress.deliver(ids, this.entriesRead);
+  }
+
+  /** Makes the group continue after an ID. Entries up to that ID are not delivered. */
+  moveTo(lastId: StreamId, entriesRead: number): void {
+    this.lastId = lastId;
+    this.entriesRead = entriesRead;
+    if (this.#progress !== undefined) this.#epoch = nextEpoch(this.#epoch, this.#stream.writer);
+    this.save();
+    this.#progress = Progress.read(this.#stream, this, this.#epoch);
+  }
+
+  /** Returns the entries read and the lag that XINFO reports. Undefined means unknown. */
+  position(extent: Extent): { entriesRead: number | undefined; lag: number | undefined } {
+    const lag = lagOf(this, extent);
+    const entriesRead = this.entriesRead === -1 ? undefined : this.entriesRead;
+    if (this.#progress === undefined) return { entriesRead, lag };
+    // Redis derives the lag from counters, which concurrent members may have counted twice.
+    const isMerged = this.#isMerged;
+    const above = this.#stream.size - this.nextRank;
+    if (!isMerged && lag === above && entriesRead !== undefined) return { entriesRead, lag };
+    const unread = this.unreadCount();
+    if (!isMerged && unread === above) return { entriesRead, lag };
+    return { entriesRead: extent.added - unread, lag: unread };
+  }
+
+  /** True if several members have changed the group or removed entries. */
+  get #isMerged(): boolean {
+    return this.#isShared || this.#stream.hasSeveralShares;
+  }
+
+  /** True if several members have changed the group, so its consumers' counts may be wrong. */
+  get #isShared(): boolean {
+    return this.#progress?.isShared === true;
   }
 
   save(): void {
-    const value = new Uint8Array(28);
+    const epoch = this.#epoch === FIRST_EPOCH ? "" : this.#epoch;
+    const value = new Uint8Array(GROUP_BYTES + epoch.length);
     const data = new DataView(value.buffer);
     data.setUint32(0, this.number, true);
     value.set(fromLatin1(this.lastId), 4);
     data.setFloat64(20, this.entriesRead, true);
+    value.set(fromLatin1(epoch), GROUP_BYTES);
     this.#stream.put(GROUPS + this.name, value);
   }
 
-  /** Removes it with all that it has. */
+  /** Removes the group with its consumers and pending entries. */
   destroy(): void {
-    for (const kind of [PENDING, CONSUMERS]) {
-      const { first, count } = this.#range(kind);
-      if (count > 0) this.#stream.remove(this.#stream.names(first, 1)[0]!, count);
-    }
-    this.#stream.remove(GROUPS + this.name);
+    const stream = this.#stream;
+    removeOwned(stream, this.number);
+    stream.remove(GROUPS + this.name);
+    if (stream.isReplicated) removeOrphans(stream, Group.#numbers(stream));
   }
 
   #range(kind: string): { readonly first: number; readonly count: number } {
-    const first = this.#stream.rank(kind + numbered(this.number));
-    return { first, count: this.#stream.rank(kind + numbered(this.number + 1)) - first };
+    return ranksOf(this.#stream, kind, this.number);
   }
 
   // ---- Consumers
@@ -140,14 +232,34 @@ export class Group {
     return { name, activeMs: -1, pending: 0, ...found, seenMs: now };
   }
 
+  /** All consumers, sorted by name, with exact numbers of pending entries. */
   get consumers(): Consumer[] {
     const { first, count } = this.#range(CONSUMERS);
-    return this.#stream
+    const stored = this.#stream
       .read(first, count)
       .map(({ name, value }) => consumerOf(name.slice(CONSUMERS.length + 4), value));
+    if (!this.#isShared) return stored;
+    const all = new Map(stored.map((consumer) => [consumer.name, { ...consumer, pending: 0 }]));
+    for (const { consumer: name, deliveredMs } of this.pendingFrom(ZERO_ID)) {
+      // One member may have deleted the consumer while another delivered entries to it.
+      if (!all.has(name) && name !== NO_CONSUMER) {
+        all.set(name, { name, seenMs: deliveredMs, activeMs: deliveredMs, pending: 0 });
+      }
+      const consumer = all.get(name);
+      if (consumer !== undefined) consumer.pending++;
+    }
+    return [...all.values()].sort((one, other) => (one.name < other.name ? -1 : 1));
+  }
+
+  /** Like findConsumer(), but also finds a consumer of which only pending entries are left. */
+  listedConsumer(name: string): Consumer | undefined {
+    const found = this.findConsumer(name);
+    if (found !== undefined || !this.#isShared) return found;
+    return this.consumers.find((consumer) => consumer.name === name);
   }
 
   saveConsumer({ name, seenMs, activeMs, pending }: Consumer): void {
+    this.#progress?.join();
     const value = new Uint8Array(20);
     const data = new DataView(value.buffer);
     data.setFloat64(0, seenMs, true);
@@ -156,10 +268,13 @@ export class Group {
     this.#stream.put(this.#consumerName(name), value);
   }
 
-  removeConsumer(consumer: Consumer): void {
-    for (const { id } of [...this.pendingFrom(ZERO_ID, LAST_ID, consumer)])
-      this.#stream.remove(this.#pendingName(id));
-    this.#stream.remove(this.#consumerName(consumer.name));
+  /** Removes a consumer with its pending entries, and returns the number of those. */
+  removeConsumer(consumer: Consumer): number {
+    const pending = [...this.pendingFrom(ZERO_ID, LAST_ID, consumer)];
+    this.#progress?.join();
+    for (const { id } of pending) this.#stream.remove(this.#pendingName(id));
+    if (this.findConsumer(consumer.name)) this.#stream.remove(this.#consumerName(consumer.name));
+    return this.#isShared ? pending.length : consumer.pending;
   }
 
   #consumerName(name: string): string {
@@ -194,7 +309,7 @@ export class Group {
     to: StreamId = LAST_ID,
     consumer?: Consumer,
   ): Generator<PendingEntry, void, void> {
-    let left = consumer?.pending ?? Number.POSITIVE_INFINITY;
+    let left = (this.#isShared ? undefined : consumer?.pending) ?? Number.POSITIVE_INFINITY;
     let next: StreamId | undefined = from;
     while (left > 0 && next !== undefined) {
       const first = this.#stream.rank(this.#pendingName(next));
@@ -258,6 +373,8 @@ export class Group {
   }
 }
 
+const viewOf = (value: Uint8Array) => new DataView(value.buffer, value.byteOffset);
+
 function consumerOf(name: string, value: Uint8Array): Consumer {
   const data = new DataView(value.buffer, value.byteOffset);
   return {
@@ -313,14 +430,14 @@ const isCounted = ({ entriesRead, lastId }: Group, extent: Extent): boolean =>
   entriesRead !== -1 && lastId >= extent.firstId && !hasGaps(extent, lastId);
 
 /** Notes that a group has read an entry, the next one. */
-export function noteRead(group: Group, extent: Extent, id: StreamId): void {
+function noteRead(group: Group, extent: Extent, id: StreamId): void {
   if (isCounted(group, extent)) group.entriesRead++;
   else if (extent.added !== 0) group.entriesRead = entriesUpTo(extent, id);
   group.lastId = id;
 }
 
 /** Entries that a group has not read; undefined where that is not known. */
-export function lagOf(group: Group, extent: Extent): number | undefined {
+function lagOf(group: Group, extent: Extent): number | undefined {
   if (extent.added === 0) return 0;
   const read = isCounted(group, extent) ? group.entriesRead : entriesUpTo(extent, group.lastId);
   return read === -1 ? undefined : extent.added - read;

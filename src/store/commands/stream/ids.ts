@@ -38,6 +38,9 @@ export const after = (id: StreamId): StreamId | undefined =>
 export const before = (id: StreamId): StreamId | undefined =>
   id === ZERO_ID ? undefined : idOf(numberOf(id) - 1n);
 
+export const laterOf = (one: StreamId, other: StreamId): StreamId => (one > other ? one : other);
+export const earlierOf = (one: StreamId, other: StreamId): StreamId => (one < other ? one : other);
+
 const numberOf = (id: StreamId): bigint => {
   let value = 0n;
   for (let i = 0; i < 16; i += 4) {
@@ -51,7 +54,7 @@ const numberOf = (id: StreamId): bigint => {
   return value;
 };
 
-const idOf = (value: bigint): StreamId =>
+export const idOf = (value: bigint): StreamId =>
   String.fromCharCode(
     ...Array.from({ length: 16 }, (_, i) => Number((value >> BigInt(120 - i * 8)) & 0xffn)),
   );

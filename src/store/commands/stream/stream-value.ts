@@ -7,7 +7,7 @@ import { OpenElements } from "../../elements.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, wrongType } from "../command.ts";
-import { FIRST_ID, type StreamId, ZERO_ID } from "./ids.ts";
+import { FIRST_ID, idOf, laterOf, type StreamId, ZERO_ID } from "./ids.ts";
 
 /** What a stream knows of itself. */
 export interface StreamFacts {
@@ -19,7 +19,21 @@ export interface StreamFacts {
   readonly nextGroup: number;
 }
 
+/** One element of metadata: that of the stream, or the share of one member of a ring. */
+interface FactsPart {
+  readonly name: string;
+  readonly lastId: StreamId;
+  readonly maxDeletedId: StreamId;
+  readonly removed: number;
+  readonly nextGroup: number;
+}
+
 const FACT_BYTES = 48;
+/** The names of the metadata and its shares sort before this name. */
+const FACTS_END = `${ZERO_ID}\x01`;
+const NO_FACTS = { lastId: ZERO_ID, maxDeletedId: ZERO_ID, removed: 0, nextGroup: 0 };
+/** A writer's low bits are the index of its member. */
+export const memberOf = (writer: number): number => writer & 0x3ff;
 
 /** It is open in the kernel until anything else runs: open() opens it again. */
 export class StreamValue {
@@ -76,6 +90,55 @@ export class StreamValue {
     return this.#store.logVersion;
   }
 
+  /** True in a ring, where other members may write to the stream concurrently. */
+  get isReplicated(): boolean {
+    return this.#store.replicated;
+  }
+
+  get now(): number {
+    return this.#store.now;
+  }
+
+  /** This node's writer (assembly/kernel/types/stream-origins.ts), which is 0 outside a ring. */
+  get writer(): number {
+    return this.#store.types.streamWriter() >>> 0;
+  }
+
+  /** Returns the writer of the entry with a rank. */
+  writerAt(rank: number): number {
+    return this.#store.types.streamOrigin(rank, 0) >>> 0;
+  }
+
+  /** Returns the checksum of the ID that the writer of the entry with a rank added before it. */
+  previousAt(rank: number): number {
+    return this.#store.types.streamOrigin(rank, 4) >>> 0;
+  }
+
+  /** Returns the first rank from `first` on whose entry has another writer, or `end`. */
+  skipWriter(first: number, end: number, writer: number): number {
+    return this.#store.types.streamSkip(first, end, writer) >>> 0;
+  }
+
+  /**
+   * Returns an ID that is not above any entry merged from another member since the last reset, or
+   * undefined if there is no such entry. A small stream does not track this, and returns 0-0.
+   */
+  mergedFrom(resets: boolean): StreamId | undefined {
+    const ms = this.#store.types.streamMergedFrom(resets ? 1 : 0);
+    return ms === -1n ? undefined : idOf(BigInt.asUintN(64, ms) << 64n);
+  }
+
+  /** True if the stream has outgrown its record, and is stored as a tree. */
+  get isLarge(): boolean {
+    return this.#store.types.streamIsLarge() !== 0;
+  }
+
+  /** Returns the stamp of the last known deletion of a missing element, or 0. */
+  removedAt(name: string): bigint {
+    const { pointer, length } = this.#store.place(fromLatin1(name));
+    return this.#store.types.streamRemovedAt(pointer, length);
+  }
+
   /** Whether it is there still. */
   open(): boolean {
     const { pointer, length } = this.#key;
@@ -105,6 +168,11 @@ export class StreamValue {
   rank(name: string): number {
     const { pointer, length } = this.#store.place(fromLatin1(name));
     return this.#store.types.streamRank(pointer, length) >>> 0;
+  }
+
+  /** Returns the rank of the first entry above an ID, or the size if there is none. */
+  rankAfter(id: StreamId): number {
+    return this.rank(id === ZERO_ID ? FIRST_ID : `${id}\0`);
   }
 
   names(rank: number, count: number): string[] {
@@ -157,26 +225,49 @@ export class StreamValue {
   }
 
   get facts(): StreamFacts {
-    const value = this.#elements.read(0, 1)[0]!.value;
-    const data = new DataView(value.buffer, value.byteOffset);
-    const kept = latin1(swapped(value, 0));
-    const last = this.edges?.[1] ?? ZERO_ID;
+    const parts = this.#parts;
+    const { lastId, maxDeletedId, removed, nextGroup } = sumOfFacts(parts);
     return {
-      lastId: laterOf(last, kept),
-      maxDeletedId: latin1(swapped(value, 16)),
-      added: Number(data.getBigInt64(32, true)) + this.length,
-      nextGroup: data.getUint32(40, true),
+      lastId: laterOf(this.edges?.[1] ?? ZERO_ID, lastId),
+      maxDeletedId,
+      added: removed + this.length,
+      nextGroup,
     };
   }
 
+  /** True if several members of a ring have removed entries, possibly the same ones. */
+  get hasSeveralShares(): boolean {
+    return this.rank(FACTS_END) > 2;
+  }
+
   setFacts({ lastId, maxDeletedId, added, nextGroup }: StreamFacts): void {
+    const member = memberOf(this.writer);
+    const own = this.isReplicated
+      ? ZERO_ID + String.fromCharCode(0, member >> 8, member & 0xff)
+      : ZERO_ID;
+    let removed = added - this.length;
+    // Other parts stay if they can, because their members may be changing them concurrently.
+    for (const part of this.#parts) {
+      if (part.name === own) continue;
+      if (part.lastId <= lastId && part.maxDeletedId <= maxDeletedId) removed -= part.removed;
+      else if (part.name === ZERO_ID) this.#putPart({ ...NO_FACTS, name: ZERO_ID });
+      else this.remove(part.name);
+    }
+    this.#putPart({ name: own, lastId, maxDeletedId, removed, nextGroup });
+  }
+
+  get #parts(): FactsPart[] {
+    return this.read(0, this.rank(FACTS_END)).map(factsPartOf);
+  }
+
+  #putPart({ name, lastId, maxDeletedId, removed, nextGroup }: FactsPart): void {
     const value = new Uint8Array(FACT_BYTES);
     const data = new DataView(value.buffer);
     value.set(swapped(fromLatin1(lastId), 0));
     value.set(swapped(fromLatin1(maxDeletedId), 0), 16);
-    data.setBigInt64(32, BigInt(added - this.length), true);
+    data.setBigInt64(32, BigInt(removed), true);
     data.setUint32(40, nextGroup, true);
-    this.put(ZERO_ID, value);
+    this.put(name, value);
   }
 
   get #elements(): OpenElements {
@@ -184,9 +275,28 @@ export class StreamValue {
   }
 }
 
-function laterOf(one: StreamId, other: StreamId): StreamId {
-  const [, later] = [one, other].sort();
-  return later!;
+export function factsPartOf({ name, value }: { name: string; value: Uint8Array }): FactsPart {
+  const data = new DataView(value.buffer, value.byteOffset);
+  return {
+    name,
+    lastId: latin1(swapped(value, 0)),
+    maxDeletedId: latin1(swapped(value, 16)),
+    removed: Number(data.getBigInt64(32, true)),
+    nextGroup: data.getUint32(40, true),
+  };
+}
+
+export function sumOfFacts(parts: readonly FactsPart[]): FactsPart {
+  if (parts.length === 1) return parts[0]!;
+  const all = parts.reduce((sum, part) => ({
+    name: ZERO_ID,
+    lastId: laterOf(sum.lastId, part.lastId),
+    maxDeletedId: laterOf(sum.maxDeletedId, part.maxDeletedId),
+    removed: sum.removed + part.removed,
+    nextGroup: Math.max(sum.nextGroup, part.nextGroup),
+  }));
+  // XSETID may have offset a share that has since been deleted.
+  return { ...all, removed: Math.max(0, all.removed) };
 }
 
 /**
@@ -194,7 +304,7 @@ function laterOf(one: StreamId, other: StreamId): StreamId {
  * lowest first.
  */
 function swapped(bytes: Uint8Array, from: number): Uint8Array {
-  const id = bytes.slice(from, from + 16);
+  const id = new Uint8Array(bytes.subarray(from, from + 16));
   id.subarray(0, 8).reverse();
   id.subarray(8).reverse();
   return id;

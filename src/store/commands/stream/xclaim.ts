@@ -70,10 +70,7 @@ function run(call: Call): void {
   if (options.deliveredMs < 0 || options.deliveredMs > now) options.deliveredMs = now;
   isThere().stream.makeRoom(ids.length * (PENDING_BYTES + args.size(3)) + 4096);
   const { stream, group } = isThere();
-  if (lastId > group.lastId) {
-    group.lastId = lastId;
-    group.save();
-  }
+  if (lastId > group.lastId) group.moveTo(lastId, group.entriesRead);
   const consumer = group.consumerAt(args.text(3), now);
   const claimed = claim(stream, group, consumer, ids, { ...options, leastIdle, now }).claimed;
   group.saveConsumer(consumer);

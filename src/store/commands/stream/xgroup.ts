@@ -27,9 +27,7 @@ const create: Subcommand = {
     }
     if (!call.store.makeRoom(args.size(2) + args.size(3) + 1024)) throw call.store.outOfMemory();
     const stream = StreamValue.at(call, 2) ?? StreamValue.make(call, 2);
-    const { facts } = stream;
-    new Group(stream, name, facts.nextGroup, id, entriesRead).save();
-    stream.setFacts({ ...facts, nextGroup: facts.nextGroup + 1 });
+    Group.create(stream, name, id, entriesRead);
     stream.changed();
     reply.ok();
   }),
@@ -44,9 +42,7 @@ const setId: Subcommand = {
     const { entriesRead } = readOptions(call, false);
     const { stream, group } = groupAt(call);
     const id: StreamId = args.word(4) === "$" ? stream.facts.lastId : readAnyId(args, 4);
-    group.lastId = id;
-    group.entriesRead = entriesRead;
-    group.save();
+    group.moveTo(id, entriesRead);
     stream.changed();
     reply.ok();
   }),
@@ -95,12 +91,10 @@ const deleteConsumer: Subcommand = {
   run: needsAllTypes("streams", (call) => {
     const { args, reply } = call;
     const { stream, group } = groupAt(call);
-    const consumer = group.findConsumer(args.text(4));
-    if (consumer !== undefined) {
-      group.removeConsumer(consumer);
-      stream.changed();
-    }
-    reply.integer(consumer?.pending ?? 0);
+    const consumer = group.listedConsumer(args.text(4));
+    const pending = consumer === undefined ? 0 : group.removeConsumer(consumer);
+    if (consumer !== undefined) stream.changed();
+    reply.integer(pending);
   }),
 };
 

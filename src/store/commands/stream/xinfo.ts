@@ -4,7 +4,7 @@ import { type Call, CommandError } from "../command.ts";
 import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
 import { container, type Subcommand } from "../subcommands.ts";
-import { type Extent, extentOf, Group, lagOf, type PendingEntry } from "./groups.ts";
+import { type Extent, extentOf, Group, type PendingEntry } from "./groups.ts";
 import { formatId, LAST_ID, ZERO_ID } from "./ids.ts";
 import { noGroupOf } from "./no-group.ts";
 import { entriesBehind, entryAt } from "./replies.ts";
@@ -48,7 +48,7 @@ const groups: Subcommand = {
       reply.latin1(group.name);
       tellNumber(call, "consumers", group.consumers.length);
       tellNumber(call, "pending", group.pendingCount);
-      tellProgress(call, group, extent);
+      tellProgress(call, group, group.position(extent));
     }
   }),
 };
@@ -121,10 +121,10 @@ function tellText({ reply }: Pick<Call, "reply">, name: string, value: string): 
   reply.latin1(value);
 }
 
-function tellProgress(call: Call, group: Group, extent: Extent): void {
+function tellProgress(call: Call, group: Group, { entriesRead, lag }: Position): void {
   tellText(call, "last-delivered-id", formatId(group.lastId));
-  tellNumber(call, "entries-read", group.entriesRead === -1 ? undefined : group.entriesRead);
-  tellNumber(call, "lag", lagOf(group, extent));
+  tellNumber(call, "entries-read", entriesRead);
+  tellNumber(call, "lag", lag);
 }
 
 /**
@@ -139,7 +139,7 @@ function tellStream(call: Call, count: number | undefined): void {
   const nodes =
     length === 0 ? 0 : Math.ceil((length + ((added - length) % NODE_ENTRIES)) / NODE_ENTRIES);
   const all = Group.all(found);
-  const told = count === undefined ? [] : all.map((group) => detailsOf(group, count));
+  const told = count === undefined ? [] : all.map((group) => detailsOf(group, extent, count));
   reply.map(count === undefined ? 10 : 9);
   tellNumber(call, "length", length);
   tellNumber(call, "radix-tree-keys", nodes);
@@ -164,10 +164,13 @@ function tellStream(call: Call, count: number | undefined): void {
   reply.raw(entriesBehind(call, 2, ZERO_ID, count));
   reply.latin1("groups");
   reply.array(all.length);
-  for (const [i, group] of all.entries()) tellGroup(call, group, extent, told[i]!);
+  for (const [i, group] of all.entries()) tellGroup(call, group, told[i]!);
 }
 
+type Position = ReturnType<Group["position"]>;
+
 interface Details {
+  readonly position: Position;
   readonly pendingCount: number;
   readonly pending: readonly PendingEntry[];
   readonly consumers: readonly {
@@ -177,7 +180,7 @@ interface Details {
 }
 
 /** What is pending, read before anything else is opened. */
-function detailsOf(group: Group, count: number): Details {
+function detailsOf(group: Group, extent: Extent, count: number): Details {
   const some = (consumer?: Group["consumers"][number]) => {
     const entries: PendingEntry[] = [];
     for (const entry of group.pendingFrom(ZERO_ID, LAST_ID, consumer)) {
@@ -187,6 +190,7 @@ function detailsOf(group: Group, count: number): Details {
     return entries;
   };
   return {
+    position: group.position(extent),
     pendingCount: group.pendingCount,
     pending: some(),
     consumers: group.consumers.map((consumer) => ({ consumer, pending: some(consumer) })),
@@ -196,13 +200,12 @@ function detailsOf(group: Group, count: number): Details {
 function tellGroup(
   call: Call,
   group: Group,
-  extent: Extent,
-  { pendingCount, pending, consumers }: Details,
+  { position, pendingCount, pending, consumers }: Details,
 ): void {
   const { reply } = call;
   reply.map(7);
   tellText(call, "name", group.name);
-  tellProgress(call, group, extent);
+  tellProgress(call, group, position);
   tellNumber(call, "pel-count", pendingCount);
   reply.latin1("pending");
   reply.array(pending.length);

@@ -40,7 +40,7 @@ function pending(call: Call): void {
   const end = readEnd(args, at + 1);
   const { reply, store } = call;
   const group = groupAt(call);
-  const consumer = at + 3 < args.length ? group.findConsumer(args.text(at + 3)) : undefined;
+  const consumer = at + 3 < args.length ? group.listedConsumer(args.text(at + 3)) : undefined;
   const found: PendingEntry[] = [];
   if (count > 0 && (at + 3 === args.length || consumer !== undefined)) {
     for (const entry of group.pendingFrom(start, end, consumer)) {

@@ -1,0 +1,50 @@
+// The elements in which a stream stores its consumer groups. They sort before the entries, because
+// their names start with the ID 0-0. The rest of the name, and the value:
+//
+//   group          1, name               0 u32 number   4 last delivered ID
+//                                        20 f64 entries read, or -1   28 epoch, if not the first
+//   consumer       2, u32 number, name   0 f64 time of its last attempt
+//                                        8 f64 time of its last success, or -1   16 u32 pending count
+//   pending entry  3, u32 number, ID     0 f64 time of the last delivery   8 u32 delivery count
+//                                        12 name of the consumer
+//   progress       4, u32 number, u32 writer   see progress.ts
+//
+// Numbers are big-endian in names and little-endian in values. Times are ms since the Unix epoch.
+
+import { ZERO_ID } from "./ids.ts";
+import type { StreamValue } from "./stream-value.ts";
+
+export const GROUPS = `${ZERO_ID}\x01`;
+export const CONSUMERS = `${ZERO_ID}\x02`;
+export const PENDING = `${ZERO_ID}\x03`;
+export const PROGRESS = `${ZERO_ID}\x04`;
+/** The types of the elements that belong to a group, and have its number in their names. */
+export const OWNED = [PROGRESS, PENDING, CONSUMERS] as const;
+
+export const numbered = (number: number): string =>
+  String.fromCharCode(number >>> 24, (number >>> 16) & 0xff, (number >>> 8) & 0xff, number & 0xff);
+
+/** Reads a big-endian u32 from a name. */
+export function numberIn(name: string, at: number): number {
+  let number = 0;
+  for (let i = at; i < at + 4; i++) number = number * 256 + name.charCodeAt(i);
+  return number;
+}
+
+/** Returns the ranks of a group's elements of one type. */
+export function ranksOf(
+  stream: StreamValue,
+  type: string,
+  number: number,
+): { readonly first: number; readonly count: number } {
+  const first = stream.rank(type + numbered(number));
+  return { first, count: Math.max(0, stream.rank(type + numbered(number + 1)) - first) };
+}
+
+/** Removes the consumers, pending entries and progress of the group with a number. */
+export function removeOwned(stream: StreamValue, number: number): void {
+  for (const type of OWNED) {
+    const { first, count } = ranksOf(stream, type, number);
+    if (count > 0) stream.remove(stream.names(first, 1)[0]!, count);
+  }
+}
