@@ -1,11 +1,11 @@
-// Entries of streams in replies.
+// Writes stream entries to replies.
 
 import { nameAt, openElement, valueAt } from "../collections/element";
 import { replyArray } from "../reply";
 import { hasRoomFor, replyItem } from "./collection";
 import { replyId } from "./stream-ids";
 
-/** Where takeLength() reads. */
+/** The address at which takeLength() reads. */
 let next: u32 = 0;
 
 function takeLength(): u32 {
@@ -15,7 +15,7 @@ function takeLength(): u32 {
   return load<u32>(next - 4);
 }
 
-/** Replies an entry; false: there is no room for all of it. */
+/** Writes an entry to the reply. Returns false if the output buffer is too small. */
 export function replyEntry(element: u32): bool {
   if (!hasRoomFor(64)) return false;
   openElement(element, true);

@@ -1,4 +1,4 @@
-// Ids of stream entries, as clients write them: "ms-sequence", "ms", and the bounds of ranges.
+// Parses and formats stream IDs: "ms-sequence", "ms", and the bounds of ranges.
 
 import { putNumber } from "../number";
 import { replyError } from "../reply";
@@ -13,24 +13,24 @@ export function refuseId(): bool {
   return isNot("ERR Invalid stream ID specified as stream command argument");
 }
 
-/** Replies what is wrong; false. */
+/** Replies with an error and returns false. */
 function isNot(text: string): bool {
   replyError(text);
   return false;
 }
 
-/** The only letter of an argument, 0 for a longer one. */
+/** Returns the byte of a one-byte argument, or 0 for any other argument. */
 export function letterAt(argv: u32, index: u32): u32 {
   return argumentLength(argv, index) == 1 ? <u32>load<u8>(argument(argv, index)) : 0;
 }
 
-/** What readId() has read. */
+/** The results of readId(). */
 export let ms: u64 = 0;
 export let sequence: u64 = 0;
-/** Instead of a sequence stood a star: the next one is wanted. */
+/** True if the sequence number was `*`, which asks for the next one. */
 export let isAuto: bool = false;
 
-/** Reads "ms-sequence", or "ms", whose sequence is `missing` then. */
+/** Parses "ms-sequence", "ms-*", or "ms" with the sequence number `missing`. */
 export function readId(at: u32, length: u32, missing: u64): bool {
   let hyphen: u32 = 0;
   while (hyphen < length && load<u8>(at + hyphen) != 45) hyphen++;
@@ -46,14 +46,16 @@ export function readId(at: u32, length: u32, missing: u64): bool {
   return true;
 }
 
-/** The same of an argument that is one id; false: the error is written. */
+/**
+ * Parses an argument as a complete ID. Replies with an error and returns false if it is invalid.
+ */
 export function readIdAt(argv: u32, index: u32): bool {
   return (readId(argument(argv, index), argumentLength(argv, index), 0) && !isAuto) || refuseId();
 }
 
 let numberRead: u64 = 0;
 
-/** Spaces in front do not count, as in Redis. */
+/** Parses an unsigned number. Leading spaces are ignored, as in Redis. */
 function readNumber(at: u32, length: u32): bool {
   while (length != 0 && load<u8>(at) == 32) {
     at++;
@@ -70,7 +72,7 @@ function readNumber(at: u32, length: u32): bool {
   return true;
 }
 
-/** An id as the name of an element, for putId(). */
+/** A buffer for putId(). */
 export const name: u32 = <u32>memory.data(ID_BYTES, 8);
 
 const text: u32 = <u32>memory.data(56, 8);
@@ -81,7 +83,7 @@ export function replyId(ofMs: u64, ofSequence: u64): void {
   replyItem(text, putNumber(hyphen + 1, ofSequence) - text);
 }
 
-/** Reads a bound of a range; false: the error is written. */
+/** Parses a bound of a range. Replies with an error and returns false if it is invalid. */
 export function readBound(argv: u32, index: u32, isEnd: bool): bool {
   const letter = letterAt(argv, index);
   if (letter == 45 || letter == 43) {

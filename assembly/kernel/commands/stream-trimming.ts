@@ -1,4 +1,4 @@
-// What XADD and XTRIM remove at the beginning of a stream, and how their options say it.
+// Parses the trimming options of XADD and XTRIM, and removes entries from the start of a stream.
 
 import { valueLength } from "../collections/element";
 import { STREAM } from "../collections/kinds";
@@ -36,15 +36,15 @@ let trimBy: u32 = KEEP_ALL;
 let trimLength: u64 = 0;
 let trimMs: u64 = 0;
 let trimSequence: u64 = 0;
-/** Only as many as Redis would remove without taking a node apart. */
+/** True for `~`, which removes only as many entries as would fill whole nodes in Redis. */
 let isNear: bool = false;
-/** Entries that are removed at most, 0 for any number. */
+/** The maximum number of entries to remove, or 0 for no limit. */
 let trimMost: u64 = 0;
 export let makesNone: bool = false;
 
 /**
- * Reads the options from argv[2] on; the place behind them, 0: the error is written. `isAdding`: an
- * id follows.
+ * Parses the options from argv[2] on, and returns the index after them. Returns 0 after replying
+ * with an error. `isAdding` says that an ID follows the options.
  */
 export function readOptions(argv: u32, argc: u32, isAdding: bool): u32 {
   trimBy = KEEP_ALL;
@@ -98,32 +98,31 @@ export function readOptions(argv: u32, argc: u32, isAdding: bool): u32 {
   return i;
 }
 
-/** Nodes that are removed at most where no limit is given. */
+/** The maximum number of nodes that `~` removes without LIMIT. */
 const NEAR_NODES: u64 = 100;
 
 /**
- * Bytes that a node of Redis's has at most. Where that is what ends it, fewer entries go together
- * here: no more stay than there.
+ * The maximum size of a node in Redis. If entries are long enough to reach it, they are removed in
+ * smaller groups here, so that no more of them remain than in Redis.
  */
 const NODE_BYTES: u64 = 4096;
 const LONG_BYTES: u64 = 512;
 
-/** Entries of a node of Redis's, if they are short. */
+/** Returns the number of short entries in a node of Redis. */
 function nodeEntries(): u64 {
   const most = <u64>mostPacked(STREAM);
   return most == 0 ? 100 : most;
 }
 
 /**
- * Bytes of the last entry, as beginRemoving() has found it, and about what a node of Redis's has
- * beside them.
+ * The approximate size that the last entry would have in a node of Redis. Set by beginRemoving().
  */
 let lastBytes: u64 = 0;
 
-/** What the facts of the stream become. */
+/** The metadata that endRemoving() will write. */
 export const facts: u32 = <u32>memory.data(FACT_BYTES, 8);
 
-/** Before entries are removed: notes the last id, which may go. */
+/** Prepares to remove entries. Saves the last ID, because its entry may be removed. */
 export function beginRemoving(): void {
   readLast();
   const bytes = RING ? max(valueLength, ORIGIN_BYTES) - ORIGIN_BYTES : valueLength;
@@ -133,13 +132,13 @@ export function beginRemoving(): void {
   store<u64>(facts, lastSequence, LAST + 8);
 }
 
-/** Afterwards: notes how many went. False: there was no memory for that. */
+/** Records the number of removed entries. Returns false if there is no memory. */
 export function endRemoving(count: u32): bool {
   store<u64>(facts, load<u64>(facts, REMOVED) + count, REMOVED);
   return setOwnFacts(facts);
 }
 
-/** Removes the first entries as the options say; how many. */
+/** Trims the stream as the options say, and returns the number of removed entries. */
 export function trim(): u32 {
   if (trimBy == KEEP_ALL) return 0;
   const first = rankOfId(0, 1);
@@ -150,7 +149,7 @@ export function trim(): u32 {
   if (count == 0) return 0;
   beginRemoving();
   if (isNear) {
-    // The first node has lost what was removed of it, the last one may be short.
+    // The first node may have lost entries already, and the last node may not be full.
     const few = nodeEntries();
     const most = few * lastBytes <= NODE_BYTES ? few : max(LONG_BYTES / lastBytes, 1);
     let node = most - removedEntries % most;

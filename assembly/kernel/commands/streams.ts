@@ -1,5 +1,5 @@
-// Streams: XADD, XLEN, XDEL, XTRIM, XRANGE, XREVRANGE. Reading several, and groups, are the host's
-// (src/store/commands/stream/).
+// The stream commands XADD, XLEN, XDEL, XTRIM, XRANGE and XREVRANGE. The host implements XREAD and
+// consumer groups (src/store/commands/stream/).
 
 import { now } from "../clock";
 import { giveBlock, takeBlock } from "../collections/blocks";
@@ -76,7 +76,7 @@ export function commandXadd(argv: u32, argc: u32, hash: u32): i32 {
   return DONE;
 }
 
-/** A length is a byte, or 0xfd and a u32. Returns the address behind it. */
+/** Writes a length as one byte, or as 0xfd and a u32. Returns the address after it. */
 // @ts-ignore: decorator
 @inline
 function putLength(at: u32, length: u32): u32 {
@@ -86,7 +86,7 @@ function putLength(at: u32, length: u32): u32 {
   return at + 5;
 }
 
-/** Where the value of a short entry is put together. */
+/** The buffer in which the value of a short entry is built. */
 const short: u32 = <u32>memory.data(512, 8);
 
 /** Adds an entry with the fields from argv[first] on. */
@@ -185,7 +185,7 @@ function range(argv: u32, argc: u32, hash: u32, isReversed: bool): i32 {
   let low: u32 = 0;
   let high: u32 = 0;
   if (found != NOTHING) {
-    // What has the id 0-0 is no entry.
+    // The elements with the ID 0-0 are not entries.
     low = rankOfId(fromMs, max(fromSequence, fromMs == 0 ? 1 : 0));
     const isAll = (toMs & toSequence) == LAST_NUMBER;
     high = isAll ? size() : rankOfId(toSequence == LAST_NUMBER ? toMs + 1 : toMs, toSequence + 1);

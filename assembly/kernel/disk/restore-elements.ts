@@ -1,4 +1,4 @@
-// Collections from frames (elements.ts) back into the table.
+// Restores collections from their frames (elements.ts) into the table of a standalone node.
 
 import { expiredUpTo, observeStamp } from "../clock";
 import { HASH, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
@@ -25,15 +25,15 @@ import { createStream, putEntry, removeEntry } from "../types/streams";
 import { AUX_WHOLE, ELEMENT_EXPIRING, ELEMENT_GONE, ELEMENT_RUN, ELEMENT_SET } from "./elements";
 
 export const TAKEN: i32 = 0;
-/** The key holds something newer. */
+/** The key holds a newer value. */
 export const TAKEN_STALE: i32 = 1;
 export const TAKEN_NO_MEMORY: i32 = 2;
-/** Its elements are none. */
+/** The frame's elements are malformed. */
 export const TAKEN_BROKEN: i32 = 3;
-/** The key holds the same. */
+/** The key already holds the same value. */
 export const TAKEN_EQUAL: i32 = 4;
 
-/** Takes in a WRITE whose `aux` is AUX_WHOLE or AUX_CHANGED; a TAKEN_. */
+/** Applies a WRITE frame whose `aux` is AUX_WHOLE or AUX_CHANGED. Returns a TAKEN_ result. */
 export function takeElements(frame: u32, hash: u32): i32 {
   const database = frameDatabase(frame);
   const key = frameKey(frame);
@@ -41,11 +41,11 @@ export function takeElements(frame: u32, hash: u32): i32 {
   const value = frameValue(frame);
   const bytes = frameValueLength(frame);
   if (bytes < 4) return TAKEN_BROKEN;
-  // Elements take up to five times as much as in a frame: short ones in small blocks.
+  // Short elements in small blocks take up to five times as much memory as in a frame.
   if (!makeRoom(bytes > 0x10000000 ? bytes : bytes * 5 + keyLength)) return TAKEN_NO_MEMORY;
   const slot = tableFind(database, hash, key, keyLength);
   let held = slot == 0 ? 0 : slotRecord(slot);
-  /** Elements that were there with the stamp of the frame. */
+  /** The number of elements that the key held with the frame's stamp. */
   let before: u32 = 0;
   let isSameStamp = false;
   const expiry = frameExpiryAndNode(frame) >> 16;
@@ -54,9 +54,9 @@ export function takeElements(frame: u32, hash: u32): i32 {
   const isNumbered = load<u8>(value, 2) != 0;
   if (held != 0) {
     if (isNewer(recordStamp(held), recordNode(held), frameStamp(frame), frameNode(frame))) return TAKEN_STALE;
-    // Parts with one stamp add up; what is newer begins anew.
+    // Parts with the same stamp are combined. A newer whole collection replaces the old one.
     isSameStamp = recordStamp(held) == frameStamp(frame) && recordNode(held) == frameNode(frame);
-    // Of a small list no element has a number: it begins anew each time.
+    // The elements of a small list are not numbered, so such a list is always replaced.
     const isAnew = isWhole && (!isSameStamp || (ofKind == LIST && !isNumbered));
     const isOther = !(recordFlags(held) & FLAG_OBJECT) || kindOf(held) != ofKind;
     if (isSameStamp && isAnew && !isOther) return TAKEN_EQUAL;
@@ -65,16 +65,16 @@ export function takeElements(frame: u32, hash: u32): i32 {
       held = 0;
     }
   }
-  // What has changed in a collection that is not there any more, or that has expired, is of no use.
+  // Changes to a collection that has been deleted or has expired are ignored.
   if ((held == 0 && !isWhole) || (expiry != 0 && expiry <= expiredUpTo)) return TAKEN;
   if (ofKind < HASH || ofKind > STREAM) return TAKEN_BROKEN;
   openRecord(held, database, hash, key, keyLength);
-  // Numbers of lists are changed in place here.
+  // The numbers of a list are changed in place below, which would disturb readers.
   if (mark != 0) forgetReaders();
   if (isSameStamp && held != 0) before = size();
   if (held == 0 && !(ofKind == STREAM ? createStream(bytes) : create(ofKind, 0, bytes))) return TAKEN_NO_MEMORY;
-  // A large hash stays large however few fields are left, so that they have the same order as at
-  // the source.
+  // A large hash stays large even with few fields, so that they have the same order as at the
+  // source.
   if ((ofKind == LIST || ofKind == HASH) && isNumbered && !isLarge && !enlarge()) return TAKEN_NO_MEMORY;
   isNoting = load<u8>(value, 1) == UNKNOWN_ENCODING;
   const outcome = takeAll(value + 4, value + bytes);
@@ -82,7 +82,7 @@ export function takeElements(frame: u32, hash: u32): i32 {
     removeKey();
     return outcome;
   }
-  // In a frame an element is longer.
+  // The record was sized by the frame, in which elements are longer.
   fit();
   if (load<u8>(value, 1) != UNKNOWN_ENCODING) setFlags(<u32>load<u8>(value, 1) & 3);
   const taken = tableFind(database, hash, key, keyLength);
@@ -94,7 +94,7 @@ export function takeElements(frame: u32, hash: u32): i32 {
   return outcome == TAKEN && before != 0 && before == size() ? TAKEN_EQUAL : outcome;
 }
 
-/** The same for the host, also of what came from another node. */
+/** Applies such a frame for the host. The frame may come from another node. */
 export function collectionTake(frame: u32): i32 {
   observeStamp(frameStamp(frame));
   return takeElements(frame, keyHash(frameKey(frame), frameKeyLength(frame)));
@@ -135,7 +135,7 @@ function takeAll(from: u32, end: u32): i32 {
   return TAKEN;
 }
 
-/** Where the elements of a run end; 0: it is cut off. */
+/** Returns the end of a run of list elements, or 0 if the run is truncated. */
 function runEnd(run: u32, end: u32): u32 {
   let at = run + 21;
   for (let left = load<u32>(run, 17); left != 0; left--) {
@@ -155,8 +155,8 @@ function pushAll(run: u32): bool {
 }
 
 /**
- * Flags of an encoding that is found out here: the frame was made of what earlier releases, or
- * rings, say of a hash.
+ * Encoding flags that ask for the encoding to be detected here. They mark a frame that was
+ * converted from a hash of an earlier release or of a ring.
  */
 const UNKNOWN_ENCODING: u32 = 0x7f;
 let isNoting: bool = false;

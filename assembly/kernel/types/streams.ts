@@ -24,10 +24,10 @@ import { walkFrom, walkOn } from "./walk";
 
 export { ID_BYTES };
 
-/** The id 0-0, and the facts of a new stream. Nothing is ever written here. */
+/** The ID 0-0, followed by the metadata of a new stream. These zeros are never written to. */
 const none: u32 = <u32>memory.data(ID_BYTES + FACT_BYTES, 8);
 
-/** Makes an empty stream with room for `live` bytes of entries. */
+/** Creates an empty stream with space for `live` bytes of entries. */
 export function createStream(live: u32): bool {
   return create(STREAM, 2, live + FACT_BYTES + ID_BYTES + 4) && ensureFacts();
 }
@@ -120,7 +120,7 @@ export function streamRemovedAt(name: u32, length: u32): u64 {
   return findRemoved(stateOf(record), name, length) ? elementStamp() : stateFloor(stateOf(record));
 }
 
-/** Elements in front of an id. */
+/** Returns the number of elements before an ID. */
 export function rankOfId(ms: u64, sequence: u64): u32 {
   putId(wanted, ms, sequence);
   return rankOfName(wanted, ID_BYTES);
@@ -128,19 +128,21 @@ export function rankOfId(ms: u64, sequence: u64): u32 {
 
 const wanted: u32 = <u32>memory.data(16, 8);
 
-/** Writes an id as the name of an element. */
+/** Writes an ID as the name of an element. */
 export function putId(at: u32, ms: u64, sequence: u64): void {
   store<u64>(at, bswap(ms));
   store<u64>(at, bswap(sequence), 8);
 }
 
-/** Elements in front of the place where a name is, or would be. */
+/** Returns the number of elements before a name, which need not exist. */
 export function rankOfName(name: u32, length: u32): u32 {
   placeOfName(name, length);
   return isLarge ? elementsBefore() + index : index;
 }
 
-/** Where a name is, or would be: the leaf, its end, and the place in it. */
+/**
+ * The results of placeOfName(): the leaf, its end, and the index at which the name is or would be.
+ */
 let at: u32 = 0;
 let end: u32 = 0;
 let index: u32 = 0;
@@ -159,15 +161,13 @@ function placeOfName(name: u32, length: u32): void {
   }
 }
 
-/**
- * Whether the open stream has an element with this name. What openElement() reads is known then.
- */
+/** Opens the element with a name and returns true, if the open stream has one. */
 export function findEntry(name: u32, length: u32): bool {
   placeOfName(name, length);
   return index < leafCount(at) && orderOf(elementAt(at, end, index), STREAM) == 0;
 }
 
-/** Gives a name its value, whatever it had. False: there is no memory. */
+/** Adds or replaces an element. Returns false if there is no memory. */
 export function putEntry(name: u32, length: u32, value: u32, bytes: u32): bool {
   if (!RING && isShareName(name, length)) hasShares = true;
   if (RING && isMerging && isLarge && isEntryName(name)) {
@@ -185,7 +185,8 @@ export function putEntry(name: u32, length: u32, value: u32, bytes: u32): bool {
 }
 
 /**
- * Adds an element whose name sought() knows, and nobody has; `atEnd`: it comes behind all others.
+ * Adds an element with a new name, for which sought() has been called. `atEnd` says that it sorts
+ * after all other elements.
  */
 export function addEntry(name: u32, length: u32, value: u32, bytes: u32, atEnd: bool): bool {
   if (!prepare(name, length, value, bytes, true) || !putOrdered(atEnd)) return false;
@@ -193,20 +194,20 @@ export function addEntry(name: u32, length: u32, value: u32, bytes: u32, atEnd: 
   return true;
 }
 
-/** Removes the element with a name; whether there was one. */
+/** Removes the element with a name. Returns false if there is none. */
 export function removeEntry(name: u32, length: u32): bool {
   if (!findEntry(name, length)) return false;
   removeFound(1);
   return true;
 }
 
-/** Removes `count` elements from a name on, or from where it would be; there are so many. */
+/** Removes `count` elements, which must exist, starting at the position of a name. */
 export function removeFrom(name: u32, length: u32, count: u32): void {
   if (count >= FEW && removeMany(rankOfName(name, length), count)) return;
   for (let left = count; left != 0; ) {
     placeOfName(name, length);
     if (index == leafCount(at)) {
-      // It would be at the end of the leaf in front.
+      // The position is the end of a leaf, so the elements start in the next leaf.
       nextLeaf(true);
       at = leaf;
       end = leafEnd;
@@ -218,7 +219,7 @@ export function removeFrom(name: u32, length: u32, count: u32): void {
   }
 }
 
-/** Removes elements of one leaf from the place on that was found. */
+/** Removes elements of one leaf, starting at the position that placeOfName() has found. */
 function removeFound(count: u32): void {
   if (!isLarge) {
     for (let left = count; left != 0; left--) removeSmall(index);

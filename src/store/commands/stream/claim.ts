@@ -1,4 +1,4 @@
-// Pending entries that go from one consumer to another one.
+// Transfers pending entries to another consumer, for XCLAIM and XAUTOCLAIM.
 
 import type { Call } from "../command.ts";
 import type { Consumer, Group, PendingEntry } from "./groups.ts";
@@ -8,20 +8,20 @@ import type { StreamValue } from "./stream-value.ts";
 
 export interface ClaimOptions {
   readonly now: number;
-  /** Leaves those that were delivered more recently, in ms. */
+  /** The minimum idle time in ms. Entries that were delivered more recently are skipped. */
   readonly leastIdle: number;
-  /** Takes entries, too, that are pending for nobody. */
+  /** True to also claim entries that are not pending. */
   readonly force: boolean;
-  /** Does not count as a delivery. */
+  /** True if the claim does not count as a delivery. */
   readonly justId: boolean;
-  /** When they count as delivered, and how often; undefined: once more. */
+  /** The new delivery time and delivery count. Without a count, the old count is incremented. */
   readonly deliveredMs: number;
   readonly deliveries: number | undefined;
 }
 
 /**
- * Gives a consumer, which the caller saves, entries that are pending: those that it has got, and
- * those that are gone from the stream.
+ * Transfers entries to a consumer, which the caller must save. Returns the claimed IDs, and the
+ * pending IDs that were dropped because their entries have been deleted.
  */
 export function claim(
   stream: StreamValue,
@@ -69,7 +69,7 @@ function take(
   group.savePending({ id, deliveredMs: options.deliveredMs, deliveries, consumer: consumer.name });
 }
 
-/** Replies entries of the stream at argument 1, or only their IDs. */
+/** Replies with entries of the stream at argument 1, or only with their IDs. */
 export function replyClaimed(call: Call, ids: readonly StreamId[], justId: boolean): void {
   const { reply } = call;
   const entries = justId ? [] : ids.map((id) => entryAt(call, 1, id)!);

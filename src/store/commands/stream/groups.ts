@@ -23,13 +23,13 @@ export interface PendingEntry {
   consumer: string;
 }
 
-/** Entries that are read at a time. */
+/** The number of pending entries that are read from the kernel at a time. */
 const AT_ONCE = 256;
 const ID_BYTES = 16;
 
 const GROUP_BYTES = 28;
 
-/** Bytes that a pending entry takes at most beside the name of its consumer. */
+/** The maximum size of a pending entry, without the name of its consumer. */
 export const PENDING_BYTES = 96;
 
 /**
@@ -44,7 +44,7 @@ export class Group {
   readonly name: string;
   readonly number: number;
   lastId: StreamId;
-  /** -1: not known. */
+  /** The number of entries that the group has read, or -1 if it is unknown. */
   entriesRead: number;
   readonly #stream: StreamValue;
   #epoch = FIRST_EPOCH;
@@ -218,15 +218,14 @@ export class Group {
     return ranksOf(this.#stream, kind, this.number);
   }
 
-  // ---- Consumers
-  // ----------------------------------------------------------------------------------------------------
+  // Consumers
 
   findConsumer(name: string): Consumer | undefined {
     const value = this.#stream.find(this.#consumerName(name));
     return value === undefined ? undefined : consumerOf(name, value);
   }
 
-  /** A consumer, which is made where there is none: it is asking now. */
+  /** Returns a consumer, or a new one if it does not exist, with `now` as its last attempt. */
   consumerAt(name: string, now: number): Consumer {
     const found = this.findConsumer(name);
     return { name, activeMs: -1, pending: 0, ...found, seenMs: now };
@@ -281,14 +280,13 @@ export class Group {
     return CONSUMERS + numbered(this.number) + name;
   }
 
-  // ---- What is pending
-  // ------------------------------------------------------------------------------------------------
+  // Pending entries
 
   get pendingCount(): number {
     return this.#range(PENDING).count;
   }
 
-  /** The first and the last entry that is pending, of which there are some. */
+  /** The first and the last pending ID. There must be at least one. */
   get pendingEdges(): readonly [StreamId, StreamId] {
     const { first, count } = this.#range(PENDING);
     const idAt = (rank: number) => this.#stream.names(rank, 1)[0]!.slice(-ID_BYTES);
@@ -301,8 +299,8 @@ export class Group {
   }
 
   /**
-   * What is pending from an ID on, up to another one; of one consumer, if one is given. The stream
-   * may change meanwhile, but not be closed.
+   * Yields the pending entries in a range of IDs, optionally only those of one consumer. The stream
+   * may be changed in between, but must stay open.
    */
   *pendingFrom(
     from: StreamId,
@@ -326,7 +324,7 @@ export class Group {
     }
   }
 
-  /** Whether anything is pending from an ID on. */
+  /** Returns true if an entry with this ID or a higher one is pending. */
   isPendingFrom(id: StreamId): boolean {
     return (
       this.#stream.rank(this.#pendingName(id)) <
@@ -345,8 +343,8 @@ export class Group {
   }
 
   /**
-   * Has entries be pending no more, and counts that for their consumers; `known`: one of them that
-   * the caller saves.
+   * Acknowledges entries and updates the counts of their consumers. `known` is a consumer that the
+   * caller has loaded and will save.
    */
   settle(entries: readonly PendingEntry[], known?: Consumer): void {
     const counts = new Map<string, number>();
@@ -357,7 +355,7 @@ export class Group {
     this.countOut(counts, known);
   }
 
-  /** Counts how many entries consumers have lost. */
+  /** Subtracts from the pending counts of consumers. */
   countOut(counts: ReadonlyMap<string, number>, known?: Consumer): void {
     for (const [name, count] of counts) {
       const consumer = name === known?.name ? known : this.findConsumer(name);
@@ -395,10 +393,9 @@ function pendingOf(id: StreamId, value: Uint8Array): PendingEntry {
   };
 }
 
-// ---- How far a group has come
-// ---------------------------------------------------------------------------------------
+// The entries-read counter and the lag, computed as in Redis
 
-/** What the counters of groups are worked out from. */
+/** The metadata from which the counters of groups are computed. */
 export interface Extent extends StreamFacts {
   readonly length: number;
   readonly firstId: StreamId;
@@ -408,11 +405,11 @@ export function extentOf(stream: StreamValue): Extent {
   return { ...stream.facts, length: stream.length, firstId: stream.edges?.[0] ?? ZERO_ID };
 }
 
-/** Whether an entry may have been removed behind an ID, which it is not behind itself. */
+/** Returns true if an entry with this ID or a higher one may have been deleted. */
 const hasGaps = ({ length, firstId, maxDeletedId }: Extent, from: StreamId): boolean =>
   length > 0 && maxDeletedId !== ZERO_ID && firstId <= maxDeletedId && from <= maxDeletedId;
 
-/** Entries that were ever added up to an ID; -1 where that is not known. */
+/** Returns the number of entries ever added up to an ID, or -1 if it is unknown. */
 export function entriesUpTo(
   { added, length, lastId, firstId, maxDeletedId }: Extent,
   id: StreamId,
@@ -425,18 +422,18 @@ export function entriesUpTo(
   return id === firstId ? added - length + 1 : -1;
 }
 
-/** Whether what a group has read can be counted on from its last ID. */
+/** Returns true if a group's entries-read counter is valid from its last ID on. */
 const isCounted = ({ entriesRead, lastId }: Group, extent: Extent): boolean =>
   entriesRead !== -1 && lastId >= extent.firstId && !hasGaps(extent, lastId);
 
-/** Notes that a group has read an entry, the next one. */
+/** Records that a group has read the next entry. */
 function noteRead(group: Group, extent: Extent, id: StreamId): void {
   if (isCounted(group, extent)) group.entriesRead++;
   else if (extent.added !== 0) group.entriesRead = entriesUpTo(extent, id);
   group.lastId = id;
 }
 
-/** Entries that a group has not read; undefined where that is not known. */
+/** Returns the number of entries that a group has not read, or undefined if it is unknown. */
 function lagOf(group: Group, extent: Extent): number | undefined {
   if (extent.added === 0) return 0;
   const read = isCounted(group, extent) ? group.entriesRead : entriesUpTo(extent, group.lastId);

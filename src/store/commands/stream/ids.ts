@@ -1,23 +1,25 @@
-// IDs of streams: "ms-sequence", each of 64 bits. Here an ID is the name that its entry has in the
-// kernel, 16 bytes with the highest first, as one character per byte: so the order of texts is that
-// of IDs.
+// Stream IDs, which clients write as "ms-sequence" with 64 bits for each part. The host represents
+// an ID by its entry's name in the kernel: 16 big-endian bytes, as a string with one character per
+// byte. Comparing these strings compares the IDs.
 
 import type { ArgumentReader } from "../../arguments.ts";
 import { CommandError } from "../command.ts";
 
 export type StreamId = string;
 
-/** Before all entries, and behind all. */
+/** The lowest and the highest ID. */
 export const ZERO_ID: StreamId = "\0".repeat(16);
 export const LAST_ID: StreamId = "\xff".repeat(16);
-/** The lowest that an entry can have. */
+/** The lowest ID that an entry can have. */
 export const FIRST_ID: StreamId = `${"\0".repeat(15)}\x01`;
 
 const MAX_NUMBER = 2n ** 64n - 1n;
 const LONGEST = 41;
 const ID = /^ *(\d{1,20})(?:- *(\d{1,20}))?$/;
 
-/** Reads "ms-sequence", or "ms", whose sequence is `missing` then; undefined for any other text. */
+/**
+ * Parses "ms-sequence", or "ms" with the sequence number `missing`. Returns undefined if invalid.
+ */
 export function parseId(text: string, missing = 0n): StreamId | undefined {
   const [, first, second] = ID.exec(text) ?? [];
   if (first === undefined) return undefined;
@@ -32,7 +34,7 @@ export function formatId(id: StreamId): string {
   return `${value >> 64n}-${value & MAX_NUMBER}`;
 }
 
-/** The ID behind or in front of another one; undefined where there is none. */
+/** Return the next and the previous ID, or undefined if there is none. */
 export const after = (id: StreamId): StreamId | undefined =>
   id === LAST_ID ? undefined : idOf(numberOf(id) + 1n);
 export const before = (id: StreamId): StreamId | undefined =>
@@ -62,28 +64,25 @@ export const idOf = (value: bigint): StreamId =>
 const invalidId = () =>
   new CommandError("ERR Invalid stream ID specified as stream command argument");
 
-/** An argument that is an ID. */
+/** Parses an argument as an ID. Throws CommandError if it is invalid. */
 export function readId(args: ArgumentReader, index: number, missing = 0n): StreamId {
   const id = isIdAt(args, index, missing);
   if (id === undefined) throw invalidId();
   return id;
 }
 
-/** The same; undefined where it is none. */
+/** Parses an argument as an ID. Returns undefined if it is invalid. */
 export const isIdAt = (args: ArgumentReader, index: number, missing = 0n): StreamId | undefined =>
   args.size(index) > LONGEST ? undefined : parseId(args.text(index), missing);
 
-/** An argument that is an ID, or "-" for the first possible one and "+" for the last. */
+/** Like readId(), but also accepts "-" for the lowest ID and "+" for the highest. */
 export function readAnyId(args: ArgumentReader, index: number, missing = 0n): StreamId {
   const word = args.word(index);
   if (word === "-") return ZERO_ID;
   return word === "+" ? LAST_ID : readId(args, index, missing);
 }
 
-/**
- * The first ID that a range has which begins at an argument: with "(" the ID itself is not part of
- * it.
- */
+/** Parses the start of a range, and returns its first ID. The prefix "(" excludes the given ID. */
 export function readStart(args: ArgumentReader, index: number): StreamId {
   const { id, isOpen } = readBound(args, index, 0n);
   const first = isOpen ? after(id) : id;
@@ -91,7 +90,7 @@ export function readStart(args: ArgumentReader, index: number): StreamId {
   return first;
 }
 
-/** The last one that a range has which ends there. */
+/** Parses the end of a range, and returns its last ID. */
 export function readEnd(args: ArgumentReader, index: number): StreamId {
   const { id, isOpen } = readBound(args, index, MAX_NUMBER);
   const last = isOpen ? before(id) : id;

@@ -1,4 +1,5 @@
-// Very many entries of streams that XREAD tells: in steps, as they were when it came.
+// Writes a large XREAD reply in steps. The reply shows the streams as they were when the command
+// began.
 
 import { RespWriter } from "../../../codec/resp-writer.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
@@ -7,10 +8,10 @@ import { HeldElements, TELL, tellSome } from "../../slices/held-elements.ts";
 import type { LongReply, LongWork, Steps } from "../../slices/steps.ts";
 import type { StreamValue } from "./stream-value.ts";
 
-/** Fewer are told in one go. */
+/** Replies with up to this number of entries are written in a single step. */
 export const FEW_ENTRIES = 1000;
 
-/** Entries of a stream: `count` from a rank on. */
+/** The `count` entries of a stream that start at a rank. */
 export interface EntryRange {
   readonly key: Uint8Array;
   readonly stream: StreamValue;
@@ -24,7 +25,7 @@ export class LongEntries implements LongWork {
   readonly #runAgain: (reply: LongReply) => void;
   readonly #found = new BufferedReplies();
 
-  /** `runAgain` runs the command in one go, where the kernel has to let go of the streams. */
+  /** `runAgain` runs the command in a single step, if the kernel has had to release the streams. */
   private constructor(
     store: EmbeddedStore,
     ranges: readonly (EntryRange & { readonly held: HeldElements })[],
@@ -35,7 +36,7 @@ export class LongEntries implements LongWork {
     this.#runAgain = runAgain;
   }
 
-  /** Holds the streams; undefined where that cannot be. */
+  /** Holds the current state of the streams. Returns undefined if that is not possible. */
   static of(
     store: EmbeddedStore,
     ranges: readonly EntryRange[],

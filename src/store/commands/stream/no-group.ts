@@ -1,11 +1,13 @@
+// The NOGROUP errors of the consumer group commands.
+
 import type { Arguments } from "../../arguments.ts";
 import { CommandError } from "../command.ts";
 
-/** The error of a group, argument 2, that the stream at argument 1 does not have. */
+/** Returns the error for commands that have the key in argument 1 and the group in argument 2. */
 export const noGroup = (args: Arguments): CommandError =>
   new CommandError(`NOGROUP No such key '${args.text(1)}' or consumer group '${args.text(2)}'`);
 
-/** The same in the words of XGROUP and XINFO, whose group is argument 3. */
+/** Returns the error for XGROUP and XINFO, which have the group in argument 3. */
 export const noGroupOf = (args: Arguments): CommandError =>
   new CommandError(
     `NOGROUP No such consumer group '${args.text(3)}' for key name '${args.text(2)}'`,

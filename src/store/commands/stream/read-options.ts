@@ -1,17 +1,17 @@
-// The arguments that XREAD and XREADGROUP have in common.
+// Parses the arguments that XREAD and XREADGROUP have in common.
 
 import type { Arguments } from "../../arguments.ts";
 import { CommandError, syntaxError } from "../command.ts";
 import { readInteger } from "../parse.ts";
 
 export interface ReadOptions {
-  /** Entries of each stream; 0: all. */
+  /** The maximum number of entries from each stream, or 0 for no limit. */
   readonly count: number;
-  /** How long to wait, 0: for ever; undefined: not at all. */
+  /** How long to block, or 0 to block forever. Undefined without BLOCK. */
   readonly timeoutMs: number | undefined;
   readonly noAck: boolean;
   readonly group: { readonly name: string; readonly consumer: string } | undefined;
-  /** Which arguments are keys; each has its ID `keys.length` places behind it. */
+  /** The indexes of the key arguments. The ID for each key is `keys.length` arguments after it. */
   readonly keys: readonly number[];
 }
 

@@ -1,4 +1,4 @@
-// Entries of streams as the kernel writes them.
+// Builds replies with stream entries, which the kernel's XRANGE encodes.
 
 import type { Call } from "../command.ts";
 import { replyOf } from "../waiting.ts";
@@ -6,27 +6,29 @@ import { formatId, type StreamId } from "./ids.ts";
 import { xrange } from "./xrange.ts";
 
 /**
- * The reply with the entries behind an ID, of the stream at a key among the arguments; `count` 0:
- * all of them.
+ * Returns the encoded array of up to `count` entries after an ID, or of all if `count` is 0. `key`
+ * is the index of the argument that names the stream.
  */
 export function entriesBehind(call: Call, key: number, id: StreamId, count: number): Uint8Array {
   const options = count === 0 ? [] : ["COUNT", String(Math.min(count, MOST_ENTRIES))];
   return replyOf(call, xrange, ["xrange", key, `(${formatId(id)}`, "+", ...options]);
 }
 
-/** More than a stream can have: larger numbers are not exact here. */
+/**
+ * More entries than a stream can have. Much larger counts would not be exact as JavaScript numbers.
+ */
 const MOST_ENTRIES = 2 ** 32;
 
-/** One entry, as XRANGE has it in its array; undefined where there is none. */
+/** Returns one encoded entry, or undefined if it does not exist. */
 export function entryAt(call: Call, key: number, id: StreamId): Uint8Array | undefined {
   const reply = replyOf(call, xrange, ["xrange", key, formatId(id), formatId(id)]);
   return reply.length === HEAD_BYTES ? undefined : reply.slice(HEAD_BYTES);
 }
 
-/** Bytes of "*1" or "*0" with the end of the line. */
+/** The length of the array header "*1" or "*0", including CRLF. */
 const HEAD_BYTES = 4;
 
-/** Replies what was found in streams: the number of each key's argument, and its entries. */
+/** Writes the reply of XREAD or XREADGROUP from each key's argument index and encoded entries. */
 export function replyStreams(
   { args, reply }: Call,
   found: readonly (readonly [key: number, entries: Uint8Array])[],

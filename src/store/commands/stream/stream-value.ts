@@ -1,5 +1,6 @@
-// The stream at a key, as commands of the host read and change it: elements by their names
-// (assembly/kernel/types/streams.ts), each a text with one character per byte.
+// Gives the host's commands access to the elements of a stream
+// (assembly/kernel/types/stream-elements.ts). Element names are strings with one character per
+// byte.
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import type { Key } from "../../database.ts";
@@ -9,13 +10,13 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, wrongType } from "../command.ts";
 import { FIRST_ID, idOf, laterOf, type StreamId, ZERO_ID } from "./ids.ts";
 
-/** What a stream knows of itself. */
+/** The metadata of a stream. */
 export interface StreamFacts {
   readonly lastId: StreamId;
   readonly maxDeletedId: StreamId;
-  /** Entries that were ever added. */
+  /** The number of entries ever added. */
   readonly added: number;
-  /** The number that the next group gets. */
+  /** The number for the next group, outside a ring. */
   readonly nextGroup: number;
 }
 
@@ -35,7 +36,7 @@ const NO_FACTS = { lastId: ZERO_ID, maxDeletedId: ZERO_ID, removed: 0, nextGroup
 /** A writer's low bits are the index of its member. */
 export const memberOf = (writer: number): number => writer & 0x3ff;
 
-/** It is open in the kernel until anything else runs: open() opens it again. */
+/** A stream that is open in the kernel. After any other command has run, call open() again. */
 export class StreamValue {
   readonly #store: EmbeddedStore;
   readonly #database: number;
@@ -48,8 +49,8 @@ export class StreamValue {
   }
 
   /**
-   * What is at a key among the arguments; undefined for nothing. Throws WRONGTYPE for any other
-   * type.
+   * Opens the stream at a key argument. Returns undefined if the key does not exist, and throws
+   * WRONGTYPE if it holds another type.
    */
   static at(
     call: Pick<Call, "store" | "database" | "key">,
@@ -64,8 +65,8 @@ export class StreamValue {
   }
 
   /**
-   * The stream at a key, for who is no command: undefined for anything else, and no access is
-   * counted.
+   * Opens the stream at a key outside a command, without counting an access. Returns undefined if
+   * the key holds no stream.
    */
   static peek(store: EmbeddedStore, database: number, key: Uint8Array): StreamValue | undefined {
     const table = store.databases[database]!;
@@ -77,7 +78,7 @@ export class StreamValue {
     return stream;
   }
 
-  /** A new stream without entries at a key, which has nothing. */
+  /** Creates an empty stream at a key that does not exist. */
   static make(call: Pick<Call, "store" | "database" | "key">, index: number): StreamValue {
     const { store, database } = call;
     const stream = new StreamValue(store, database.index, call.key(index));
@@ -139,32 +140,32 @@ export class StreamValue {
     return this.#store.types.streamRemovedAt(pointer, length);
   }
 
-  /** Whether it is there still. */
+  /** Opens the stream again. Returns false if it no longer exists. */
   open(): boolean {
     const { pointer, length } = this.#key;
     return this.#store.types.collectionOpen(this.#database, pointer, length) === KIND.stream;
   }
 
   /**
-   * Makes room for `bytes` bytes of what follows from earlier writes, and so is written at the
-   * limit, too. False: the stream has gone for it.
+   * Frees memory for a write of `bytes` bytes that follows from earlier writes, and is therefore
+   * allowed at the memory limit. Returns false if the stream itself was evicted.
    */
   makeRoom(bytes: number): boolean {
     if (this.#store.kernel.makeRoomInPlace(bytes, 0) === 0) throw this.#store.outOfMemory();
     return this.open();
   }
 
-  /** All elements, those that are no entries among them. */
+  /** The number of elements, including metadata and groups. */
   get size(): number {
     return this.#store.types.collectionSize() >>> 0;
   }
 
-  /** Entries. */
+  /** The number of entries. */
   get length(): number {
     return this.size - this.rank(FIRST_ID);
   }
 
-  /** Elements in front of a name. */
+  /** Returns the number of elements before a name. */
   rank(name: string): number {
     const { pointer, length } = this.#store.place(fromLatin1(name));
     return this.#store.types.streamRank(pointer, length) >>> 0;
@@ -179,7 +180,7 @@ export class StreamValue {
     return this.#elements.names(rank, Math.min(count, this.size - rank));
   }
 
-  /** Names and values of elements from a rank on. */
+  /** Returns the names and values of up to `count` elements, starting at a rank. */
   read(rank: number, count: number): { readonly name: string; readonly value: Uint8Array }[] {
     const elements = this.#elements.read(rank, Math.min(count, this.size - rank));
     return elements.map(({ name, value }) => ({ name: latin1(name), value }));
@@ -189,7 +190,7 @@ export class StreamValue {
     return this.#elements.find(this.#store.place(fromLatin1(name)))?.value;
   }
 
-  /** Whether there is an entry with this ID. */
+  /** Returns true if an entry with this ID exists. */
   has(id: StreamId): boolean {
     if (id === ZERO_ID) return false;
     const rank = this.rank(id);
@@ -205,19 +206,19 @@ export class StreamValue {
       throw this.#store.outOfMemory();
   }
 
-  /** Removes `count` elements from a name on, which must be there. */
+  /** Removes `count` elements, which must exist, starting at a name. */
   remove(name: string, count = 1): void {
     if (count === 0) return;
     const { pointer, length } = this.#store.place(fromLatin1(name));
     this.#store.types.streamRemove(pointer, length, count);
   }
 
-  /** Ends a change. */
+  /** Completes a write to the stream. */
   changed(): void {
     this.#store.types.collectionSettle();
   }
 
-  /** The IDs of the first and the last entry; undefined without entries. */
+  /** The IDs of the first and the last entry, or undefined if there are no entries. */
   get edges(): readonly [StreamId, StreamId] | undefined {
     const rank = this.rank(FIRST_ID);
     if (rank === this.size) return undefined;
@@ -300,8 +301,7 @@ export function sumOfFacts(parts: readonly FactsPart[]): FactsPart {
 }
 
 /**
- * The two numbers of an ID, each with its bytes the other way round: the kernel's facts have the
- * lowest first.
+ * Converts an ID between the big-endian form of names and the little-endian form of the metadata.
  */
 function swapped(bytes: Uint8Array, from: number): Uint8Array {
   const id = new Uint8Array(bytes.subarray(from, from + 16));

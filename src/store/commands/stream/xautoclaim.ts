@@ -25,7 +25,7 @@ export const xautoclaim: Command = {
 };
 
 const DEFAULT_COUNT = 100;
-/** Entries that are looked at for each one that may be claimed. */
+/** The number of pending entries that are examined for each one that may be claimed. */
 const ATTEMPTS = 10;
 const MOST_COUNT = 2n ** 63n / 16n - 1n;
 

@@ -1,5 +1,5 @@
-// XGROUP CREATE | CREATECONSUMER | DELCONSUMER | DESTROY | SETID: the groups of a stream, and their
-// consumers.
+// XGROUP CREATE | CREATECONSUMER | DELCONSUMER | DESTROY | SETID: manages the consumer groups of a
+// stream.
 
 import { type Call, CommandError } from "../command.ts";
 import { needsAllTypes } from "../kernel-command.ts";

@@ -1,4 +1,4 @@
-// XINFO CONSUMERS | GROUPS | STREAM: what a stream, its groups and their consumers are like.
+// XINFO CONSUMERS | GROUPS | STREAM: reports on a stream, its groups and their consumers.
 
 import { type Call, CommandError } from "../command.ts";
 import { needsAllTypes } from "../kernel-command.ts";
@@ -75,7 +75,7 @@ const stream: Subcommand = {
 };
 
 const DEFAULT_COUNT = 10;
-/** Entries of a node of Redis's tree, by which it tells the size of that. */
+/** The number of entries in a node of Redis's radix tree, used to estimate that tree's size. */
 const NODE_ENTRIES = 100;
 
 export const xinfo = container(
@@ -128,7 +128,8 @@ function tellProgress(call: Call, group: Group, { entriesRead, lag }: Position):
 }
 
 /**
- * `count`: entries that are told of everything, 0: all; undefined: only the first and the last one.
+ * Replies to XINFO STREAM. `count` limits each list of the FULL form, where 0 means no limit. It is
+ * undefined for the short form.
  */
 function tellStream(call: Call, count: number | undefined): void {
   const { reply } = call;
@@ -179,7 +180,7 @@ interface Details {
   }[];
 }
 
-/** What is pending, read before anything else is opened. */
+/** Reads a group's details. This must happen before another command closes the stream. */
 function detailsOf(group: Group, extent: Extent, count: number): Details {
   const some = (consumer?: Group["consumers"][number]) => {
     const entries: PendingEntry[] = [];
