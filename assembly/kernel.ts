@@ -43,6 +43,7 @@ import { watchedInit } from "./kernel/table/watched";
 import { tombstonesInit } from "./kernel/records/tombstones";
 import { setMaxBulkBytes } from "./codec/resp-request";
 import { goneInit } from "./kernel/types/gone-members";
+import { originsInit } from "./kernel/types/stream-origins";
 
 export * from "./kernel/type-exports";
 export * from "./kernel/ring/execute/exports";
@@ -189,6 +190,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   removedInit();
   journalInit();
   trackingInit();
+  originsInit();
   encodedInit();
   enableAllTypes(0);
   sweepInit();

@@ -22,7 +22,7 @@ import { COUNTER, counterBlock, HAS_EXTRA } from "../records/counter";
 import { stateExpiryNode, stateExpiryStamp, stateFloor, stateFloorNode } from "../records/state";
 import { isNewer } from "../ring/links/frames";
 import { isPlaceLength } from "../types/list-places";
-import { ID_BYTES } from "../types/streams";
+import { ID_BYTES, isStreamElement } from "../types/stream-elements";
 
 export const STATE_HEADER_BYTES: u32 = 28;
 export const FLOOR_NODE_AT: u32 = 2;
@@ -153,6 +153,7 @@ function fitsKind(kind: u32): bool {
   if ((itemExpiry != 0 && kind != HASH) || itemExpiry >> 48 != 0) return false;
   if (kind == LIST && !isPlaceLength(itemNameLength)) return false;
   if (kind == STREAM && itemNameLength < ID_BYTES) return false;
+  if (kind == STREAM && itemIsLive) return isStreamElement(itemName, itemNameLength, itemValue, itemValueLength);
   if (!itemIsLive || kind == SET) return itemValueLength == 0;
   return kind != SORTED_SET || (itemValueLength == 8 && !isNaN(load<f64>(itemValue)));
 }

@@ -1,8 +1,10 @@
+import type { StreamKernelExports } from "./kernel-streams.ts";
+
 /**
  * The kernel's exports for data types (assembly/kernel/collections/ and types/). Those that serve
  * only standalone nodes and strict databases are missing from `kernel.wasm`.
  */
-export interface TypesKernelExports {
+export interface TypesKernelExports extends StreamKernelExports {
   /** With 1, nothing expires until it is called with 0. */
   setLoading(loading: number): void;
   /** Selects the rules that commands follow, one of LOG_VERSION. */

@@ -1,16 +1,16 @@
-// A stream in Redis's own format becomes one of the kernel: its entries, what it knows of itself,
-// and its groups are elements (assembly/kernel/types/streams.ts,
-// src/store/commands/stream/groups.ts).
+// Creates a stream from its RDB encoding. Its entries, metadata and groups become elements
+// (assembly/kernel/types/stream-elements.ts, src/store/commands/stream/group-elements.ts).
 
 import { latin1 } from "../../base/latin1.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Call } from "../commands/command.ts";
 import { entriesUpTo, extentOf, Group, NO_CONSUMER } from "../commands/stream/groups.ts";
+import { ZERO_ID } from "../commands/stream/ids.ts";
 import { StreamValue } from "../commands/stream/stream-value.ts";
 import { KIND } from "../kernel/kernel-types.ts";
 import { NewCollection } from "./new-collection.ts";
 import { RdbInput } from "./rdb-input.ts";
-import { readStream, type StreamRest } from "./read-stream.ts";
+import { type PendingOfConsumer, readStream, type StreamRest } from "./read-stream.ts";
 import { restoreStaged, type Target } from "./staged-restore.ts";
 import { writeItems } from "./stream-items.ts";
 
@@ -21,7 +21,7 @@ export interface RestoredStream {
   readonly type: number;
 }
 
-/** Looks at all of it; what is returned writes it. Throws RdbError. */
+/** Validates the encoding, and returns a function that writes the stream. Throws RdbError. */
 export function restoreStream(call: Call, value: RestoredStream): () => void {
   const { bytes, type } = value;
   let rest: StreamRest | undefined;
@@ -34,12 +34,15 @@ export function restoreStream(call: Call, value: RestoredStream): () => void {
     restoreStaged(call, value.expiry, (staged) => writeRest(stageEntries(staged, value), rest));
 }
 
+/** An entry with the ID 0-0 would replace the stream's metadata. */
+const hasId = ({ id }: { readonly id: Uint8Array }): boolean => latin1(id) !== ZERO_ID;
+
 /** Creates a stream with the entries at an empty staging key. */
 function stageEntries(staged: Target, { bytes, type }: RestoredStream): StreamValue {
   const { store } = staged;
   const stream = StreamValue.make(staged, 1);
   for (const entries of readStream(RdbInput.of(bytes), type)) {
-    for (const { id, items } of entries) stream.put(latin1(id), writeItems(items));
+    for (const { id, items } of entries.filter(hasId)) stream.put(latin1(id), writeItems(items));
     stream.changed();
     if (!store.makeRoom(0) || !stream.open()) throw store.outOfMemory();
   }
@@ -53,7 +56,7 @@ function writeEntries(call: Call, { key, expiry, bytes, type }: RestoredStream):
   const collection = new NewCollection(store, place, bytes.length);
   try {
     for (const entries of readStream(RdbInput.of(bytes), type)) {
-      for (const { id, items } of entries) collection.add(id, writeItems(items));
+      for (const { id, items } of entries.filter(hasId)) collection.add(id, writeItems(items));
     }
     // The kernel takes no collection without elements. In log version 1 that fails the command.
     if (collection.size > 0 || store.logVersion < LOG_VERSION.deterministicScripts) {
@@ -80,20 +83,31 @@ function writeRest(stream: StreamValue, rest: StreamRest): void {
   const extent = extentOf(stream);
   for (const [number, saved] of groups.entries()) {
     const { name, lastId: read, entriesRead, consumers, released } = saved;
-    // Releases that did not count tell nothing of it.
+    // The oldest encoding has no counters.
     const known = added === undefined ? entriesUpTo(extent, latin1(read)) : entriesRead;
     const group = new Group(stream, latin1(name), number, latin1(read), known);
     group.save();
-    for (const { name: consumer, seenMs, activeMs, pending } of consumers) {
-      const text = latin1(consumer);
-      group.saveConsumer({ name: text, seenMs, activeMs, pending: pending.length });
-      for (const { id, deliveredMs, deliveries } of pending) {
-        group.savePending({ id: latin1(id), deliveredMs, deliveries, consumer: text });
+    // DUMP writes a ring's late entries as pending for nobody, and never delivered.
+    const late: string[] = [];
+    const savePending = (consumer: string, entries: readonly PendingOfConsumer[]) => {
+      const mayBeLate = consumer === NO_CONSUMER && stream.isReplicated;
+      const before = late.length;
+      for (const { id: bytes, deliveredMs, deliveries } of entries) {
+        const id = latin1(bytes);
+        const isUndelivered = mayBeLate && deliveredMs === 0 && deliveries === 0;
+        if (isUndelivered && id <= group.lastId && stream.has(id)) late.push(id);
+        else group.savePending({ id, deliveredMs, deliveries, consumer });
       }
+      return entries.length - (late.length - before);
+    };
+    for (const { name: consumer, seenMs, activeMs, pending: entries } of consumers) {
+      const text = latin1(consumer);
+      const pending = savePending(text, entries);
+      const isPlaceholder = pending === 0 && entries.length > 0 && seenMs === 0;
+      if (!isPlaceholder) group.saveConsumer({ name: text, seenMs, activeMs, pending });
     }
-    for (const { id, deliveredMs, deliveries } of released) {
-      group.savePending({ id: latin1(id), deliveredMs, deliveries, consumer: NO_CONSUMER });
-    }
+    savePending(NO_CONSUMER, released);
+    group.restoreLate(late.sort());
   }
   stream.changed();
 }

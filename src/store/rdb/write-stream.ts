@@ -106,6 +106,11 @@ function savedGroup(group: Group): StreamGroup {
   for (const { id, deliveredMs, deliveries, consumer } of group.pendingFrom(ZERO_ID)) {
     (owned.get(consumer) ?? released).push({ id: fromLatin1(id), deliveredMs, deliveries });
   }
+  // The format cannot say that an entry below the last ID is undelivered, except like this.
+  for (const id of group.lateIds(Number.POSITIVE_INFINITY)) {
+    if (!group.findPending(id))
+      released.push({ id: fromLatin1(id), deliveredMs: 0, deliveries: 0 });
+  }
   return {
     name: fromLatin1(group.name),
     lastId: fromLatin1(group.lastId),

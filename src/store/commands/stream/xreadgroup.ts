@@ -6,14 +6,7 @@ import { RespWriter } from "../../../codec/resp-writer.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
 import { needsAllTypes } from "../kernel-command.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
-import {
-  type Consumer,
-  extentOf,
-  Group,
-  noteRead,
-  PENDING_BYTES,
-  type PendingEntry,
-} from "./groups.ts";
+import { type Consumer, Group, PENDING_BYTES, type PendingEntry } from "./groups.ts";
 import { after, formatId, LAST_ID, readId, type StreamId } from "./ids.ts";
 import { type ReadOptions, readStreamOptions } from "./read-options.ts";
 import { entriesBehind, entryAt, replyStreams } from "./replies.ts";
@@ -55,7 +48,7 @@ function read(call: Call): void {
   else call.waitFor({ type: "stream", keys, timeoutMs, mindsRemoval: true, group });
 }
 
-/** The ID that an argument means; undefined: what nobody in the group had yet. */
+/** Returns the ID in an argument, or undefined for `>`. Throws if the group does not exist. */
 function lastSeen(
   call: Call,
   { group }: ReadOptions,
@@ -78,7 +71,7 @@ function lastSeen(
   return readId(call.args, index);
 }
 
-/** Gives the consumer entries that are new to the group; undefined: there are none. */
+/** Delivers entries that are new to the group. Returns their reply, or undefined for none. */
 function deliver(
   call: Call,
   { group: { name, consumer: asking } = NOBODY, count, noAck }: ReadOptions,
@@ -86,32 +79,34 @@ function deliver(
 ): Uint8Array | undefined {
   const { now } = call.store;
   const stream = StreamValue.at(call, key)!;
-  const { lastId: before, nextRank: from } = Group.find(stream, name)!;
-  const left = stream.size - from;
-  const ids = stream.names(from, count === 0 ? left : Math.min(count, left));
+  const found = Group.find(stream, name)!;
+  const ids = found.unreadIds(count === 0 ? Number.POSITIVE_INFINITY : count);
+  const before = found.lastId;
   if (!stream.makeRoom(MARGIN_BYTES + (noAck ? 0 : ids.length * (PENDING_BYTES + asking.length))))
     return undefined;
   const group = Group.find(stream, name)!;
   const consumer = group.consumerAt(asking, now);
-  if (ids.length > 0) {
-    const extent = extentOf(stream);
-    for (const id of ids) noteRead(group, extent, id);
-    if (!noAck) addPending(group, consumer, ids, now);
-    group.save();
-  }
+  if (ids.length > 0 && !noAck) addPending(group, consumer, ids, now);
+  group.deliver(ids);
   const isNew = group.findConsumer(asking) === undefined;
   group.saveConsumer(consumer);
-  // That it has asked is no change: those who wait would wake each other for ever.
+  // An empty read must not count as a change, or blocked readers would wake each other forever.
   if (ids.length > 0 || isNew) stream.changed();
-  return ids.length === 0 ? undefined : entriesBehind(call, key, before, ids.length);
+  if (ids.length === 0) return undefined;
+  if (ids[0]! > before) return entriesBehind(call, key, before, ids.length);
+  // Late entries are not consecutive.
+  const reply = new RespWriter();
+  reply.array(ids.length);
+  for (const id of ids) reply.raw(entryAt(call, key, id)!);
+  return reply.view().slice();
 }
 
 const NOBODY = { name: "", consumer: "" };
-/** Bytes for what changes beside the entries. */
+/** The memory reserved for the group and the consumer, in addition to the pending entries. */
 const MARGIN_BYTES = 4096;
 
 function addPending(group: Group, consumer: Consumer, ids: readonly StreamId[], now: number): void {
-  // Entries are pending already if the group was set back.
+  // Entries can already be pending if XGROUP SETID has moved the group back.
   const isAgain = group.isPendingFrom(ids[0]!);
   const taken = new Map<string, number>();
   for (const id of ids) {
@@ -124,7 +119,7 @@ function addPending(group: Group, consumer: Consumer, ids: readonly StreamId[], 
   consumer.activeMs = now;
 }
 
-/** Tells the consumer again what is pending for it behind an ID. */
+/** Delivers the consumer's pending entries after an ID again, and returns their reply. */
 function history(
   call: Call,
   { group: { name, consumer: asking } = NOBODY, count }: ReadOptions,
@@ -159,7 +154,7 @@ function history(
       reply.raw(bytes);
       continue;
     }
-    // It was removed, and is pending still.
+    // The entry has been deleted, but is still pending.
     reply.array(2);
     reply.bulk(fromLatin1(formatId(entry.id)));
     reply.nullArray();
