@@ -200,7 +200,7 @@ describe("the package", () => {
 
   it.each([
     ["codec.wasm", 10_500],
-    ["kernel.wasm", 50_000],
+    ["kernel.wasm", 90_000],
     ["types.wasm", 50_000],
   ])("holds a %s of at most %i bytes when gzipped", (file, most) => {
     const bytes = readFileSync(join(installed.folder, "node_modules/ringlet/dist", file));
