@@ -1,7 +1,4 @@
-/**
- * What the kernel must know of the ring: this node's number, its limits, and the tables that it
- * routes by.
- */
+/** Configures the kernel for the ring: this node's index, its limits and its routing tables. */
 import type { Settings } from "../base/settings/settings.ts";
 import { CounterKeys } from "../store/counter-keys.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -11,7 +8,7 @@ import type { Placement } from "./placement/placement.ts";
 import { writeRingTables } from "./placement/tables.ts";
 import { waitMs } from "./quorum/speculative-retry.ts";
 
-/** Before the first command: number and limits; the tables are written by writeTables(). */
+/** Sets the node index and the limits. Call before the first command. See also writeTables(). */
 export function setUpKernel(store: EmbeddedStore, settings: Settings, placement: Placement): void {
   const { kernel } = store;
   kernel.setNodeIndex(placement.topology.self.index);
@@ -22,7 +19,7 @@ export function setUpKernel(store: EmbeddedStore, settings: Settings, placement:
   settings.onChange("speculativeRetryMs", () => setKernelLimits(store, settings));
 }
 
-/** `names`: as the setting `counters` has them. */
+/** Tells the kernel which keys are counters. `names` is the value of the `counters` setting. */
 function declareCounters(store: EmbeddedStore, names: string, { topology }: Placement): void {
   if (names === "") return;
   const counters = new CounterKeys(names, placeName(topology.self));
@@ -34,7 +31,7 @@ function declareCounters(store: EmbeddedStore, names: string, { topology }: Plac
   store.counters = counters;
 }
 
-/** What takePages() counts in. */
+/** The unit of takePages(). */
 const PAGE_BYTES = 65536;
 
 function setKernelLimits({ kernel }: EmbeddedStore, settings: Settings): void {
@@ -48,8 +45,8 @@ function setKernelLimits({ kernel }: EmbeddedStore, settings: Settings): void {
 }
 
 /**
- * Writes the tables of a placement, with a node of each other datacenter that is up. Throws
- * OutOfMemory.
+ * Writes the routing tables of a placement, choosing a node that is up in each remote datacenter.
+ * Throws OutOfMemory.
  */
 export function writeTables(store: EmbeddedStore, placement: Placement, peers: Peers): void {
   const { kernel, memory } = store;

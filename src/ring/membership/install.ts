@@ -1,6 +1,6 @@
 /**
- * Has a running ring work with another topology: everything that was made of the one before is made
- * anew, and the members stay the same objects.
+ * Switches a running ring to a new topology. Everything derived from the old topology is rebuilt,
+ * but the Member objects keep their identity.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -32,11 +32,11 @@ export interface InstallParts {
   readonly readiness: Readiness;
   readonly copies: () => MovingCopies;
   readonly foreign: ForeignRecords;
-  /** Ms since the epoch. */
+  /** Returns the time in milliseconds since the epoch. */
   now(): number;
-  /** Replicas of other ranges are compared from now on. */
+  /** Restarts the comparison of replicas, because the ranges have changed. */
   compareAgain(): void;
-  /** What this node holds is not all that it should hold. */
+  /** Reports that this node is missing data that it should hold. */
   lose(reason: string): void;
 }
 
@@ -47,12 +47,12 @@ export class Installation {
     this.#parts = parts;
   }
 
-  /** Works with a document in the place of another one. */
+  /** Replaces the topology document `before` with `document`. */
   install(document: TopologyDocument, before: TopologyDocument): void {
     const { placement, store, outboxes, hints, catchingUp, readiness } = this.#parts;
     const { copies, foreign } = this.#parts;
     const { topology } = placement;
-    // What was written before leaves with the ranges that it was written for.
+    // Flush earlier writes first, so that they are routed by the ranges they were written for.
     outboxes.flushAll();
     hints.take();
     const hadAll = copies().isDone;
@@ -68,7 +68,8 @@ export class Installation {
     catchingUp.setSets(placement.sets);
     const { change } = document;
     const isRead = isReadStep(document);
-    // Who stands beside the replicas now was one before: it holds what they do.
+    // From this step on, the extra write targets are the previous replicas, which hold the same
+    // data as the new replicas.
     if (topology.moving !== undefined && isRead) topology.moving.answers = !missed;
     this.begin(document);
     this.writeTables();
@@ -83,12 +84,12 @@ export class Installation {
     store.afterCommand();
   }
 
-  /** Begins the copies that a document wants of this node. */
+  /** Starts the range copies that a document requires of this node. */
   begin({ change, version }: TopologyDocument): void {
     this.#parts.copies().begin(change?.step === "copying" ? version : 0, change?.givenUp);
   }
 
-  /** Has the kernel route by the placement as it is. */
+  /** Writes the kernel's routing tables for the current placement. */
   writeTables(): void {
     const { store, placement, peers } = this.#parts;
     writeTables(store, placement, peers);
@@ -99,7 +100,7 @@ export class Installation {
     const { topology } = placement;
     const next: Topology = topologyFrom(document, topology.self.index, topology);
     Object.assign(topology, next);
-    // Of a thousand members it takes a tenth of a second, in which clients wait.
+    // With a thousand members, building a placement blocks clients for about 100 ms.
     if (haveSameOwners(document, before)) return;
     Object.assign(placement, buildPlacement(topology, hashKey));
   }
@@ -113,8 +114,8 @@ export class Installation {
   }
 
   /**
-   * What was deleted while this node was away may have no tombstone any more: nothing that it holds
-   * can be relied on.
+   * Drops all local data. The tombstones of keys that were deleted while this node was down may
+   * have been freed, so none of its data can be trusted.
    */
   #dropEverything(): void {
     const { placement, store, peers, foreign, log } = this.#parts;
@@ -132,7 +133,7 @@ export class Installation {
 const isReadStep = ({ change }: TopologyDocument): boolean =>
   change?.step === "reading" || change?.step === "settling";
 
-/** Whether no change has come and gone between two documents. */
+/** Returns true if no complete membership change took place between the two documents. */
 function follows(document: TopologyDocument, before: TopologyDocument): boolean {
   if (document.origin !== before.origin) {
     throw new RingletError("RING_REFUSED", "the topology belongs to another cluster");

@@ -1,4 +1,4 @@
-/** Asks the members of a running cluster to take this node in. */
+/** Asks the members of a running cluster to admit this node. */
 import { RingletError } from "../../base/errors.ts";
 import { toHex } from "../../base/hex.ts";
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
@@ -18,24 +18,24 @@ export interface JoinerParts
   extends Pick<LinkHubOptions, "transport" | "codec" | "crypto" | "secret" | "requireEncryption"> {
   readonly runtime: Runtime;
   readonly log: Logger;
-  /** Name of the cluster. */
+  /** The name of the cluster. */
   readonly cluster: string;
-  /** Members, any of which can take it in. */
+  /** The addresses of existing members. Any of them can admit this node. */
   readonly members: readonly HostPort[];
   readonly joining: JoinRequest;
 }
 
-/** How long members may be silent, one after the other, before this gives up, in ms. */
+/** The join fails if no member responds for this many milliseconds. */
 const PATIENT_MS = 30_000;
-/** How long one member may take to answer, in ms: the others must agree with it. */
+/** The timeout of one join request, in milliseconds. It allows for a vote among the members. */
 const ANSWER_MS = 10_000;
 const DIAL_MS = 3000;
-/** How long it waits before it asks again, in ms. */
+/** The delay between attempts, in milliseconds. */
 const RETRY_MS = 500;
 
 /**
- * Rejects with RingletError CANNOT_JOIN: nobody answers, or this node cannot be a member. While
- * another change is under way it waits.
+ * Joins the cluster, waiting if another membership change is in progress. Rejects with RingletError
+ * CANNOT_JOIN if no member responds or this node is refused.
  */
 export async function joinCluster(parts: JoinerParts): Promise<PersistedTopology> {
   const { runtime, log, members } = parts;
@@ -92,7 +92,7 @@ async function askOne(parts: JoinerParts, member: HostPort): Promise<PersistedTo
   }
 }
 
-/** A link with one member, as somebody who is none. */
+/** Opens a link to one member as a visitor, that is, without being a member. */
 function visit(
   { runtime, transport, codec, crypto, log, cluster, ...parts }: JoinerParts,
   member: HostPort,
@@ -140,7 +140,7 @@ function visit(
       const isOther = Object.keys(handshakeFailures).includes("BROKEN");
       const hint = " Give --join the address where members reach each other (--dyn-listen).";
       const why = isOther ? `${failure}${hint}`.replace(/\.$/, "") : failure;
-      // Another secret or another cluster: that does not change while this waits.
+      // A wrong secret or cluster name is permanent, so a retry would not help.
       const isRefused = Object.keys({ ...refusals, ...refusalsByPeers }).length > 0;
       reject(new RingletError(isRefused ? "RING_REFUSED" : "LINK_DOWN", why));
     });

@@ -1,4 +1,4 @@
-/** What the keeper of the topology is given, and what it tells operators. */
+/** The dependencies of TopologyKeeper, and the status that it reports to operators. */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { LinkRequests } from "../../link/requests.ts";
@@ -29,46 +29,54 @@ export interface TopologyKeeperParts {
   readonly peers: Peers;
   readonly requests: LinkRequests;
   readonly outboxes: Outboxes;
-  /** What was kept of the last process. */
+  /** The topology that the previous process persisted. */
   readonly persisted: PersistedTopology | undefined;
   readonly votes: Votes | undefined;
   readonly persistence: Persistence | undefined;
   readonly copies: () => MovingCopies;
   readonly foreign: ForeignRecords;
-  /** Why members cannot come and go here; undefined: they can. */
+  /**
+   * Returns the reason why membership changes are unavailable, or undefined if they are available.
+   */
   unavailableReason(): string | undefined;
-  /** Why a node cannot be a member, by how it was started; undefined: it can. */
+  /** Returns the reason why a node with these options cannot join, or undefined if it can. */
   refusalOf(joining: JoinOptions): string | undefined;
-  /** Whether clients of this node must authenticate. */
+  /** Returns true if clients of this node must authenticate. */
   requiresAuth(): boolean;
-  /** What this node holds, as it is now. */
+  /** Describes the data that this node currently holds. */
   held(): HeldData;
-  /** This node is no member any more. */
+  /** Called when this node is no longer a member. */
   left(): void;
-  /** Has the ring work with a document from now on. */
+  /** Switches the ring to a new topology document. */
   install(document: TopologyDocument, before: TopologyDocument): void;
 }
 
-/** The keeper of the topology, as wishes need it. */
+/** The part of TopologyKeeper that membership requests use. */
 export interface DecidingKeeper {
   readonly document: TopologyDocument;
   readonly decisions: { readonly lacksVotes: boolean };
-  /** What a member has said last of how far it is. */
+  /** Returns the progress that a member last reported. */
   toldBy(member: Member): Progress | undefined;
-  /** Has the members decide on the next version; undefined: too few answer. */
+  /** Proposes the next version and returns the decided document, or undefined without a quorum. */
   decide(next: TopologyDocument): Promise<TopologyDocument | undefined>;
-  /** Undefined: the member does not answer. */
+  /** Sends a request to a member. Resolves to undefined if the member does not respond. */
   ask(index: number, message: TopologyMessage): Promise<unknown>;
 }
 
-/** A change of the members as operators see it. */
+/** The status of a membership change, as shown to operators. */
 export interface ChangeUnderWay extends Pick<TopologyChange, "what" | "since" | "step"> {
   readonly version: number;
-  /** Records that have come to this node for it. */
+  /** The number of records that this node has received for the change. */
   readonly copiedRecords: number;
-  /** How long members will still copy, in ms; left out: nobody does, or can tell. */
+  /**
+   * The estimated remaining copy time in milliseconds. Omitted if nothing is being copied or there
+   * is no estimate.
+   */
   readonly leftMs?: number | undefined;
-  /** What it waits for, and what an operator can do, for people; left out: it goes on by itself. */
+  /**
+   * A human-readable description of what blocks the change and what an operator can do. Omitted if
+   * the change proceeds on its own.
+   */
   readonly waitsFor?: string | undefined;
 }
 

@@ -1,11 +1,12 @@
 /**
- * Keeps the topology while the cluster runs: votes on the next document, has the ring work with it
- * when the others do, and has a change go on when all that it concerns are ready for its next step.
- * What it hears of the others, and tells them, goes through messenger.ts.
+ * Maintains the topology of a running cluster. The keeper votes on the next topology document,
+ * installs it together with the other members, and advances a membership change when all affected
+ * members are ready for the next step. It communicates through messenger.ts.
  *
- * Members work together that are at most one version apart. Whoever is further behind has its
- * session closed, and a new one only when it has heard of the present version: what comes over a
- * session was sent with a topology that this node can answer for.
+ * Members work together only if their topologies are at most one version apart. The session of a
+ * member that lags further is closed, and the member gets a new session only after it has learned
+ * the current version. Every message on a session was therefore sent under a topology that this
+ * node can serve.
  */
 import type { Member } from "../placement/topology.ts";
 import { AwaitedDocument } from "./awaited.ts";
@@ -27,11 +28,11 @@ import { keepTopology } from "./persisted.ts";
 import { type SteppingKeeper, Steps } from "./steps.ts";
 import { waitOf } from "./waits.ts";
 
-/** How long a member that goes may still be needed by the others, in ms. */
+/** How long the other members may still need a leaving member, in milliseconds. */
 const PARTING_MS = 10_000;
-/** How often it is looked at whether a change can go on, in ms. */
+/** The interval between checks of whether a change can advance, in milliseconds. */
 const LOOK_MS = 100;
-/** How often one asks for a decision before it gives up. */
+/** The maximum number of ballots for one decision. */
 const MAX_BALLOTS = 12;
 
 export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenForKeeper {
@@ -39,9 +40,9 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   readonly messenger: TopologyMessenger;
   readonly decisions: Decisions;
   readonly #steps: Steps;
-  /** What operators and new members want. */
+  /** Handles requests from operators and joining nodes. */
   readonly memberRequests: MemberRequests;
-  /** What else counts on members, and has a say before one goes. */
+  /** Other components that depend on members, and must agree before a member leaves. */
   readonly followers = new Followers();
   #document: TopologyDocument | undefined;
   readonly #first: () => TopologyDocument;
@@ -75,20 +76,21 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   }
 
   get newest(): number {
-    // Who is out works with no document any more, whatever others tell of.
+    // A removed node installs no further document, whichever version other members announce.
     if (this.#isOut) return Number.POSITIVE_INFINITY;
     return Math.max(this.version, this.#awaited.document?.version ?? 0);
   }
 
   /**
-   * Calls `listener` with each new document, once the ring works with it; returns what ends that.
+   * Calls `listener` with each new document after it has been installed. Returns a function that
+   * unsubscribes.
    */
   onChange(listener: (document: TopologyDocument) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Calls `listener` when others have all that this node held for the cluster: it can end. */
+  /** Calls `listener` when other members hold all of this node's data, so that it can exit. */
   onLeave(listener: () => void): void {
     const look = ({ change, members }: TopologyDocument) => {
       const { index } = this.#parts.ring.topology.self;
@@ -99,7 +101,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     this.onChange(look);
   }
 
-  /** The work of every tick. */
+  /** Runs the periodic work. */
   tick(): void {
     const { runtime, foreign } = this.#parts;
     this.take(this.#awaited.document);
@@ -109,8 +111,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     this.copies.tick();
     if (runtime.monotonic() < this.#lookAt || this.decisions.isBusy) return;
     this.#lookAt = runtime.monotonic() + LOOK_MS;
-    // One member has the change go on. It asks for each decision once and looks again: another one
-    // may have taken over meanwhile.
+    // One member drives the change. It tries a single ballot for each decision and then checks
+    // again, because another member may have taken over.
     if (this.decisions.lacksVotes) void this.#recover();
     else if (this.#steps.isNextDue) this.#go(nextStep);
     else if (this.#steps.isForsaken) this.#go(withoutChange);
@@ -123,8 +125,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   async #recover(): Promise<void> {
     if (await this.decisions.alone(() => this.decisions.recover())) return;
     const { runtime, peers } = this.#parts;
-    // Those who do not know the question have no votes either, and no change begins while they are
-    // here.
+    // Members that do not understand the recovery request have no votes either, and no change
+    // starts while they are in the cluster.
     this.#lookAt = runtime.monotonic() + (peers.open.length === 0 ? 1000 : 300);
   }
 
@@ -132,7 +134,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     return this.#steps.leader;
   }
 
-  /** What this node says of itself. */
+  /** The progress that this node reports to other members. */
   get progress(): Progress {
     const { isLinked } = this.#steps;
     return {
@@ -146,8 +148,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   }
 
   /**
-   * Whether this node has done what the present step wants: it holds all that it is to hold, and
-   * counts on nobody who goes.
+   * True if this node has completed the current step: it holds all the data assigned to it, and
+   * depends on no leaving member.
    */
   get isReady(): boolean {
     const { change } = this.document;
@@ -157,8 +159,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   }
 
   /**
-   * This node, which goes, has no clients any more. Resolves when the others send it nothing: until
-   * then a write may need it. After some time it resolves all the same.
+   * Announces that this leaving node has no more clients. Resolves when the other members have
+   * stopped sending to it, because until then a write may need this node, or after PARTING_MS.
    */
   async letGo(): Promise<void> {
     const { runtime, peers } = this.#parts;
@@ -176,8 +178,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   }
 
   /**
-   * It works with no newer topology than the one that it was in: in that it has a place, and the
-   * ring needs one for itself.
+   * Marks this node as removed. The node keeps the last topology that included it, because the ring
+   * needs a topology in which the local node has a place.
    */
   #leave(document: TopologyDocument): void {
     if (this.#isOut) return;
@@ -200,12 +202,12 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
 
   readonly toldBy = (member: Member): Progress | undefined => this.messenger.others.toldBy(member);
 
-  /** What this node copies for a change. */
+  /** The range copies that this node makes for a change. */
   get copies(): MovingCopies {
     return this.#parts.copies();
   }
 
-  /** What is under way, for operators; undefined: nothing is. */
+  /** The status of the current change for operators, or undefined if there is no change. */
   get underWay(): ChangeUnderWay | undefined {
     const { topology } = this.#parts.ring;
     const told = topology.members.map((member) => this.toldBy(member)?.leftMs ?? 0);
@@ -221,7 +223,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   decide(next: TopologyDocument): Promise<TopologyDocument | undefined> {
     return this.decisions.alone(async () => {
       const decided = await this.decisions.decide(next, MAX_BALLOTS);
-      // Who has asked for it finds it under way here.
+      // Wait for the installation, so that the requester sees the change in progress on this node.
       while (this.#awaited.isWaiting) await this.#rest(LOOK_MS / 4);
       return decided;
     });
@@ -232,8 +234,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   }
 
   /**
-   * Works with a document from now on, if it is newer than the present one; `mayWait`: or as soon
-   * as the links are ready for it.
+   * Installs a document if it is newer than the current document. With `mayWait`, the installation
+   * may be deferred until the links are ready for it.
    */
   take(document: TopologyDocument | undefined, mayWait = true): void {
     const { install, log, peers, persistence, ring, runtime } = this.#parts;
@@ -242,8 +244,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
       this.#leave(document);
       return;
     }
-    // With the next version, links are closed over which the present one has not come: requests on
-    // them would fail.
+    // Installing the next version closes the links to members that have not reported the current
+    // version, and requests on those links would fail.
     if (mayWait && this.#awaited.holds(document, this.version)) return;
     this.#awaited.document = undefined;
     const before = this.document;
@@ -254,7 +256,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     const what = change === undefined ? "no change is under way" : changeText(change);
     log.info("Cluster membership changed or is changing.", { version, what });
     if (persistence !== undefined) {
-      // Without a disk that takes it, the others tell it again.
+      // If the document cannot be persisted, the other members send it again.
       keepTopology(persistence, { document, self: ring.topology.self.index }).catch(() => {});
     }
     this.messenger.replace(document, before);

@@ -1,6 +1,6 @@
 /**
- * What operators and new members want of the topology: each wish is checked, and begins a change or
- * is refused with what to do.
+ * Handles membership requests from operators and joining nodes. Each request is validated, and
+ * either starts a change or is refused with advice on what to do.
  */
 import { RingletError } from "../../base/errors.ts";
 import { toHex } from "../../base/hex.ts";
@@ -20,7 +20,7 @@ import type {
 } from "./messages.ts";
 import { type MemberPlan, planned } from "./plans.ts";
 
-/** How long members may take to start that an operator has announced, in ms. */
+/** The time within which members that an operator has announced must start, in milliseconds. */
 const ANNOUNCED_MS = 600_000;
 
 const NO_AUTHENTICATION =
@@ -30,7 +30,7 @@ export class MemberRequests {
   readonly #keeper: DecidingKeeper;
   readonly #parts: TopologyKeeperParts;
   readonly #checks: ChangeChecks;
-  /** What is to begin with commit(), and the version of the topology that it was made for. */
+  /** The change that commit() starts, and the topology version for which it was planned. */
   #plan: { readonly change: WantedChange; readonly version: number } | undefined;
 
   constructor(keeper: DecidingKeeper, parts: TopologyKeeperParts) {
@@ -40,8 +40,8 @@ export class MemberRequests {
   }
 
   /**
-   * Takes in a new member, or one that has lost what it knew; which it is, and the topology.
-   * Rejects with RING_BUSY and RING_REFUSED.
+   * Admits a new member, or a member that has lost its state. Resolves to the member's index and
+   * the topology. Rejects with RING_BUSY or RING_REFUSED.
    */
   async join({ requiresAuth, ...joining }: JoinRequest): Promise<TopologyAnswers["join"]> {
     const name = formatHostPort(joining.address);
@@ -60,7 +60,8 @@ export class MemberRequests {
           `${name} is the address of a member that is up: give the new member a different address (--dyn-listen, --dyn-advertise)`,
         );
       }
-      // Who comes with another change may not be up yet: that is no reason to refuse this one.
+      // Check for another change first. Its joining member may not be up yet, which is no reason to
+      // refuse this join.
       requireQuiet(this.#keeper.document);
       await this.#checks.tidied();
       this.#checks.requireAll();
@@ -106,7 +107,8 @@ export class MemberRequests {
   }
 
   /**
-   * Begins to have a member go; what is under way then. Rejects with RING_BUSY and RING_REFUSED.
+   * Starts the departure of a member, and resolves to a description of the change. Rejects with
+   * RING_BUSY or RING_REFUSED.
    */
   async part({ action, member: wanted, accepts }: MemberChangeRequest): Promise<string> {
     requireQuiet(this.#keeper.document);
@@ -121,8 +123,8 @@ export class MemberRequests {
   }
 
   /**
-   * Begins a change of several members; what is under way then. Rejects with RING_BUSY and
-   * RING_REFUSED.
+   * Starts a change of several members, and resolves to a description of the change. Rejects with
+   * RING_BUSY or RING_REFUSED.
    */
   async change(wanted: WantedChange): Promise<string> {
     requireQuiet(this.#keeper.document);
@@ -132,7 +134,7 @@ export class MemberRequests {
     this.#checks.requireAll(going);
     const { writes = [] } = wanted.accepts ?? {};
     const givenUp = this.#checks.requireWrites(going, writes).map(({ index }) => index);
-    // What is wrong with it is said before others are asked.
+    // Report an invalid plan before contacting other members.
     const next = planned(this.#present, plan, { id: "", since: 0 });
     await this.#checks.requireNoLoss(next);
     const { change } = await this.#begin({ ...plan, givenUp });
@@ -143,7 +145,8 @@ export class MemberRequests {
   }
 
   /**
-   * What a change would move, and to whom; commit() begins it. Throws RING_BUSY and RING_REFUSED.
+   * Describes which data a change would move to which members. commit() starts the change. Throws
+   * RING_BUSY or RING_REFUSED.
    */
   plan(change: WantedChange): string {
     const document = this.#present;
@@ -152,7 +155,7 @@ export class MemberRequests {
     return forecastText(document, next, this.#parts.held());
   }
 
-  /** Begins what was planned last at this node. Rejects with RING_BUSY and RING_REFUSED. */
+  /** Starts the change last planned on this node. Rejects with RING_BUSY or RING_REFUSED. */
   async commit(): Promise<string> {
     const plan = this.#plan;
     if (plan === undefined) {
@@ -166,12 +169,13 @@ export class MemberRequests {
     return text;
   }
 
-  /** Calls the present change off. Rejects with RING_REFUSED where it is too late. */
+  /** Cancels the current change. Rejects with RING_REFUSED if it is too late. */
   async cancel(): Promise<string> {
     const { change } = this.#keeper.document;
     const { members, self } = this.#parts.ring.topology;
     if (change?.comes.includes(self.index) === true) {
-      // Who is out with the next version tells nobody of it, and who comes, too, would ask in turn.
+      // Forward the request to a member that stays. A node that the next version removes does not
+      // announce that version, and another joining node would forward the request again.
       const staying = members.filter(
         ({ index, tokens }) => tokens.length > 0 && !change.comes.includes(index),
       );
@@ -185,7 +189,7 @@ export class MemberRequests {
       const next = withoutChange(this.#keeper.document);
       const decided = await this.#keeper.decide(next);
       if (decided === undefined) break;
-      // It may have gone a step further meanwhile.
+      // The change may have advanced by a step instead, in which case the loop tries again.
       if (decided.change?.id !== change?.id) return `called off: ${changeText(change!)}`;
     }
     throw undecided(this.#keeper);
@@ -204,8 +208,8 @@ export class MemberRequests {
   }
 
   /**
-   * The present document with the addresses where members are now: they may have moved since they
-   * came.
+   * The current document with the members' current addresses, which may have changed since the
+   * members joined.
    */
   get #present(): TopologyDocument {
     const { document } = this.#keeper;
@@ -223,7 +227,7 @@ export class MemberRequests {
     return members.find(({ address }) => addressKey(address) === key);
   }
 
-  /** By its address, or by its place. Throws RING_REFUSED. */
+  /** Finds a member by its address or its place name. Throws RING_REFUSED. */
   #memberNamed(name: string): Member {
     const { topology } = this.#parts.ring;
     const placed = this.#keeper.document.members.find(({ place }) => place === name);
@@ -234,14 +238,14 @@ export class MemberRequests {
     throw refused(`there is no member ${name}. There are ${known.join(", ")}`);
   }
 
-  /** Has the members decide on a change, and resolves when it has begun. */
+  /** Proposes a change to the members, and resolves when the change has started. */
   async #begin(plan: MemberPlan): Promise<TopologyDocument> {
     const { runtime } = this.#parts;
     const id = toHex(runtime.randomBytes(8));
     const next = planned(this.#present, plan, { id, since: Math.floor(runtime.now()) });
     const decided = await this.#keeper.decide(next);
     if (decided?.change?.id === id) return decided;
-    // Somebody else was faster.
+    // Another proposal won.
     if (decided?.change !== undefined) {
       throw new RingletError(
         "RING_BUSY",

@@ -1,7 +1,9 @@
 /**
- * Copies what this node is to hold when a change of the topology is over. What was written before
- * all wrote to the next owners, too, a majority of the present replicas holds: so it is copied from
- * so many of each range, after they have let nobody in any more that does not.
+ * Copies the data that this node will own after a topology change.
+ *
+ * Writes made before all members began to write to the next owners are held by a majority of the
+ * current replicas. Each range is therefore copied from a majority of its replicas, after those
+ * replicas have stopped accepting members that do not write to the next owners.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -30,70 +32,72 @@ export interface MovingCopiesParts {
   readonly log: Logger;
   readonly peers: Peers;
   readonly pages: RecordPages;
-  /** Bytes that may come each second. */
+  /** The rate limit for incoming data. */
   readonly bytesPerSecond: () => number;
   /**
-   * Where a member may hold something of what moves that this node lacks; undefined: that cannot be
-   * told.
+   * Returns the leaves in which a member may hold moving data that this node is missing, or
+   * undefined if they cannot be determined.
    */
   leavesApart(member: Member): Promise<LeafSet | undefined>;
-  /** Whether a member has said that it has this version of the topology, or a later one. */
+  /** Returns true if a member has reported this topology version or a later version. */
   hasVersion(member: Member, version: number): boolean;
-  /** All is copied. */
+  /** Called when everything has been copied. */
   done(): void;
-  /** This node cannot take what it is to hold, and writes that need it fail meanwhile. */
+  /**
+   * Called when this node has no space for its new data. Meanwhile, writes that need the node fail.
+   */
   noRoom(reason: string): void;
 }
 
-/** How long a member is left alone that has not sent a page, in ms. */
+/** The delay before a retry after a member failed to send a page, in milliseconds. */
 const RETRY_MS = 200;
-/** How long it is waited for room before it is said again that there is none, in ms. */
+/** The minimum interval between calls of noRoom(), in milliseconds. */
 const NO_ROOM_MS = 5000;
 /**
- * How long a page may take by the limit of bytes, in ms, for the next one to be asked for before it
- * is applied.
+ * The next page is prefetched only if the current page takes at most this many milliseconds at the
+ * rate limit.
  */
 const AHEAD_MS = 4;
 /**
- * How many times as long as a page took here both sides leave to clients: it took as long at the
- * other one.
+ * The pause left for clients, as a multiple of the time that a page took on this node. The sender
+ * spent about the same time on the page.
  */
 const REST = 2;
-/** Of what is to come: with less of it here, nobody can tell how long the rest takes. */
+/** The fraction of the data that must have arrived before the remaining time is estimated. */
 const LEAST_SHARE = 0.02;
 
 export class MovingCopies {
   readonly #parts: MovingCopiesParts;
-  /** The version whose ranges are copied; 0: none are. */
+  /** The topology version whose ranges are being copied, or 0 if there is none. */
   #version = 0;
-  /** Those from which all is copied. */
+  /** The members from which the copy is complete. */
   readonly #copied = new Set<Member>();
   #running: Member | undefined;
   #retryAt = 0;
   #noRoomAt = Number.NEGATIVE_INFINITY;
   #givenUp: readonly number[] = [];
   #startedAt = 0;
-  /** How much of what the member under way has is here, from 0 to 1. */
+  /** The progress of the copy from the current source, from 0 to 1. */
   #part = 0;
-  /** Records that have come for the present change. */
+  /** The number of records received for the current change. */
   records = 0;
 
   constructor(parts: MovingCopiesParts) {
     this.#parts = parts;
   }
 
-  /** Whether all is here that this node is to hold. */
+  /** True if this node has all the data assigned to it. */
   get isDone(): boolean {
     return this.#moving.every((set) => this.#has(set));
   }
 
   /**
-   * How long it will take at the speed until now, in whole seconds, as ms; undefined: nothing is
-   * copied, or it has only begun.
+   * The estimated remaining time at the average speed so far, in milliseconds, rounded up to whole
+   * seconds. Undefined if nothing is being copied or the copy has only just started.
    */
   get leftMs(): number | undefined {
     if (this.#version === 0 || this.isDone) return undefined;
-    // The next member in the same datacenter has little that is new.
+    // A second source in the same datacenter adds little new data.
     const needed = this.#moving.some(({ local }) => local.length > 0)
       ? 1
       : Math.max(
@@ -108,8 +112,8 @@ export class MovingCopies {
   }
 
   /**
-   * Begins for this version of the topology; 0: there is nothing to copy. `givenUp`: members that
-   * nobody waits for, by index.
+   * Starts copying for a topology version. Version 0 means that there is nothing to copy. `givenUp`
+   * lists the indexes of members that are not waited for.
    */
   begin(version: number, givenUp: readonly number[] = []): void {
     this.#givenUp = givenUp;
@@ -121,16 +125,16 @@ export class MovingCopies {
     this.records = 0;
   }
 
-  /** The work of every tick. */
+  /** Runs the periodic work. */
   tick(): void {
     const { runtime, store } = this.#parts;
-    // A disk that is full.
+    // The disk is full.
     if (store.refusal !== undefined) this.#lacksRoom(store.refusal);
     if (this.#version === 0 || this.#running !== undefined || this.isDone) return;
     if (runtime.monotonic() < this.#retryAt) return;
     const lacking = this.#moving.filter((set) => !this.#has(set));
     const sources = lacking.flatMap((set) => this.#sourcesOf(set).flat());
-    // Who has the most of it first: the others then have little that is new.
+    // Start with the source that has the most ranges, so that the others add little new data.
     const shareOf = (member: Member) => sources.filter((other) => other === member).length;
     const from = [...new Set(sources)]
       .sort((one, other) => shareOf(other) - shareOf(one))
@@ -144,7 +148,7 @@ export class MovingCopies {
         this.#copied.add(from);
         this.#part = 0;
         this.#running = undefined;
-        // Of a large rack many have a part of it: none of them waits for a tick.
+        // A large rack has many sources, so start the next copy without waiting for a tick.
         if (this.isDone) this.#parts.done();
         else this.tick();
       },
@@ -171,11 +175,11 @@ export class MovingCopies {
     this.#parts.noRoom(reason);
   }
 
-  /** The sets that this node takes writes of and is no replica of yet. */
+  /** The replica sets for which this node receives writes but is not yet a replica. */
   get #moving(): readonly ReplicaSet[] {
     const { sets, topology } = this.#parts.ring;
-    // It is asked for several times in each tick, and there are thousands of sets where many
-    // members are.
+    // The result is cached: it is needed several times per tick, and a large cluster has thousands
+    // of sets.
     if (this.#all !== sets) {
       this.#all = sets;
       this.#taken = sets.filter((set) => besideOf(set).includes(topology.self));
@@ -191,15 +195,18 @@ export class MovingCopies {
     );
   }
 
-  /** Whether all that a member has for this node has been copied from another one. */
+  /**
+   * Returns true if every range that a member has for this node was already copied from some
+   * replica.
+   */
   #hasOnceOf(member: Member): boolean {
     const sets = this.#moving.filter(({ local }) => local.includes(member));
     return sets.every(({ local }) => local.some((other) => this.#copied.has(other)));
   }
 
   /**
-   * Replicas of which a majority must be copied: those of this datacenter; of all others where it
-   * is new and has none.
+   * Returns the groups of replicas from which a majority must be copied: the local replicas or, if
+   * this datacenter is new and has none, the replicas of each other datacenter.
    */
   #sourcesOf({ local, remote }: ReplicaSet): (readonly Member[])[] {
     return (local.length > 0 ? [local] : remote)
@@ -208,8 +215,8 @@ export class MovingCopies {
   }
 
   /**
-   * Whether a member holds what it has acknowledged, and hears nobody who does not write to this
-   * node.
+   * Returns true if a member can be the next source: it holds every write that it has acknowledged,
+   * and accepts writes only from members that also write to this node.
    */
   #canServe(member: Member): boolean {
     const { peers, hasVersion } = this.#parts;
@@ -226,13 +233,13 @@ export class MovingCopies {
     const { ring, runtime, store, peers } = this.#parts;
     const isLocal = from.datacenter === ring.topology.self.datacenter;
     const epoch = peers.of(from.index)?.state?.epoch;
-    // Whoever comes second has little that is new: replicas are mostly equal.
+    // Replicas are mostly equal, so fetch only the differing leaves from a second source.
     const leaves =
       isLocal && this.#hasOnceOf(from) ? await this.#parts.leavesApart(from) : undefined;
     const ask = (before?: Uint8Array) => {
       const body = movingRequest(before, isLocal, leaves);
       const page = ring.request(from, REQUEST_KIND.copy, body, PATIENT_MS);
-      // It may fail while the page before it is applied.
+      // The request may fail while the previous page is still being applied.
       page.catch(() => {});
       return page;
     };
@@ -249,14 +256,15 @@ export class MovingCopies {
       const takesMs = (page.length * 1000) / this.#parts.bytesPerSecond();
       const began = runtime.monotonic();
       dueAt = Math.max(dueAt, began - takesMs) + takesMs;
-      // Where nobody waits, it is read there while this one is written here.
+      // If no clients are waiting, the source reads the next page while this page is applied.
       next = isLast || isBusy || takesMs > AHEAD_MS ? undefined : ask(page);
       this.records += await this.#apply(page, isLocal);
       if (isLast) break;
-      // Most data is in the first database; pages go through it in the order of hashes.
+      // Estimate the progress from the hash. Most data is in database 0, and pages are in hash
+      // order.
       this.#part =
         page[0] === 0 ? new DataView(page.buffer, page.byteOffset).getUint32(4, true) / 2 ** 32 : 1;
-      // Clients that wait go first: the two sides rest for as long as they have worked.
+      // Waiting clients have priority: both sides pause for as long as they have worked.
       const now = runtime.monotonic();
       const pauseMs = Math.max(isBusy ? REST * (now - began) : 0, dueAt - now);
       if (pauseMs > 0) await new Promise<void>((resolve) => runtime.after(pauseMs, resolve));
@@ -268,7 +276,10 @@ export class MovingCopies {
     }
   }
 
-  /** How many records a page had for this node: another datacenter sends all that it has. */
+  /**
+   * Applies a page and returns the number of records for this node. A source in another datacenter
+   * sends all its records, so they are filtered here.
+   */
   async #apply(page: Uint8Array, isLocal: boolean): Promise<number> {
     const { pages, ring } = this.#parts;
     if (isLocal) return pages.applyRow!(page.subarray(PAGE_FORMAT.header));
