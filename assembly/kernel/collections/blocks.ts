@@ -1,13 +1,14 @@
-// Blocks of linear memory for what large collections consist of. A block never moves, so others may
-// hold its address. Pages are cut into blocks of one size; a page goes back when none of its blocks
-// is taken.
+// Block allocator for the parts of large collections. A block never moves, so its address may be
+// stored elsewhere. Each page is divided into blocks of one size, and is freed when none of its
+// blocks is in use.
 //
-//   block   0 u32 bytes of all of it   4 u32 its age (readers.ts)   8 its owner's
-//   page    0 u32 next and 4 u32 previous page of its size with a free block   8 u32 first free block, each links the next at offset 4
-//          12 u32 free blocks   16 u32 place of the first that was never taken   32 blocks
+//   block   0 u32 total size in bytes   4 u32 age (readers.ts)   8 the owner's data
+//   page    0 u32 next and 4 u32 previous page of this size class with a free block
+//           8 u32 first free block (free blocks are linked at offset 4)
+//          12 u32 number of free blocks   16 u32 offset of the first never-used block   32 blocks
 //
-// Sizes are multiples of 64 bytes up to 1 KiB; above, a page is cut into as many equal blocks as
-// fit; above a page, a block is a run of pages.
+// Sizes up to 1 KiB are multiples of 64 bytes. For larger sizes, a page is divided into as many
+// equal blocks as fit. A block that is larger than a page is a run of pages.
 
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
 import { age, isRead, keepBlock } from "./readers";
@@ -17,24 +18,24 @@ const PAGE_ROOM: u32 = PAGE_BYTES - PAGE_HEADER;
 const STEP_BYTES: u32 = 64;
 const MAX_STEPPED: u32 = 1024;
 
-/** By size class: the first page with a free block, 0 for none. */
+/** For each size class, the first page with a free block, or 0. */
 const pagesWithRoom: usize = memory.data(128 * 4, 16);
 
-/** Bytes of all blocks that are taken, and the pages that hold them. */
+/** Total size of the allocated blocks, and the number of pages that hold them. */
 export let blockBytes: u64 = 0;
 export let blockPages: u32 = 0;
 
-/** Counts what may change where the elements of trees are: as long as it stays, so do they. */
+/** Counts the events that may move tree elements. While it is unchanged, no element has moved. */
 export let blockTurns: u32 = 0;
 
-/** Forgets every block; the pages must have been given back by pagesInit(). */
+/** Resets the allocator. The pages must already have been freed by pagesInit(). */
 export function blocksInit(): void {
   memory.fill(pagesWithRoom, 0, 128 * 4);
   blockBytes = 0;
   blockPages = 0;
 }
 
-/** Bytes that a block for `bytes` bytes has. */
+/** Returns the size of the block that is allocated for `bytes` bytes. */
 export function blockSize(bytes: u32): u32 {
   if (bytes <= MAX_STEPPED) return (bytes + STEP_BYTES - 1) & ~(STEP_BYTES - 1);
   const whole = (bytes + 7) & ~7;
@@ -48,7 +49,7 @@ function classAt(size: u32): usize {
   return pagesWithRoom + ((size <= MAX_STEPPED ? size / STEP_BYTES - 1 : MAX_STEPPED / STEP_BYTES - 1 + PAGE_ROOM / size) << 2);
 }
 
-/** A block for `bytes` bytes, its header included; 0 at the ceiling. */
+/** Allocates a block of `bytes` bytes, including its header. Returns 0 at the memory ceiling. */
 export function takeBlock(bytes: u32): u32 {
   blockTurns++;
   const size = blockSize(bytes);
@@ -93,7 +94,7 @@ function openPage(size: u32): u32 {
   return page;
 }
 
-/** Takes a page out of the list of those with a free block. */
+/** Removes a page from the list of pages with a free block. */
 function unlink(first: usize, page: u32): void {
   const next = load<u32>(page);
   const previous = load<u32>(page, 4);
@@ -102,7 +103,7 @@ function unlink(first: usize, page: u32): void {
   else store<u32>(first, next);
 }
 
-/** Gives a block back. If somebody reads it, it is freed later. */
+/** Frees a block. If a reader may still need the block, it is freed later. */
 export function giveBlock(block: u32): void {
   blockTurns++;
   if (isRead(block)) {

@@ -1,5 +1,5 @@
-// Takes a range of elements out of a tree at once, however many they are: they become a tree of
-// their own. Only the nodes at both edges are divided.
+// Moves a range of elements of any size into a separate tree in a single step. Only the nodes at
+// the two edges of the range are split.
 
 import { pagesLeft } from "../memory/pages";
 import { bytesInPlace, nameAt, nameLength, openElement } from "./element";
@@ -32,16 +32,16 @@ import {
 import { openedKey } from "./order";
 import { seekEnd, seekRank } from "./tree";
 
-/** What lies behind the range meanwhile. */
+/** Temporary tree for the elements after the range. */
 const rest: u32 = <u32>memory.data(12, 8);
 
-/** More pages than new blocks can need: one for each of their sizes. */
+/** Upper bound on the pages that the new blocks can need: one page per block size. */
 const LEAST_PAGES: u32 = 40;
 
 /**
- * Has the elements from the rank `low` on and below `high`, which are not all of the tree, be the
- * one at `out`, whatever was there. Of names in the order of hashes, the leaves at both edges must
- * be in that order, too. False: there is no memory, and nothing was changed.
+ * Moves the elements with ranks in [`low`, `high`) into the tree at `out`, overwriting `out`. The
+ * range must not cover the whole tree. In a tree that is ordered by hash, the leaves at both edges
+ * must also be sorted by hash. Returns false, with nothing changed, if there is no memory.
  */
 export function takeRange(tree: u32, kind: u32, low: u32, high: u32, out: u32): bool {
   if (pagesLeft() < LEAST_PAGES) return false;
@@ -57,7 +57,7 @@ export function takeRange(tree: u32, kind: u32, low: u32, high: u32, out: u32): 
   return true;
 }
 
-/** Has what is from a rank on, neither the first nor behind the last, be the tree at `to`. */
+/** Moves the elements from `rank` on into a tree at `to`. Requires 0 < `rank` < the tree's size. */
 function divide(tree: u32, kind: u32, rank: u32, to: u32): void {
   seekRank(tree, rank);
   ownWay(tree);
@@ -70,7 +70,7 @@ function divide(tree: u32, kind: u32, rank: u32, to: u32): void {
   dropTops(to);
 }
 
-/** Takes what is from a rank on, not the first one, out of a block: a new one with it. */
+/** Moves the elements of a block from `rank` on (`rank` > 0) into a new block, and returns it. */
 function split(block: u32, height: u32, rank: u32, pairs: bool): u32 {
   if (height == 0) return splitLeaf(block, rank, pairs);
   let index: u32 = 0;
@@ -91,7 +91,7 @@ function splitLeaf(block: u32, rank: u32, pairs: bool): u32 {
   const from = block + LEAF_AT;
   const end = block + load<u32>(block);
   const behind = newLeaf(leafLive(from));
-  // Of a list: the number of the first element.
+  // For lists: the number of the first element.
   store<u64>(behind, load<u64>(block, 8) + rank, 8);
   leafMove(behind + LEAF_AT, behind + load<u32>(behind), from, end, rank, leafCount(from), pairs);
   let dead = deadBytes(from);
@@ -101,7 +101,7 @@ function splitLeaf(block: u32, rank: u32, pairs: bool): u32 {
   return behind;
 }
 
-/** Puts all of another tree behind what is in a tree. */
+/** Appends all elements of `other` to `tree`. */
 export function append(tree: u32, kind: u32, other: u32): void {
   const count = load<u32>(tree, TREE_COUNT);
   const more = load<u32>(other, TREE_COUNT);
@@ -116,7 +116,7 @@ export function append(tree: u32, kind: u32, other: u32): void {
     add(tree, height - second, key, load<u32>(other), more, 1);
   } else {
     ownWay(other);
-    // What was first has another one in front of itself.
+    // The former first child now has a predecessor, so it needs a key.
     setChildKey(nodeOf(second - height - 1), 0, key);
     add(other, second - height, 0, load<u32>(tree), count, 0);
     memory.copy(tree, other, TREE_BYTES);
@@ -125,8 +125,8 @@ export function append(tree: u32, kind: u32, other: u32): void {
 }
 
 /**
- * Puts a block beside the one where the way leads at `level`, with elements that nobody has
- * counted.
+ * Adds a block next to the block on the path at `level`, and adds its elements to the counts of the
+ * nodes above.
  */
 function add(tree: u32, level: u32, key: u64, block: u32, elements: u32, behind: u32): void {
   for (let above: u32 = 0; above + 1 < level; above++) {

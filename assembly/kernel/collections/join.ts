@@ -1,12 +1,12 @@
-// Two thin leaves become one.
+// Merges two sparsely filled leaves.
 
 import { giveBlock } from "./blocks";
 import { leafCount, LEAF_HEADER, leafLive, leafMove } from "./leaf";
 import { childAt, childCount, dropChild, LEAF_AT, MAX_LEAF, newLeaf, nodeOf, pass, pathLength, placeOf, setChild, setElements } from "./nodes";
 
 /**
- * Joins the leaf at the end of the way with a neighbour, if both together fill less than three
- * quarters of one; whether it has.
+ * Merges the current leaf with a neighbour if together they fill less than three quarters of a
+ * leaf. Returns true if the leaves were merged.
  */
 export function joinLeaf(tree: u32, pairs: bool): bool {
   if (pathLength == 0) return false;

@@ -5,10 +5,10 @@ export const SET: u32 = 2;
 export const SORTED_SET: u32 = 3;
 export const LIST: u32 = 4;
 export const STREAM: u32 = 5;
-/** The tree of a large sorted set that leads from members to scores. */
+/** The tree of a large sorted set that maps members to scores. */
 export const SCORES: u32 = 7;
 
-/** Whether elements have values. */
+/** Returns true if the elements of this kind have values. */
 // @ts-ignore: decorator
 @inline
 export function hasValues(kind: u32): bool {
@@ -16,8 +16,8 @@ export function hasValues(kind: u32): bool {
 }
 
 /**
- * Whether a tree is in the order of its elements' names by their hashes; within a leaf they have
- * none.
+ * Returns true if trees of this kind are ordered by the hash of the element name. Elements within a
+ * leaf are unordered.
  */
 // @ts-ignore: decorator
 @inline

@@ -1,29 +1,33 @@
-// A leaf: elements in some order, packed. A small collection is one leaf in the record of its key;
-// a large one is a tree of them.
+// A leaf is a packed sequence of elements. A small collection is a single leaf in the record of its
+// key. A large collection is a tree of leaves.
 //
-//   0 u8 its owner's (shape.ts), but for HAS_LONG and WIDE   1 u8 elements   2 u8 from the first element to the end, 3 u8 what of that is dead, both
-//   in units of 4 bytes   4 a slot for each element: u8 how far it begins before the end, in the same units, and, in a WIDE leaf, u8 its tag
-//   … nothing … elements, the newest first, up to the end
+//   0 u8 the owner's flags (shape.ts), plus HAS_LONG and WIDE
+//   1 u8 number of elements
+//   2 u8 size of the element data, in units of 4 bytes
+//   3 u8 dead part of the element data, in the same units
+//   4 one slot per element: u8 distance from the element to the end of the leaf, in the same
+//     units, and in a WIDE leaf u8 tag
+//   … free space … element data, newest first, up to the end of the leaf
 //
-// A tag is 8 bits of the hash of the element's name, so that eight elements are looked at together:
-// trees need that, and larger ones of the small collections. An element that is removed leaves its
-// bytes dead until the leaf has no room otherwise.
+// A tag is 8 bits of the hash of the element's name. Tags let a search check eight elements at a
+// time, which trees and the larger single-leaf collections need. The bytes of a removed element
+// stay dead until the leaf runs out of space.
 
 import { copyBytes, loadBytes, moveDown, moveUp, sameBytesOfEach } from "../memory/bytes";
 import { elementHash } from "../records/key-hash";
 import { bytesElsewhere, bytesInPlace, bytesOfEach, copyElsewhere, freeElement, nameAt, nameLength, openEach, openElement } from "./element";
 
 export const LEAF_HEADER: u32 = 4;
-/** In byte 0: there are tags; some elements have blocks of their own. */
+/** Flags in byte 0. WIDE: slots have tags. HAS_LONG: some elements have their own blocks. */
 export const WIDE: u32 = 0x08;
 export const HAS_LONG: u32 = 0x40;
-/** Bytes from the first element to the end at most: what fits into the 8 bits of its place. */
+/** Maximum size of the element data in bytes, limited by the 8-bit offset in a slot. */
 const MAX_DATA: u32 = 1020;
-/** Where a leaf is packed anew. */
+/** Scratch space for repacking a leaf. */
 const scratch: u32 = <u32>memory.data(2048, 16);
 const SCRATCH_BYTES: u32 = 2048;
 
-/** How far the number of an element is shifted for its slot: 1 in a WIDE leaf, else 0. */
+/** Returns the shift from an element's index to its slot offset: 1 in a WIDE leaf, else 0. */
 // @ts-ignore: decorator
 @inline
 export function slotShift(leaf: u32): u32 {
@@ -44,34 +48,34 @@ function dataBytes(leaf: u32): u32 {
 export function deadBytes(leaf: u32): u32 {
   return <u32>load<u8>(leaf, 3) << 2;
 }
-/** Where an element is. */
+/** Returns the address of an element. */
 export function elementAt(leaf: u32, end: u32, index: u32): u32 {
   return eachAt(leaf, end, index);
 }
 
-/** The same for loops over many elements, which get a copy of it. */
+/** Inlined version of elementAt(), for loops over many elements. */
 // @ts-ignore: decorator
 @inline
 export function eachAt(leaf: u32, end: u32, index: u32): u32 {
   return end - (<u32>load<u8>(leaf + (index << slotShift(leaf)), LEAF_HEADER) << 2);
 }
 
-/** Notes that an element of a leaf has a block of its own. */
+/** Records that an element of the leaf has its own block. */
 export function noteLong(leaf: u32): void {
   store<u8>(leaf, <u8>(load<u8>(leaf) | HAS_LONG));
 }
 
-/** Bytes that a leaf needs for what lives in it. */
+/** Returns the number of bytes that the leaf needs for its live elements. */
 export function leafLive(leaf: u32): u32 {
   return LEAF_HEADER + (leafCount(leaf) << slotShift(leaf)) + dataBytes(leaf) - deadBytes(leaf);
 }
 
-/** Whether a leaf can have these bytes more of elements, however much room it has. */
+/** Returns true if `bytes` more bytes of elements stay within MAX_DATA. Ignores free space. */
 export function leafTakes(leaf: u32, bytes: u32): bool {
   return dataBytes(leaf) - deadBytes(leaf) + bytes <= MAX_DATA;
 }
 
-/** The place of the element with this name in a WIDE leaf, -1 for none. `tag`: of its hash. */
+/** Returns the index of the named element in a WIDE leaf, or -1. `tag` is the name's tag. */
 export function leafFind(leaf: u32, end: u32, tag: u32, name: u32, length: u32, pairs: bool): i32 {
   const count = leafCount(leaf);
   const wanted = i16x8.splat(<i16>tag);
@@ -89,7 +93,7 @@ export function leafFind(leaf: u32, end: u32, tag: u32, name: u32, length: u32, 
   return -1;
 }
 
-/** The first element whose name has this tag, 0 for none. */
+/** Returns the address of the first element with this tag, or 0. */
 export function leafLikely(leaf: u32, end: u32, tag: u32): u32 {
   const count = leafCount(leaf);
   const wanted = i16x8.splat(<i16>tag);
@@ -102,8 +106,8 @@ export function leafLikely(leaf: u32, end: u32, tag: u32): u32 {
 }
 
 /**
- * Makes room for an element of `bytes` bytes at a place; its address, 0, with nothing changed,
- * where the leaf is too small.
+ * Reserves `bytes` bytes for an element at `index` and returns their address. Returns 0, with
+ * nothing changed, if the leaf is too small.
  */
 export function leafInsert(leaf: u32, end: u32, index: u32, bytes: u32, tag: u32, pairs: bool): u32 {
   const shift = slotShift(leaf);
@@ -125,7 +129,7 @@ export function leafInsert(leaf: u32, end: u32, index: u32, bytes: u32, tag: u32
   return end - data;
 }
 
-/** Removes an element, and gives its block back, if it has one. */
+/** Removes an element and frees its block, if it has one. */
 export function leafRemove(leaf: u32, end: u32, index: u32, pairs: bool): void {
   const shift = slotShift(leaf);
   const count = leafCount(leaf) - 1;
@@ -140,8 +144,8 @@ export function leafRemove(leaf: u32, end: u32, index: u32, pairs: bool): void {
 }
 
 /**
- * Puts the elements from place `first` on and before `last` of one leaf behind those of another,
- * which has the room.
+ * Appends the elements with indexes in [`first`, `last`) to the leaf `to`, which must have enough
+ * space.
  */
 export function leafMove(to: u32, toEnd: u32, from: u32, fromEnd: u32, first: u32, last: u32, pairs: bool): void {
   store<u8>(to, <u8>(load<u8>(to) | (load<u8>(from) & HAS_LONG)));
@@ -163,7 +167,7 @@ export function leafMove(to: u32, toEnd: u32, from: u32, fromEnd: u32, first: u3
     const bytes = bytesOfEach(element, pairs);
     const slot = to + LEAF_HEADER + (count++ << shift);
     taken += bytes;
-    // Nothing may ever be written beside it.
+    // Never write outside the leaf.
     if (taken > MAX_DATA || slot + 1 + shift + taken > toEnd) unreachable();
     store<u8>(slot, <u8>(taken >> 2));
     if (shift != 0) store<u8>(slot, isSame ? load<u8>(from + (index << 1), LEAF_HEADER + 1) : tagOf(element, pairs), 1);
@@ -181,20 +185,20 @@ function tagOf(element: u32, pairs: bool): u8 {
 function leafPack(leaf: u32, end: u32, pairs: bool): void {
   store<u32>(scratch, load<u8>(leaf) & WIDE);
   leafMove(scratch, scratch + SCRATCH_BYTES, leaf, end, 0, leafCount(leaf), pairs);
-  // Byte 0 stays.
+  // Preserve byte 0.
   store<u32>(leaf, load<u8>(leaf));
   leafMove(leaf, end, scratch, scratch + SCRATCH_BYTES, 0, leafCount(scratch), pairs);
 }
 
-/** Gives the blocks of its elements back. */
+/** Frees the blocks of the leaf's elements. */
 export function leafFree(leaf: u32, end: u32): void {
   if (!(load<u8>(leaf) & HAS_LONG)) return;
   for (let index: u32 = 0; index < leafCount(leaf); index++) freeElement(elementAt(leaf, end, index));
 }
 
 /**
- * Of a copy of a leaf: gives its elements blocks of their own, too. False: there is no memory;
- * those that have none are gone.
+ * Gives the elements of a copied leaf their own copies of their blocks. Returns false if there is
+ * no memory, and then drops the remaining elements from the leaf.
  */
 export function leafOwn(leaf: u32, end: u32): bool {
   if (!(load<u8>(leaf) & HAS_LONG)) return true;
@@ -206,7 +210,7 @@ export function leafOwn(leaf: u32, end: u32): bool {
   return true;
 }
 
-/** Bytes of the blocks of its elements. */
+/** Returns the total size of the blocks of the leaf's elements. */
 export function blocksOfElements(leaf: u32, end: u32): u64 {
   let bytes: u64 = 0;
   if (!(load<u8>(leaf) & HAS_LONG)) return bytes;

@@ -1,11 +1,11 @@
-// The hash that says where the name of an element belongs in a tree.
+// The hash that determines the position of an element's name in a tree.
 
 import { elementHash } from "../records/key-hash";
 import { SCORES } from "./kinds";
 
 /**
- * Bytes that stand for a longer member in a tree of scores: the hash of the member, and more.
- * Shorter ones are there whole.
+ * Size of the digest that replaces a long member in a tree of scores. The digest starts with the
+ * member's hash. Shorter members are stored whole.
  */
 export const DIGEST_BYTES: u32 = 17;
 

@@ -1,11 +1,14 @@
-// Nodes of a tree, and the way from the top to a leaf.
+// Inner nodes of a tree, and the current path from the root node ("top") to a leaf. Identifiers
+// call the path the "way". The leaf at its end is the current leaf.
 //
 //   tree   0 u32 top   4 u32 elements   8 u32 height: nodes above each leaf
-//   node   0 u32 bytes   4 u32 age   8 u32 children   12 u32 height   16 per child: u64 key, u32 block, u32 elements
-//   leaf   0 u32 bytes   4 u32 age   8 u64 number of the first element (of lists)   16 the leaf (leaf.ts)
+//   node   0 u32 bytes   4 u32 age   8 u32 children   12 u32 height
+//         16 per child: u64 key, u32 block, u32 elements
+//   leaf   0 u32 bytes   4 u32 age   8 u64 number of the first element (lists only)
+//         16 the leaf (leaf.ts)
 //
-// A child has no element below its key, and none from the key of the next child on. The key of the
-// first one does not count.
+// The elements of a child are at or above its key, and below the key of the next child. The key of
+// the first child is ignored.
 
 import { loadBytes } from "../memory/bytes";
 import { leafCount, leafMove, WIDE } from "./leaf";
@@ -18,7 +21,7 @@ export const TREE_COUNT: u32 = 4;
 export const TREE_HEIGHT: u32 = 8;
 
 export const LEAF_AT: u32 = 16;
-/** Bytes of the largest leaf, and of the largest node, with their headers. */
+/** Maximum size of a leaf or node in bytes, including the header. */
 const MAX_BLOCK: u32 = 1024;
 export const MAX_LEAF: u32 = MAX_BLOCK - LEAF_AT;
 
@@ -28,11 +31,11 @@ const CHILD_AT: u32 = 16;
 const CHILD_BYTES: u32 = 16;
 const MAX_CHILDREN: u32 = (MAX_BLOCK - CHILD_AT) / CHILD_BYTES;
 
-/** The way to a leaf: per level from the top u32 node, u32 place of the child in it. */
+/** The current path. For each level from the top: u32 node, u32 index of the child. */
 const path: usize = memory.data(16 * 8, 8);
 export let pathLength: u32 = 0;
 
-/** The leaf at its end: its block, itself, and where it ends. */
+/** The current leaf: its block, its start and its end. */
 export let block: u32 = 0;
 export let leaf: u32 = 0;
 export let leafEnd: u32 = 0;
@@ -80,7 +83,7 @@ export function placeOf(level: u32): u32 {
   return load<u32>(path + (level << 3), 4);
 }
 
-/** Notes the way: at `level` through the child `index` of a node. */
+/** Records that the path goes through child `index` of `node` at `level`. */
 // @ts-ignore: decorator
 @inline
 export function pass(level: u32, node: u32, index: u32): void {
@@ -88,12 +91,12 @@ export function pass(level: u32, node: u32, index: u32): void {
   store<u32>(path + (level << 3), index, 4);
 }
 
-/** Loads all of a leaf at once: a search in it would wait for one part after the other. */
+/** Prefetches a whole leaf. A search would otherwise wait for one cache line after another. */
 export function loadBlock(block: u32): void {
   loadBytes(block + 64, block + load<u32>(block));
 }
 
-/** The top of the tree that seekHash() went down last, 0 where another way was gone since. */
+/** The top of the tree that seekHash() last descended, or 0 if the path has changed since. */
 export let wayTop: u32 = 0;
 
 // @ts-ignore: decorator
@@ -102,7 +105,7 @@ export function keepWay(top: u32): void {
   wayTop = top;
 }
 
-/** The way has come to a leaf. */
+/** Ends the path at the leaf in block `at`, which becomes the current leaf. */
 // @ts-ignore: decorator
 @inline
 export function arrive(at: u32, length: u32): void {
@@ -113,14 +116,14 @@ export function arrive(at: u32, length: u32): void {
   leafEnd = at + load<u32>(at);
 }
 
-/** In a copy of the nodes of the tree, the one above the leaf at the end of the way. */
+/** Returns the node that corresponds to the current leaf's parent in a copy of the tree's nodes. */
 export function nodeInCopy(top: u32): u32 {
   let node = top;
   for (let level: u32 = 0; level + 1 < pathLength; level++) node = childAt(node, placeOf(level));
   return node;
 }
 
-/** Elements in front of the leaf at the end of the way. */
+/** Returns the number of elements before the current leaf. */
 export function elementsBefore(): u32 {
   let sum: u32 = 0;
   for (let level: u32 = 0; level < pathLength; level++) {
@@ -131,8 +134,8 @@ export function elementsBefore(): u32 {
 }
 
 /**
- * Before the leaf at the end of the way changes: copies it, and the nodes above it, where somebody
- * reads them.
+ * Copies the current leaf and the nodes above it if a reader may need them (copy-on-write). Must be
+ * called before the leaf is changed.
  */
 export function ownWay(tree: u32): void {
   if (mark == 0) return;
@@ -153,7 +156,7 @@ export function ownWay(tree: u32): void {
   }
 }
 
-/** Goes to the next leaf (`forward`) or to the one before; false where there is none. */
+/** Moves to the next leaf (`forward`) or the previous leaf. Returns false if there is none. */
 export function nextLeaf(forward: bool): bool {
   let level = pathLength;
   while (level != 0) {
@@ -173,7 +176,7 @@ export function nextLeaf(forward: bool): bool {
   return false;
 }
 
-/** Whether the way leads to the first leaf, or to the last one. */
+/** Returns true if the current leaf is the first leaf of the tree. */
 export function isFirstLeaf(): bool {
   for (let level: u32 = 0; level < pathLength; level++) if (placeOf(level) != 0) return false;
   return true;
@@ -183,7 +186,7 @@ export function isLastLeaf(): bool {
   return true;
 }
 
-/** The keys that belong to the leaf at the end of the way: the lowest and the highest. */
+/** The lowest and highest key that belong in the current leaf. Set by readKeys(). */
 export let lowestKey: u64 = 0;
 export let highestKey: u64 = 0;
 export function readKeys(): void {
@@ -197,7 +200,7 @@ export function readKeys(): void {
   }
 }
 
-/** Counts elements in (or out) all along the way. */
+/** Adds `by`, which may be negative, to every element count on the path. */
 export function countElements(tree: u32, by: i32): void {
   store<u32>(tree, load<u32>(tree, TREE_COUNT) + by, TREE_COUNT);
   for (let level: u32 = 0; level < pathLength; level++) {
@@ -206,7 +209,7 @@ export function countElements(tree: u32, by: i32): void {
   }
 }
 
-/** Puts another block into the place where the way leads at `level`. */
+/** Replaces the block on the path at `level`. */
 export function setChild(tree: u32, level: u32, child: u32): void {
   if (level == 0) store<u32>(tree, child, TREE_TOP);
   else store<u32>(nodeOf(level - 1) + (placeOf(level - 1) << 4), child, CHILD_AT + 8);
@@ -216,7 +219,7 @@ export function setElements(level: u32, count: u32): void {
   if (level != 0) setChildElements(nodeOf(level - 1), placeOf(level - 1), count);
 }
 
-/** An empty leaf with room for `live` bytes and some more; 0 at the ceiling. */
+/** Allocates an empty leaf for `live` bytes plus some slack. Returns 0 at the memory ceiling. */
 export function newLeaf(live: u32): u32 {
   const wanted = LEAF_AT + live + (live >> 3);
   const at = takeBlock(wanted < MAX_BLOCK ? wanted : MAX_BLOCK);
@@ -226,7 +229,7 @@ export function newLeaf(live: u32): u32 {
   return at;
 }
 
-/** Puts a leaf into the place of the one at the end of the way, which is freed. */
+/** Replaces the current leaf with `by`, and frees the old leaf. */
 export function replaceLeaf(tree: u32, by: u32): void {
   giveBlock(block);
   setChild(tree, pathLength, by);
@@ -234,7 +237,7 @@ export function replaceLeaf(tree: u32, by: u32): void {
   arrive(by, pathLength);
 }
 
-/** Gives the leaf at the end of the way a block for `live` bytes. False: there is no memory. */
+/** Moves the current leaf to a block for `live` bytes. Returns false if there is no memory. */
 export function resizeLeaf(tree: u32, live: u32, pairs: bool): bool {
   const larger = newLeaf(live);
   if (larger == 0) return false;
@@ -245,16 +248,16 @@ export function resizeLeaf(tree: u32, live: u32, pairs: bool): bool {
 }
 
 /**
- * Puts a leaf behind the one at the end of the way, or in front of it (`behind` 0). The way is
- * lost. False: there is no memory, and nothing was changed.
+ * Inserts a leaf after the current leaf, or before it if `behind` is 0. Invalidates the path.
+ * Returns false, with nothing changed, if there is no memory.
  */
 export function addLeaf(tree: u32, key: u64, at: u32, behind: u32): bool {
   return addChild(tree, pathLength, key, at, leafCount(at + LEAF_AT), behind);
 }
 
 /**
- * The same for a leaf that has one element, which was not counted yet; 0: it is the leaf at the end
- * of the way that has one more.
+ * Like addLeaf(), for a leaf with a single element that has not been counted yet. If `at` is 0, the
+ * element was added to the current leaf instead.
  */
 export function addFilled(tree: u32, key: u64, at: u32, behind: u32): bool {
   countElements(tree, 1);
@@ -263,7 +266,7 @@ export function addFilled(tree: u32, key: u64, at: u32, behind: u32): bool {
   return addLeaf(tree, key, at, behind);
 }
 
-/** Puts a block beside the one where the way leads at `level`. */
+/** Inserts a block next to the block on the path at `level`. */
 export function addChild(tree: u32, level: u32, key: u64, child: u32, elements: u32, behind: u32): bool {
   if (level == 0) return addTop(tree, key, child, elements, behind);
   const node = nodeOf(level - 1);
@@ -282,7 +285,7 @@ export function addChild(tree: u32, level: u32, key: u64, child: u32, elements: 
     putChild(larger, index, key, child, elements);
     return true;
   }
-  // Behind the last child nothing is divided: what grows at its end is full.
+  // Appending does not split the node, so that a tree that grows at its end has full nodes.
   const half = index == count ? count : count >> 1;
   const other = newNode(half == count ? 4 : MAX_CHILDREN, load<u32>(node, HEIGHT));
   if (other == 0) return false;
@@ -294,7 +297,7 @@ export function addChild(tree: u32, level: u32, key: u64, child: u32, elements: 
   return addChild(tree, level - 1, childKey(other, 0), other, elementsOf(other), 1);
 }
 
-/** A new top above the old one and its new neighbour. */
+/** Adds a new top above the old top and its new sibling. */
 function addTop(tree: u32, key: u64, child: u32, elements: u32, behind: u32): bool {
   const old = load<u32>(tree, TREE_TOP);
   const height = load<u32>(tree, TREE_HEIGHT);
@@ -326,7 +329,7 @@ function putChild(node: u32, index: u32, key: u64, child: u32, elements: u32): v
   store<u32>(node, count + 1, CHILDREN);
 }
 
-/** Copies the children from place `first` on into an empty node. */
+/** Copies the children from index `first` on into an empty node. */
 export function takeChildren(to: u32, from: u32, first: u32): void {
   const count = childCount(from) - first;
   memory.copy(to + CHILD_AT, from + CHILD_AT + (first << 4), count << 4);
@@ -340,8 +343,8 @@ function elementsOf(node: u32): u32 {
 }
 
 /**
- * Takes the leaf at the end of the way, which is empty, out of the tree, unless it is the last one.
- * The way is lost.
+ * Removes the current leaf, which must be empty, unless it is the only leaf of the tree.
+ * Invalidates the path.
  */
 export function dropLeaf(tree: u32): void {
   if (load<u32>(tree, TREE_COUNT) == 0) {
@@ -370,7 +373,7 @@ export function dropChild(tree: u32, level: u32): void {
   dropTops(tree);
 }
 
-/** A top with one child is none. */
+/** Removes top nodes that have only one child. */
 export function dropTops(tree: u32): void {
   while (load<u32>(tree, TREE_HEIGHT) != 0) {
     const top = load<u32>(tree, TREE_TOP);
@@ -381,9 +384,7 @@ export function dropTops(tree: u32): void {
   }
 }
 
-/**
- * Gives a node where the way leads at `level` a block that fits the few children that it has left.
- */
+/** Moves the node on the path at `level` to a smaller block that fits its remaining children. */
 function shrinkNode(tree: u32, level: u32, node: u32): void {
   const smaller = newNode(childCount(node) << 1, load<u32>(node, HEIGHT));
   if (smaller == 0) return;

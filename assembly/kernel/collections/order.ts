@@ -1,24 +1,23 @@
-// The order of what is sorted: by a key of 64 bits, then by name. Of a sorted set the key is the
-// score; of a stream it is the first half of the id, which is the name, 16 bytes, the highest
-// first.
+// Ordering of sorted collections: by a 64-bit key, then by name. In a sorted set, the key is the
+// score. In a stream, the name is the 16-byte big-endian ID, and the key is its first half.
 
 import { compareBytes, copyCalled } from "../memory/bytes";
 import { nameAt, nameLength, openEach, valueAt, valueLength } from "./element";
 import { SORTED_SET } from "./kinds";
 
-/** Before and behind all names with one key. */
+/** Positions before and after all names with the same key. */
 export const BEFORE: i32 = -1;
 export const BEHIND: i32 = 1;
 
-/** What is sought: see seek(). */
+/** The search target. See seek(). */
 export let soughtKey: u64 = 0;
 let soughtName: u32 = 0;
 let soughtLength: u32 = 0;
 let soughtEdge: i32 = 0;
 
 /**
- * Sets what orderOf() compares with: a key with a name, or with `edge` (BEFORE, BEHIND) the place
- * in front of or behind all names.
+ * Sets the search target that orderOf() compares with: a key and a name or, if `edge` is BEFORE or
+ * BEHIND, the position before or after all names with that key.
  */
 export function sought(key: u64, name: u32, length: u32, edge: i32): void {
   soughtKey = key;
@@ -27,22 +26,22 @@ export function sought(key: u64, name: u32, length: u32, edge: i32): void {
   soughtEdge = edge;
 }
 
-/** The key of a score: their order is the same. */
+/** Converts a score to a key with the same ordering. */
 // @ts-ignore: decorator
 @inline
 export function scoreKey(score: f64): u64 {
-  // 0 and -0 are equal: their sum is 0.
+  // Adding 0 turns -0 into 0, so that the two compare equal.
   const bits = reinterpret<u64>(score + 0);
   return bits ^ (<u64>(<i64>bits >> 63) | 0x8000000000000000);
 }
 
-// A score is kept as a whole number of up to 7 bytes where it is one, else as its 8 bytes.
+// A score is stored as an integer of up to 7 bytes if possible, and otherwise as an 8-byte double.
 
-/** Where putScore() has written. */
+/** Output buffer of putScore(). */
 const written: u32 = <u32>memory.data(8, 8);
 export let scoreLength: u32 = 0;
 
-/** Writes a score as it is kept; returns where, and `scoreLength` bytes. */
+/** Encodes a score and returns the address of the result. Sets `scoreLength` to its length. */
 export function putScore(score: f64): u32 {
   const whole: i64 = score > -3.6e16 && score < 3.6e16 ? <i64>score : 0;
   const isWhole = <f64>whole == score && reinterpret<u64>(score) != 0x8000000000000000;
@@ -56,7 +55,10 @@ export function putScore(score: f64): u32 {
   return written;
 }
 
-/** Writes the score of putScore() over one that has `length` bytes; false where it needs more. */
+/**
+ * Overwrites a stored score of `length` bytes with the result of putScore(). Returns false if the
+ * new score does not fit.
+ */
 export function putScoreOver(at: u32, length: u32, score: f64): bool {
   if (length < scoreLength) return false;
   if (length == 8) store<f64>(at, score);
@@ -64,12 +66,12 @@ export function putScoreOver(at: u32, length: u32, score: f64): bool {
   return true;
 }
 
-/** The score that `length` bytes keep. */
+/** Decodes a score of `length` bytes. */
 export function readScore(at: u32, length: u32): f64 {
   return readEach(at, length);
 }
 
-/** The same for loops over many elements, which get a copy of it. */
+/** Inlined version of readScore(), for loops over many elements. */
 // @ts-ignore: decorator
 @inline
 function readEach(at: u32, length: u32): f64 {
@@ -79,12 +81,12 @@ function readEach(at: u32, length: u32): f64 {
   return <f64>((load<i64>(at) << shift) >> shift);
 }
 
-/** The key of an element that openElement() has read. */
+/** Returns the key of the element that openElement() last read. */
 export function openedKey(kind: u32): u64 {
   return kind == SORTED_SET ? scoreKey(readScore(valueAt, valueLength)) : bswap(load<u64>(nameAt));
 }
 
-/** 1 if an element is before what is sought, else 0. */
+/** Returns 1 if an element is before the search target, else 0. */
 // @ts-ignore: decorator
 @inline
 export function isBefore(element: u32, kind: u32): u32 {
@@ -93,14 +95,16 @@ export function isBefore(element: u32, kind: u32): u32 {
   return <u32>(key != soughtKey ? key < soughtKey : orderOfOpened() < 0);
 }
 
-/** Whether an element is before what is sought (less than 0), it itself (0), or behind it. */
+/**
+ * Compares an element with the search target: negative if before, 0 if equal, positive if after.
+ */
 export function orderOf(element: u32, kind: u32): i32 {
   openEach(element, true);
   const key = openedKey(kind);
   return key != soughtKey ? (key < soughtKey ? -1 : 1) : orderOfOpened();
 }
 
-/** The same of one that is open, and has the key that is sought. */
+/** Like orderOf(), for the open element when its key equals the target's key. */
 function orderOfOpened(): i32 {
   if (soughtEdge != 0) return -soughtEdge;
   return compareBytes(nameAt, nameLength, soughtName, soughtLength);

@@ -1,28 +1,28 @@
-// Readers that go through a large collection in steps while others write to it: they see it as it
-// was when they began. Its root has a mark then (shape.ts). Blocks that are no younger than the
-// mark may be read: whoever writes copies them first (ownWay() in nodes.ts), and those that are
-// given back are kept until no reader is left.
+// Snapshot reads of large collections. A reader iterates in steps while other commands write, and
+// sees the collection as it was when the reader started. The collection's root then has a mark
+// (shape.ts). Readers may need any block whose age is at most the mark. Writers copy such blocks
+// first (ownWay() in nodes.ts), and freed blocks are retained until no reader is left.
 
-/** Most bytes that are kept, about. Beyond that, readers lose what they read, and begin anew. */
+/** Approximate limit on retained bytes. Beyond it, readers lose their snapshots and restart. */
 const MOST_KEPT: u64 = 64 * 1024 * 1024;
-/** What an element of a collection that is removed counts as. */
+/** Estimated size of an element of a deleted collection. */
 const ELEMENT_BYTES: u32 = 32;
 
-/** Counts readers; at offset 4 of a block is how many there had been when it was taken. */
+/** Incremented for each new reader. A block stores the value at its allocation at offset 4. */
 export let age: u32 = 1;
-/** The mark of the collection that is open, 0 where nobody reads it. */
+/** The mark of the open collection, or 0 if it has no reader. */
 export let mark: u32 = 0;
-/** How often readers have lost what they read. */
+/** Number of times that readers have lost their snapshots. */
 export let losses: u32 = 0;
 
 let readers: u32 = 0;
-/** Blocks that are kept, the newest first, and the oldest one; each links the next at offset 4. */
+/** Head (newest) and tail (oldest) of the list of retained blocks, linked at offset 4. */
 let kept: u32 = 0;
 let oldest: u32 = 0;
-/** Trees that are kept, each links the next at offset 4 and has its height at 12. */
+/** Retained trees, linked at offset 4, with the height at offset 12. */
 let trees: u32 = 0;
 let keptBytes: u64 = 0;
-/** Blocks and trees that were kept, and can be freed. */
+/** Formerly retained blocks and trees that can now be freed. */
 let loose: u32 = 0;
 let looseTrees: u32 = 0;
 
@@ -38,32 +38,32 @@ export function readersInit(): void {
   looseTrees = 0;
 }
 
-/** Notes the mark that the collection has which is opened. */
+/** Sets the mark of the collection that is being opened. */
 // @ts-ignore: decorator
 @inline
 export function openMark(value: u32): void {
   mark = readers != 0 ? value : 0;
 }
 
-/** Whether somebody may read a block of the open collection. */
+/** Returns true if a reader may need this block of the open collection. */
 // @ts-ignore: decorator
 @inline
 export function isRead(block: u32): bool {
   return mark != 0 && load<u32>(block, 4) <= mark;
 }
 
-/** One reader more: the mark for its collection. */
+/** Registers a reader and returns the mark for its collection. */
 export function beginReading(): u32 {
   readers++;
   return age++;
 }
 
-/** One reader less, which has begun after so many losses. */
+/** Unregisters a reader. `after` is the value of `losses` when the reader started. */
 export function endReading(after: u32): void {
   if (after == losses && --readers == 0) letGo();
 }
 
-/** Keeps a block that was given back. */
+/** Retains a freed block for the readers. */
 export function keepBlock(block: u32): void {
   if (kept == 0) oldest = block;
   store<u32>(block, kept, 4);
@@ -72,10 +72,7 @@ export function keepBlock(block: u32): void {
   if (keptBytes > MOST_KEPT) forgetReaders();
 }
 
-/**
- * Keeps a tree with so many elements, which was removed, if its collection has a mark; whether it
- * does.
- */
+/** Retains a deleted tree if its collection has a mark. Returns true if the tree was retained. */
 export function keepTree(block: u32, height: u32, elements: u32, markOf: u32): bool {
   if (readers == 0 || markOf == 0 || block == 0) return false;
   store<u32>(block, trees, 4);
@@ -86,7 +83,7 @@ export function keepTree(block: u32, height: u32, elements: u32, markOf: u32): b
   return true;
 }
 
-/** Has all readers begin anew. */
+/** Drops all snapshots, so that every reader restarts. */
 export function forgetReaders(): void {
   if (readers == 0) return;
   readers = 0;
@@ -94,7 +91,9 @@ export function forgetReaders(): void {
   letGo();
 }
 
-/** The same if something is kept for them, whose room is needed; whether there was anything. */
+/**
+ * Drops all snapshots to reclaim the memory that they retain. Returns false if they retain none.
+ */
 export function freeKept(): bool {
   if (kept == 0 && trees == 0) return false;
   forgetReaders();
@@ -121,14 +120,14 @@ export function hasLoose(): bool {
   return loose != 0 || looseTrees != 0;
 }
 
-/** A tree that can be freed, 0 for none; its height is at 12. */
+/** Returns a tree that can be freed, or 0. Its height is at offset 12. */
 export function takeLooseTree(): u32 {
   const tree = looseTrees;
   if (tree != 0) looseTrees = load<u32>(tree, 4);
   return tree;
 }
 
-/** A block that can be freed, 0 for none. */
+/** Returns a block that can be freed, or 0. */
 export function takeLoose(): u32 {
   const block = loose;
   if (block != 0) loose = load<u32>(block, 4);

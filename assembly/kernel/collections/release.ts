@@ -1,22 +1,22 @@
-// Collections that are gone: their blocks are freed some at a time, in the background or when a
-// write needs their room.
+// Frees the blocks of deleted collections incrementally, in the background or when a write needs
+// the memory.
 
 import { giveBlock } from "./blocks";
 import { leafFree } from "./leaf";
 import { childAt, childCount, LEAF_AT } from "./nodes";
 import { hasLoose, openMark, takeLoose, takeLooseTree } from "./readers";
 
-/** Blocks that one step frees: well under a millisecond. */
+/** Number of blocks freed per step, which takes well under a millisecond. */
 const STEP_BLOCKS: u32 = 2048;
 
-/** Blocks that wait, each links the next at offset 4 and has its height at 12. */
+/** Blocks waiting to be freed, linked at offset 4, with the height at offset 12. */
 let waiting: u32 = 0;
 
 export function releaseInit(): void {
   waiting = 0;
 }
 
-/** Has a tree freed later, from a block of this height on. */
+/** Queues the tree under `block`, which has the given height, to be freed. */
 export function releaseTree(block: u32, height: u32): void {
   if (block == 0) return;
   store<u32>(block, waiting, 4);
@@ -24,12 +24,12 @@ export function releaseTree(block: u32, height: u32): void {
   waiting = block;
 }
 
-/** Whether releaseSome() has something to do. */
+/** Returns true if releaseSome() has work to do. */
 export function hasReleasedTrees(): bool {
   return waiting != 0 || hasLoose();
 }
 
-/** Frees some of what waits; whether there was anything. */
+/** Frees some of the queued blocks. Returns false if there were none. */
 export function releaseSome(): bool {
   if (!hasReleasedTrees()) return false;
   openMark(0);

@@ -1,40 +1,40 @@
-// Searches in trees that are done together, step by step: one alone would wait for memory at each
-// step, and for the step before. What they find is a hint for those who go the same ways soon after
-// (tree.ts).
+// Runs several tree searches in lockstep, so that their memory accesses overlap. In a single
+// search, each step waits for memory and for the previous step. The results are hints for the
+// commands that follow the same paths soon afterwards (tree.ts).
 //
-//   search   0 u64 the key that it goes by, then u32 each of the fields below
+//   search   0 u64 the key to search for, then a u32 for each of the fields below
 
 import { blockTurns } from "./blocks";
 import { leafLikely } from "./leaf";
 import { childAt, childCount, childKey, LEAF_AT, loadBlock, TREE_HEIGHT } from "./nodes";
 
 export const SEARCH_BYTES: u32 = 48;
-/** The top of its tree; 0: nothing is searched. */
+/** The top of the tree, or 0 if the search is unused. */
 export const TOP: u32 = 8;
-/** The block that it has come to, and the height of that. */
+/** The block that the search has reached, and its height. */
 export const AT: u32 = 12;
 const HEIGHT: u32 = 16;
-/** The place of the child at the top in the lowest byte, and so on. */
+/** The path as child indexes, one byte per level, with the top level in the lowest byte. */
 export const WAY: u32 = 20;
-/** The tag of the element that is wanted in the leaf, or WHOLE. */
+/** The tag of the element to find in the leaf, or WHOLE. */
 export const TAG: u32 = 24;
 export const WHOLE: u32 = 0x100;
 /**
- * In a node: where that would begin if the first child in question were its first. In the end: the
- * element with the tag, 0 for none.
+ * Inside a node: the node's address, shifted so that the first candidate is child 0. After the
+ * search: the element with the tag, or 0.
  */
 export const FOUND: u32 = 28;
-/** In a node: the steps that are left, a bit for each. */
+/** Inside a node: the remaining binary search steps, one bit each. */
 const STEPS: u32 = 32;
-/** blockTurns when it was done. */
+/** The value of blockTurns at the time of the search. */
 export const TURNS: u32 = 36;
-/** Two words that are the caller's. */
+/** Two words for the caller's use. */
 export const OWN: u32 = 40;
 
 /** Keeps the loads from being optimised away. */
 let touched: u32 = 0;
 
-/** Nothing is searched. */
+/** Marks a search as unused. */
 // @ts-ignore: decorator
 @inline
 export function searchNothing(search: u32): void {
@@ -50,14 +50,11 @@ export function beginSearch(search: u32, tree: u32, key: u64, tag: u32): void {
   store<u32>(search, blockTurns, TURNS);
 }
 
-/**
- * Brings the searches from `first` on and before `end` to their leaves, and loads what they want
- * there.
- */
+/** Advances the searches in [`first`, `end`) to their leaves, and prefetches their targets. */
 export function searchTogether(first: u32, end: u32): void {
   for (let shift: u32 = 0; goDown(first, end, shift); ) shift += 8;
-  // A loop that only loads has all under way at once. Where nothing is searched, the address is a
-  // former one, or 0.
+  // A loop that only loads has all loads in flight at once. An unused search has a stale address or
+  // 0.
   let loaded: u32 = 0;
   for (let search = first; search < end; search += SEARCH_BYTES) {
     loaded ^= load<u32>(load<u32>(search, AT)) ^ load<u32>(load<u32>(search, AT), 64);
@@ -79,15 +76,15 @@ export function searchTogether(first: u32, end: u32): void {
 }
 
 /**
- * Has those that are at a node go to its child, whose place is noted `shift` bits up in their way;
- * whether some are at a node still.
+ * Moves every search that is at an inner node down to a child, and records the child's index at bit
+ * `shift` of WAY. Returns true if any search is still at an inner node.
  */
 function goDown(first: u32, end: u32, shift: u32): bool {
   let all: u32 = 0;
   for (let search = first; search < end; search += SEARCH_BYTES) {
     let steps: u32 = 0;
     if (load<u32>(search, HEIGHT) != 0) {
-      // The first look leaves a power of two.
+      // The first comparison narrows the candidates to a power of two.
       const node = load<u32>(search, AT);
       const count = childCount(node);
       const left: u32 = 0x80000000 >> clz(count);
@@ -116,8 +113,8 @@ function goDown(first: u32, end: u32, shift: u32): bool {
 }
 
 /**
- * A node as if it began `by` children later, if a key does not belong in front of them. That cannot
- * be foreseen, so there is no branch for it, nor a select, which becomes one.
+ * Returns the node's address shifted by `by` children, unless `key` belongs before child `by`. The
+ * outcome is unpredictable, so the code avoids a branch, and also a select, which compiles to one.
  */
 // @ts-ignore: decorator
 @inline

@@ -1,8 +1,11 @@
-// What a collection is in the record of its key. A small one is a leaf (leaf.ts) that is the value;
-// a large one has a root there:
+// Layout of a collection in the record of its key. The value of a small collection is a leaf
+// (leaf.ts). The value of a large collection is a root:
 //
-//    0 u8 kind, flags of the encoding << 4, and LARGE   4 u32 mark of its last reader (readers.ts)   8 tree of the elements   20 of a sorted set: tree from members to
-//   scores (nodes.ts)   32 of a sorted set: tree of members that are gone, and whose scores are still there (types/gone-members.ts)
+//    0 u8 kind, encoding flags << 4, and LARGE
+//    4 u32 mark of the last reader (readers.ts)
+//    8 tree of the elements (nodes.ts)
+//   20 sorted sets: tree from members to scores
+//   32 sorted sets: tree of removed members whose scores are still stored (types/gone-members.ts)
 
 import { FLAG_OBJECT, recordFlags, recordValue, recordValueLength } from "../records/record";
 import { HASH } from "./kinds";
@@ -20,7 +23,7 @@ export const SCORES_AT: u32 = 20;
 export const GONE_AT: u32 = 32;
 export const ROOT_BYTES: u32 = 44;
 
-/** The flags of the encoding (types/encoding.ts) of what lies at an address. */
+/** Returns the encoding flags (types/encoding.ts) of the collection at an address. */
 // @ts-ignore: decorator
 @inline
 export function flagsAt(root: u32): u32 {
@@ -32,12 +35,12 @@ export function setFlagsAt(root: u32, flags: u32): void {
   store<u8>(root, <u8>((load<u8>(root) & ~FLAGS_MASK) | (flags << 4)));
 }
 
-/** Which collection a record holds. */
+/** Returns the kind of collection that a record holds. */
 export function kindOf(record: u32): u32 {
   return <u32>load<u8>(recordValue(record)) & KIND_MASK;
 }
 
-/** Whether a record holds a large collection. */
+/** Returns true if a record holds a large collection. */
 export function isLargeAt(record: u32): bool {
   return (recordFlags(record) & FLAG_OBJECT) != 0 && (load<u8>(recordValue(record)) & LARGE) != 0;
 }
@@ -53,7 +56,7 @@ export function hasExpiringFields(record: u32): bool {
   return isLargeAt(record) && kindOf(record) == HASH && load<u32>(recordValue(record), SCORES_AT) != 0;
 }
 
-/** Frees what the collection of a record that goes has beside it. */
+/** Frees the memory that a deleted record's collection holds outside the record. */
 export function freeCollection(record: u32): void {
   const value = recordValue(record);
   if (!(load<u8>(value) & LARGE)) {
@@ -65,7 +68,7 @@ export function freeCollection(record: u32): void {
   freeTree(value + GONE_AT, load<u32>(value, MARK_AT));
 }
 
-/** Frees a tree of a collection whose last reader has this mark. */
+/** Frees a tree. `mark` is the mark of the collection's last reader. */
 export function freeTree(tree: u32, mark: u32): void {
   const top = load<u32>(tree);
   const height = load<u32>(tree, TREE_HEIGHT);

@@ -11,17 +11,17 @@ import { nameHash } from "./name-hash";
 import { isBefore, openedKey, orderOf, soughtKey } from "./order";
 import { AT, onward, SEARCH_BYTES, TOP, TURNS, WAY } from "./searches";
 
-/** Instead of an element's address: there is no memory for it. */
+/** Returned instead of an element's address if there is no memory. */
 export const NO_MEMORY: u32 = 1;
-/** Where a leaf is nearly empty. */
+/** Below this size, a leaf is considered for merging. */
 const THIN_BYTES: u32 = MAX_LEAF / 3;
-/** Least bytes of a block that is worth a smaller one. */
+/** Blocks of up to this size are not worth shrinking. */
 const LEAST_BYTES: u32 = 128;
 
-/** The place that is meant in the leaf that seek() or seekRank() has come to. */
+/** The index in the current leaf that seek() or seekRank() found. */
 export let place: u32 = 0;
 
-/** The child in which a key belongs, which is most likely the one at `index`. */
+/** Returns the index of the child in which `key` belongs. Tries `index` first. */
 // @ts-ignore: decorator
 @inline
 function childFor(node: u32, index: u32, key: u64): u32 {
@@ -34,9 +34,9 @@ function childFor(node: u32, index: u32, key: u64): u32 {
 }
 
 /**
- * What was searched for the command that runs (searches.ts): its name, and two scores. The leaf of
- * the name is sure as long as blockTurns is that of the search. The ways are likely ones. There is
- * no search at address 0, where nothing is ever written.
+ * The searches that were run ahead for the current command (searches.ts): one name and two scores.
+ * The name's leaf is valid while blockTurns equals that of the search. The paths are only hints.
+ * Address 0 means no search, and nothing is ever written there.
  */
 let byName: u32 = 0;
 let byScore: u32 = 0;
@@ -49,8 +49,8 @@ export function knowSearches(name: u32, scores: u32): void {
 }
 
 /**
- * As seekHash(), but only to look at the leaf of a name, or to change bytes in it: the way there
- * may be unknown.
+ * Like seekHash(), but may leave the path unset. Use it only to read the leaf or to change bytes in
+ * place.
  */
 // @ts-ignore: decorator
 @inline
@@ -60,14 +60,14 @@ export function seekToLook(tree: u32, hash: u64): void {
   else seekHash(tree, hash);
 }
 
-/** Of the last seekHash(): the hash, and blockTurns. */
+/** The hash and the value of blockTurns at the last seekHash(). */
 let wayHash: u64 = 0;
 let wayTurns: u32 = 0;
 
-/** Goes to the leaf where a name with this hash belongs. */
+/** Moves to the leaf in which a name with this hash belongs. */
 export function seekHash(tree: u32, hash: u64): void {
   const top = load<u32>(tree);
-  // It is there already.
+  // The path already leads there.
   if (top == wayTop && hash == wayHash && blockTurns == wayTurns) return;
   let at = top;
   const height = load<u32>(tree, TREE_HEIGHT);
@@ -85,8 +85,8 @@ export function seekHash(tree: u32, hash: u64): void {
 }
 
 /**
- * Goes to where sought() belongs: `place` is that of the first element in the leaf that is not
- * before it.
+ * Moves to the target set by sought(). Sets `place` to the index of the first element in the leaf
+ * that is not before the target.
  */
 export function seek(tree: u32, kind: u32): void {
   seekLeaf(tree, kind);
@@ -94,7 +94,7 @@ export function seek(tree: u32, kind: u32): void {
   place = leafPlace(leaf, leafEnd, kind);
 }
 
-/** Goes to the leaf where sought() belongs. */
+/** Moves to the leaf in which the target set by sought() belongs. */
 export function seekLeaf(tree: u32, kind: u32): void {
   let at = load<u32>(tree);
   const height = load<u32>(tree, TREE_HEIGHT);
@@ -109,12 +109,12 @@ export function seekLeaf(tree: u32, kind: u32): void {
   arrive(at, height);
 }
 
-/** The place of the first element in a leaf that is not before sought(). */
+/** Returns the index of the first element in a leaf that is not before the search target. */
 export function leafPlace(leaf: u32, end: u32, kind: u32): u32 {
   let first: u32 = 0;
   let left = leafCount(leaf);
   while (left != 0) {
-    // As in onward().
+    // Branchless, as in onward().
     const half = (left + 1) >> 1;
     first += half & (0 - isBefore(eachAt(leaf, end, first + half - 1), kind));
     left -= half;
@@ -123,8 +123,8 @@ export function leafPlace(leaf: u32, end: u32, kind: u32): u32 {
 }
 
 /**
- * Where several children begin with the key that is sought: the last one that does not begin behind
- * it, or the child in front of them.
+ * Chooses among several children that start with the target's key. Returns the last child that does
+ * not start after the target, or else the child before them all.
  */
 function childAmongEqual(node: u32, index: u32, height: u32, kind: u32): u32 {
   let first = index;
@@ -135,7 +135,7 @@ function childAmongEqual(node: u32, index: u32, height: u32, kind: u32): u32 {
     const middle = (first + last + 1) >> 1;
     let at = childAt(node, middle);
     for (let level: u32 = 0; level < height; level++) at = childAt(at, 0);
-    // A leaf that was just added is empty, and waits for what is sought.
+    // An empty leaf has just been added to receive the target.
     const isBehind = leafCount(at + LEAF_AT) != 0 && orderOf(elementAt(at + LEAF_AT, at + load<u32>(at), 0), kind) > 0;
     if (isBehind) last = middle - 1;
     else first = middle;
@@ -143,7 +143,7 @@ function childAmongEqual(node: u32, index: u32, height: u32, kind: u32): u32 {
   return first;
 }
 
-/** Goes to the element with a rank, which is there, or with that of the end. */
+/** Moves to the element with this rank. The rank must exist or be the end of the tree. */
 export function seekRank(tree: u32, rank: u32): void {
   let at = load<u32>(tree);
   const height = load<u32>(tree, TREE_HEIGHT);
@@ -164,7 +164,7 @@ export function seekRank(tree: u32, rank: u32): void {
   place = left;
 }
 
-/** Goes to the first leaf, or to the last one. */
+/** Moves to the first or the last leaf. */
 export function seekEnd(tree: u32, last: bool): void {
   let at = load<u32>(tree);
   const height = load<u32>(tree, TREE_HEIGHT);
@@ -177,12 +177,12 @@ export function seekEnd(tree: u32, last: bool): void {
   place = last ? leafCount(leaf) : 0;
 }
 
-// ---- Adding
-// ---------------------------------------------------------------------------------------------------------
+// ---- Adding ----
 
 /**
- * Makes room for the element of prepare() at a place of the leaf that was sought, and counts it:
- * its address. 0: the tree was changed to make room, and the place must be sought again. NO_MEMORY.
+ * Reserves space for the element of prepare() at `index` in the current leaf, counts the element,
+ * and returns its address. Returns 0 if the tree was restructured to make space, in which case the
+ * caller must seek again. Returns NO_MEMORY if there is no memory.
  */
 export function placeIn(tree: u32, kind: u32, index: u32, tag: u32): u32 {
   const pairs = hasValues(kind);
@@ -196,7 +196,7 @@ export function placeIn(tree: u32, kind: u32, index: u32, tag: u32): u32 {
   const live = leafLive(leaf) + newBytes + 2;
   const isBehind = !isHashed(kind) && index == leafCount(leaf) && isLastLeaf();
   let isWell: bool;
-  // More comes where something is added at the end.
+  // An append is usually followed by more appends.
   if (live <= MAX_LEAF && leafTakes(leaf, newBytes)) isWell = resizeLeaf(tree, isBehind ? live + (live >> 1) : live, pairs);
   else if (isHashed(kind)) isWell = divideByHash(tree, kind);
   else if (isBehind) isWell = addEmpty(tree, 1);
@@ -223,10 +223,13 @@ export function insertHashed(tree: u32, kind: u32, hash: u64): u32 {
   }
 }
 
-/** Numbers that are left free between the leaves at the ends of a list. */
+/** Gap in the element numbers between the leaves at the ends of a list. */
 const GAP: u64 = 1 << 20;
 
-/** An empty leaf at the end, or in front of all: if there are several, it will be full, too. */
+/**
+ * Adds an empty leaf at the end or the start. If the tree already has several leaves, the new leaf
+ * is likely to fill up too, so it gets the maximum size.
+ */
 function addEmpty(tree: u32, behind: u32): bool {
   const added = newLeaf(pathLength != 0 ? MAX_LEAF : newBytes + 32);
   if (added == 0) return false;
@@ -235,7 +238,7 @@ function addEmpty(tree: u32, behind: u32): bool {
   return addLeaf(tree, soughtKey, added, behind);
 }
 
-/** Divides the leaf, at two fifths for the reason that divideByHash() has. */
+/** Splits the current leaf at two fifths. See divideByHash() for the reason. */
 function divide(tree: u32, kind: u32): bool {
   const pairs = hasValues(kind);
   const count = leafCount(leaf);
@@ -259,8 +262,8 @@ function divide(tree: u32, kind: u32): bool {
 const hashes: u32 = <u32>memory.data(256 * 8, 8);
 
 /**
- * Puts the elements of the leaf that was sought into the order of their hashes, which nobody else
- * needs: it can be divided between any two then.
+ * Sorts the current leaf by hash, so that it can be split between any two elements. Nothing else
+ * needs this order.
  */
 export function orderLeaf(tree: u32, kind: u32): void {
   ownWay(tree);
@@ -278,7 +281,7 @@ export function orderLeaf(tree: u32, kind: u32): void {
   }
 }
 
-/** How many elements of the leaf that orderLeaf() has put in order come before a hash. */
+/** Returns the number of elements before `hash` in the leaf that orderLeaf() sorted. */
 export function placeOfHash(hash: u64): u32 {
   let index: u32 = 0;
   while (index < leafCount(leaf) && load<u64>(hashes + (index << 3)) < hash) index++;
@@ -286,10 +289,9 @@ export function placeOfHash(hash: u64): u32 {
 }
 
 /**
- * Divides the leaf between two hashes, at two fifths of those that belong to it, or as near to that
- * as it has elements on both sides. Hashes are even, so that leaves would all be full and be
- * divided at the same time if they were halved: their blocks would change from size to size
- * together, and leave pages nearly empty.
+ * Splits the current leaf at two fifths of its hash range, or as close to that as leaves elements
+ * on both sides. Hashes are uniform, so with equal halves all leaves would fill up and split at the
+ * same time. Their blocks would change size class together and leave pages nearly empty.
  */
 function divideByHash(tree: u32, kind: u32): bool {
   const pairs = hasValues(kind);
@@ -303,7 +305,7 @@ function divideByHash(tree: u32, kind: u32): bool {
   let high = highestKey;
   let key: u64 = 0;
   while (true) {
-    // Of as many elements with one and the same hash there is no hope to see them.
+    // A whole leaf of elements with the same hash does not occur in practice.
     if (low == high) return false;
     key = low + (high - low) / 5 * 2 + 1;
     let above: u32 = 0;
@@ -323,13 +325,13 @@ function divideByHash(tree: u32, kind: u32): bool {
   return putHalves(tree, key, left, right, pairs);
 }
 
-/** Puts two leaves into the place of the one that they were made of, each in a block that fits. */
+/** Replaces the current leaf with its two halves, each in a block of a suitable size. */
 function putHalves(tree: u32, key: u64, left: u32, right: u32, pairs: bool): bool {
   replaceLeaf(tree, fitted(left, pairs));
   return addLeaf(tree, key, fitted(right, pairs), 1);
 }
 
-/** A leaf in a block that is not much larger than it needs. */
+/** Moves a leaf to a block that is not much larger than needed, and returns that block. */
 function fitted(at: u32, pairs: bool): u32 {
   const smaller = newLeaf(leafLive(at + LEAF_AT));
   if (smaller == 0) return at;
@@ -339,10 +341,9 @@ function fitted(at: u32, pairs: bool): u32 {
   return smaller;
 }
 
-// ---- Removing
-// -------------------------------------------------------------------------------------------------------
+// ---- Removing ----
 
-/** Removes the element at a place of the leaf that was sought. The way is lost. */
+/** Removes the element at `index` in the current leaf. Invalidates the path. */
 export function removeAt(tree: u32, kind: u32, index: u32): void {
   takeOut(tree, kind, index);
   const count = leafCount(leaf);
@@ -350,7 +351,7 @@ export function removeAt(tree: u32, kind: u32, index: u32): void {
     dropLeaf(tree);
     return;
   }
-  // From an end all others will go, too, more often than not.
+  // After a removal at either end, the rest of the leaf is usually removed too.
   if (!isHashed(kind) && pathLength != 0 && (isFirstLeaf() || isLastLeaf())) return;
   const live = leafLive(leaf);
   const pairs = hasValues(kind);
@@ -358,7 +359,7 @@ export function removeAt(tree: u32, kind: u32, index: u32): void {
   if (load<u32>(block) > LEAST_BYTES && live + LEAF_AT < (load<u32>(block) >> 3) * 5) resizeLeaf(tree, live, pairs);
 }
 
-/** The same of `count` elements from that place on. */
+/** Like removeAt(), for `count` elements starting at `index`. */
 export function removeSeveral(tree: u32, kind: u32, index: u32, count: u32): void {
   if (count != leafCount(leaf)) {
     for (let left = count; left > 1; left--) takeOut(tree, kind, index);
@@ -372,8 +373,8 @@ export function removeSeveral(tree: u32, kind: u32, index: u32, count: u32): voi
 }
 
 /**
- * The same of one, and leaves the leaf, which may be empty then, as it is: another element comes at
- * once.
+ * Removes an element without merging, shrinking or dropping the leaf, even if it becomes empty.
+ * Used when another element is inserted immediately afterwards.
  */
 export function takeOut(tree: u32, kind: u32, index: u32): void {
   ownWay(tree);
@@ -382,7 +383,7 @@ export function takeOut(tree: u32, kind: u32, index: u32): void {
 }
 
 /**
- * An empty tree becomes one with a leaf that has room for `live` bytes; false: there is no memory.
+ * Initializes an empty tree with one leaf for `live` bytes. Returns false if there is no memory.
  */
 export function plant(tree: u32, live: u32): bool {
   const first = newLeaf(live);

@@ -1,5 +1,5 @@
-// What the commands of all collections share: opening what is at their key, room for what they
-// write, and replies of any length.
+// Helpers for the commands of all collection types: opening the collection at a key, reserving
+// memory for writes, and writing replies of any length.
 
 import { bytesInLeaf } from "../collections/element";
 import { hasValues } from "../collections/kinds";
@@ -38,28 +38,28 @@ import {
 } from "./command";
 import { OUTPUT_BYTES, roomFor } from "./get";
 
-/** What openKey() has found. */
+/** Results of openKey(). */
 export const NOTHING: i32 = 0;
 export const THERE: i32 = 1;
-/** Something of another type: the error is written. */
+/** The key holds another type. The error reply has been written. */
 export const OTHER: i32 = 2;
 
-/** Bytes that an element takes beside its content at most, with its share of what is around it. */
+/** Maximum overhead of an element in bytes, including its share of the surrounding structure. */
 const ELEMENT_BYTES: u32 = RING ? 56 : 32;
-/** Longer elements need pages in a row. */
+/** Longer elements need contiguous pages. */
 const LONG_BYTES: u32 = 32 * 1024;
 
-/** Whether the look-up of the command that runs was counted as a hit or a miss. */
+/** True if the current command's lookup was counted as a hit or a miss. */
 let isCounted: bool = false;
 
-/** Whether the command that runs makes its collection anew, whatever is at the key. */
+/** True if the current command creates a new collection regardless of what the key holds. */
 let isAnew: bool = false;
 
 export function setAnew(anew: bool): void {
   isAnew = anew;
 }
 
-/** Opens the collection of a kind at argv[index]. */
+/** Opens the collection of the given kind at the key argv[index]. */
 export function openKey(argv: u32, index: u32, hash: u32, kind: u32): i32 {
   isCounted = false;
   const found = isAnew ? 0 : findKey(argv, index, hash);
@@ -73,7 +73,7 @@ export function openKey(argv: u32, index: u32, hash: u32, kind: u32): i32 {
   return THERE;
 }
 
-/** The same for a command that reads argv[1]: it counts as a hit or a miss. */
+/** Like openKey(), for a command that reads argv[1]. Counts the lookup as a hit or a miss. */
 export function openToRead(argv: u32, hash: u32, kind: u32): i32 {
   const found = openKey(argv, 1, hash, kind);
   if (found == OTHER) return found;
@@ -82,15 +82,15 @@ export function openToRead(argv: u32, hash: u32, kind: u32): i32 {
   return found;
 }
 
-/** Replies the error of a command with too many or too few arguments. */
+/** Replies with the error for a wrong number of arguments. */
 export function refuseArity(argv: u32): i32 {
   replyErrorWith("ERR wrong number of arguments for '", argument(argv, 0), argumentLength(argv, 0), "' command");
   return DONE;
 }
 
 /**
- * Makes room for what the arguments from `first` on add to a collection; false: the error is
- * written.
+ * Makes memory available for adding the arguments from `first` on to a collection. On failure,
+ * writes the error reply and returns false.
  */
 export function roomToAdd(argv: u32, argc: u32, first: u32): bool {
   let bytes: u64 = 0;
@@ -107,8 +107,8 @@ export function roomToAdd(argv: u32, argc: u32, first: u32): bool {
 }
 
 /**
- * Makes a collection at the key, which has none, with room for the elements from argv[2] on. False:
- * there is no memory.
+ * Creates a collection at a key that has none, with space for the elements from argv[2] on. Returns
+ * false if there is no memory.
  */
 export function createFor(argv: u32, argc: u32, kind: u32): bool {
   const pairs = hasValues(kind);
@@ -120,22 +120,21 @@ export function createFor(argv: u32, argc: u32, kind: u32): bool {
   return create(kind, (argc - 2) >> <u32>pairs, bytes);
 }
 
-/** Ends a write that has found no memory in the end. */
+/** Finishes a write that ran out of memory partway, and replies with the error. */
 export function outOfMemory(): i32 {
   if (record != 0) settle();
   return refuse(noRoom());
 }
 
-// ---- Whole commands that several types have
-// -------------------------------------------------------------------------
+// ---- Commands that several types share ----
 
-/** Replies how many elements the collection at argv[1] has. */
+/** Replies with the number of elements in the collection at argv[1]. */
 export function replySize(argv: u32, hash: u32, kind: u32): i32 {
   const found = openToRead(argv, hash, kind);
   return found == OTHER ? DONE : answer(found == NOTHING ? 0 : size());
 }
 
-/** Replies whether a hash or a set has argv[2]. */
+/** Replies with 1 if the hash or set contains argv[2], else 0. */
 export function replyIsThere(argv: u32, hash: u32, kind: u32): i32 {
   const found = openToRead(argv, hash, kind);
   if (found != OTHER) replyInteger(found != NOTHING && find(argument(argv, 2), argumentLength(argv, 2)) != 0 ? 1 : 0);
@@ -154,10 +153,12 @@ export function removeNames(argv: u32, argc: u32, hash: u32, kind: u32): i32 {
   return answer(removed);
 }
 
-// ---- Replies
-// --------------------------------------------------------------------------------------------------------
+// ---- Replies ----
 
-/** Replies a bulk string that may be longer than the output: DONE, or what feed() must do first. */
+/**
+ * Replies with a bulk string that may be longer than the output buffer. Returns DONE, or the status
+ * that feed() must handle first.
+ */
 export function replyValue(at: u32, length: u32): i32 {
   const room = roomFor(length);
   if (room == DONE) {
@@ -178,14 +179,14 @@ export function replyValue(at: u32, length: u32): i32 {
  */
 export const MOST_POPPED: u32 = 1000;
 
-/** Whether an item of so many bytes fits, and beside it what has no length: heads and numbers. */
+/** Returns true if the output has space for an item of `length` bytes, plus headers and numbers. */
 // @ts-ignore: decorator
 @inline
 export function hasRoomFor(length: u32): bool {
   return outEnd - outNext >= length + BULK_OVERHEAD + 64;
 }
 
-/** Replies a bulk string that is one of several; false: there is no room for it. */
+/** Writes one bulk string of a longer reply. Returns false if it does not fit. */
 // @ts-ignore: decorator
 @inline
 export function replyItem(at: u32, length: u32): bool {
@@ -195,8 +196,8 @@ export function replyItem(at: u32, length: u32): bool {
 }
 
 /**
- * A reply that began at `start` does not fit: takes it back. The command runs again with all of the
- * output, or, if that is too small, by the host, which has more.
+ * Discards the reply that began at `start`, because it does not fit. The command runs again with
+ * the whole output buffer or, if that was too small, in the host, which has more space.
  */
 export function tooLong(start: u32): i32 {
   const hadAll = outEnd - start >= OUTPUT_BYTES;

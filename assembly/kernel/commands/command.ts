@@ -1,5 +1,5 @@
-// What the kernel's commands share: their arguments, the words they understand, and what they
-// answer to feed().
+// Definitions shared by the kernel's commands: argument access, keywords, and the statuses that
+// commands return to feed().
 
 import { accessClock } from "../clock";
 import { parseInteger } from "../number";
@@ -12,14 +12,12 @@ import { entryFind } from "../table/entries";
 export const DONE: i32 = 0;
 /** The host must run this command. */
 export const HOST: i32 = 1;
-/**
- * The reply does not fit behind what is in the output: it must leave first, then the command runs.
- */
+/** The reply does not fit in the remaining output. Flush the output, then rerun the command. */
 export const FULL: i32 = 2;
 /** The reply is one value that is larger than the output region; see setLarge(). */
 export const LARGE: i32 = 3;
 
-/** With LARGE: address and length of the value to reply. */
+/** With LARGE: the address and length of the value to send. */
 export let largePointer: u32 = 0;
 export let largeLength: u32 = 0;
 
@@ -29,12 +27,12 @@ export function setLarge(pointer: u32, length: u32): void {
 }
 
 /**
- * Database of the connection, and whether its look-ups leave the access clock alone (CLIENT
+ * The connection's database, and whether its lookups skip updating the access clock (CLIENT
  * NO-TOUCH).
  */
 export let database: u32 = 0;
 export let noTouch: bool = false;
-/** Longest string value in bytes. */
+/** Maximum length of a string value in bytes. */
 export let maxValueBytes: u32 = 512 * 1024 * 1024;
 
 export function setDatabase(index: u32, untouched: bool): void {
@@ -63,7 +61,7 @@ export function hashOf(argv: u32, index: u32): u32 {
   return keyHash(argument(argv, index), argumentLength(argv, index));
 }
 
-/** The live record of an argument that is a key. */
+/** Returns the live record of a key argument, or 0. */
 // @ts-ignore: decorator
 @inline
 export function findKey(argv: u32, index: u32, hash: u32): u32 {
@@ -82,37 +80,37 @@ export function isObject(record: u32): bool {
   return (recordFlags(record) & FLAG_OBJECT) != 0;
 }
 
-/** Reads an argument as a whole number into `parsedInteger`; false when it is none. */
+/** Parses an argument as an integer into `parsedInteger`. Returns false if it is not an integer. */
 export function readInteger(argv: u32, index: u32): bool {
   return parseInteger(argument(argv, index), argumentLength(argv, index));
 }
 
-/** An argument as a word: see word(). */
+/** Returns an argument as a packed word. See word(). */
 export function wordAt(argv: u32, index: u32): u64 {
   return word(argument(argv, index), argumentLength(argv, index));
 }
 
-/** Replies an error, which ends the command. */
+/** Finishes the command with an error reply. */
 export function refuse(text: string): i32 {
   replyError(text);
   return DONE;
 }
 
-/** Replies a number, which ends the command. */
+/** Finishes the command with an integer reply. */
 export function answer(value: i64): i32 {
   replyInteger(value);
   return DONE;
 }
 
 /**
- * Up to eight letters in lower case as one number, 0 for longer words; equal for equal words
- * whatever their case.
+ * Packs a word of up to eight letters into a number, in lower case, for case-insensitive
+ * comparison. Returns 0 for longer words.
  */
 export function word(pointer: u32, length: u32): u64 {
   return wordOfEach(pointer, length);
 }
 
-/** The same for what every command needs, which gets a copy of it. */
+/** Inlined version of word(), for the path that every command takes. */
 // @ts-ignore: decorator
 @inline
 export function wordOfEach(pointer: u32, length: u32): u64 {
@@ -121,7 +119,7 @@ export function wordOfEach(pointer: u32, length: u32): u64 {
   return ((load<u64>(pointer) | 0x2020202020202020) << shift) >> shift;
 }
 
-// Words of up to eight letters, first letter lowest.
+// Packed keywords, with the first letter in the lowest byte.
 export const WORD_NX: u64 = 0x786e;
 export const WORD_XX: u64 = 0x7878;
 export const WORD_EX: u64 = 0x7865;

@@ -1,5 +1,5 @@
-// Replies that tell many elements of the open collection. Where they are too many for an output,
-// the host tells them in steps.
+// Replies that contain many elements of the open collection. If a reply exceeds the output buffer,
+// the host sends it in steps.
 
 import { nameAt, nameLength, openEach, valueAt, valueLength } from "../collections/element";
 import { hasValues } from "../collections/kinds";
@@ -12,25 +12,25 @@ import { replyItem, tooLong } from "./collection";
 import { DONE } from "./command";
 import { replyEntry } from "./stream-entries";
 
-// What is told: names, values, scores; from the last element to the first; in RESP 3 each with its
-// value as an array; RESP 3 (of tell()).
+// Flags that select the content of a reply: names, values, scores, reverse order (BACKWARDS), each
+// element and its value as an array in RESP3 (NESTED), and the protocol for tell() (RESP3).
 export const NAMES: u32 = 1;
 export const VALUES: u32 = 2;
 export const SCORES: u32 = 4;
 export const BACKWARDS: u32 = 8;
 export const NESTED: u32 = 16;
 const RESP3: u32 = 32;
-/** Entries of a stream, whole. */
+/** Complete stream entries. */
 export const ENTRIES: u32 = 64;
-/** In both protocols each with its value as an array. */
+/** Each element and its value as an array, in both protocols. */
 const PAIRS: u32 = 128;
 
-/** What the last replyElements() was to tell. */
+/** The arguments of the last replyElements() call. */
 let first: u32 = 0;
 let many: u32 = 0;
 let told: u32 = 0;
 
-/** Replies `count` elements from a rank on; the head of the reply was written at `start`. */
+/** Replies with `count` elements starting at `rank`. The reply's header was written at `start`. */
 export function replyElements(start: u32, rank: u32, count: u32, what: u32): i32 {
   first = rank;
   many = count;
@@ -39,14 +39,14 @@ export function replyElements(start: u32, rank: u32, count: u32, what: u32): i32
 }
 
 /**
- * For the host, after a reply that was too long: 0 the rank of the first element, 1 how many, 2
- * what is told.
+ * Describes a reply that was too long, for the host. Index 0 is the rank of the first element, 1
+ * the count, and 2 the flags.
  */
 export function tellingOf(index: u32): u32 {
   return index == 0 ? first : index == 1 ? many : told;
 }
 
-/** Writes elements as far as there is room; how many. */
+/** Writes as many elements as fit, and returns their number. */
 export function putElements(rank: u32, count: u32, what: u32): u32 {
   const pairs = hasValues(kind);
   const isPlain = !pairs && what == NAMES;
@@ -75,14 +75,14 @@ export function putElements(rank: u32, count: u32, what: u32): u32 {
 }
 
 /**
- * Elements up to this length have a head of at most 5 bytes, and are copied without a branch for
- * most lengths.
+ * Elements up to this length have a header of at most 5 bytes, and most lengths are copied without
+ * a branch.
  */
 const MOST_SHORT: u32 = 32;
 
 /**
- * Goes on through elements without values that are short, and replies each as a bulk string: up to
- * `most`, as long as they lie in the same leaf and there is room. How many.
+ * Writes consecutive short elements without values as bulk strings. Stops after `most` elements, at
+ * the end of the leaf, or when the output is full. Returns the number written.
  */
 function replyShort(most: u32): u32 {
   const leaf = walkLeaf;
@@ -102,7 +102,7 @@ function replyShort(most: u32): u32 {
       store<u64>(to, 0x0a_0d303024 + (tens << 8) + ((length - tens * 10) << 16));
       to += 5;
     }
-    // More than there is does no harm: what comes next is written over it.
+    // Copying too much is harmless, because the next write overwrites the excess.
     v128.store(to, v128.load(element, 1));
     if (length > 16) v128.store(to, v128.load(element, 17), 16);
     to += length;
@@ -114,14 +114,14 @@ function replyShort(most: u32): u32 {
   return done;
 }
 
-/** The same for the host, to `to`, which has `room` bytes. */
+/** Like putElements(), for the host. Writes to `to`, which has `room` bytes. */
 export function tell(rank: u32, count: u32, what: u32, to: u32, room: u32): u32 {
   setOutput(to, to + room);
   setProtocol((what & RESP3) != 0);
   return putElements(rank, count, what);
 }
 
-/** Where what tell() has written ends. */
+/** Returns the end address of the output of tell(). */
 export function toldEnd(): u32 {
   return outNext;
 }
