@@ -1,4 +1,4 @@
-/** What RingCommands works with. */
+/** The dependencies of RingCommands. */
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { CodeOf } from "../store/commands/scripting/by-digest.ts";
@@ -12,20 +12,23 @@ export interface RingCommandsParts {
   readonly store: EmbeddedStore;
   readonly runtime: Runtime;
   readonly log: Logger;
-  /** How long a request may take, in ms. */
+  /** The request timeout in milliseconds. */
   readonly requestTimeoutMs: () => number;
-  /** After how many ms the next replica is asked beside those that have not answered a read. */
+  /** The delay in milliseconds after which an unanswered read is also sent to the next replica. */
   readonly waitMs: () => number;
-  /** Longest frame between members, in bytes. */
+  /** The maximum size of a frame between members, in bytes. */
   readonly maxFrameBytes: () => number;
-  /** How many writes of other nodes are remembered, so that none is run twice. */
+  /** The number of writes from other nodes that are remembered, so that no write runs twice. */
   readonly rememberedWrites: () => number;
-  /** Gives long commands their time, those of others too; by default it is for these alone. */
+  /**
+   * Schedules long commands, and may be shared with other components. By default, RingCommands uses
+   * its own slicer.
+   */
   readonly slicer?: Slicer | undefined;
-  /** The scripts that this node knows; left out: none. */
+  /** Looks up the scripts that this node knows. If omitted, there are no scripts. */
   readonly codeOf?: CodeOf | undefined;
-  /** What a server behind the node keeps; without it the store of this process keeps the keys. */
+  /** The keys in the backend, in proxy mode. If omitted, the embedded store holds the keys. */
   readonly server?: ServerKeys | undefined;
-  /** What a memcached server behind the node keeps; nothing else is served then. */
+  /** The items in a memcached backend. If set, nothing else is served. */
   readonly items?: ServedItems | undefined;
 }

@@ -1,4 +1,4 @@
-// What a server behind a node, which keeps its keys or items, is to the commands of the ring.
+// The interfaces through which ring commands use the backend of a node in proxy mode.
 
 import type { FlushedServers } from "./all-keys/flush.ts";
 import type { KeyTeller } from "./all-keys/gather-server.ts";
@@ -6,28 +6,28 @@ import type { CommandRunner } from "./commands/execute-server.ts";
 import type { CommandTable, KeyspaceCommand } from "./commands/local-commands.ts";
 import type { OwnCopy } from "./commands/own-copy.ts";
 
-/** The items in a memcached server behind the node. */
+/** The items in a memcached backend. */
 export interface ServedItems {
   readonly commands: CommandTable;
   readonly runner: CommandRunner;
 }
 
-/** The keys in a server behind the node. */
+/** The keys in a Redis backend. */
 export interface ServerKeys {
   readonly copy: OwnCopy;
   readonly commands: CommandTable;
-  /** Tells which keys there are. */
+  /** Lists the existing keys. */
   readonly keys: KeyTeller;
   /**
-   * Runs a command as it came; what it changes of `written` gets a stamp, and goes to nobody. Its
-   * reply as protocol 2 has it. Rejects with RingletError.
+   * Runs a command unchanged and resolves to its RESP2 reply. Changes to the keys in `written` are
+   * stamped but not replicated. Rejects with RingletError.
    */
   runUnmodified(args: readonly Uint8Array[], written: readonly Uint8Array[]): Promise<Uint8Array>;
-  /** What FLUSHALL is for the servers. */
+  /** Implements FLUSHALL for the backends. */
   readonly flush: FlushedServers;
-  /** Whether a command is about the servers, and names no keys. */
+  /** Returns true if a command applies to the backends as a whole and names no keys. */
   isWide(command: KeyspaceCommand, args: readonly Uint8Array[]): boolean;
-  /** Runs one of these; `deadline` in ms of Runtime.monotonic(). */
+  /** Runs a command for which isWide() is true. `deadline` is in ms of Runtime.monotonic(). */
   runWide(
     name: string,
     args: readonly Uint8Array[],

@@ -1,6 +1,6 @@
 /**
- * What waits for other nodes leaves once per turn of the event loop, and the replies of clients
- * behind it.
+ * Flushes the frames queued for other nodes once per event loop turn, and then releases the replies
+ * to clients.
  */
 import type { Runtime } from "../base/runtime.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -11,7 +11,7 @@ import type { Outboxes } from "./quorum/outboxes.ts";
 import type { QuorumRequests } from "./quorum/quorum-requests.ts";
 import type { ReplyGates } from "./quorum/reply-gate.ts";
 
-/** Runs a command of a client again that the kernel has begun: the reply's bytes. */
+/** Reruns a client command that the kernel has started, and resolves to the encoded reply. */
 export type RetryHandler = (retry: Retry) => Promise<Uint8Array>;
 
 export interface TurnsParts {
@@ -22,7 +22,7 @@ export interface TurnsParts {
   readonly dnode: DnodeKernel;
   readonly quorums: QuorumRequests;
   readonly replies: ReplyGates;
-  /** Undefined until there is something that runs the host's commands. */
+  /** Returns undefined until a handler for host commands has been set. */
   readonly retryHandler: () => RetryHandler | undefined;
   readonly isClosed: () => boolean;
 }
@@ -35,7 +35,7 @@ export class Turns {
     this.#parts = parts;
   }
 
-  /** Something has run: what waits leaves at the end of this turn. */
+  /** Schedules a flush at the end of this turn. Call after anything has run. */
   touch(): void {
     const { runtime, store } = this.#parts;
     store.kernel.ringSetClock(runtime.monotonic());
@@ -44,7 +44,7 @@ export class Turns {
     runtime.endOfTurn(() => this.#end());
   }
 
-  /** Sends what waits for other nodes now. */
+  /** Sends the frames queued for other nodes immediately. */
   flush(): void {
     const { outboxes, hints, dnode } = this.#parts;
     outboxes.flushAll();

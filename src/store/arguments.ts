@@ -1,10 +1,12 @@
+// Access to the arguments of a command.
+
 import { latin1 } from "../base/latin1.ts";
 import type { KernelMemory } from "./kernel/memory.ts";
 
 /**
- * The arguments of one command, where the parser found them in linear memory; argument 0 is the
- * command's name. They are there until the command returns: what outlives it must be copied with
- * bytes() or text().
+ * The arguments of one command, in linear memory where the parser found them. Argument 0 is the
+ * command name. The arguments are valid until the command returns, so anything needed later must be
+ * copied with bytes() or text().
  */
 export class Arguments {
   readonly #memory: KernelMemory;
@@ -15,39 +17,39 @@ export class Arguments {
     this.#memory = memory;
   }
 
-  /** Points at the `length` (address, length) pairs at `argv`. */
+  /** Points this object at the `length` (address, length) pairs at `argv`. */
   point(argv: number, length: number): this {
     this.#argv = argv >>> 2;
     this.#length = length;
     return this;
   }
 
-  /** Where their (address, length) pairs are. */
+  /** The address of the (address, length) pairs. */
   get address(): number {
     return this.#argv << 2;
   }
 
-  /** How many arguments there are, the name included. */
+  /** The number of arguments, including the command name. */
   get length(): number {
     return this.#length;
   }
 
-  /** Address of an argument in linear memory. */
+  /** Returns the address of an argument in linear memory. */
   pointer(index: number): number {
     return this.#memory.words[this.#argv + index * 2]!;
   }
 
-  /** Bytes of an argument. */
+  /** Returns the length of an argument in bytes. */
   size(index: number): number {
     return this.#memory.words[this.#argv + index * 2 + 1]!;
   }
 
-  /** Of an argument that is not empty. */
+  /** Returns the first byte of an argument, which must not be empty. */
   firstByte(index: number): number {
     return this.#memory.bytes[this.pointer(index)]!;
   }
 
-  /** Whether an argument has just these bytes. */
+  /** Returns true if an argument equals `wanted`. */
   is(index: number, wanted: Uint8Array): boolean {
     const { length } = wanted;
     if (this.size(index) !== length) return false;
@@ -57,13 +59,13 @@ export class Arguments {
     return true;
   }
 
-  /** The argument itself: valid until the next call into the kernel, and not to be changed. */
+  /** Returns a read-only view of an argument, valid until the next call into the kernel. */
   view(index: number): Uint8Array<ArrayBuffer> {
     const pointer = this.pointer(index);
     return this.#memory.bytes.subarray(pointer, pointer + this.size(index));
   }
 
-  /** A copy of the argument. */
+  /** Returns a copy of an argument. */
   bytes(index: number): Uint8Array<ArrayBuffer> {
     const pointer = this.pointer(index);
     return this.#memory.bytes.slice(pointer, pointer + this.size(index));
@@ -74,7 +76,7 @@ export class Arguments {
     return Array.from({ length: this.length }, (_, index) => this.bytes(index));
   }
 
-  /** The size of all arguments together. */
+  /** The total size of all arguments. */
   get totalBytes(): number {
     let bytes = 0;
     for (let i = 0; i < this.length; i++) bytes += this.size(i);
@@ -82,26 +84,26 @@ export class Arguments {
   }
 
   /**
-   * The argument as text, one character per byte: binary-safe as a key of a Map, right for all that
-   * is ASCII.
+   * Returns an argument as a string with one character per byte. The string is binary-safe as a Map
+   * key, and is the correct text for ASCII.
    */
   text(index: number): string {
     return latin1(this.#memory.bytes, this.pointer(index), this.size(index));
   }
 
   /**
-   * The argument as text in lower case: names of commands and options; "" where it is longer than
-   * any of them.
+   * Returns an argument in lower case, for matching command and option names. Returns "" if the
+   * argument is longer than any such name.
    */
   word(index: number): string {
     return this.size(index) <= LONGEST_WORD ? this.text(index).toLowerCase() : "";
   }
 }
 
-/** What reading arguments takes, wherever they lie. */
+/** Reads arguments regardless of where they are stored. */
 export type ArgumentReader = Pick<Arguments, "length" | "size" | "bytes" | "text" | "word">;
 
-/** Arguments that are no longer, or never were, in linear memory. */
+/** Arguments that are stored outside linear memory. */
 export class ListedArguments implements ArgumentReader {
   readonly #list: readonly Uint8Array[];
 
@@ -130,5 +132,5 @@ export class ListedArguments implements ArgumentReader {
   }
 }
 
-/** Bytes of the longest name or option. */
+/** The maximum length of a command or option name, in bytes. */
 const LONGEST_WORD = 64;

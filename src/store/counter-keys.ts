@@ -1,42 +1,42 @@
 /**
- * Which keys are declared counters. What each node has added to one is kept apart, as a field of a
- * hash that is named after the node: so replicas that have counted without hearing of each other
- * come to the sum of both, where of two strings one would win.
+ * Identifies the keys that are declared as counters. Each node's contribution to a counter is
+ * stored separately, in a hash field named after the node. Replicas that counted concurrently
+ * therefore converge to the sum, whereas with strings only the last write would survive.
  */
 
 import { latin1 } from "../base/latin1.ts";
 import { SettingError } from "../base/settings/settings.ts";
 
-/** In the word with the length of a name: it stands for all keys that begin so. */
+/** The flag in a name's length word that marks the name as a prefix. */
 const PREFIX = 0x8000_0000;
 
-/** A key, one character per byte, or what all keys begin with that are meant. */
+/** A key or key prefix, with one character per byte. */
 export interface CounterName {
   readonly text: string;
   readonly isPrefix: boolean;
 }
 
 export class CounterKeys {
-  /** The field of this node. */
+  /** The name of this node's field. */
   readonly node: string;
   readonly #names: readonly CounterName[];
 
   /**
-   * `names`: separated by commas, a * at the end for all keys that begin so. Throws SettingError.
+   * `names` is a comma-separated list, in which a trailing * marks a prefix. Throws SettingError.
    */
   constructor(names: string, node: string) {
     this.node = node;
     this.#names = counterNames(names);
   }
 
-  /** Whether a key, one character per byte, is a counter. */
+  /** Returns true if a key, given with one character per byte, is a counter. */
   has(key: string): boolean {
     return this.#names.some(({ text, isPrefix }) =>
       isPrefix ? key.startsWith(text) : key === text,
     );
   }
 
-  /** The names as assembly/kernel/ring/coordinate/counters.ts draws them. */
+  /** Encodes the names in the layout of assembly/kernel/ring/coordinate/counters.ts. */
   table(): Uint8Array {
     const bytes = this.#names.reduce((sum, { text }) => sum + 4 + text.length, 4);
     const table = new Uint8Array(bytes);
@@ -52,7 +52,7 @@ export class CounterKeys {
   }
 }
 
-/** The names of the setting `counters`. Throws SettingError. */
+/** Parses the `counters` setting. Throws SettingError. */
 export function counterNames(names: string): readonly CounterName[] {
   return names.split(",").map((name) => {
     const isPrefix = name.endsWith("*");

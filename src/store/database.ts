@@ -1,3 +1,5 @@
+// Reads and writes the keys of one database for commands that run in the host.
+
 import { EntryReader } from "./entry-reader.ts";
 import { RECORD } from "./kernel/kernel.ts";
 import { flagsOf, mintStamp } from "./records.ts";
@@ -7,9 +9,8 @@ import type { Entry, Key, Table } from "./table.ts";
 export type { Entry, Key, Table } from "./table.ts";
 
 /**
- * One of the 16 databases of the embedded store, for the commands that the host runs. Entries
- * expire when they are looked up. Every write mints a stamp. A method that takes an Entry needs one
- * from a find() after the last write.
+ * One of the 16 databases of the embedded store. Entries expire when they are looked up, and every
+ * write issues a stamp. An Entry passed to a method must come from a find() after the last write.
  */
 export class Database extends EntryReader {
   readonly #store: Table;
@@ -19,24 +20,24 @@ export class Database extends EntryReader {
     this.#store = store;
   }
 
-  /** Entries, those included that have expired and were not found yet. */
+  /** The number of entries, including expired entries that have not been removed yet. */
   get size(): number {
     return this.#store.kernel.hostCount(this.index) >>> 0;
   }
 
-  /** Hashes with fields that expire. */
+  /** The number of hashes with expiring fields. */
   get withFieldsSize(): number {
     return this.#store.types.withFieldsCount(this.index);
   }
 
-  /** Entries that expire. */
+  /** The number of entries with an expiry. */
   get volatileSize(): number {
     return this.#store.kernel.volatileCount(this.index) >>> 0;
   }
 
   /**
-   * How long the entries that expire have left in the mean, in ms, as the background work found; 0
-   * where none does.
+   * The average TTL of expiring entries in milliseconds, as measured by the background work, or 0
+   * if no entry expires.
    */
   get meanTimeToLive(): number {
     const expiry = this.#store.kernel.meanExpiry(this.index);
@@ -44,19 +45,19 @@ export class Database extends EntryReader {
   }
 
   /**
-   * The entry of a key, and it counts as an access, unless the client does not want that. 0: there
-   * is none.
+   * Returns the entry of a key, or 0 if there is none. The lookup counts as an access unless the
+   * client has disabled that.
    */
   find(key: Key): Entry {
     return this.#look(key, this.#store.countsAccesses ? 1 : 0);
   }
 
-  /** The entry of a key, without counting as an access (OBJECT, TTL, TYPE). */
+  /** Returns the entry of a key without counting an access (OBJECT, TTL, TYPE). */
   peek(key: Key): Entry {
     return this.#look(key, 0);
   }
 
-  /** Has a key count as last accessed so many seconds ago. */
+  /** Sets the idle time of a key, in seconds. */
   setIdle(key: Key, seconds: number): void {
     const entry = this.peek(key);
     if (entry === 0) return;
@@ -66,10 +67,12 @@ export class Database extends EntryReader {
   }
 
   /**
-   * Writes a string value of `length` bytes and returns them to be filled; overwrites any type.
-   * `expiry`: ms since the epoch, 0 for none. `raw`: as isRaw() tells; `tag`: see tag(). Room must
-   * have been made (commands with the flag "denyoom" have it). Throws OutOfMemory at the ceiling,
-   * with the old value in place.
+   * Writes a string value of `length` bytes, overwriting any type, and returns a view for the
+   * caller to fill. `expiry` is in ms since the epoch, or 0 for none. For `raw` and `tag`, see
+   * isRaw() and tag().
+   *
+   * Memory must have been freed beforehand, as it is for commands with the "denyoom" flag. Throws
+   * OutOfMemory at the memory ceiling, and leaves the old value in place.
    */
   write(key: Key, length: number, expiry: number, raw = false, tag = 0): Uint8Array<ArrayBuffer> {
     const flags = (raw ? RECORD.raw : 0) | (tag === 0 ? 0 : RECORD.tagged);
@@ -80,14 +83,14 @@ export class Database extends EntryReader {
     return this.value(entry);
   }
 
-  /** Writes `bytes` (not a view of linear memory) as a string value. */
+  /** Writes `bytes` as a string value. `bytes` must not be a view of linear memory. */
   set(key: Key, bytes: Uint8Array, expiry = 0): void {
     this.write(key, bytes.length, expiry).set(bytes);
   }
 
   /**
-   * Makes a string value at least `length` bytes long, zeros behind its old end, keeps its expiry,
-   * and returns all of it to be changed in place. Creates it where it is missing. It counts as
+   * Pads a string value with zeros to at least `length` bytes, and returns the whole value for
+   * modification in place. Creates a missing key, preserves the expiry, and marks the key as
    * changed.
    */
   extend(key: Key, length: number): Uint8Array<ArrayBuffer> {
@@ -106,26 +109,26 @@ export class Database extends EntryReader {
     const entry = this.#write(key, length, RECORD.raw, expiry, slack);
     const to = this.valuePointer(entry);
     const bytes = this.#store.memory.bytes;
-    // The old bytes stay readable until the next call, even where the entry was written anew.
+    // The old bytes stay readable until the next call, even if the entry was reallocated.
     if (before !== 0 && from !== to) bytes.copyWithin(to, from, from + before);
     bytes.fill(0, to + before, to + length);
     return entry;
   }
 
-  /** Notes a change that was made in value(): mints a stamp. */
+  /** Records a change made through value(), and issues a stamp. */
   changed(entry: Entry): void {
     this.#store.kernel.hostChanged(entry);
   }
 
-  /** Removes a key; whether it was there. */
+  /** Removes a key, and returns true if it existed. */
   remove(key: Key): boolean {
     return this.#store.kernel.hostRemove(this.index, key.pointer, key.length) !== 0;
   }
 
   /**
-   * Moves the entry of `from` to the key `to`, which must be another key or of another database:
-   * value and expiry go with it, a host object is not copied, and what was there is gone. Whether
-   * `from` was there. Throws OutOfMemory at the ceiling, with nothing changed.
+   * Moves the value and expiry of `from` to the key `to`, replacing any value there. A collection
+   * is not copied. `to` must be a different key or be in a different database. Returns true if
+   * `from` existed. Throws OutOfMemory at the memory ceiling, without changing anything.
    */
   rename(from: Key, to: Key, target: Database = this): boolean {
     const outcome = this.#store.kernel.hostRename(
@@ -141,8 +144,9 @@ export class Database extends EntryReader {
   }
 
   /**
-   * Sets when a key expires, in ms since the epoch, 0 for never; whether it was there. A time that
-   * has passed removes it. Throws OutOfMemory at the ceiling, with nothing changed.
+   * Sets the expiry of a key in ms since the epoch, or 0 for none. A time in the past removes the
+   * key. Returns true if the key existed. Throws OutOfMemory at the memory ceiling, without
+   * changing anything.
    */
   setExpiry(key: Key, expiry: number): boolean {
     const store = this.#store;
@@ -153,9 +157,10 @@ export class Database extends EntryReader {
   }
 
   /**
-   * One step of a walk in the order of hashes: the live entries of the next few home slots (often
-   * none, rarely more than 40), and the cursor to go on from, 0 at the end. The first cursor is 0.
-   * Each key that is there all the time is seen exactly once, whatever is written in between.
+   * Performs one step of a scan in hash order. Returns the live entries of the next few home slots
+   * (often none, rarely more than 40) and the next cursor. A scan starts and ends with cursor 0. A
+   * key that exists throughout the scan is returned exactly once, regardless of writes between
+   * steps.
    */
   walk(cursor: number): { entries: Uint32Array; next: number } {
     const { kernel, memory, walkArea } = this.#store;
@@ -164,14 +169,14 @@ export class Database extends EntryReader {
     return { entries: memory.words.slice(start, start + kernel.walkedCount()), next };
   }
 
-  /** An entry at random, each with the same chance; 0 when the database is empty. */
+  /** Returns a uniformly random entry, or 0 if the database is empty. */
   random(): Entry {
     return this.#store.kernel.hostRandom(this.index, RANDOM_TRIES) >>> 0;
   }
 
   /**
-   * Removes every entry. Of a replicated store: also what was written before and comes from other
-   * replicas later.
+   * Removes every entry. A replicated store also discards earlier writes that arrive later from
+   * other replicas.
    */
   flush(): void {
     const { kernel, replicated } = this.#store;
@@ -202,7 +207,7 @@ export class Database extends EntryReader {
   }
 }
 
-/** Empty slots that random() meets before it takes the next entry instead. */
+/** The number of empty slots that random() tries before it takes the next entry instead. */
 const RANDOM_TRIES = 1000;
-/** Bytes that extend() keeps free behind a value that grows. */
+/** The maximum number of spare bytes that extend() reserves after a growing value. */
 const MAX_SLACK_BYTES = 1024 * 1024;

@@ -1,5 +1,5 @@
-// Collections of the kernel, as the host's commands read them. They write by running commands of
-// the kernel: see commands/kernel-words.ts.
+// Read access to the kernel's collections for host commands. Host commands write by running kernel
+// commands: see commands/kernel-words.ts.
 
 import { latin1 } from "../base/latin1.ts";
 import type { Arguments } from "./arguments.ts";
@@ -7,8 +7,8 @@ import { KIND, type TypesKernelExports } from "./kernel/kernel-types.ts";
 import type { Key, Table } from "./table.ts";
 
 /**
- * One element: of a set or a list its name only; of a sorted set the value is the score, 8 bytes.
- * Both are copies.
+ * A copy of one element. An element of a set or list has only a name. In a sorted set, the value is
+ * the score (8 bytes).
  */
 export interface Element {
   readonly name: Uint8Array<ArrayBuffer>;
@@ -20,15 +20,15 @@ export type Member = [name: string, score: number];
 
 const PAGE_BYTES = 65536;
 const FIRST_PAGES = 16;
-/** What an element takes beside name and value where the kernel writes it. */
+/** The bytes that the kernel writes for an element in addition to its name and value. */
 const AROUND_BYTES = 12;
 const SCORE_BYTES = 8;
 
-/** What is open in the kernel, until the next write or until something else is opened. */
+/** The collection that is open in the kernel. Valid until the next write or the next open. */
 export class OpenElements {
   readonly #store: Table;
   readonly #kernel: TypesKernelExports;
-  /** One of KIND; 0: there is nothing. */
+  /** One of KIND, or 0 if the key does not exist. */
   readonly kind: number;
   readonly size: number;
 
@@ -39,24 +39,24 @@ export class OpenElements {
     this.size = size;
   }
 
-  /** Up to `count` elements from a rank on, in their order. */
+  /** Returns up to `count` elements in order, starting at `rank`. */
   read(rank: number, count: number): Element[] {
     return this.#read(rank, count, copied);
   }
 
-  /** The same, only the names: one character per byte. */
+  /** Like read(), but returns only the names, with one character per byte. */
   names(rank: number, count: number): string[] {
     return this.#read(rank, count, ({ bytes }, name, value) => latin1(bytes, name, value - name));
   }
 
-  /** The same of a set or a sorted set, with the scores. */
+  /** Like read(), but returns the members of a set or sorted set with their scores. */
   members(rank: number, count: number): Member[] {
     return this.#read(rank, count, memberAt);
   }
 
   /**
-   * Those among them that `isMeant` takes, by where the name begins and ends in linear memory.
-   * Behind it follows the score, 8 bytes.
+   * Like members(), but returns only the members that `isMeant` accepts. `isMeant` receives the
+   * start and end of the name in linear memory. The score (8 bytes) follows the name.
    */
   someMembers(
     rank: number,
@@ -77,7 +77,7 @@ export class OpenElements {
     )[0]!;
   }
 
-  /** The element with a name that lies in linear memory. */
+  /** Finds an element by a name that is in linear memory. */
   find({ pointer, length }: Key): Element | undefined {
     if (this.size === 0) return undefined;
     return this.#written(
@@ -98,8 +98,8 @@ export class OpenElements {
   }
 
   /**
-   * The scores of members of a set or a sorted set, by their names; undefined for each that it does
-   * not have.
+   * Returns the scores of the named members of a set or sorted set, with undefined for each missing
+   * member.
    */
   scores(names: readonly string[]): (number | undefined)[] {
     if (this.size === 0 || names.length === 0) return names.map(() => undefined);
@@ -124,8 +124,8 @@ export class OpenElements {
   }
 
   /**
-   * The next few elements of a walk that a client goes on with later, and its next cursor below
-   * 2^32, 0 at the end.
+   * Performs one step of a client's scan. Returns a few elements and the next cursor, which is
+   * below 2^32, and 0 at the end.
    */
   step(cursor: number): { readonly elements: readonly Element[]; readonly next: number } {
     let next = 0;
@@ -151,9 +151,7 @@ export class OpenElements {
     return told;
   }
 
-  /**
-   * Has `write` write elements to an area that is large enough, and `tell` make something of each.
-   */
+  /** Calls `write` with a large enough area, and converts each written element with `tell`. */
   #written<Told>(write: (to: number, room: number) => number, tell: Tell<Told>): Told[] {
     const { kernel, memory } = this.#store;
     let wanted = FIRST_PAGES;
@@ -173,9 +171,9 @@ export class OpenElements {
   }
 }
 
-/** What is at a key, until the next write. */
+/** The value at a key. Valid until the next write. */
 export class Elements extends OpenElements {
-  /** Opens what is at a key; the kind is 0 where there is nothing. */
+  /** Opens the value at a key. The kind is 0 if the key does not exist. */
   constructor(store: Table, database: number, key: Key) {
     const kernel = store.types;
     const kind = kernel.collectionOpen(database, key.pointer, key.length);
@@ -184,9 +182,9 @@ export class Elements extends OpenElements {
   }
 }
 
-/** Linear memory as it is now. */
+/** The current views of linear memory. */
 export type Views = Pick<Table["memory"], "bytes" | "data">;
-/** Makes something of an element whose name, value and end are at these addresses. */
+/** Converts an element, given the addresses of its name, its value and its end. */
 type Tell<Told> = (memory: Views, name: number, value: number, end: number) => Told;
 
 const copied: Tell<Element> = ({ bytes }, name, value, end) => ({

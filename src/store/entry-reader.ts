@@ -1,4 +1,4 @@
-/** What the record of an entry says of it, and where its key and value are. */
+/** Reads the key, value and metadata of an entry from its record. */
 import { latin1 } from "../base/latin1.ts";
 import { RECORD } from "./kernel/kernel.ts";
 import { COLLECTION, encodingOf, KIND, listEncoding, TYPE_NAMES } from "./kernel/kernel-types.ts";
@@ -14,7 +14,7 @@ export class EntryReader {
     this.index = index;
   }
 
-  /** Whether the entry is a host object. */
+  /** Returns true if the entry is a collection rather than a string. */
   isObject(entry: Entry): boolean {
     return (this.#flags(entry) & RECORD.object) !== 0;
   }
@@ -25,14 +25,14 @@ export class EntryReader {
     return hasRingKernel && (memory.words[(entry + 4) >>> 2]! & MERGED) !== 0;
   }
 
-  /** Redis's name of the entry's type. */
+  /** Returns the Redis name of the entry's type. */
   type(entry: Entry): (typeof TYPE_NAMES)[number] {
     if (!this.isObject(entry)) return "string";
 
     return TYPE_NAMES[this.#store.memory.bytes[this.valuePointer(entry)]! & COLLECTION.kindMask]!;
   }
 
-  /** Redis's name of how the collection of an entry is represented. */
+  /** Returns the Redis name of a collection's encoding. */
   encoding(entry: Entry): string {
     const { listListpackSize, memory, types } = this.#store;
 
@@ -42,49 +42,49 @@ export class EntryReader {
     return listEncoding(types.collectionSize() >>> 0, bytes, listListpackSize);
   }
 
-  /** Bytes that the value of an entry takes beside its record. */
+  /** Returns the bytes that an entry's value occupies outside its record. */
   objectBytes(entry: Entry): number {
     if (!this.isObject(entry)) return 0;
     return this.#store.types.collectionBytes(entry);
   }
 
-  /** Length of a string value in bytes. */
+  /** Returns the length of a string value in bytes. */
   length(entry: Entry): number {
     return this.#store.records.valueLength(this.#store.memory.words, entry);
   }
 
-  /** Address of a string value. */
+  /** Returns the address of a string value. */
   valuePointer(entry: Entry): number {
     return this.#key(entry) + this.#keyLength(entry);
   }
 
   /**
-   * The bytes of a string value where they are: valid until the next write; writing into it must be
-   * followed by changed().
+   * Returns a view of a string value, valid until the next write. Call changed() after modifying
+   * it.
    */
   value(entry: Entry): Uint8Array<ArrayBuffer> {
     const start = this.valuePointer(entry);
     return this.#store.memory.bytes.subarray(start, start + this.length(entry));
   }
 
-  /** The key of an entry, copied. */
+  /** Returns a copy of the entry's key. */
   key(entry: Entry): Uint8Array<ArrayBuffer> {
     const start = this.#key(entry);
     return this.#store.memory.bytes.slice(start, start + this.#keyLength(entry));
   }
 
-  /** The key of an entry where it is: valid until the next write, and not to be changed. */
+  /** Returns a read-only view of the entry's key, valid until the next write. */
   keyView(entry: Entry): Uint8Array<ArrayBuffer> {
     const start = this.#key(entry);
     return this.#store.memory.bytes.subarray(start, start + this.#keyLength(entry));
   }
 
-  /** The key of an entry as text, one character per byte. */
+  /** Returns the entry's key as a string with one character per byte. */
   keyText(entry: Entry): string {
     return latin1(this.#store.memory.bytes, this.#key(entry), this.#keyLength(entry));
   }
 
-  /** When the entry expires, in ms since the epoch; 0: never. */
+  /** Returns the entry's expiry in ms since the epoch, or 0 if it has none. */
   expiry(entry: Entry): number {
     const words = this.#store.memory.words;
     const place = this.#store.records.expiry(words, entry) >>> 2;
@@ -92,14 +92,14 @@ export class EntryReader {
   }
 
   /**
-   * The stamp of the entry's last write: equal stamps, equal values, but for fields of hashes that
-   * have expired since.
+   * Returns the stamp of the entry's last write. Equal stamps imply equal values, except for hash
+   * fields that have expired since.
    */
   stamp(entry: Entry): bigint {
     return stampTime(this.#store, entry);
   }
 
-  /** Whether it is a hash with fields that expire. */
+  /** Returns true if the entry is a hash with expiring fields. */
   hasExpiringFields(entry: Entry): boolean {
     const { memory } = this.#store;
     if (!this.isObject(entry)) return false;
@@ -110,8 +110,8 @@ export class EntryReader {
   }
 
   /**
-   * Differs when the value does: the stamp, and of a hash with fields that expire how many there
-   * are still.
+   * Returns a version that changes whenever the value changes: the stamp and, for a hash with
+   * expiring fields, the number of remaining fields.
    */
   version(entry: Entry): bigint | string {
     const stamp = this.stamp(entry);
@@ -120,7 +120,7 @@ export class EntryReader {
     return `${stamp}:${this.#store.memory.data.getUint32(size, true)}`;
   }
 
-  /** Seconds since the last access. */
+  /** Returns the seconds since the last access. */
   idleSeconds(entry: Entry): number {
     const { memory, records } = this.#store;
     const access = memory.words[(entry + records.access) >>> 2]! >>> 8;
@@ -128,21 +128,20 @@ export class EntryReader {
     return (clock - access) & 0xffffff;
   }
 
-  /** Whether the string has been changed in place (OBJECT ENCODING "raw"). */
+  /** Returns true if the string was modified in place (OBJECT ENCODING "raw"). */
   isRaw(entry: Entry): boolean {
     return (this.#flags(entry) & RECORD.raw) !== 0;
   }
 
   /**
-   * The tag of a string: 32 bits that a memcached client has given with the value, 0 where none
-   * has.
+   * Returns the 32-bit flags that a memcached client stored with a string, or 0 if there are none.
    */
   tag(entry: Entry): number {
     if (!isTagged(this.#store, entry)) return 0;
     return this.#store.memory.data.getUint32(this.valuePointer(entry) + this.length(entry), true);
   }
 
-  /** Bytes that the entry's record takes. */
+  /** Returns the size of the entry's record in bytes. */
   recordBytes(entry: Entry): number {
     return this.#store.records.size(this.#store.memory.words, entry);
   }
@@ -160,5 +159,5 @@ export class EntryReader {
   }
 }
 
-/** A bit in the size of a ring's record. */
+/** A flag in the size word of a ring record. */
 const MERGED = 2;
