@@ -33,10 +33,10 @@ import {
   touch,
 } from "./command";
 
-/** Bytes of an output region; a reply that is larger never fits. */
+/** Size of an output region in bytes. A larger reply never fits. */
 export const OUTPUT_BYTES: u32 = 256 * 1024;
 
-/** FULL or LARGE when a bulk of `length` bytes does not fit, else DONE. */
+/** Returns DONE if a bulk string of `length` bytes fits in the output, else FULL or LARGE. */
 // @ts-ignore: decorator
 @inline
 export function roomFor(length: u32): i32 {
@@ -75,7 +75,7 @@ export function commandGetdel(argv: u32, argc: u32, hash: u32): i32 {
   const record = findKey(argv, 1, hash);
   if (record != 0 && !isObject(record)) {
     const room = roomFor(recordValueLength(record));
-    // The value must have been copied before the entry goes: the host does that for a large one.
+    // The value must be copied before the entry is deleted. The host does that for large values.
     if (room != DONE) return room == FULL ? FULL : HOST;
   }
   const status = commandGet(argv, argc, hash);
@@ -96,7 +96,7 @@ export function commandStrlen(argv: u32, argc: u32, hash: u32): i32 {
 }
 
 export function commandMget(argv: u32, argc: u32, hash: u32): i32 {
-  // What all the values take decides whether the kernel can answer.
+  // The total size of the values decides whether the kernel can write the reply.
   let needed: u64 = MIN_ROOM;
   for (let i: u32 = 1; i < argc; i++) {
     const record = findKey(argv, i, hashOf(argv, i));
@@ -118,7 +118,7 @@ export function commandMget(argv: u32, argc: u32, hash: u32): i32 {
   return DONE;
 }
 
-/** The number of the keys in argv[1…] that are there; each time they are named. */
+/** Counts the keys in argv[1…] that exist. A key that is named twice counts twice. */
 export function commandExists(argv: u32, argc: u32, hash: u32): i32 {
   return countKeys(argv, argc, false);
 }
@@ -134,14 +134,14 @@ function countKeys(argv: u32, argc: u32, touching: bool): i32 {
     noteHit(record);
     if (record == 0) continue;
     found++;
-    // TOUCH means it, whatever CLIENT NO-TOUCH says.
+    // TOUCH updates the access clock even with CLIENT NO-TOUCH.
     if (touching) recordTouch(record, accessClock);
   }
   replyInteger(found);
   return DONE;
 }
 
-/** PING, ECHO: the argument, or PONG. */
+/** Replies with the argument, as ECHO does, or with PONG if there is none. */
 export function commandPing(argv: u32, argc: u32, hash: u32): i32 {
   if (argc == 2) return commandEcho(argv, argc, hash);
   replyText("+PONG\r\n");

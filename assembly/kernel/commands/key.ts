@@ -1,4 +1,4 @@
-// DEL, UNLINK, EXPIRE and its kind, TTL, PTTL, PERSIST: what concerns a key whatever its type.
+// Commands for keys of any type: DEL, UNLINK, EXPIRE and its variants, TTL, PTTL and PERSIST.
 
 import { expiredUpTo, now } from "../clock";
 import { RING } from "../features";
@@ -40,7 +40,7 @@ export function commandExpireat(argv: u32, argc: u32, hash: u32): i32 {
   return expire(argv, hash, 1000, true);
 }
 
-/** `unit`: 1000 for seconds, 1 for ms. `absolute`: since the epoch. */
+/** `unit` is 1000 for seconds and 1 for ms. `absolute` means a time since the epoch. */
 function expire(argv: u32, hash: u32, unit: i64, absolute: bool): i32 {
   if (!parseInteger(argument(argv, 2), argumentLength(argv, 2))) {
     return refuse(NOT_AN_INTEGER);
@@ -55,7 +55,7 @@ function expire(argv: u32, hash: u32, unit: i64, absolute: bool): i32 {
     return answer(0);
   }
   const expiry = value * unit + base;
-  // A time that has passed removes the key now.
+  // An expiry in the past deletes the key immediately.
   if (expiry <= <i64>expiredUpTo) entryRemove(database, foundSlot);
   else if (!entrySetExpiry(database, foundSlot, storedExpiry(<u64>expiry)) && !RING) return refuse(noRoom());
   return answer(1);
@@ -69,7 +69,7 @@ export function commandPttl(argv: u32, argc: u32, hash: u32): i32 {
   return timeLeft(argv, hash, 1);
 }
 
-/** -2 without the key, -1 without an expiry. `unit`: in ms. */
+/** Replies with the TTL in units of `unit` ms: -2 if the key is missing, -1 if it has no expiry. */
 function timeLeft(argv: u32, hash: u32, unit: u64): i32 {
   const record = findKey(argv, 1, hash);
   noteHit(record);

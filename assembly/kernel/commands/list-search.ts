@@ -1,4 +1,4 @@
-// LPOS, LREM, LINSERT: elements of lists by what they are.
+// LPOS, LREM and LINSERT: the commands that search a list by value.
 
 import { isItem } from "../collections/element";
 import { LIST } from "../collections/kinds";
@@ -57,7 +57,7 @@ export function commandLpos(argv: u32, argc: u32, hash: u32): i32 {
   let passed = isBackwards ? -rank - 1 : rank - 1;
   let matches: u32 = 0;
   const looked = most != 0 && <u64>most < all ? <u32>most : all;
-  // The head of the array comes when the matches are known: room for it is left.
+  // Leave space for the array header, which is written once the number of matches is known.
   if (wanted >= 0) setOutput(start + 16, outEnd);
   let from = isBackwards ? all - 1 : 0;
   for (let left = looked; left != 0; ) {
@@ -111,8 +111,8 @@ export function commandLrem(argv: u32, argc: u32, hash: u32): i32 {
 }
 
 /**
- * The rank of the next element like this among `most` of the open list, from a rank on; -1: there
- * is none.
+ * Searches up to `most` elements of the open list for a value, starting at `rank`. Returns the rank
+ * of the first match, or -1.
  */
 export function findFrom(rank: u32, isBackwards: bool, most: u32, at: u32, length: u32): i32 {
   const left = min(most, isBackwards ? rank + 1 : size() - rank);

@@ -1,4 +1,4 @@
-// Lists. Finding elements by what they are is in list-search.ts.
+// List commands. The commands that search by value are in list-search.ts.
 
 import { bytesInLeaf, nameAt, nameLength, openElement } from "../collections/element";
 import { LIST } from "../collections/kinds";
@@ -92,7 +92,8 @@ export function commandLlen(argv: u32, argc: u32, hash: u32): i32 {
 }
 
 /**
- * The rank that argv[index] means in the open list; -1: there is none, -2: the error is written.
+ * Converts argv[index] to a rank in the open list. Returns -1 if it is out of range, or -2 after
+ * writing an error reply.
  */
 function readRank(argv: u32, index: u32): i64 {
   if (!readInteger(argv, index)) {
@@ -131,8 +132,8 @@ export function commandLset(argv: u32, argc: u32, hash: u32): i32 {
 }
 
 /**
- * Elements from `first` on, `count` of them, that two numbers mean; readRange() has read the
- * numbers.
+ * The first rank and length of a range. findRange() computes them from the indexes that readRange()
+ * parsed.
  */
 let first: u32 = 0;
 let count: u32 = 0;
@@ -210,7 +211,7 @@ function move(argv: u32, fromFront: bool, toFront: bool): i32 {
   }
   openElement(elementOf(fromFront ? 0 : size() - 1), false);
   if (!makeRoom(nameLength * 2 + argumentLength(argv, 2) + 1024)) return refuse(noRoom());
-  // Making room may have removed either list.
+  // Freeing memory may have evicted either list.
   if (openKey(argv, 2, hashOfTarget, LIST) == OTHER) return DONE;
   found = openKey(argv, 1, hash, LIST);
   if (found == NOTHING) {
@@ -221,7 +222,7 @@ function move(argv: u32, fromFront: bool, toFront: bool): i32 {
   openElement(elementOf(fromFront ? 0 : size() - 1), false);
   const length = nameLength;
   if (!replyItem(nameAt, length)) return tooLong(start);
-  // From here on the reply has the element.
+  // From here on, use the copy of the element in the reply.
   const moved = outNext - 2 - length;
   found = openKey(argv, 2, hashOfTarget, LIST);
   if ((found == NOTHING && !create(LIST, 1, bytesInLeaf(length, 0, false))) || !push(toFront, moved, length)) return outOfMemory();

@@ -57,7 +57,7 @@ const FORM_PX: i32 = 5;
 const FORM_EXAT: i32 = 6;
 const FORM_PXAT: i32 = 7;
 
-/** Writes argv[value] under argv[key]; false at the ceiling. */
+/** Stores argv[value] at the key argv[key]. Returns false at the memory ceiling. */
 function write(argv: u32, key: u32, hash: u32, value: u32, expiry: u64): bool {
   const length = argumentLength(argv, value);
   const record = entryWrite(database, hash, argument(argv, key), argumentLength(argv, key), length, 0, expiry, 0);
@@ -67,8 +67,8 @@ function write(argv: u32, key: u32, hash: u32, value: u32, expiry: u64): bool {
 }
 
 /**
- * Writes argv[2] under argv[1] where it only overwrites an older value; false, with nothing done,
- * when write() must look closer.
+ * Fast path that overwrites the existing value of argv[1] with argv[2]. Returns false, with nothing
+ * changed, if the caller must use write().
  */
 // @ts-ignore: decorator
 @inline
@@ -83,7 +83,7 @@ function overwrite(argv: u32): bool {
   return true;
 }
 
-/** Room for the entry of argv[key] with argv[value]. */
+/** Makes memory available for an entry with the key argv[key] and the value argv[value]. */
 // @ts-ignore: decorator
 @inline
 function roomToWrite(argv: u32, key: u32, value: u32): bool {
@@ -100,12 +100,12 @@ function refuseSyntax(): bool {
   return false;
 }
 
-/** What readExpiry() read, as entries hold it. */
+/** The result of readExpiry(), in the form that entries store. */
 export let expiryRead: u64 = 0;
 
 /**
- * Reads an expiry in `unit` ms, relative to now or absolute. False when it has written the
- * error: not an integer, not positive, or more than 64 bits of milliseconds.
+ * Parses a relative or absolute expiry in units of `unit` ms. Writes an error reply and returns
+ * false if it is not an integer, is not positive, or overflows 64 bits of milliseconds.
  */
 export function readExpiry(argv: u32, index: u32, unit: i64, absolute: bool): bool {
   if (!parseInteger(argument(argv, index), argumentLength(argv, index))) {
@@ -138,7 +138,7 @@ export function commandSet(argv: u32, argc: u32, hash: u32): i32 {
 /** The options that readSetOptions() read. */
 let optionsRead: u32 = 0;
 
-/** Reads the options of SET, and its expiry; false when it has written the error. */
+/** Parses the options and expiry of SET. Returns false after writing an error reply. */
 function readSetOptions(argv: u32, argc: u32): bool {
   let options: u32 = 0;
   let form: i32 = 0;
@@ -146,7 +146,7 @@ function readSetOptions(argv: u32, argc: u32): bool {
   for (let i: u32 = 3; i < argc; i++) {
     const index = wordIndex(word(argument(argv, i), argumentLength(argv, i)));
     if (index >= FORM_EX) {
-      // One form of expiry at most, which may be given again, and none with KEEPTTL.
+      // Only one form of expiry is allowed, though it may be repeated, and none with KEEPTTL.
       i++;
       if ((options & OPTION_KEEPTTL) != 0 || (form != 0 && form != index) || i == argc) return refuseSyntax();
       form = index;
@@ -169,7 +169,7 @@ function readSetOptions(argv: u32, argc: u32): bool {
   return readExpiry(argv, expiryAt, unit, form >= FORM_EXAT);
 }
 
-/** Whether a SET depends on nothing that is there: it has no option but an expiry. */
+/** Returns true if a SET is independent of the existing value: its only option is an expiry. */
 export function isBlindSet(argv: u32, argc: u32): bool {
   for (let i: u32 = 3; i < argc; i++) {
     const index = wordIndex(word(argument(argv, i), argumentLength(argv, i)));
@@ -179,9 +179,9 @@ export function isBlindSet(argv: u32, argc: u32): bool {
 }
 
 /**
- * Reads the expiry of a blind SET, or of SETEX (`unit` 1000) or PSETEX (1) (`unit` 0: SET), for a
- * write that is not applied here: ms since the epoch, 0 for none, in `expiryRead`. False when it
- * has written the error.
+ * Parses the expiry of a write that is not applied on this node: a blind SET (`unit` 0), SETEX
+ * (1000) or PSETEX (1). Sets `expiryRead` to ms since the epoch, or 0 for no expiry. Returns false
+ * after writing an error reply.
  */
 export function readBlindExpiry(argv: u32, argc: u32, unit: i64): bool {
   if (unit != 0) return readExpiry(argv, 2, unit, false);
@@ -189,7 +189,7 @@ export function readBlindExpiry(argv: u32, argc: u32, unit: i64): bool {
   return argc == 3 || readSetOptions(argv, argc);
 }
 
-/** Which option of SET a word is: the number of the bit of its OPTION_, its FORM_, or -1. */
+/** Identifies an option of SET. Returns the bit number of its OPTION_, its FORM_, or -1. */
 function wordIndex(option: u64): i32 {
   if (option == WORD_NX) return 0;
   if (option == WORD_XX) return 1;
@@ -202,7 +202,7 @@ function wordIndex(option: u64): i32 {
   return -1;
 }
 
-/** SET with options read: writes argv[value] under argv[1] when they allow it. */
+/** Runs SET with parsed options: stores argv[value] at argv[1] if the options allow it. */
 function setWith(argv: u32, hash: u32, value: u32, options: u32, expiry: u64): i32 {
   const getting = (options & OPTION_GET) != 0;
   let record = findKey(argv, 1, hash);
@@ -212,12 +212,12 @@ function setWith(argv: u32, hash: u32, value: u32, options: u32, expiry: u64): i
   }
   if (getting && record != 0) {
     const room = roomFor(recordValueLength(record));
-    // A value that only the host can send goes through its path, which reads before it writes.
+    // Only the host can send a value this large. The host reads the value before it writes.
     if (room != DONE) return room == FULL ? FULL : HOST;
   }
   const writes = !((options & OPTION_NX && record != 0) || (options & OPTION_XX && record == 0));
   if (writes && !roomToWrite(argv, 1, value)) return outOfMemory();
-  // Making room may have removed or moved the entry.
+  // Freeing memory may have evicted or moved the entry.
   if (writes && record != 0) record = findKey(argv, 1, hash);
   const before = outNext;
   if (getting) {
@@ -255,7 +255,9 @@ export function commandPsetex(argv: u32, argc: u32, hash: u32): i32 {
   return setExpiring(argv, hash, 1);
 }
 
-/** Key, time in units of so many ms, value. */
+/**
+ * Runs SETEX or PSETEX. The arguments are the key, the TTL in units of `unit` ms, and the value.
+ */
 function setExpiring(argv: u32, hash: u32, unit: i64): i32 {
   if (!readExpiry(argv, 2, unit, false)) return DONE;
   return setWith(argv, hash, 3, 0, expiryRead);

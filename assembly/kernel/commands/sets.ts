@@ -1,4 +1,4 @@
-// Sets.
+// Set commands.
 
 import { nameAt, nameLength, openEach, openElement } from "../collections/element";
 import { SET } from "../collections/kinds";
@@ -16,13 +16,13 @@ import { createFor, hasRoomFor, MOST_POPPED, NOTHING, openKey, openToRead, OTHER
 import { answer, argument, argumentLength, DONE, HOST, readInteger, refuse } from "./command";
 import { NAMES, replyElements } from "./elements";
 
-/** The encoding of a set that begins with a member and may get `members`. */
+/** Returns the encoding of a new set, given its first member and its expected size. */
 export function firstFlags(member: u32, length: u32, members: u32): u32 {
   if (parseInteger(member, length)) return members <= mostPacked(0) ? NUMBERS : SPREAD;
   return members <= mostPacked(SET) ? PACKED : SPREAD;
 }
 
-/** Notes that a member has come into the open set. */
+/** Updates the encoding of the open set after a member was added. */
 export function noteMember(member: u32, length: u32): void {
   const before = flags();
   if (before == SPREAD) return;
@@ -87,7 +87,7 @@ export function commandSmembers(argv: u32, argc: u32, hash: u32): i32 {
   return replyMembers(start, found == NOTHING ? 0 : size());
 }
 
-/** Replies all members, which are so many. */
+/** Replies with all `count` members of the open set. */
 function replyMembers(start: u32, count: u32): i32 {
   replySet(count);
   if (count < 2 || !sortIntegers()) return replyElements(start, 0, count, NAMES);
@@ -142,7 +142,7 @@ export function commandSpop(argv: u32, argc: u32, hash: u32): i32 {
   return DONE;
 }
 
-/** Puts the members back that were replied from an address on. */
+/** Adds the members that were written to the reply from address `reply` on back to the set. */
 function takeBack(reply: u32): void {
   let at = reply;
   while (at < outNext) {

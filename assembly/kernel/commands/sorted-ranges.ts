@@ -1,5 +1,5 @@
-// Ranges of sorted sets by rank, score and member. Each of them comes to ranks: from `low` on and
-// below `high`.
+// Sorted set ranges by rank, by score and by member. Every range is converted to the ranks [`low`,
+// `high`).
 
 import { nameAt, nameLength, openElement, valueAt, valueLength } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
@@ -28,17 +28,16 @@ const WORD_BYLEX: u64 = 0x78656c7962;
 const WORD_BYSCORE: u64 = 0x65726f63737962;
 const WORD_WITHSCOR: u64 = 0x726f637368746977;
 
-/** Whether argv[index] is WITHSCORES. */
+/** Returns true if argv[index] is WITHSCORES. */
 function isWithScores(argv: u32, index: u32): bool {
   if (argumentLength(argv, index) != 10 || word(argument(argv, index), 8) != WORD_WITHSCOR) return false;
   return (load<u16>(argument(argv, index), 8) | 0x2020) == 0x7365;
 }
 
-// ---- Bounds
-// ---------------------------------------------------------------------------------------------------------
+// ---- Bounds ----
 
-// What readBounds() has read of a lower and an upper bound: of ranks the numbers; of scores the
-// keys and their edges; of members where the names are, and their edges.
+// The lower and upper bound that readBounds() parsed: numbers for a range by rank, keys and edges
+// for a range by score, and names and edges for a range by member.
 let lowNumber: i64 = 0;
 let highNumber: i64 = 0;
 let lowKey: u64 = 0;
@@ -49,14 +48,11 @@ let lowName: u32 = 0;
 let lowLength: u32 = 0;
 let highName: u32 = 0;
 let highLength: u32 = 0;
-/** Of members: a bound is before or behind all of them. */
+/** Edges for the lexicographic bounds "-" and "+", which are before and after all members. */
 const FIRST_OF_ALL: i32 = 2;
 const LAST_OF_ALL: i32 = 3;
 
-/**
- * Reads the bounds argv[low] and argv[high]; -1 when they are read, else the outcome of the
- * command.
- */
+/** Parses the bounds argv[low] and argv[high]. Returns -1 on success, else the command's status. */
 function readBounds(argv: u32, low: u32, high: u32, by: u32): i32 {
   if (by == BY_RANK) {
     if (!readInteger(argv, low)) return refuse(NOT_AN_INTEGER);
@@ -86,7 +82,7 @@ function readBounds(argv: u32, low: u32, high: u32, by: u32): i32 {
   return read == NO_DECIMAL ? refuse("ERR min or max is not a float") : -1;
 }
 
-/** Whether readScoreBound() has read one that does not belong to the range. */
+/** True if the bound that readScoreBound() last parsed is exclusive. */
 let isOpen: bool = false;
 
 function readScoreBound(at: u32, length: u32): i32 {
@@ -97,7 +93,8 @@ function readScoreBound(at: u32, length: u32): i32 {
 const NO_EDGE: i32 = 9;
 
 /**
- * The edge that a bound of members means for sought(): 0 in front of the name, BEHIND behind it.
+ * Returns the edge of a lexicographic bound, as for sought(): 0 is before the name, and BEHIND is
+ * after it.
  */
 function nameEdge(at: u32, length: u32, isHigh: bool): i32 {
   const first = length == 0 ? 0 : <u32>load<u8>(at);
@@ -108,13 +105,12 @@ function nameEdge(at: u32, length: u32, isHigh: bool): i32 {
   return NO_EDGE;
 }
 
-// ---- Ranks
-// ----------------------------------------------------------------------------------------------------------
+// ---- Ranks ----
 
 let low: u32 = 0;
 let high: u32 = 0;
 
-/** Finds the ranks between the bounds, in the sorted set that is open and not empty. */
+/** Converts the bounds to ranks in the open sorted set, which must not be empty. */
 function findRanks(by: u32): void {
   const count = size();
   if (by == BY_RANK) {
@@ -133,13 +129,16 @@ function findRanks(by: u32): void {
   if (high < low) high = low;
 }
 
-/** The rank that a number means, negative ones from the end; `count` for those beyond it. */
+/** Converts an index to a rank from 0 to `count`. Negative indexes count from the end. */
 function rankFor(number: i64, count: u32): u32 {
   const rank = number < 0 ? number + <i64>count : number;
   return rank < 0 ? 0 : rank > <i64>count ? count : <u32>rank;
 }
 
-/** Members in front of a bound, where their names are in order: else Redis promises nothing. */
+/**
+ * Returns the number of members before a lexicographic bound. Assumes that the names are in order.
+ * Otherwise the result is unspecified, as in Redis.
+ */
 function rankOfName(name: u32, length: u32, edge: i32): u32 {
   if (edge == FIRST_OF_ALL) return 0;
   let first: u32 = 0;
@@ -156,8 +155,7 @@ function rankOfName(name: u32, length: u32, edge: i32): u32 {
   return first;
 }
 
-// ---- Commands
-// -------------------------------------------------------------------------------------------------------
+// ---- Commands ----
 
 export function commandZrange(argv: u32, argc: u32, hash: u32): i32 {
   return range(argv, argc, hash, 0, false);
@@ -178,7 +176,7 @@ export function commandZrevrangebylex(argv: u32, argc: u32, hash: u32): i32 {
   return range(argv, argc, hash, BY_LEX, true);
 }
 
-/** `by`: 0 where the options say it, and the direction. */
+/** Runs a range command. If `given` is 0, the options select the range type and the direction. */
 function range(argv: u32, argc: u32, hash: u32, given: u32, reversed: bool): i32 {
   let by = given;
   let isReversed = reversed;
@@ -221,7 +219,7 @@ function range(argv: u32, argc: u32, hash: u32, given: u32, reversed: bool): i32
   let count = high - low;
   if (offset != 0) count = offset < 0 || offset >= <i64>count ? 0 : count - <u32>offset;
   if (limit >= 0 && <u64>limit < count) count = <u32>limit;
-  // Ranks of a reversed range by rank count from the end.
+  // In a reversed range by rank, the ranks count from the end.
   const last = by == BY_RANK ? size0(found) - 1 - low : high - 1;
   return replyRange(isReversed ? last - <u32>offset : low + <u32>offset, count, isReversed, withScores);
 }
@@ -281,7 +279,7 @@ function removeRange(argv: u32, hash: u32, by: u32): i32 {
   return answer(removed);
 }
 
-/** Removes members from a rank on; there are more. */
+/** Removes `count` members starting at `rank`. At least one member must remain. */
 function removeRanks(rank: u32, count: u32): void {
   if (!removeMany(rank, count)) for (let left = count; left != 0; left--) removeRank(rank);
 }

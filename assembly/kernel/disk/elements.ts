@@ -1,15 +1,20 @@
-// Collections as frames, for a disk and for those who follow changes: a WRITE with the flag of
-// objects, whose value is elements.
+// Encodes collections as frames, for the disk and for consumers of changes. Such a frame is a WRITE
+// with FRAME_OBJECT, and its value lists elements:
 //
-//   0 u8 kind   1 u8 flags of the encoding   2 u8 1: it is a large one, whose elements have numbers if it is a list   3 u8 0   4 what follows, each with its first byte:
-//     SET    u32 bytes of the name, u32 bytes of the value, name, value: the element of this name (of a sorted set, the value is a score, f64)
-//     EXPIRING  the same, and behind it when the element goes by itself, u64 in ms since the epoch
-//     GONE   u32 bytes of the name, name: there is no such element
-//     RUN    u64 from, u64 to, u32 elements, per element u32 bytes and itself: of a list, what has the numbers from `from` on and below `to`
+//   0 u8 kind   1 u8 encoding flags
+//   2 u8 1 for a large collection (the elements of a large list have numbers)   3 u8 0
+//   4 operations, each starting with its type byte:
+//     SET       u32 name length, u32 value length, name, value
+//               Sets the named element. In a sorted set, the value is an f64 score.
+//     EXPIRING  as SET, followed by the element's expiry: u64 ms since the epoch
+//     GONE      u32 name length, name
+//               Removes the named element.
+//     RUN       u64 from, u64 to, u32 count, and for each element u32 length, bytes
+//               Replaces the list elements with numbers in [from, to).
 //
-// In `aux` stands AUX_WHOLE where nothing else is in the collection, and AUX_CHANGED where that is
-// what has changed. Each of them may be taken in twice. A small collection is told whole, as it is
-// when it is told; of a large one what has changed is told at once.
+// `aux` is AUX_WHOLE if the frame holds the entire collection, and AUX_CHANGED if it holds only
+// changes. Applying a frame twice is harmless. A small collection is encoded whole, in its state at
+// the time of encoding. Changes to a large collection are encoded as they happen.
 
 import { FRAME_OBJECT, FRAME_WRITE, KEY_HEADER_BYTES } from "../ring/links/frames";
 import { putHeld, writeBytes } from "../ring/links/record-frames";
@@ -30,7 +35,7 @@ import {
 } from "../records/record";
 import { frames, framesLength, takeFrame, untakeFrame } from "./region";
 
-/** In `aux` of a WRITE: see above. */
+/** Values of `aux` in a WRITE frame. See above. */
 export const AUX_WHOLE: u32 = 5;
 export const AUX_CHANGED: u32 = 6;
 
@@ -44,15 +49,15 @@ const RUN_BYTES: u32 = 21;
 /** The first number of a small list. */
 const MIDDLE: u64 = 1 << 63;
 
-/** The record that is told next is a large collection of which nothing was told yet. */
+/** True if the next record to encode is a large collection that has not been encoded before. */
 let isWhole: bool = false;
 /**
- * Where among the gathered frames the one begins that tells what has changed in it; NONE: there is
- * none.
+ * `openAt` is the offset, among the buffered frames, of the open frame with that record's changes,
+ * or NONE.
  */
 const NONE: u32 = 0xffffffff;
 let openAt: u32 = NONE;
-/** There was no memory for a part of it. */
+/** True if there was no memory for part of that frame. */
 let isBroken: bool = false;
 
 export function elementsInit(): void {
@@ -61,21 +66,19 @@ export function elementsInit(): void {
   isBroken = false;
 }
 
-/** Has the record that is told next, a large collection, be told whole. */
+/** Requests that the next record, a large collection, be encoded whole. */
 export function markWhole(): void {
   isWhole = true;
 }
 
-/**
- * Tells that an element of a large collection, whose record is the one that is told next, was set.
- */
+/** Encodes that an element of a large collection was set. `record` is the next record to encode. */
 export function tellElement(record: u32, kind: u32, name: u32, length: u32, value: u32, bytes: u32, expiry: u64): void {
   if (!begin(record)) return;
   const at = room(setBytes(kind, length, bytes, expiry));
   if (at != 0) putSet(at, kind, name, length, value, bytes, expiry);
 }
 
-/** The same of one that was removed. */
+/** Like tellElement(), for an element that was removed. */
 export function tellGone(record: u32, name: u32, length: u32): void {
   if (!begin(record)) return;
   const at = room(5 + length);
@@ -86,8 +89,8 @@ export function tellGone(record: u32, name: u32, length: u32): void {
 }
 
 /**
- * Tells what has the numbers from `from` on and below `to` in a large list: `count` elements of a
- * leaf from `index` on.
+ * Encodes the contents of the numbers [`from`, `to`) of a large list: `count` elements of a leaf,
+ * starting at `index`.
  */
 export function tellRun(record: u32, from: u64, to: u64, leaf: u32, end: u32, index: u32, count: u32): void {
   if (!begin(record)) return;
@@ -95,7 +98,7 @@ export function tellRun(record: u32, from: u64, to: u64, leaf: u32, end: u32, in
   if (at != 0) putRun(at, from, to, leaf, end, index, count);
 }
 
-/** Whether what has changed is to be told by element. Begins the frame. */
+/** Opens the frame if necessary. Returns false if changes are not to be encoded per element. */
 function begin(record: u32): bool {
   if (isWhole || isBroken || isStaging(record)) return false;
   if (openAt != NONE) return true;
@@ -114,7 +117,7 @@ function putHead(at: u32, record: u32, aux: u32): void {
   store<u32>(at + bytes, kindOf(record) | (flagsAt(recordValue(record)) << 8) | (isLargeAt(record) ? 0x10000 : 0));
 }
 
-/** Room behind the frame that is open; 0: there is none, and the frame counts for nothing. */
+/** Extends the open frame by `bytes`. If there is no memory, discards the frame and returns 0. */
 function room(bytes: u32): u32 {
   const at = takeFrame(bytes);
   if (at != 0) return at;
@@ -124,7 +127,7 @@ function room(bytes: u32): u32 {
   return 0;
 }
 
-/** Makes frames of a record that has a collection. */
+/** Encodes a record that holds a collection. */
 export function tellCollection(record: u32): void {
   if (isLargeAt(record) && !isWhole) {
     if (openAt == NONE && !isBroken) {
@@ -143,12 +146,12 @@ export function tellCollection(record: u32): void {
   if (at != 0) putWhole(at, bytes, record);
 }
 
-/** A record goes, or is told: the frame about what has changed in it is complete. */
+/** Completes the open frame of changes. Called when the record is encoded or deleted. */
 export function close(record: u32): void {
   if (openAt != NONE) {
     const at = frames() + openAt;
     store<u32>(at, framesLength - openAt);
-    // Stamp, and expiry with the node.
+    // The stamp, and the expiry combined with the node.
     store<u64>(at, recordStamp(record), 8);
     store<u64>(at, recordExpiryAndNode(record), 16);
     store<u8>(at + KEY_HEADER_BYTES + recordKeyLength(record), <u8>flagsAt(recordValue(record)), 1);
@@ -156,10 +159,9 @@ export function close(record: u32): void {
   elementsInit();
 }
 
-// ---- A whole collection
-// ---------------------------------------------------------------------------------------------
+// ---- Whole collections ----
 
-/** Bytes of the frame that tells a whole collection. */
+/** Returns the size of the frame for a whole collection. */
 export function wholeBytes(record: u32): u32 {
   const head = writeBytes(recordKeyLength(record), HEAD_BYTES);
   const value = recordValue(record);
@@ -168,7 +170,7 @@ export function wholeBytes(record: u32): u32 {
   return head + treeBytes(load<u32>(value, 8), load<u32>(value, 8 + TREE_HEIGHT), kind);
 }
 
-/** Writes it. */
+/** Writes the frame for a whole collection. */
 export function putWhole(at: u32, bytes: u32, record: u32): void {
   putHead(at, record, AUX_WHOLE);
   store<u32>(at, bytes);

@@ -1,11 +1,11 @@
-// Entries of the files that keep a table: frames, and a header that tells whether all of them are
-// there.
+// Entries of the files that persist a table. An entry consists of frames and a header that shows
+// whether the entry is complete.
 //
-//    0 u32 MARK          4 u32 length of all of it, a multiple of 8
-//    8 u64 checksum      of everything from 16 on
-//   16 u64 synced        bytes of this file that surely lay on the disk when the entry was written
-//   24 u64 ceiling       no stamp that has left the node is above it
-//   32 frames, zeros up to the length
+//    0 u32 MARK          4 u32 total length, a multiple of 8
+//    8 u64 checksum      of everything from offset 16 on
+//   16 u64 synced        bytes of this file known to be on disk when the entry was written
+//   24 u64 ceiling       upper bound on all stamps that have left the node
+//   32 frames, padded with zeros to the total length
 
 import { lastStamp, observeStamp } from "../clock";
 import { keepsTombstones } from "../records/tombstones";
@@ -15,12 +15,12 @@ export const ENTRY_HEADER_BYTES: u32 = 32;
 export const ENTRY_MARK: u32 = 0x544e4552;
 
 /**
- * How far above the newest stamp a ceiling is, as a stamp: 1 s, so that one is written about as
- * often while nothing else is.
+ * Distance of a ceiling above the newest stamp: 1 s, expressed as a stamp. A new ceiling is
+ * therefore written about once a second while nothing else is written.
  */
 const CEILING_AHEAD: u64 = 1000 << 16;
 
-/** The ceiling of the entry that was written last. */
+/** The ceiling of the last entry written. */
 let ceiling: u64 = 0;
 
 export function ceilingInit(): void {
@@ -28,25 +28,25 @@ export function ceilingInit(): void {
 }
 
 /**
- * Whether a stamp may have been minted that no entry covers. A node that is alone shows its stamps
- * to nobody.
+ * Returns true if a stamp may have been issued that no entry's ceiling covers. A standalone node
+ * needs no ceiling, because its stamps never leave it.
  */
 export function needsCeiling(): bool {
   return lastStamp > ceiling && keepsTombstones();
 }
 
-/** An entry has been written. */
+/** Records the ceiling of an entry that has been written. */
 export function ceilingWritten(entry: u32): void {
   ceiling = load<u64>(entry, 24);
 }
 
 /**
- * Writes the header in front of `length` bytes of frames at `entry` + ENTRY_HEADER_BYTES, and zeros
- * behind; returns the entry's length.
+ * Writes the header and padding around `length` bytes of frames at `entry` + ENTRY_HEADER_BYTES.
+ * Returns the length of the entry.
  */
 export function entrySeal(entry: u32, length: u32, synced: f64): u32 {
   const bytes = (ENTRY_HEADER_BYTES + length + 7) & ~7;
-  // Up to 7 bytes: pages may be written a little beyond what is used of them.
+  // At most 7 bytes. It is safe to write slightly beyond the used part of the pages.
   for (let at = entry + ENTRY_HEADER_BYTES + length; at < entry + bytes; at++) store<u8>(at, 0);
   store<u32>(entry, ENTRY_MARK);
   store<u32>(entry, bytes, 4);
@@ -57,8 +57,8 @@ export function entrySeal(entry: u32, length: u32, synced: f64): u32 {
 }
 
 /**
- * The length of the entry at `entry`, of which `available` bytes are there; 0: there is none, or
- * not all of it. Stamps are minted above its ceiling from then on.
+ * Returns the length of the entry at `entry`, or 0 if the `available` bytes hold no complete entry.
+ * Advances the clock, so that later stamps are above the entry's ceiling.
  */
 export function entryLength(entry: u32, available: u32): u32 {
   if (available < ENTRY_HEADER_BYTES || load<u32>(entry) != ENTRY_MARK) return 0;
@@ -70,9 +70,9 @@ export function entryLength(entry: u32, available: u32): u32 {
 }
 
 /**
- * 64 bits of `length` bytes, a multiple of 8, that differ when any of them does: four sums that are
- * multiplied and rotated with each word, so that the machine works at all of them at once. Finds
- * what was torn, and keeps nobody out.
+ * Returns a 64-bit checksum of `length` bytes, a multiple of 8. Uses four independent
+ * multiply-and-rotate sums, which the processor computes in parallel. It detects torn writes, but
+ * is no protection against tampering.
  */
 function checksum(pointer: u32, length: u32): u64 {
   let a: u64 = FACTOR ^ length;
@@ -98,7 +98,7 @@ function checksum(pointer: u32, length: u32): u64 {
   return sum ^ (sum >> 32);
 }
 
-/** Odd, with as many ones as zeros: the golden ratio of 2^64. */
+/** 2^64 divided by the golden ratio: an odd number with a balanced mix of ones and zeros. */
 const FACTOR: u64 = 0x9e3779b97f4a7c15;
 
 // @ts-ignore: decorator

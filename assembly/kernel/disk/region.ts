@@ -1,18 +1,18 @@
-// Where the frames of what has changed are gathered (changes.ts): a region with room for the header
-// of an entry (entry.ts) in front of them.
+// The buffer that collects change frames (changes.ts). It reserves space for an entry header
+// (entry.ts) before the frames.
 
 import { freePages, liftCeiling, PAGE_BYTES, reservePages, takePages } from "../memory/pages";
 import { ENTRY_HEADER_BYTES } from "./entry";
 
-/** Pages of the region while little changes at a time. */
+/** Size of the region in pages while few changes are buffered. */
 const USUAL_PAGES: u32 = 16;
 
 let region: u32 = 0;
 let pages: u32 = 0;
 let lost: u32 = 0;
-/** Whether a change is missing from the frames, because there was no memory for it. */
+/** True if a change is missing from the frames because there was no memory for it. */
 export let hasGap: bool = false;
-/** Bytes of the frames. */
+/** Total size of the frames in bytes. */
 export let framesLength: u32 = 0;
 
 export function regionInit(): void {
@@ -23,7 +23,7 @@ export function regionInit(): void {
   lost = 0;
 }
 
-/** False at the ceiling. */
+/** Allocates the region if necessary. Returns false at the memory ceiling. */
 export function regionOpen(): bool {
   return region != 0 || enlarge(USUAL_PAGES);
 }
@@ -32,14 +32,14 @@ export function regionClose(): void {
   if (region != 0) freePages(region, pages);
 }
 
-/** Where the frames begin. */
+/** Returns the address of the first frame. */
 export function frames(): u32 {
   return region + ENTRY_HEADER_BYTES;
 }
 
 /**
- * Room for a frame, or for more of the last one; 0 at the ceiling: then a change is lost for the
- * disk, which takeLost() tells.
+ * Reserves space for a new frame, or extends the last frame. Returns 0 at the memory ceiling. The
+ * change then does not reach the disk, which takeLost() reports.
  */
 export function takeFrame(bytes: u32): u32 {
   const end = <u64>ENTRY_HEADER_BYTES + framesLength + bytes;
@@ -53,24 +53,24 @@ export function takeFrame(bytes: u32): u32 {
   return at;
 }
 
-/** Forgets the frames from a place among them on. */
+/** Discards the frames from offset `from` on. */
 export function untakeFrame(from: u32): void {
   framesLength = from;
 }
 
-/** How often there was no room since this was asked last. */
+/** Returns the number of failed reservations since the last call. */
 export function takeLost(): u32 {
   const count = lost;
   lost = 0;
   return count;
 }
 
-/** Forgets all frames. */
+/** Discards all frames. */
 export function forgetFrames(): void {
   framesLength = 0;
   hasGap = false;
   if (pages <= USUAL_PAGES) return;
-  // What one turn has needed is not kept for others.
+  // Do not hold on to the extra pages that a single turn needed.
   const usual = takeRegion(USUAL_PAGES);
   if (usual == 0) return;
   freePages(region, pages);
@@ -79,8 +79,8 @@ export function forgetFrames(): void {
 }
 
 /**
- * A region of up to twice the reserve may lie beyond the ceiling. For more changes than that, the
- * host writes the whole table.
+ * Allocates a region. Up to twice the reserve may exceed the memory ceiling. If there are more
+ * changes than that, the host writes the whole table.
  */
 function takeRegion(count: u32): u32 {
   if (count > max(reservePages() << 1, USUAL_PAGES)) return takePages(count, 1);

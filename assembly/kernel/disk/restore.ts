@@ -1,6 +1,6 @@
-// Frames from a disk back into the table, by stamp: they may come twice and in any order, but for
-// what AUX_GONE says, which comes behind what it removes. A table without tombstones takes a
-// tombstone for the removal of what is not newer.
+// Loads frames from disk into the table. Frames are applied by stamp, so they may be repeated and
+// in any order, except that an AUX_GONE frame must follow the write that it removes. A table
+// without tombstones treats a tombstone as the deletion of any record that is not newer.
 
 import { lookUpTogether } from "../batch";
 import { now, observeStamp } from "../clock";
@@ -40,31 +40,31 @@ import { AUX_EVICTED, AUX_FORGOTTEN, AUX_GONE } from "./changes";
 import { AUX_WHOLE } from "./elements";
 import { TAKEN_BROKEN, TAKEN_NO_MEMORY, takeElements } from "./restore-elements";
 
-/** Why restoreFrames() has stopped. */
+/** Reasons why restoreFrames() stopped. */
 export const RESTORE_DONE: u32 = 0;
-/** The frame there is for the host: an object, or nothing of the table. */
+/** The host must handle this frame: the kernel cannot apply it, or it is not table data. */
 export const RESTORE_HOST: u32 = 1;
 export const RESTORE_NO_MEMORY: u32 = 2;
-/** What lies there is no frame. */
+/** The data is not a valid frame. */
 export const RESTORE_BROKEN: u32 = 3;
 
-/** Frames that are looked up together: see lookAhead(). */
+/** Number of frames whose keys are looked up together. See lookAhead(). */
 const LOOK_AHEAD: u32 = 32;
 const hashes: u32 = <u32>memory.data(LOOK_AHEAD * 4, 4);
 const slots: u32 = <u32>memory.data(LOOK_AHEAD * 4, 4);
 
 let status: u32 = 0;
-/** Records that were restored. */
+/** Number of restored records. */
 let records: f64 = 0;
 
 /**
- * Takes in frames from `at` on and below `end`; returns where it has stopped, and restoreStatus()
- * tells why.
+ * Applies the frames in [`at`, `end`). Returns the address at which it stopped. restoreStatus()
+ * returns the reason.
  */
 export function restoreFrames(at: u32, end: u32): u32 {
   status = RESTORE_DONE;
   let ahead = at;
-  // Less than a header: what fills an entry up.
+  // A remainder shorter than a header is the entry's padding.
   while (end - at >= FRAME_HEADER_BYTES) {
     if (at == ahead) ahead = lookAhead(at, end);
     const length = frameLength(at);
@@ -84,7 +84,8 @@ export function restoreFrames(at: u32, end: u32): u32 {
 }
 
 /**
- * Looks up the keys of the next frames, all of them at once; returns where the last of them ends.
+ * Looks up the keys of the next frames together. Returns the end address of the last of these
+ * frames.
  */
 function lookAhead(at: u32, end: u32): u32 {
   let count: u32 = 0;
@@ -105,7 +106,7 @@ export function restoreStatus(): u32 {
   return status;
 }
 
-/** WRITE frames that were taken in since the kernel was reset. */
+/** Returns the number of WRITE frames loaded since the kernel was reset. */
 export function restoredRecords(): f64 {
   return records;
 }

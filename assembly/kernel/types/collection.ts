@@ -1,5 +1,5 @@
-// The collection that a command works with: one is open at a time. Its record moves when it grows,
-// which is noted here.
+// The open collection, which the current command works on. Only one collection is open at a time.
+// This module tracks its record, which moves when the collection grows.
 
 import { isNamed, isOther, newBytes, openElement, preparedHash, putPrepared } from "../collections/element";
 import { hasValues, LIST } from "../collections/kinds";
@@ -58,24 +58,21 @@ import { entryChanged, entryFind, entryRefresh, entryRemove, entryWrite, foundSl
 import { completeWrite, stateEmpty, statePublish, stateReset, stateWrite, stateWrittenAt } from "../table/states";
 import { DATABASES, slotRecord, tableFind } from "../table/table";
 
-/** The number of the first element when a list becomes large: others come on both sides. */
+/** The number of the first element when a list becomes large. It leaves room on both sides. */
 const MIDDLE: u64 = 1 << 63;
 /**
- * Small collections that take more bytes are WIDE leaves: in others a name is soon compared with
- * all.
+ * Small collections above this size in bytes use WIDE leaves. Below it, comparing a name with every
+ * element is fast enough.
  */
 const MOST_NARROW: u32 = 256;
 
-/**
- * The record of the collection that is open, 0 for none; its value, and where that ends; what it
- * is.
- */
+/** The open collection: its record (0 if none), the start and end of its value, and its kind. */
 export let record: u32 = 0;
 export let root: u32 = 0;
 export let rootEnd: u32 = 0;
 export let kind: u32 = 0;
 export let isLarge: bool = false;
-/** Its trees. */
+/** The trees of the open collection. */
 export let tree: u32 = 0;
 export let scores: u32 = 0;
 
@@ -84,7 +81,7 @@ let key: u32 = 0;
 let keyLength: u32 = 0;
 let keyHash: u32 = 0;
 
-/** Opens what is in a record, which is a collection or 0, of a key. */
+/** Opens the collection of a key. `at` is the record of a collection, or 0 if there is none. */
 export function openRecord(at: u32, ofDatabase: u32, hash: u32, keyAt: u32, length: u32): void {
   if (RING) completeWrite();
   database = ofDatabase;
@@ -102,7 +99,7 @@ function attach(at: u32): void {
   if (isLarge) openMark(load<u32>(root, MARK_AT));
 }
 
-/** Opens the collection whose root of `bytes` bytes lies at an address, only to read it. */
+/** Opens a collection read-only from a root of `bytes` bytes at `at`. */
 export function openRoot(at: u32, bytes: u32): void {
   record = 0;
   setRoot(at, bytes);
@@ -119,12 +116,12 @@ function setRoot(at: u32, bytes: u32): void {
   scores = root + SCORES_AT;
 }
 
-/** Elements of the collection that is open. */
+/** Returns the number of elements in the open collection. */
 export function size(): u32 {
   return isLarge ? load<u32>(tree, TREE_COUNT) : leafCount(root);
 }
 
-/** The flags of the encoding: see encoding.ts. */
+/** Returns the encoding flags. See encoding.ts. */
 // @ts-ignore: decorator
 @inline
 export function flags(): u32 {
@@ -137,8 +134,8 @@ export function setFlags(value: u32): void {
 }
 
 /**
- * Makes an empty collection at the key, which has none, with room for `count` elements of `bytes`
- * bytes in all. False: there is no memory.
+ * Creates an empty collection at a key that has none, with space for `count` elements of `bytes`
+ * bytes in total. Returns false if there is no memory.
  */
 export function create(ofKind: u32, count: u32, bytes: u32): bool {
   const live = LEAF_HEADER + count + bytes + (RING && ofKind == LIST ? count * PLACE_BYTES : 0);
@@ -182,15 +179,15 @@ function beginState(wasVisible: bool, wasOtherKind: bool): void {
 }
 
 /**
- * Gives the key a new record with a value of `wanted` bytes or a few more, but no more than a leaf
- * can have; `isNew`: it had none.
+ * Gives the key a new record with a value of at least `wanted` bytes, capped at the maximum size of
+ * a leaf. `isNew` means that the key had no record.
  */
 function write(wanted: u32, expiry: u64, isNew: bool): bool {
   const bytes = min(wanted, MAX_LEAF);
   const head = (RING ? RECORD_HEADER_BYTES : headerOf(formOf(keyLength, bytes, expiry != 0, 0, false))) + keyLength;
-  // What a record is rounded up by is used, too, up to what a leaf of a tree can take over.
+  // Use the record's padding too, up to the size that a tree leaf can take over.
   const whole = min(((head + bytes + 7) & ~7) - head, MAX_LEAF);
-  // Who follows changes hears of the collection once, not of each size that it had on the way.
+  // Consumers of changes see the collection once, not at every intermediate size.
   noteFreed(record);
   const at = RING
     ? stateWrite(database, keyHash, key, keyLength, whole)
@@ -205,9 +202,11 @@ function write(wanted: u32, expiry: u64, isNew: bool): bool {
 }
 
 /**
- * Makes a small collection larger, so that the element of prepare() fits; it may be a large one
- * then. False: there is no memory. What has lost elements may lose more, and gets a quarter more
- * than it needs. Else there is room until the number of elements is even, and from 16 on a multiple
+ * Grows a small collection so that the element of prepare() fits, which may turn it into a large
+ * one. Returns false if there is no memory.
+ *
+ * A collection that has lost elements may lose more, and gets a quarter more space than it needs.
+ * Otherwise the capacity is rounded up to an even number of elements, or from 16 on to a multiple
  * of 4.
  */
 export function grow(): bool {
@@ -219,16 +218,16 @@ export function grow(): bool {
   return resize(live + (deadBytes(root) != 0 ? live >> 2 : others * (newBytes + slot)));
 }
 
-/** Gives a small collection room for `bytes` bytes. */
+/** Resizes a small collection to `bytes` bytes. */
 function resize(bytes: u32): bool {
   const from = root;
   const end = rootEnd;
   const head = <u32>load<u8>(from);
   const count = leafCount(from);
   const isWide = bytes > MOST_NARROW;
-  // The blocks of long elements go with them.
+  // The blocks of long elements move to the new record, so they must not be freed.
   store<u8>(from, <u8>(head & ~HAS_LONG));
-  // With tags it needs one byte more for each element, and for those that are to come.
+  // Tags need one more byte for each element, including future ones.
   const isWell = write(isWide && !(head & WIDE) ? bytes + count + 4 : bytes, recordExpiry(record), false);
   store<u8>(from, <u8>head);
   if (!isWell) return false;
@@ -238,24 +237,24 @@ function resize(bytes: u32): bool {
 }
 
 /**
- * Gives a collection that was made with room for more no more than it needs, if it is a small one.
- * Without memory it stays as it is.
+ * Shrinks an over-allocated small collection to the size that it needs. Does nothing if there is no
+ * memory.
  */
 export function fit(): void {
   if (isLarge) return;
   const live = leafLive(root);
-  // Without tags it needs a byte less for each element.
+  // Without tags, each element needs one byte less.
   const least = live <= MOST_NARROW && slotShift(root) != 0 ? live - leafCount(root) : live;
   if (rootEnd - root >= least + 8) resize(least);
 }
 
-/** Makes a tree of a small collection; that of scores is left to sorted.ts. */
+/** Converts a small collection to a tree. sorted.ts builds the tree of scores. */
 export function enlarge(): bool {
   const from = root;
   const end = rootEnd;
   const head = <u32>load<u8>(root);
   const count = leafCount(root);
-  // With tags, if it has none yet.
+  // Leave space for tags, in case the leaf has none yet.
   const first = newLeaf(leafLive(root) + count);
   if (first == 0) return false;
   leafMove(first + LEAF_AT, first + load<u32>(first), root, rootEnd, 0, count, hasValues(kind));
@@ -275,19 +274,19 @@ export function enlarge(): bool {
   return true;
 }
 
-/** Frees a leaf whose elements are still somebody else's. */
+/** Frees a leaf without freeing its elements, which another leaf still owns. */
 function releaseEmpty(block: u32): void {
   store<u8>(block, 0, LEAF_AT);
   releaseTree(block, 0);
 }
 
 /**
- * Puts the element of prepare() into a small collection, at a place. False: it is a large one now,
- * or, if it is not, there is no memory.
+ * Inserts the element of prepare() into a small collection at `index`. Returns false if the
+ * collection is now large (check `isLarge`) or there is no memory.
  */
 export function putSmall(index: u32): bool {
   while (!isLarge) {
-    // Nobody looks for an element of a list by its tag.
+    // List elements are never searched by tag.
     const tag = slotShift(root) != 0 && kind != LIST ? <u32>preparedHash() : 0;
     const at = leafInsert(root, rootEnd, index, newBytes, tag, hasValues(kind));
     if (at != 0) {
@@ -301,8 +300,8 @@ export function putSmall(index: u32): bool {
 }
 
 /**
- * The place of the element with a name in a small collection, -1 for none; what openElement() reads
- * of it is known.
+ * Returns the index of the named element in a small collection, or -1. A found element is left
+ * open, as by openElement().
  */
 export function findSmall(name: u32, length: u32): i32 {
   const pairs = hasValues(kind);
@@ -315,7 +314,7 @@ export function findSmall(name: u32, length: u32): i32 {
   return -1;
 }
 
-/** Removes the element at a place of a small collection. */
+/** Removes the element at `index` from a small collection. */
 export function removeSmall(index: u32): void {
   if (RING) elementGoes(elementAt(root, rootEnd, index));
   leafRemove(root, rootEnd, index, hasValues(kind));
@@ -339,7 +338,7 @@ export function elementGoes(element: u32): void {
   trackGone(record);
 }
 
-/** The same for elements of the leaf that was sought. */
+/** Like elementGoes(), for a range of elements in the current leaf. */
 // @ts-ignore: decorator
 @inline
 export function elementsGo(first: u32, count: u32): void {

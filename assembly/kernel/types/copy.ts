@@ -1,4 +1,4 @@
-// Copying a whole collection, and what one takes.
+// Copies a whole collection, and measures its memory use.
 
 import { noteWhole } from "../disk/changes";
 import { RING } from "../features";
@@ -18,7 +18,7 @@ import { kind as openKind, openRecord, scores as openScores, tree as openTree } 
 import { forgetOpen } from "./gone-members";
 import { markFields } from "../table/expired-fields";
 
-/** Bytes that the collection of a record takes beside the record. */
+/** Returns the number of bytes that a record's collection uses outside the record. */
 export function bytesOf(record: u32): f64 {
   const value = recordValue(record);
   if (!isLargeAt(record)) return <f64>blocksOfElements(value, value + recordValueLength(record));
@@ -38,8 +38,8 @@ function blockBytes(block: u32, height: u32): u64 {
 }
 
 /**
- * Copies the collection of a key to another one, whatever is there, with its expiry: 1, 0 when
- * there is none, -1 without memory for it.
+ * Copies a collection and its expiry to another key, replacing that key's value. Returns 1 on
+ * success, 0 if the source does not exist, or -1 if there is no memory.
  */
 export function collectionCopy(database: u32, key: u32, length: u32, toDatabase: u32, toKey: u32, toLength: u32): i32 {
   const hash = keyHash(key, length);
@@ -47,7 +47,7 @@ export function collectionCopy(database: u32, key: u32, length: u32, toDatabase:
   if (from == 0) return 0;
   const needed = bytesOf(from) + <f64>recordSize(from) + <f64>toLength;
   if (needed > 4e9 || !makeRoom(<u32>needed)) return -1;
-  // Making room may have moved or removed it.
+  // Freeing memory may have moved or evicted the source.
   from = entryFind(database, hash, key, length);
   if (from == 0) return -1;
   const isLarge = isLargeAt(from);
@@ -65,7 +65,7 @@ export function collectionCopy(database: u32, key: u32, length: u32, toDatabase:
   return place(from, toDatabase, toKey, toLength, tree, scores);
 }
 
-/** Gives a key what the record of another one has, with copies of its trees. */
+/** Writes a copy of the record `from` to another key, using the already copied trees. */
 function place(from: u32, toDatabase: u32, toKey: u32, toLength: u32, tree: u32, scores: u32): i32 {
   const bytes = recordValueLength(from);
   const hash = keyHash(toKey, toLength);
@@ -93,7 +93,7 @@ export function copyTree(tree: u32): u32 {
   return top == 0 ? 0 : copyBlock(top, load<u32>(tree, TREE_HEIGHT));
 }
 
-/** A copy of a block and all that is below it; 0, with nothing kept, when there is no memory. */
+/** Copies a block and its subtree. Returns 0, with nothing allocated, if there is no memory. */
 function copyBlock(block: u32, height: u32): u32 {
   const bytes = load<u32>(block);
   const copy = takeBlock(bytes);
@@ -116,8 +116,7 @@ function copyBlock(block: u32, height: u32): u32 {
   return copy;
 }
 
-// ---- In steps, of a long collection that the host holds and has opened
-// --------------------------------------------------
+// ---- Incremental copy of a large collection that the host holds and has opened ----
 
 // @ts-ignore: decorator
 @inline
@@ -126,8 +125,9 @@ function treeOf(number: u32): u32 {
 }
 
 /**
- * Copies the nodes of its tree, 0, or of that of its scores, 1, without the leaves: the top; 0:
- * there is no memory. Of a hash, 1 is the order in which its fields expire, and copied whole.
+ * Copies the inner nodes of the element tree (`number` 0) or the score tree (1), without the
+ * leaves. Returns the top of the copy, or 0 if there is no memory. In a hash, tree 1 orders the
+ * fields by expiry, and is copied whole.
  */
 export function copyNodes(number: u32): u32 {
   const tree = treeOf(number);
@@ -160,8 +160,8 @@ function addTo(node: u32, child: u32): void {
 }
 
 /**
- * Adds copies of up to `most` leaves, from the one on that begins with a rank: the rank behind
- * them; 0: there is no memory.
+ * Adds copies of up to `most` leaves, starting with the leaf that begins at `rank`. Returns the
+ * rank after them, or 0 if there is no memory.
  */
 export function copyLeaves(number: u32, top: u32, rank: u32, most: u32): u32 {
   seekRank(treeOf(number), rank);
@@ -177,15 +177,15 @@ export function copyLeaves(number: u32, top: u32, rank: u32, most: u32): u32 {
 }
 
 /**
- * Gives a key the copies, and what else the source has: as collectionCopy(), for which there must
- * be room.
+ * Finishes a copy: writes the copied trees and the rest of the source to the target key. Returns
+ * the same values as collectionCopy(). The caller must have made the memory available.
  */
 export function copyEnd(database: u32, key: u32, length: u32, toDatabase: u32, toKey: u32, toLength: u32, tree: u32, scores: u32): i32 {
   const from = entryFind(database, keyHash(key, length), key, length);
   return from == 0 ? 0 : place(from, toDatabase, toKey, toLength, tree, scores);
 }
 
-/** Frees a copy that is not needed. */
+/** Frees a copy that is no longer needed. */
 export function copyDrop(top: u32): void {
   releaseTree(top, load<u32>(top, 12));
 }

@@ -1,6 +1,6 @@
-// Drawing an element of a set. Which one it is depends on the draw and the members alone, not on
-// where they lie: replicas that have come to the same members in different ways remove the same
-// one.
+// Picks a random element of a set. The result depends only on the random number and the members,
+// not on their layout in memory. Replicas that reached the same members in different ways therefore
+// remove the same one.
 
 import { nameAt, nameLength, openElement } from "../collections/element";
 import { elementAt, leafCount } from "../collections/leaf";
@@ -11,22 +11,22 @@ import { isLarge, size, tree } from "./collection";
 import { walkFrom, walkOn } from "./walk";
 
 /**
- * Up to so many members each has the same chance; of more, one with a longer gap before its hash
- * has a better one.
+ * Up to this size, all members are equally likely. In a larger set, a member is more likely the
+ * longer the gap before its hash.
  */
 const FEW: u32 = 64;
 
 let best: u32 = 0;
 let bestScore: u64 = 0;
 
-/** The element of the open set, which is not empty, that a random number draws. */
+/** Returns the element that a random number selects from the open set, which must not be empty. */
 export function drawElement(draw: u64): u32 {
   best = 0;
   bestScore = u64.MAX_VALUE;
   if (isLarge && size() > FEW) {
     seekHash(tree, draw);
     considerLeaf(draw);
-    // All with this hash or a higher one are in other leaves.
+    // All members with this hash or a higher one are in other leaves.
     if (bestScore > ~draw) {
       if (!nextLeaf(true)) seekHash(tree, 0);
       considerLeaf(draw);
@@ -45,7 +45,7 @@ function considerLeaf(draw: u64): void {
 function consider(element: u32, draw: u64, isFair: bool): void {
   openElement(element, false);
   const hash = elementHash(nameAt, nameLength);
-  // How far the hash is behind the draw, around the end.
+  // The distance from the random number up to the hash, wrapping around.
   const score = isFair ? mixed(hash ^ draw) : hash - draw;
   if (best != 0 && score >= bestScore) return;
   best = element;

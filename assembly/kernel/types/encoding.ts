@@ -1,25 +1,25 @@
-// What Redis would call the encoding of a collection: clients and their tests look at it. It says
-// nothing of how it is kept here.
+// Tracks the encoding that Redis would report for a collection, because clients and their tests
+// check it. It is unrelated to how the collection is stored here.
 
 import { flags, kind, setFlags, size } from "./collection";
 
 /**
- * Flags of a collection: it fits into a listpack; it has become too large for that once; it has
- * whole numbers only (sets).
+ * Encoding flags. PACKED: fits in a listpack. SPREAD: has outgrown a listpack at some point.
+ * NUMBERS: a set that contains only integers.
  */
 export const PACKED: u32 = 0;
 export const SPREAD: u32 = 1;
 export const NUMBERS: u32 = 2;
 
 /**
- * By kind: u32 most elements, u32 longest element of a listpack, and, for sets, u32 most elements
- * of an intset in the place of kind 0.
+ * Listpack limits for each kind: u32 maximum number of elements, u32 maximum element length. The
+ * entry for kind 0 holds the maximum number of elements of an intset.
  */
 const limits: usize = memory.data(8 * 8, 8);
 
 /**
- * Sets up to which size a collection of a kind is PACKED; `kind` 0: most elements of a set of whole
- * numbers.
+ * Sets the size up to which a kind of collection is PACKED. `kind` 0 sets the maximum number of
+ * elements of an intset.
  */
 export function setPacked(kind: u32, elements: u32, bytes: u32): void {
   store<u32>(limits + (kind << 3), elements);
@@ -37,7 +37,7 @@ export function longestPacked(kind: u32): u32 {
   return load<u32>(limits + (kind << 3), 4);
 }
 
-/** Notes that something of `length` bytes has come into the open collection. */
+/** Updates the encoding of the open collection after an item of `length` bytes was added. */
 export function noteAdded(length: u32): void {
   if (flags() == SPREAD) return;
   if (length > longestPacked(kind) || size() > mostPacked(kind)) setFlags(SPREAD);

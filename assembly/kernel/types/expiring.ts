@@ -1,4 +1,4 @@
-// When the fields of the open hash go by themselves: see table/expired-fields.ts.
+// The index of field expiries of the open hash. See table/expired-fields.ts.
 
 import { prepare } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
@@ -8,10 +8,10 @@ import { markFields } from "../table/expired-fields";
 import { record, scores } from "./collection";
 import { putOrderedIn } from "./ordered";
 
-/** Bytes of the first leaf of the order, beside a name. */
+/** Size of the index's first leaf in bytes, excluding the field name. */
 const FIRST_BYTES: u32 = 40;
 
-/** Notes when a field goes. False: there is no memory. */
+/** Adds a field's expiry to the index. Returns false if there is no memory. */
 export function noteExpiry(expiry: u64, name: u32, length: u32): bool {
   const isFirst = load<u32>(scores) == 0;
   if (isFirst && !plant(scores, FIRST_BYTES + length)) return false;
@@ -23,7 +23,7 @@ export function noteExpiry(expiry: u64, name: u32, length: u32): bool {
   return true;
 }
 
-/** A field does not go at that time any more. */
+/** Removes a field's expiry from the index. */
 export function forgetExpiry(expiry: u64, name: u32, length: u32): void {
   sought(scoreKey(<f64>expiry), name, length, 0);
   seek(scores, SORTED_SET);

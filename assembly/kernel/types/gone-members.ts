@@ -1,6 +1,6 @@
-// Members of large sorted sets that were removed many at a time. Their scores are forgotten in the
-// background: until then the root has a tree of these members, and who finds a score looks whether
-// its member is still there (findMember()).
+// Cleans up after bulk removals from large sorted sets. The scores of the removed members are
+// deleted in the background. Until then, the root holds a tree of these members, and a lookup that
+// finds a score also checks that the member still exists (findMember()).
 
 import { giveBlock } from "../collections/blocks";
 import { append } from "../collections/cut";
@@ -16,12 +16,12 @@ import { isLarge, kind, openRecord, record, root } from "./collection";
 import { forgetScore } from "./scores";
 import { findMember } from "./sorted";
 
-/** Leaves of members that one step forgets: well under a millisecond. */
+/** Number of leaves cleaned up per step, which takes well under a millisecond. */
 const STEP_LEAVES: u32 = 16;
 
 /**
- * Sorted sets that have some: u32 database, u32 hash of the key. Where there are more, they keep
- * these scores until more goes.
+ * The queue of sorted sets to clean up: u32 database, u32 key hash. A sorted set that does not fit
+ * in the queue keeps its stale scores until its next bulk removal.
  */
 const MOST_WAITING: u32 = 64;
 const waiting: usize = memory.data(64 * 8, 8);
@@ -32,8 +32,8 @@ export function goneInit(): void {
 }
 
 /**
- * Has the scores of members be forgotten that were taken out of the open sorted set; the tree of
- * these goes with them.
+ * Schedules the deletion of the scores of members that were removed from the open sorted set. Takes
+ * ownership of their tree, `gone`.
  */
 export function forgetLater(gone: u32): void {
   if (load<u32>(root, GONE_AT) != 0) append(root + GONE_AT, SORTED_SET, gone);
@@ -41,7 +41,7 @@ export function forgetLater(gone: u32): void {
   noteGoneMembers(record);
 }
 
-/** Notes that a record may have a sorted set with such members. */
+/** Queues a record for cleanup if it holds a sorted set with stale scores. */
 export function noteGoneMembers(held: u32): void {
   if (held == 0 || count == MOST_WAITING || !isLargeAt(held) || load<u32>(recordValue(held), GONE_AT) == 0) return;
   store<u32>(waiting + (count << 3), recordDatabase(held));
@@ -50,8 +50,8 @@ export function noteGoneMembers(held: u32): void {
 }
 
 /**
- * Forgets some of them, of whatever sorted set; whether there were any. Another collection is open
- * then.
+ * Runs one cleanup step on a queued sorted set. Returns false if the queue is empty. Changes which
+ * collection is open.
  */
 export function forgetSome(): bool {
   if (count == 0) return false;
@@ -68,7 +68,7 @@ function openSorted(held: u32): bool {
   return true;
 }
 
-/** The same of the open collection; whether there are more. */
+/** Runs one cleanup step on the open collection. Returns true if work remains. */
 export function forgetOpen(): bool {
   if (!isLarge || kind != SORTED_SET) return false;
   const gone = root + GONE_AT;
@@ -85,7 +85,7 @@ export function forgetOpen(): bool {
   return false;
 }
 
-/** The same of members that are in a tree, at once. */
+/** Immediately deletes the scores of all members in the tree `gone`. */
 export function forgetAll(gone: u32): void {
   for (let rank: u32 = 0; rank < load<u32>(gone, TREE_COUNT); ) {
     seekRank(gone, rank);
@@ -94,13 +94,15 @@ export function forgetAll(gone: u32): void {
   }
 }
 
-/** `isSure`: none of them is in the sorted set. */
+/**
+ * Deletes the scores of a leaf's members. `isSure` means that none of them is in the sorted set.
+ */
 function forgetLeaf(at: u32, end: u32, isSure: bool): void {
   for (let index: u32 = 0; index < leafCount(at); index++) {
     openElement(elementAt(at, end, index), true);
     const name = nameAt;
     const length = nameLength;
-    // It may have come again.
+    // The member may have been added again.
     if (isSure || !findMember(name, length)) forgetScore(name, length);
   }
 }

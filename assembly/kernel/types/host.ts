@@ -1,7 +1,8 @@
-// Collections for the commands of the host: it opens one, and has its elements written out, some at
-// a time.
+// Access to collections for the commands that run in the host. The host opens a collection and
+// reads its elements in batches, in this format:
 //
-//   element   u32 bytes of the name, u32 bytes of the value, name, value (of a sorted set the score, f64), nothing up to a multiple of 4
+//   element   u32 name length, u32 value length, name, value (an f64 score in a sorted set),
+//             padding to a multiple of 4
 
 import { nameAt, nameLength, openElement, valueAt, valueLength } from "../collections/element";
 import { hasValues, isHashed, SORTED_SET, STREAM } from "../collections/kinds";
@@ -21,7 +22,7 @@ import { findMember, rankOfSought } from "./sorted";
 import { findEntry } from "./streams";
 import { walkFrom, walkOn } from "./walk";
 
-/** What collectionOpen() answers for a string. */
+/** The result of collectionOpen() for a string. */
 const STRING: u32 = 15;
 
 let out: u32 = 0;
@@ -29,8 +30,8 @@ let outEnd: u32 = 0;
 let needed: u32 = 0;
 
 /**
- * Opens what is at a key: its kind (kinds.ts), 15 for a string, 0 for nothing. It is open until the
- * next command or call for another key.
+ * Opens the value of a key. Returns its kind (kinds.ts), 15 for a string, or 0 if the key does not
+ * exist. The collection stays open until the next command, or a call for another key.
  */
 export function collectionOpen(database: u32, key: u32, length: u32): u32 {
   const hash = keyHash(key, length);
@@ -40,14 +41,14 @@ export function collectionOpen(database: u32, key: u32, length: u32): u32 {
   return found == 0 ? 0 : kindOf(record);
 }
 
-/** Elements of the collection that is open. */
+/** Returns the number of elements in the open collection. */
 export function collectionSize(): u32 {
   return size();
 }
 
 /**
- * Writes up to `count` elements from a rank on to `to`, as far as `room` goes; how many. `inOrder`:
- * an intset is read in ascending order.
+ * Writes up to `count` elements starting at `rank` to `to`, within `room` bytes. Returns the number
+ * written. With `inOrder`, an intset is read in ascending order.
  */
 export function collectionRead(rank: u32, count: u32, to: u32, room: u32, inOrder: bool): u32 {
   begin(to, room);
@@ -59,22 +60,23 @@ export function collectionRead(rank: u32, count: u32, to: u32, room: u32, inOrde
   return last;
 }
 
-/** Writes the element with a name; 0: there is none, or no room for it. */
+/** Writes the named element. Returns 0 if it does not exist or does not fit. */
 export function collectionFind(name: u32, length: u32, to: u32, room: u32): u32 {
   begin(to, room);
   if (kind == STREAM ? !findEntry(name, length) : kind == SORTED_SET ? !findMember(name, length) : find(name, length) == 0) return 0;
   return putOpened(name, length) ? 1 : 0;
 }
 
-/** Bytes that the element needs for which there was no room. */
+/** Returns the size in bytes of the element that did not fit. */
 export function collectionNeeds(): u32 {
   return needed;
 }
 
 /**
- * One step of a walk through a hash or a set in the order of hashes: writes the elements of a leaf
- * from `cursor` on, and returns the cursor to go on from, 0 at the end. What is there all the time
- * is told, however it changes meanwhile. The number of elements is in collectionStepped().
+ * Runs one step of a scan of a hash or set in hash order. Writes the elements of one leaf from
+ * `cursor` on, and returns the next cursor, or 0 at the end. An element that exists throughout the
+ * scan is returned regardless of concurrent changes. collectionStepped() returns the number of
+ * elements written.
  */
 export function collectionStep(cursor: u32, to: u32, room: u32): u32 {
   begin(to, room);
@@ -95,7 +97,7 @@ export function collectionStep(cursor: u32, to: u32, room: u32): u32 {
     if (highestKey == u64.MAX_VALUE) return 0;
     const next = <u32>((highestKey + 1) >> 32);
     if (next > cursor) return next;
-    // Leaves that begin within one cursor go together.
+    // Leaves that start at the same cursor value are returned in one step.
     nextLeaf(true);
   }
 }
@@ -107,8 +109,8 @@ export function collectionStepped(): u32 {
 }
 
 /**
- * Has the collection that is open stay as it is for a reader in steps, who keeps a copy of its
- * root, until collectionRelease(). The address of the root; 0: that cannot be.
+ * Holds a snapshot of the open collection for an incremental reader until collectionRelease().
+ * Returns the address of the root, which the reader must copy, or 0 if no snapshot is possible.
  */
 export function collectionHold(): u32 {
   if (!isLarge && load<u8>(root) & HAS_LONG) return 0;
@@ -121,14 +123,14 @@ export function collectionRootBytes(): u32 {
   return rootEnd - root;
 }
 
-/** How often readers have lost what they read. */
+/** Returns the number of times that readers have lost their snapshots. */
 export function collectionLosses(): u32 {
   return losses;
 }
 
 /**
- * Opens a copy of a root once more, to read it; 0: what it leads to is lost. `after`: the losses
- * when it was held.
+ * Reopens a copied root for reading. Returns 0 if the snapshot has been lost. `after` is the value
+ * of collectionLosses() when the snapshot was taken.
  */
 export function collectionReopen(at: u32, bytes: u32, after: u32): u32 {
   if (after != losses) return 0;
@@ -136,7 +138,7 @@ export function collectionReopen(at: u32, bytes: u32, after: u32): u32 {
   return 1;
 }
 
-/** Members of the open sorted set with lower scores. */
+/** Returns the number of members of the open sorted set with a score below `score`. */
 export function collectionBelow(score: f64): u32 {
   sought(scoreKey(score), 0, 0, BEFORE);
   return rankOfSought();

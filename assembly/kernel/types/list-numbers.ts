@@ -1,4 +1,4 @@
-// Large lists by the numbers of their elements (lists.ts), as disks tell them.
+// Updates large lists by element number (lists.ts), which is how the disk records their changes.
 
 import { noteRun } from "./notes";
 import { size, tree } from "./collection";
@@ -15,8 +15,9 @@ function firstNumber(): u64 {
 }
 
 /**
- * Has the open list, which is large, hold just these elements at the numbers from `from` on and
- * below `to`: `count` of them lie at `at`, each behind its length. False: there is no memory.
+ * Replaces the elements with numbers in [`from`, `to`) of the open list, which must be large. The
+ * `count` new elements are at `at`, each preceded by its length. Returns false if there is no
+ * memory.
  */
 export function putNumbers(from: u64, to: u64, count: u32, at: u32): bool {
   if (!clear(from, to)) return false;
@@ -30,8 +31,8 @@ export function putNumbers(from: u64, to: u64, count: u32, at: u32): bool {
 }
 
 /**
- * Goes to the last leaf that does not begin behind a number, or to the first. Most of what is told
- * is at the end.
+ * Moves to the last leaf that starts at or before `number`, or else to the first leaf. Tries the
+ * end first, where most changes are.
  */
 function seekNumber(number: u64): void {
   seekEnd(tree, true);
@@ -47,7 +48,7 @@ function seekNumber(number: u64): void {
   seekRank(tree, low);
 }
 
-/** Puts an element at a number that is free. */
+/** Inserts an element at an unused number. */
 function putAt(number: u64, at: u32, length: u32): bool {
   if (!prepare(at, length, 0, 0, false)) return false;
   seekNumber(number);
@@ -74,13 +75,13 @@ function fail(): bool {
   return false;
 }
 
-/** Puts the element of prepare() behind the others of a leaf that has room. */
+/** Appends the element of prepare() to a leaf that has enough space. */
 function countOne(leaf: u32, end: u32): void {
   if (isPreparedElsewhere()) noteLong(leaf);
   putPrepared(leafInsert(leaf, end, leafCount(leaf), newBytes, 0, false));
 }
 
-/** Removes all elements with numbers from `from` on and below `to`. False: there is no memory. */
+/** Removes the elements with numbers in [`from`, `to`). Returns false if there is no memory. */
 function clear(from: u64, to: u64): bool {
   while (size() != 0) {
     seekNumber(from);
@@ -88,7 +89,7 @@ function clear(from: u64, to: u64): bool {
     const first = firstNumber();
     if (first >= to) return true;
     if (first < from) {
-      // What lies in front stays in a leaf of its own.
+      // The elements before the range stay in a separate leaf.
       if (!cutLeaf(<u32>(from - first))) return false;
       continue;
     }
@@ -99,7 +100,7 @@ function clear(from: u64, to: u64): bool {
   return true;
 }
 
-/** Divides the leaf that was sought in front of a place. */
+/** Splits the current leaf before `index`. */
 function cutLeaf(index: u32): bool {
   const live = leafLive(leaf);
   const before = newLeaf(live);

@@ -1,7 +1,8 @@
-// Lists: elements by rank. In a large one each element has a number that stays while others come
-// and go at the ends, so that what has changed can be told twice: that of the first element of a
-// leaf stands in its block, and those behind it follow without a gap. Between leaves some are left
-// free. Where the middle of a list changes, the numbers of a leaf change, and all of it is told.
+// Lists, addressed by rank. In a large list, each element has a number that is stable under pushes
+// and pops, so that a recorded change can safely be applied twice. A leaf's block stores the number
+// of its first element, and the other elements follow consecutively. Some numbers are left unused
+// between leaves. A change in the middle of a list renumbers a leaf, and the whole leaf is
+// recorded.
 
 import { giveBlock, takeBlock } from "../collections/blocks";
 import {
@@ -39,17 +40,17 @@ import { keepPlace, placeAtEnd, placeBetween } from "./list-places";
 import { noteRun } from "./notes";
 import { FEW, removeMany } from "./ranges";
 
-/** Numbers that a leaf which has to give way leaves free in front of itself. */
+/** The gap of unused numbers that is left before a renumbered leaf. */
 const SPARE: u64 = 64;
 
-/** The number of the first element of the leaf that was sought. */
+/** Returns the number of the first element of the current leaf. */
 // @ts-ignore: decorator
 @inline
 function firstNumber(): u64 {
   return load<u64>(block, 8);
 }
 
-/** The element with a rank, which is there. */
+/** Returns the element at `rank`, which must exist. */
 export function elementOf(rank: u32): u32 {
   if (!isLarge) return elementAt(root, rootEnd, rank);
   if (rank == 0 || rank + 1 == size()) {
@@ -60,7 +61,7 @@ export function elementOf(rank: u32): u32 {
   return elementAt(leaf, leafEnd, place);
 }
 
-/** Puts an element in front of all (`front`) or behind them. False: there is no memory. */
+/** Pushes an element to the front or the back. Returns false if there is no memory. */
 export function push(front: bool, at: u32, length: u32): bool {
   if (RING && newExtraLength == 0) placeAtEnd(front);
   if (!prepare(at, length, 0, 0, false)) return false;
@@ -85,7 +86,7 @@ function noteOne(index: u32): void {
   noteRun(number, number + 1, leaf, leafEnd, index, 1);
 }
 
-/** Removes so many elements from one end; there are more, or as many. */
+/** Removes `count` elements from one end. The list must have at least that many. */
 export function pop(front: bool, count: u32): void {
   if (!isLarge) {
     for (let left = count; left != 0; left--) removeSmall(front ? 0 : leafCount(root) - 1);
@@ -107,7 +108,7 @@ export function pop(front: bool, count: u32): void {
   }
 }
 
-/** Removes the element with a rank. */
+/** Removes the element at `rank`. */
 export function removeElement(rank: u32): void {
   if (!isLarge) {
     removeSmall(rank);
@@ -126,7 +127,7 @@ export function removeElement(rank: u32): void {
   noteRun(from, to, leaf, leafEnd, 0, leafCount(leaf));
 }
 
-/** Gives the element with a rank, which is there, another value. False: there is no memory. */
+/** Replaces the element at `rank`, which must exist. Returns false if there is no memory. */
 export function setElement(rank: u32, at: u32, length: u32): bool {
   openElement(elementOf(rank), false);
   if (nameLength == length && mark == 0) {
@@ -145,13 +146,13 @@ export function setElement(rank: u32, at: u32, length: u32): bool {
     removeElement(rank);
     return insertElement(rank, at, length);
   }
-  // First the new one, so that the list is never empty.
+  // Insert first, so that the list is never empty.
   if (!insertElement(rank, at, length)) return false;
   removeElement(rank + 1);
   return true;
 }
 
-/** Puts an element in front of the one with a rank, or behind all. False: there is no memory. */
+/** Inserts an element before `rank`, or at the end. Returns false if there is no memory. */
 export function insertElement(rank: u32, at: u32, length: u32): bool {
   if (rank == 0 || rank == size()) return push(rank == 0, at, length);
   if (RING && newExtraLength == 0) {
@@ -210,8 +211,8 @@ export function findPlace(wanted: u32, length: u32): bool {
 }
 
 /**
- * The leaf of a rank has one element more: leaves whose numbers are in its way get others. All that
- * has other numbers is told.
+ * Renumbers the following leaves whose numbers collide with the leaf at `rank`, which has gained an
+ * element. Records every element whose number changed.
  */
 function makeWay(rank: u32): void {
   const first = rank - place;

@@ -1,12 +1,12 @@
-// Notes what has changed in the open collection by element, if it is a large one: a small one is
-// told whole.
+// Records changes to individual elements of the open collection, if it is large. A small collection
+// is recorded whole.
 
 import { changesOn, noteWritten } from "../disk/changes";
 import { tellElement, tellGone, tellRun } from "../disk/elements";
 import { RING } from "../features";
 import { isLarge, kind, record } from "./collection";
 
-/** `expiry`: of a field that expires. */
+/** Records that an element was set. `expiry` is the expiry of a hash field, if it has one. */
 export function noteElement(name: u32, length: u32, value: u32, bytes: u32, expiry: u64 = 0): void {
   if (!RING && isNoted()) tellElement(record, kind, name, length, value, bytes, expiry);
 }
@@ -15,7 +15,7 @@ export function noteGoneElement(name: u32, length: u32): void {
   if (!RING && isNoted()) tellGone(record, name, length);
 }
 
-/** Of a list: see tellRun(). */
+/** Records a change to a list. See tellRun(). */
 export function noteRun(from: u64, to: u64, leaf: u32, end: u32, index: u32, count: u32): void {
   if (!RING && isNoted()) tellRun(record, from, to, leaf, end, index, count);
 }

@@ -1,5 +1,5 @@
-// Elements in an order of their own (collections/order.ts): members by their scores, entries of
-// streams by their ids.
+// Insertion into ordered collections (collections/order.ts): sorted set members by score, and
+// stream entries by ID.
 
 import { preparedHash, putPrepared, unprepare } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
@@ -9,8 +9,8 @@ import { RING } from "../features";
 import { elementAdded, isLarge, kind, putSmall, root, rootEnd, tree } from "./collection";
 
 /**
- * Puts the element of prepare() into the open collection, where sought() says; `atEnd`: that is
- * behind all. False: there is no memory.
+ * Inserts the element of prepare() into the open collection at the position set by sought().
+ * `atEnd` means that this position is the end. Returns false if there is no memory.
  */
 export function putOrdered(atEnd: bool): bool {
   if (!isLarge) {
@@ -23,9 +23,9 @@ export function putOrdered(atEnd: bool): bool {
   return putOrderedIn(tree, kind, atEnd);
 }
 
-/** The same in a tree. */
+/** Like putOrdered(), for a given tree. */
 export function putOrderedIn(tree: u32, kind: u32, atEnd: bool): bool {
-  // Members are found by it.
+  // Sorted set members are looked up by tag.
   const tag = kind == SORTED_SET ? <u32>preparedHash() : 0;
   while (true) {
     if (atEnd) seekEnd(tree, true);

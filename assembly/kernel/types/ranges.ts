@@ -1,4 +1,4 @@
-// Many elements of a large collection that go together: in a moment, however many they are.
+// Removes a range of elements from a large collection in a single fast step, whatever its size.
 
 import { takeRange } from "../collections/cut";
 import { nameAt, nameLength, openElement } from "../collections/element";
@@ -20,13 +20,13 @@ import { copyTree } from "./copy";
 import { forgetAll, forgetLater } from "./gone-members";
 import { noteGoneElement, noteRun } from "./notes";
 
-/** Fewer elements go one by one. */
+/** Smaller ranges are removed one element at a time. */
 export const FEW: u32 = 500;
 const taken: u32 = <u32>memory.data(12, 8);
 
 /**
- * Removes `count` elements from a rank on; false: they are few, or all, or there is no memory, and
- * nothing was done.
+ * Removes `count` elements starting at `rank`. Returns false, with nothing changed, if the range is
+ * small or covers the whole collection, or if there is no memory.
  */
 export function removeMany(rank: u32, count: u32): bool {
   // A ring needs a tombstone for each element.
@@ -38,7 +38,7 @@ export function removeMany(rank: u32, count: u32): bool {
   return true;
 }
 
-/** Tells the disk that the elements in a tree are gone. */
+/** Records for the disk that the elements in the tree `gone` were removed. */
 function noteTaken(gone: u32): void {
   if (!changesOn) return;
   seekEnd(gone, false);
@@ -57,9 +57,9 @@ function noteTaken(gone: u32): void {
 }
 
 /**
- * Moves `count` elements from a rank on of the open collection, which is a large one and has more,
- * to a key aside, where nothing is: the host tells them from there. Of a set these are random ones.
- * False: there is no memory.
+ * Moves `count` elements starting at `rank` from the open collection to an unused staging key, from
+ * which the host sends them. For a set, moves random members. The collection must be large and have
+ * more than `count` elements. Returns false if there is no memory.
  */
 export function collectionTakeOut(rank: u32, count: u32, key: u32, length: u32): bool {
   const to = entryWrite(STAGING, keyHash(key, length), key, length, ROOT_BYTES, FLAG_OBJECT, 0, 0);
@@ -81,8 +81,8 @@ export function collectionTakeOut(rank: u32, count: u32, key: u32, length: u32):
 }
 
 /**
- * Takes those members of the open set whose hashes follow a random one, around the end. So they
- * depend on the draw and the members alone, as those of drawElement() do.
+ * Takes the members of the open set whose hashes follow a random hash, wrapping around. As in
+ * drawElement(), the result depends only on the random number and the members.
  */
 function drawRange(count: u32, out: u32): bool {
   const draw = replicatedRandom();
@@ -95,7 +95,7 @@ function drawRange(count: u32, out: u32): bool {
   seekRank(tree, isAround ? end - all : end);
   orderLeaf(tree, SET);
   if (!isAround) return takeRange(tree, SET, from, end, out);
-  // What stays lies between.
+  // The range wraps around, so the remaining members are in the middle.
   if (!takeRange(tree, SET, end - all, from, out)) return false;
   memory.copy(taken, tree, TREE_BYTES);
   memory.copy(tree, out, TREE_BYTES);

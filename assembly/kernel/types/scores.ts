@@ -1,5 +1,5 @@
-// The tree of a large sorted set that leads from members to scores. It has short members whole; of
-// a longer one it has 128 bits that two members do not share.
+// The tree that maps the members of a large sorted set to their scores. Short members are stored
+// whole. A longer member is represented by a 128-bit digest, which is taken to be unique.
 
 import { keyDigest } from "../records/key-digest";
 import { elementHash } from "../records/key-hash";
@@ -29,19 +29,19 @@ function nameMember(member: u32, bytes: u32): void {
   length = DIGEST_BYTES;
 }
 
-/** Whether a member has a score: valueAt and valueLength are where it is. */
+/** Returns true if a member has a score, and sets valueAt and valueLength to the stored score. */
 export function findScore(member: u32, bytes: u32): bool {
   nameMember(member, bytes);
   return findIn(scores, SCORES, name, length) != 0;
 }
 
-/** Notes the score of a member, as putScore() has written it. False: there is no memory. */
+/** Stores a member's score, as encoded by putScore(). Returns false if there is no memory. */
 export function noteScore(member: u32, bytes: u32, score: u32, scoreBytes: u32): bool {
   nameMember(member, bytes);
   return putIn(scores, SCORES, name, length, score, scoreBytes) != PUT_NOTHING;
 }
 
-/** The same of a member that has no score. */
+/** Like noteScore(), for a member that has no score yet. */
 export function addScore(member: u32, bytes: u32, score: u32, scoreBytes: u32): bool {
   nameMember(member, bytes);
   return addIn(scores, SCORES, name, length, score, scoreBytes);
@@ -52,7 +52,7 @@ export function forgetScore(member: u32, bytes: u32): void {
   removeIn(scores, SCORES, name, length);
 }
 
-/** Notes the scores of all members of a sorted set that has just become large. */
+/** Builds the score tree of a sorted set that has just become large. */
 export function plantScores(): bool {
   seekEnd(tree, false);
   if (!plant(scores, leafLive(leaf))) return false;

@@ -18,7 +18,7 @@ import { addScore, findScore, forgetScore, noteScore, plantScores } from "./scor
 /** The score of the member that findMember() has found. */
 export let foundScore: f64 = 0;
 
-/** Whether the sorted set that is open has a member. */
+/** Returns true if the open sorted set contains a member, and sets `foundScore`. */
 export function findMember(member: u32, length: u32): bool {
   if (isLarge) {
     if (!findScore(member, length)) return false;
@@ -31,14 +31,14 @@ export function findMember(member: u32, length: u32): bool {
 }
 
 /**
- * Whether a member whose score was found is there: it may have gone with many others
- * (gone-members.ts).
+ * Returns true if a member whose score was found still exists. A bulk removal may have left a stale
+ * score (gone-members.ts).
  */
 function isStill(member: u32, length: u32): bool {
   return seekMember(member, length, readScore(valueAt, valueLength)) >= 0 && findScore(member, length);
 }
 
-/** The rank of a member that is there with this score. */
+/** Returns the rank of an existing member with this score. */
 export function rankOf(member: u32, length: u32, score: f64): u32 {
   if (!isLarge) return findSmall(member, length);
   const index = seekMember(member, length, score);
@@ -46,13 +46,13 @@ export function rankOf(member: u32, length: u32, score: f64): u32 {
 }
 
 /**
- * Goes to the leaf of a large sorted set where a member with this score belongs: its place there,
- * -1 where it is not.
+ * Moves to the leaf of a large sorted set in which a member with this score belongs. Returns the
+ * member's index in the leaf, or -1 if it is not there.
  */
 function seekMember(member: u32, length: u32, score: f64): i32 {
   sought(scoreKey(score), member, length, 0);
   seekLeaf(tree, SORTED_SET);
-  // By its tag it is found without a look at the others.
+  // The tag finds the member without reading the other elements.
   return leafFind(leaf, leafEnd, <u32>elementHash(member, length) & 0xff, member, length, true);
 }
 
@@ -61,21 +61,21 @@ export function openMember(member: u32, length: u32): bool {
   return findMember(member, length) && (!isLarge || seekMember(member, length, foundScore) >= 0);
 }
 
-/** Elements in front of a place in the order: see sought(). */
+/** Returns the number of elements before the position set by sought(). */
 export function rankOfSought(): u32 {
   if (!isLarge) return leafPlace(root, rootEnd, SORTED_SET);
   seek(tree, SORTED_SET);
   return elementsBefore() + place;
 }
 
-/** Adds a member that is not there. False: there is no memory. */
+/** Adds a member that does not exist yet. Returns false if there is no memory. */
 export function addMember(member: u32, length: u32, score: f64): bool {
   const wasLarge = isLarge;
   if (!putInOrder(member, length, score)) return false;
   if (!isLarge) return true;
   if (!wasLarge) return plantScores();
   const value = putScore(score);
-  // The score of one that has gone with many others may still be there.
+  // A bulk removal may have left a stale score for this member.
   if (load<u32>(root, GONE_AT) != 0) return noteScore(member, length, value, scoreLength);
   return addScore(member, length, value, scoreLength);
 }
@@ -89,7 +89,7 @@ function putInOrder(member: u32, length: u32, score: f64): bool {
   return true;
 }
 
-/** Removes a member that is there with this score. */
+/** Removes an existing member with this score. */
 export function removeMember(member: u32, length: u32, score: f64): void {
   if (isLarge) {
     noteGoneElement(member, length);
@@ -106,7 +106,10 @@ function removeFromTree(member: u32, length: u32, score: f64): void {
   removeAt(tree, SORTED_SET, index);
 }
 
-/** Gives the member that findMember() has just found another score. False: there is no memory. */
+/**
+ * Changes the score of the member that findMember() just found. Returns false if there is no
+ * memory.
+ */
 export function moveMember(member: u32, length: u32, from: f64, to: f64): bool {
   if (!isLarge) {
     removeMember(member, length, from);
@@ -119,7 +122,7 @@ export function moveMember(member: u32, length: u32, from: f64, to: f64): bool {
   return (mark == 0 && putScoreOver(known, bytes, to)) || noteScore(member, length, putScore(to), scoreLength);
 }
 
-/** Removes the member with a rank. */
+/** Removes the member at `rank`. */
 export function removeRank(rank: u32): void {
   if (!isLarge) {
     removeSmall(rank);

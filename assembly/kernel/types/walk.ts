@@ -1,4 +1,4 @@
-// Goes through the elements of the open collection in their order, forwards or backwards.
+// Iterates over the elements of the open collection in order, forwards or backwards.
 
 import { isLarge, root, rootEnd, size, tree } from "./collection";
 import { eachAt, leafCount } from "../collections/leaf";
@@ -6,14 +6,14 @@ import { leaf, leafEnd, nextLeaf } from "../collections/nodes";
 import { place, seekRank } from "../collections/tree";
 
 /**
- * The leaf that the next element is in, unless all of it is through, where that ends, and the place
- * of the element.
+ * The iterator's position: the start and end of its leaf, and the index of the next element. The
+ * index is out of range once the leaf is exhausted.
  */
 export let at: u32 = 0;
 export let end: u32 = 0;
 export let index: i32 = 0;
 
-/** Begins with the element of a rank. Nothing may be sought, added or removed until the end. */
+/** Starts at `rank`. Nothing may be searched, added or removed until the iteration is finished. */
 export function walkFrom(rank: u32): void {
   if (isLarge && size() != 0) {
     seekRank(tree, rank);
@@ -27,7 +27,7 @@ export function walkFrom(rank: u32): void {
   }
 }
 
-/** The next element, which must be there. */
+/** Returns the next element, which must exist. */
 export function walkOn(): u32 {
   if (index == leafCount(at)) {
     nextLeaf(true);
@@ -38,7 +38,7 @@ export function walkOn(): u32 {
   return eachAt(at, end, index++);
 }
 
-/** The one before, which must be there; the first call gives that of walkFrom(). */
+/** Returns the previous element, which must exist. The first call returns the starting element. */
 export function walkBack(): u32 {
   if (index < 0) {
     nextLeaf(false);
@@ -49,7 +49,7 @@ export function walkBack(): u32 {
   return eachAt(at, end, index--);
 }
 
-/** Passes over elements that lie in one leaf. */
+/** Skips `count` elements within the same leaf. */
 export function walkPast(count: u32): void {
   index += count;
 }
