@@ -1,6 +1,6 @@
 /**
- * Expiries far ahead, which an entry holds in larger steps: assembly/kernel/records/far-expiry.ts
- * says how.
+ * Encodes expiries in the far future, which an entry stores with a coarser resolution. See
+ * assembly/kernel/records/far-expiry.ts for the encoding.
  */
 
 const NEAR_MS = 2 ** 45;
@@ -11,7 +11,7 @@ const FARTHEST_FROM = FARTHER_FROM + ((FARTHEST - FARTHER) >> 7n);
 /** The latest expiry that a key can have, in ms since the epoch. */
 export const MAX_KEY_EXPIRY = 2n ** 63n - 1n;
 
-/** What an entry holds for a time in ms since the epoch. */
+/** Converts a time in ms since the epoch to its stored form. */
 export function storedExpiry(ms: bigint): number {
   if (ms < NEAR) return Number(ms);
   if (ms < FAR) return Number(NEAR + ((ms - NEAR) >> 4n));
@@ -20,7 +20,7 @@ export function storedExpiry(ms: bigint): number {
   return Number(FARTHEST_FROM + ((ms - FARTHEST + 131072n) >> 18n));
 }
 
-/** The time that an entry holds, in ms since the epoch. */
+/** Converts a stored expiry to ms since the epoch. */
 export function expiryTime(stored: number): bigint {
   const value = BigInt(stored);
   if (stored < NEAR_MS) return value;

@@ -1,8 +1,8 @@
 /**
- * Items of the memcached protocol: strings of database 0 with 32 bits of flags (their tag) and a
- * version (the stamp of their last write), and what its commands do to them (memcached,
- * doc/protocol.txt). What is no string is no item: reads do not find it, and "set" and "replace"
- * overwrite it.
+ * Implements memcached operations (see doc/protocol.txt in memcached) on the embedded store. An
+ * item is a string in database 0 with 32 bits of flags (its tag) and a version (the stamp of its
+ * last write). Keys of other types are not items: reads do not find them, and "set" and "replace"
+ * overwrite them.
  */
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Database, Entry, Key } from "./database.ts";
@@ -11,13 +11,15 @@ import type { EmbeddedStore } from "./embedded-store.ts";
 export type StoreMode = "set" | "add" | "replace" | "append" | "prepend";
 
 /**
- * What is done to one item. `exptime`: seconds, as the protocol has them: 0 never, up to 30 days
- * from now, beyond that since 1970, negative at once. `cas`: nothing is done unless this is the
- * version of the item.
+ * An operation on one item.
+ *
+ * `exptime` is in seconds, as in the protocol: 0 means never, up to 30 days is relative to now, a
+ * larger value is a Unix time, and a negative value expires the item immediately. If `cas` is set,
+ * the operation runs only if the item has that version.
  */
 export type ItemOperation =
   | { readonly do: "read" }
-  /** Changes when the item expires, and reads it. */
+  /** Changes the item's expiry and reads the item. */
   | { readonly do: "touch"; readonly exptime: number }
   | {
       readonly do: "store";
@@ -26,47 +28,50 @@ export type ItemOperation =
       readonly exptime: number;
       readonly value: Uint8Array;
       readonly cas?: bigint | undefined;
-      /** Of "append" and "prepend": an item that is missing is made, with this exptime. */
+      /** For "append" and "prepend": creates a missing item with this exptime. */
       readonly vivify?: number | undefined;
     }
-  /** Adds to, or takes from, an unsigned number of 64 bits in decimal digits. */
+  /** Increments or decrements an unsigned 64-bit number stored in decimal. */
   | {
       readonly do: "count";
       readonly down: boolean;
       readonly delta: bigint;
       readonly cas?: bigint | undefined;
       readonly exptime?: number | undefined;
-      /** What a missing item is made with. */
+      /** The value and exptime with which a missing item is created. */
       readonly vivify?: { readonly initial: bigint; readonly exptime: number } | undefined;
     }
   | { readonly do: "delete"; readonly cas?: bigint | undefined };
 
 export interface Item {
   readonly flags: number;
-  /** Equal versions, equal items. */
+  /** The version. Items with equal versions are equal. */
   readonly cas: bigint;
-  /** When it expires, in ms since the epoch; 0: never. */
+  /** The expiry in ms since the epoch, or 0 for never. */
   readonly expiry: number;
-  /** Seconds since it was read or written before. */
+  /** The seconds since the previous read or write. */
   readonly idleSeconds: number;
-  /** Of what is in the table, a view that is there until the next write. */
+  /** The value. For an item in the table, this is a view that is valid until the next write. */
   readonly value: Uint8Array;
 }
 
 /**
- * How an operation ended. "done": as asked; "exists": the item has another version; "refused": add
- * of what is there, replace, append and prepend of what is not; "tooLarge": the value would be
- * longer than allowed.
+ * The result of an operation:
+ *
+ * - "done": the operation succeeded.
+ * - "exists": the item has a different version.
+ * - "refused": "add" found an item, or "replace", "append" or "prepend" found none.
+ * - "tooLarge": the value would exceed the size limit.
  */
 export type ItemStatus = "done" | "exists" | "missing" | "refused" | "notANumber" | "tooLarge";
 
 export interface ItemOutcome {
   readonly status: ItemStatus;
-  /** The item as it is after the operation; undefined where there is none, or nothing was done. */
+  /** The item after the operation. Undefined if there is no item or nothing was done. */
   readonly item?: Item | undefined;
 }
 
-/** Whether an operation needs room for what it writes. */
+/** Returns the bytes of free memory that an operation needs. */
 export function bytesNeeded(operation: ItemOperation): number {
   switch (operation.do) {
     case "store":
@@ -78,7 +83,10 @@ export function bytesNeeded(operation: ItemOperation): number {
   }
 }
 
-/** Runs an operation, for which there must be room. Throws OutOfMemory with nothing changed. */
+/**
+ * Runs an operation. The caller must have freed bytesNeeded() bytes. Throws OutOfMemory without
+ * changing anything.
+ */
 export function runItem(
   store: EmbeddedStore,
   database: Database,
@@ -100,8 +108,8 @@ export function runItem(
 }
 
 /**
- * When an item expires, in ms since the epoch: 0 never, 1 for what has expired already. `now` in ms
- * since the epoch.
+ * Converts an exptime to an expiry in ms since the epoch: 0 for never, and 1 if it has already
+ * passed. `now` is in ms since the epoch.
  */
 export function expiryOfExptime(exptime: number, now: number): number {
   if (exptime === 0) return 0;
@@ -110,14 +118,16 @@ export function expiryOfExptime(exptime: number, now: number): number {
   return expiry <= now ? EXPIRED : Math.min(expiry, MAX_EXPIRY_MS);
 }
 
-/** The longest exptime that counts from now: 30 days. */
+/** The largest exptime that is relative to now: 30 days. */
 const MAX_RELATIVE_SECONDS = 60 * 60 * 24 * 30;
 const MAX_EXPIRY_MS = 2 ** 48 - 1;
 const EXPIRED = 1;
-/** Bytes that a write needs beside its value: the header of a record, its key and its tag. */
+/**
+ * The bytes that a write needs in addition to its value: the record header, the key and the tag.
+ */
 const RECORD_BYTES = 320;
 const MAX_NUMBER = 0xffff_ffff_ffff_ffffn;
-/** Digits of the largest number. */
+/** The number of digits in the largest number. */
 const MAX_DIGITS = 20;
 
 function read(database: Database, key: Key): ItemOutcome {
@@ -161,7 +171,8 @@ function storeItem(
   if (entry === 0 && mode === "replace") return REFUSED;
   if (entry === 0 && mode === "set" && cas !== undefined) return MISSING;
   if (value.length > store.maxBulkBytes) {
-    // Nobody may take the old value for the one that a client wanted to set.
+    // Remove the old value, so that no reader mistakes it for the value that the client tried to
+    // set.
     if (entry !== 0 && mode === "set" && cas === undefined) database.remove(key);
     return { status: "tooLarge" };
   }
@@ -169,7 +180,7 @@ function storeItem(
   return write(store, database, key, value, operation.flags, expiryOfExptime(exptime, store.now));
 }
 
-/** Appends and prepends: flags and expiry stay. */
+/** Appends or prepends to an item, preserving its flags and expiry. */
 function extend(
   store: EmbeddedStore,
   database: Database,
@@ -182,7 +193,7 @@ function extend(
   const length = old.length + value.length;
   if (length > store.maxBulkBytes) return { status: "tooLarge" };
   const [expiry, tag] = [database.expiry(entry), database.tag(entry)];
-  // The old value needs no room: it goes.
+  // The old value is replaced, so only the added bytes need free memory.
   if (!store.makeRoom(value.length + RECORD_BYTES)) throw store.outOfMemory();
   const written = database.write(key, length, expiry, true, tag);
   written.set(old, mode === "append" ? 0 : value.length);
@@ -213,8 +224,8 @@ function count(
 }
 
 /**
- * The number that a value is; undefined for what is none. Spaces may follow it, as memcached leaves
- * them when it counts down.
+ * Parses a value as a number, or returns undefined. Trailing spaces are allowed, because memcached
+ * leaves them when it decrements.
  */
 function numberOf(database: Database, entry: Entry): bigint | undefined {
   const length = database.length(entry);
@@ -233,7 +244,7 @@ function remove(database: Database, key: Key, cas: bigint | undefined): ItemOutc
   return { status: "done" };
 }
 
-/** Writes an item anew; one that has expired already is as good as removed. */
+/** Replaces an item. Writing an item that has already expired removes the key. */
 function write(
   store: EmbeddedStore,
   database: Database,

@@ -1,16 +1,19 @@
 /**
- * A Persistence that is lost with its process: for nodes that keep nothing, for tests, and as the
- * disks of the simulator.
+ * An in-memory Persistence, used by nodes that persist nothing, by tests, and as the disks of the
+ * simulator.
  */
 import { compareBytes } from "../base/compare-bytes.ts";
 import { RingletError } from "../base/errors.ts";
 import type { Change, Entry, Persistence, ScanLimits } from "./persistence.ts";
 
 export class MemoryPersistence implements Persistence {
-  /** In the order of their keys. */
+  /** The entries, sorted by key. */
   #entries: Entry[] = [];
   #usedBytes = 0;
-  /** Most bytes of keys and values; more is refused as by a full disk. May be changed. */
+  /**
+   * The maximum total size of keys and values. Writes beyond it fail as on a full disk. May be
+   * changed.
+   */
   maxBytes: number;
 
   constructor(maxBytes = Number.POSITIVE_INFINITY) {
@@ -75,7 +78,7 @@ export class MemoryPersistence implements Persistence {
     for (const entry of this.#entries.splice(at, count, ...by)) this.#usedBytes -= sizeOf(entry);
   }
 
-  /** Where a key is, or would be. */
+  /** Returns the index at which a key is stored or would be inserted. */
   #placeOf(key: Uint8Array): number {
     let low = 0;
     let high = this.#entries.length;

@@ -1,34 +1,34 @@
 /**
- * Where a node keeps what must outlive its process: ordered entries of bytes, changed in batches
- * that are there whole or not at all. Records, hints, stamp ceilings and logs lie in it side by
- * side, each in its own area. Nothing is read back while a node serves but what it does not hold in
- * memory, so the interface is small enough for a file of LMDB, a Durable Object's storage and Deno
- * KV.
+ * Durable storage for a node: an ordered map of byte strings that is changed in atomic batches.
+ * Records, hints, stamp ceilings and logs each have their own key area.
+ *
+ * A running node reads back only what it does not hold in memory, so the interface is small enough
+ * to implement on an LMDB file, Durable Object storage or Deno KV.
  */
 
 export interface Persistence {
-  /** The value of a key; undefined: there is none. */
+  /** Returns the value of a key, or undefined if there is none. */
   get(key: Uint8Array): Promise<Uint8Array | undefined>;
   /**
-   * Entries in the order of their keys (compareBytes()), from `from` on and below `to`: at most
-   * `limits.entries`, and no more after those that come to `limits.bytes`; so at least one where
-   * there is one. Their bytes stay as they are.
+   * Returns the entries from `from` (inclusive) to `to` (exclusive) in key order (compareBytes()).
+   * Stops after `limits.entries` entries, or once their size reaches `limits.bytes`, so the byte
+   * limit never prevents the first entry. The returned bytes do not change afterwards.
    */
   scan(from: Uint8Array, to: Uint8Array, limits?: ScanLimits): Promise<readonly Entry[]>;
   /**
-   * Makes changes, all of them or none, behind those of earlier calls. Resolves when they outlive
-   * the process; with `sync`, when they outlive a loss of power. The bytes must not change until
-   * then. Rejects with RingletError DISK_FULL or DISK_FAILED: then nothing of them was done.
+   * Applies changes atomically, after the changes of earlier calls. Resolves when the changes will
+   * survive a process crash or, with `sync`, a power loss. The bytes must not change until then.
+   * Rejects with RingletError DISK_FULL or DISK_FAILED, in which case no change was applied.
    */
   write(changes: readonly Change[], sync: boolean): Promise<void>;
   /**
-   * Resolves when all that has been written outlives a loss of power. Rejects with RingletError
+   * Resolves when all previous writes will survive a power loss. Rejects with RingletError
    * DISK_FAILED.
    */
   sync(): Promise<void>;
-  /** Bytes that it takes where it is kept, about. */
+  /** Returns the approximate storage size in bytes. */
   usedBytes(): Promise<number>;
-  /** Ends it behind what was written. Nothing may be called any more. */
+  /** Closes the storage after the pending writes. No method may be called afterwards. */
   close(): Promise<void>;
 }
 
@@ -42,36 +42,36 @@ export interface Entry {
   readonly value: Uint8Array;
 }
 
-/** One change of a batch. */
+/** One change in a batch. */
 export type Change =
   | { readonly kind: "put"; readonly key: Uint8Array; readonly value: Uint8Array }
   | { readonly kind: "delete"; readonly key: Uint8Array }
-  /** Everything from `from` on and below `to`. */
+  /** Deletes the keys from `from` (inclusive) to `to` (exclusive). */
   | { readonly kind: "clear"; readonly from: Uint8Array; readonly to: Uint8Array };
 
-/** The first byte of every key says whose it is. */
+/** The first byte of every key identifies its area. */
 export const AREA = {
-  /** Who this node is: cluster, id, store epoch, stamp ceiling, format. */
+  /** This node's identity: cluster, ID, store epoch, stamp ceiling and format. */
   identity: 0x01,
-  /** What the members have said of themselves. */
+  /** The records that members have announced about themselves. */
   members: 0x02,
-  /** Checksums of that. */
+  /** The checksums of the member records. */
   memberSums: 0x03,
-  /** Libraries of functions in Lua. */
+  /** Lua function libraries. */
   functions: 0x04,
   /**
-   * Who the members are and what they own, where that has changed since they were configured, and
-   * votes on it.
+   * The members and their ranges, if they have changed since the initial configuration, and the
+   * votes on topology changes.
    */
   topology: 0x05,
-  /** The table's records, and the journal of what has changed since they were written. */
+  /** The table's records, and the journal of changes since the records were written. */
   records: 0x10,
   journal: 0x11,
-  /** What is kept for other members. */
+  /** Writes stored for other members. */
   hints: 0x20,
-  /** Logs, votes and snapshots of groups. */
+  /** The logs, votes and snapshots of Raft groups. */
   groups: 0x30,
 } as const;
 
-/** Longest key, in bytes: what LMDB takes. */
+/** The maximum key length in bytes, which is LMDB's limit. */
 export const MAX_PERSISTED_KEY_BYTES = 1978;

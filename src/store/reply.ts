@@ -1,55 +1,50 @@
 /**
- * The one reply model: what a command says, apart from how RESP 2 or RESP 3 writes it. A command
- * writes exactly one reply, in order; an aggregate is its header followed by that many replies (a
- * map: by pairs).
+ * Writes a command's reply independently of its RESP2 or RESP3 encoding. A command writes exactly
+ * one reply, in order. An aggregate is a header followed by that many replies, or pairs for a map.
  */
 export interface Reply {
   readonly protocol: 2 | 3;
-  /** Bytes that are a reply already, in this protocol. */
+  /** Writes bytes that are already encoded in this protocol. */
   raw(bytes: Uint8Array): void;
-  /** A simple string; `text` is ASCII without CR or LF. */
+  /** Writes a simple string. `text` must be ASCII without CR or LF. */
   simple(text: string): void;
-  /** "OK". */
+  /** Writes "OK". */
   ok(): void;
   /**
-   * An error; `text` begins with its code ("ERR …", "WRONGTYPE …"); CR and LF in it become spaces.
+   * Writes an error. `text` starts with its code ("ERR …", "WRONGTYPE …"). CR and LF are replaced
+   * with spaces.
    */
   error(text: string): void;
   integer(value: number | bigint): void;
-  /**
-   * A bulk string: bytes as they are, a string as UTF-8. The bytes are copied before this returns.
-   */
+  /** Writes a bulk string, encoding a string as UTF-8. The bytes are copied before this returns. */
   bulk(value: Uint8Array | string): void;
-  /** A bulk string of text that is one character per byte. */
+  /** Writes a bulk string from text with one character per byte. */
   latin1(text: string): void;
-  /** RESP 2: a null bulk string; RESP 3: null. */
+  /** Writes null, which is a null bulk string in RESP2. */
   null(): void;
-  /** RESP 2: a null array; RESP 3: null. */
+  /** Writes null, which is a null array in RESP2. */
   nullArray(): void;
-  /** Followed by `length` replies. */
+  /** Starts an array of `length` replies. */
   array(length: number): void;
-  /** Followed by `pairs` × 2 replies. RESP 2: an array of both. */
+  /** Starts a map of `pairs` × 2 replies, which is a flat array in RESP2. */
   map(pairs: number): void;
-  /**
-   * Followed by `count` pairs, each of which pair() begins. RESP 2: an array of all that is in
-   * them.
-   */
+  /** Starts an array of `count` pairs, each begun with pair(). In RESP2, the array is flat. */
   pairs(count: number): void;
-  /** Followed by two replies. RESP 2: nothing of its own. */
+  /** Starts a pair of replies. Writes nothing in RESP2. */
   pair(): void;
-  /** Followed by `length` replies. RESP 2: an array. */
+  /** Starts a set of `length` replies, which is an array in RESP2. */
   set(length: number): void;
-  /** RESP 2: a bulk string. */
+  /** Writes a double, which is a bulk string in RESP2. */
   double(value: number): void;
-  /** RESP 2: 1 or 0. */
+  /** Writes a boolean, which is 1 or 0 in RESP2. */
   boolean(value: boolean): void;
-  /** Text with its format ("txt", "mkd"). RESP 2: a bulk string. */
+  /** Writes text with its format ("txt", "mkd"), which is a bulk string in RESP2. */
   verbatim(format: string, text: string): void;
-  /** RESP 2: a bulk string. */
+  /** Writes a big number, which is a bulk string in RESP2. */
   bigNumber(value: bigint): void;
 }
 
-/** Longest reply of a command where client-output-buffer-limit sets no limit. */
+/** The maximum size of a reply if client-output-buffer-limit sets no limit. */
 export const MAX_REPLY_BYTES = 1024 * 1024 * 1024;
 
 /** Returns the error that replaces a reply that is too long. */

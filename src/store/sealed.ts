@@ -1,11 +1,11 @@
 /**
- * Values of a Persistence with a checksum of their own, which holds their key, too: one that has
- * changed is found, and one that lies under another key.
+ * Adds checksums to values in a Persistence. The checksum also covers the key, so it detects both a
+ * corrupted value and a value stored under the wrong key.
  *
  *   the value   u32 MARK   u32 CRC-32 of the key and the value
  *
- * Who reads fields one after the other, as releases did that know of no checksum, passes over these
- * eight bytes; what those have written has none, and is taken as it is.
+ * Releases without checksums read the fields in sequence and ignore these eight bytes. Values
+ * written by those releases have no checksum, and are accepted unchecked.
  */
 import { crc32 } from "../base/crc32.ts";
 import type { FieldWriter } from "../base/fields.ts";
@@ -14,16 +14,16 @@ import type { FieldWriter } from "../base/fields.ts";
 const MARK = 0x4d555352;
 const SEAL_BYTES = 8;
 
-/** What was written, sealed for a key. */
+/** Appends the checksum for `key` to the writer's content, and returns the result. */
 export function sealed(key: Uint8Array, writer: FieldWriter): Uint8Array {
   const sum = crc32(writer.done(), crc32(key));
   return writer.u32(MARK).u32(sum).done();
 }
 
-/** Whether a value has a checksum. */
+/** Returns true if a value has a checksum. */
 export const isSealed = (value: Uint8Array): boolean => sealOf(value) !== undefined;
 
-/** Whether a value is as it was written, and where. */
+/** Returns true if a value has no checksum, or its checksum matches the value and the key. */
 export function isSound(key: Uint8Array, value: Uint8Array): boolean {
   const sum = sealOf(value);
   return sum === undefined || sum === crc32(value.subarray(0, -SEAL_BYTES), crc32(key));

@@ -1,8 +1,10 @@
-/** Which databases `--strict` names. */
+/** Parses the `--strict` setting. */
 import { SettingError } from "../base/settings/settings.ts";
 import { DATABASES } from "./kernel/kernel.ts";
 
-/** "all", or their numbers with commas between them; "": none. Throws SettingError. */
+/**
+ * Parses "all", a comma-separated list of database numbers, or "" for none. Throws SettingError.
+ */
 export function strictDatabasesIn(setting: string): ReadonlySet<number> {
   const text = setting.trim().toLowerCase();
   if (text === "" || text === "no") return new Set();
@@ -17,6 +19,6 @@ export function strictDatabasesIn(setting: string): ReadonlySet<number> {
   return new Set(numbers);
 }
 
-/** The same for all members that have the same ones: "" for none. */
+/** Returns the canonical form of the setting, for comparison between members. "" means none. */
 export const strictNameOf = (setting: string): string =>
   [...strictDatabasesIn(setting)].sort((one, other) => one - other).join(",");

@@ -1,5 +1,4 @@
-// What a database works with: the kernel's table, the objects of the host, and how entries and keys
-// are named.
+// The interface to the kernel's table that databases use, and the types for entries and keys.
 
 import type { KernelExports } from "./kernel/kernel.ts";
 import type { TypesKernelExports } from "./kernel/kernel-types.ts";
@@ -7,21 +6,20 @@ import type { KernelMemory } from "./kernel/memory.ts";
 import type { RecordLayout } from "./kernel/record-layout.ts";
 
 /**
- * Address of a live entry's record in linear memory; 0 for none. Valid until the next write of any
- * kind.
+ * The address of a live entry's record in linear memory, or 0 for none. Valid until the next write
+ * of any kind.
  */
 export type Entry = number;
 
 /**
- * A key where it lies in linear memory: an argument of the command, or scratch
- * (EmbeddedStore.place).
+ * A key in linear memory: a command argument, or a copy in scratch memory (EmbeddedStore.place).
  */
 export interface Key {
   readonly pointer: number;
   readonly length: number;
 }
 
-/** What the databases of a store share. */
+/** The state that the databases of a store share. */
 export interface Table {
   readonly kernel: KernelExports;
   readonly memory: KernelMemory;
@@ -33,21 +31,21 @@ export interface Table {
   readonly hasRingKernel: boolean;
   /** True if the table is one of several replicas, so that removals leave tombstones. */
   readonly replicated: boolean;
-  /** The time the kernel works with, in ms since the epoch. */
+  /** The kernel's current time, in ms since the epoch. */
   readonly now: number;
   readonly expiredUpTo: number;
-  /** Up to which size lists are "listpack". */
+  /** The size limit up to which a list has the encoding "listpack". */
   readonly listListpackSize: number;
-  /** A page of linear memory that walk() has the kernel write to. */
+  /** A page of linear memory that receives the kernel's output for walk(). */
   readonly walkArea: number;
-  /** Whether find() counts as an access (CLIENT NO-TOUCH). */
+  /** True if find() counts as an access (see CLIENT NO-TOUCH). */
   readonly countsAccesses: boolean;
-  /** Whether look-ups count as hits and misses of the keyspace. */
+  /** True if lookups count as keyspace hits and misses. */
   readonly countsHits: boolean;
   hostHits: number;
   hostMisses: number;
-  /** The error of a write that did not fit. */
+  /** Returns the error for a write that does not fit in memory. */
   outOfMemory(): Error;
-  /** Writes bytes into linear memory as a key; valid until the next place(). */
+  /** Copies bytes into linear memory as a key, which is valid until the next place(). */
   place(bytes: Uint8Array): Key;
 }

@@ -1,22 +1,27 @@
-/** Bits of a cursor that say where a walk goes on: a hash of the table, a place in a hash. */
+// Encodes and decodes the cursors of SCAN, HSCAN and similar commands.
+
+/** The range of a cursor's position, which is a hash in the table or a position in a collection. */
 const PLACE = 2 ** 32;
 /**
- * Names of walkers: cursors stay below 2^53, because many clients keep them as floating-point
- * numbers.
+ * The number of walker names. Cursors stay below 2^53, because many clients store them as
+ * floating-point numbers.
  */
 const NAMES = 2 ** 21;
 /** Short names keep cursors below 10^14: Lua's `tostring` and `cjson` write only 14 digits. */
 const SHORT_NAMES = Math.floor(10 ** 14 / PLACE);
-/** Runs of one member that names must tell apart. Very large rings need long names for that. */
+/**
+ * The number of runs of one member that names must distinguish. Very large rings need long names
+ * for that.
+ */
 const MIN_RUNS = 100;
 
 /**
- * Who leads clients through keys or fields, some at a time (SCAN, HSCAN …). The order is the
- * walker's own: another member of a ring has another one, and so has the same node after a restart.
- * So a cursor says whose it is, and one of somebody else begins anew: what is there all the time
- * may then be told twice, and is never left out.
+ * Issues scan cursors. The scan order differs between the members of a ring, and between runs of
+ * the same node, so each cursor names its walker. A cursor from another walker restarts the scan:
+ * an element that exists throughout may then be returned twice, but is never omitted.
  *
- *   cursor   0 to 31 the place   32 to 52 the name: 1 + the member + the number of members × what tells its runs apart
+ *   bits 0 to 31    the position
+ *   bits 32 to 52   the name: 1 + member + number of members × a number that identifies the run
  */
 export class Walker {
   readonly #shortName: number;
@@ -26,9 +31,9 @@ export class Walker {
   readonly #isNameless: () => boolean;
 
   /**
-   * `run`: differs from run to run; `member`: of so many, by its number. `isNameless`: whether
-   * cursors are places alone, as with members of a release that takes a name for a place: they
-   * would begin each walk anew.
+   * `run` must differ between runs of the node. `member` is this node's index among `members`.
+   * `isNameless` returns true if cursors must hold only a position, because some members run a
+   * release that would read the name as a position and restart every scan.
    */
   constructor(run: number, member = 0, members = 1, isNameless = () => false) {
     const nameAmong = (runs: number) => 1 + member + members * (run % runs);
@@ -37,13 +42,15 @@ export class Walker {
     this.#isNameless = isNameless;
   }
 
-  /** The cursor that goes on at a place below 2^32; 0, the end of the walk, for 0. */
+  /**
+   * Returns the cursor for a position below 2^32. Position 0 gives cursor 0, which ends the scan.
+   */
   cursor(place: number): number {
     if (place === 0 || this.#isNameless()) return place;
     return (this.usesLongName ? this.#longName : this.#shortName) * PLACE + place;
   }
 
-  /** Where this walker goes on: 0, the beginning, for a cursor that is none of its own. */
+  /** Returns the position in a cursor, or 0 (the start) if the cursor is from another walker. */
   placeOf(cursor: bigint): number {
     if (cursor < PLACE && this.#isNameless()) return Number(cursor);
     const name = Number(cursor >> 32n);
@@ -52,7 +59,9 @@ export class Walker {
     return isOwn ? Number(cursor & 0xffffffffn) : 0;
   }
 
-  /** The number of the member whose cursor this is; undefined: nobody's. */
+  /**
+   * Returns the index of the member that issued a cursor, or undefined if the cursor names none.
+   */
   static memberOf(cursor: bigint, members: number): number | undefined {
     const name = cursor >> 32n;
     return name === 0n || name >= NAMES ? undefined : (Number(name) - 1) % members;

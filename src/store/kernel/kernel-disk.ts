@@ -1,40 +1,52 @@
 /**
- * What `kernel.wasm` exports for disks (assembly/kernel/disk/): what has changed, entries of files,
- * and taking them in again.
+ * The persistence functions that `kernel.wasm` exports (assembly/kernel/disk/): change tracking,
+ * encoding of file entries, and loading.
  */
 export interface DiskKernelExports {
-  /** Keeps a part of the memory below the ceiling free for persistence from now on. */
+  /** Reserves part of the memory below the ceiling for persistence. */
   reserveForDisk(): void;
   /** With 1, ignores the ceiling until the next call with 0. Returns the previous value. */
   liftCeiling(lifted: number): number;
   /**
-   * After loading data with the ceiling lifted: leaves room to work in, however much the data
-   * takes.
+   * Ensures that working memory remains, however large the data is. Call after loading data with
+   * the ceiling lifted.
    */
   keepWorkingRoom(): void;
-  /** Begins to note changes; 0 at the ceiling. */
+  /** Starts tracking changes. Returns 0 at the memory ceiling. */
   changesBegin(): number;
   changesEnd(): void;
-  /** Whether there is something to write. */
+  /** Returns nonzero if there are changes to write. */
   changesWait(): number;
-  /** Makes frames of what has changed: how many bytes, from changesFrames() on. */
+  /** Encodes the changes as frames at changesFrames(), and returns their length in bytes. */
   changesGather(): number;
   changesFrames(): number;
-  /** Where among them the first is whose value the host must put in; -1: there is none. */
+  /**
+   * Returns the position of the first frame whose value the host must fill in, or -1 if there is
+   * none.
+   */
   changesLeftOut(): number;
   changesFilled(): void;
   changesLost(): number;
-  /** Room for frames of the host, 0 at the ceiling; may move the others. */
+  /**
+   * Reserves space for frames from the host, which may move the other frames. Returns 0 at the
+   * memory ceiling.
+   */
   changesRoom(bytes: number): number;
-  /** Makes an entry of the frames; its length. It begins ENTRY_HEADER_BYTES in front of them. */
+  /**
+   * Turns the frames into an entry and returns its length. The entry starts ENTRY_HEADER_BYTES
+   * before the frames.
+   */
   changesSeal(synced: number): number;
   changesTaken(): void;
-  /** As changesTaken(), where no entry was made. */
+  /** Like changesTaken(), for when no entry was created. */
   changesForget(): void;
   entrySeal(entry: number, length: number, synced: number): number;
-  /** The length of an entry, whose stamps it takes note of; 0: there is none, or not all of it. */
+  /**
+   * Returns the length of an entry and observes its stamps. Returns 0 if there is no complete
+   * entry.
+   */
   entryLength(entry: number, available: number): number;
-  /** Takes frames in; where it has stopped. */
+  /** Loads frames, and returns the position at which it stopped. */
   restoreFrames(at: number, end: number): number;
   restoreStatus(): number;
   restoredRecords(): number;
@@ -45,14 +57,14 @@ export const ENTRY_HEADER_BYTES = 32;
 export const ENTRY_MARK = 0x544e4552;
 
 /**
- * In `aux` of a WRITE that the host has put in: what has changed in the hash of a node that is
- * alone.
+ * The `aux` value of a WRITE that the host has filled in with the changes to a hash on a standalone
+ * node.
  */
 export const AUX_PART = 3;
-/** The record that is removed was a tombstone. */
+/** The removed record was a tombstone. */
 export const AUX_FORGOTTEN = 4;
-/** The record is removed because of the memory limit. */
+/** The record was evicted because of the memory limit. */
 export const AUX_EVICTED = 7;
 
-/** Why restoreFrames() has stopped. */
+/** The reasons why restoreFrames() stops. */
 export const RESTORE = { done: 0, host: 1, noMemory: 2, broken: 3 } as const;

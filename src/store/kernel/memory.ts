@@ -1,8 +1,9 @@
 /**
- * Views of the kernel's linear memory. They are made anew when the memory has grown, which any call
- * into the kernel may cause: read `bytes` and `words` afresh after each call. (Growing empties the
- * views of before. Their `length` tells it: V8 reads `byteLength` by a call, which takes ten times
- * as long.)
+ * Views of the kernel's linear memory. Any call into the kernel may grow the memory, which
+ * recreates the views, so read `bytes` and `words` again after each call.
+ *
+ * Growth empties the old views. This is detected through `length`, because V8 reads `byteLength`
+ * through a call that takes ten times as long.
  */
 export class KernelMemory {
   readonly #memory: WebAssembly.Memory;
@@ -18,19 +19,19 @@ export class KernelMemory {
     this.#data = new DataView(buffer);
   }
 
-  /** All bytes. */
+  /** The memory as bytes. */
   get bytes(): Uint8Array<ArrayBuffer> {
     if (this.#bytes.length === 0) this.#refresh();
     return this.#bytes;
   }
 
-  /** All aligned 32-bit words, by address / 4. */
+  /** The memory as aligned 32-bit words, indexed by address / 4. */
   get words(): Uint32Array<ArrayBuffer> {
     if (this.#words.length === 0) this.#refresh();
     return this.#words;
   }
 
-  /** For little-endian reads of 64 bits. */
+  /** A view for 64-bit little-endian reads. */
   get data(): DataView<ArrayBuffer> {
     if (this.#bytes.length === 0) this.#refresh();
     return this.#data;

@@ -1,20 +1,23 @@
 /**
- * Where records have their fields, as assembly/kernel/records/ draws them: those of the kernel of
- * rings, and those of a node that is alone. `words`: linear memory; `entry`: the address of a
- * record.
+ * Locates the fields of a record, following the layouts in assembly/kernel/records/. The ring
+ * kernel and the standalone kernel have different layouts. `words` is linear memory, and `entry` is
+ * the address of a record.
  */
 export interface RecordLayout {
-  /** The flags, the first byte of a word whose others are the clock of the last access. */
+  /**
+   * The offset of a word that holds the flags in its first byte and the last access time in the
+   * rest.
+   */
   readonly access: number;
-  /** Bytes that the record takes. */
+  /** Returns the size of the record in bytes. */
   size(words: Uint32Array, entry: number): number;
   keyLength(words: Uint32Array, entry: number): number;
   valueLength(words: Uint32Array, entry: number): number;
-  /** The address of the key, behind which the value lies. */
+  /** Returns the address of the key. The value follows the key. */
   key(words: Uint32Array, entry: number): number;
-  /** The address of 8 bytes with expiry and node; 0: both are 0. */
+  /** Returns the address of the 8 bytes that hold the expiry and the node, or 0 if both are 0. */
   expiry(words: Uint32Array, entry: number): number;
-  /** The stamp. `newest`: the newest of the table. */
+  /** Returns the stamp. `newest` returns the newest stamp in the table. */
   stamp(data: DataView, entry: number, newest: () => bigint): bigint;
 }
 
@@ -28,11 +31,13 @@ export const RING_RECORDS: RecordLayout = {
   stamp: (data, entry) => data.getBigUint64(entry + 8, true),
 };
 
-/** Forms of a record, in the upper bits of its second word; below all of them, it is a tiny one. */
+/**
+ * The record forms, in the upper bits of the second word. A word below PLAIN marks a tiny record.
+ */
 const PLAIN = 0x40000000;
 const EXPIRES = 0x80000000;
 const LONG = 0xc0000000;
-/** Bytes in front of the key, by form. */
+/** The number of bytes before the key, by form. */
 const HEADERS = [13, 16, 24, 32];
 
 const keyIn = (word: number) => (word >>> 16) & (word < PLAIN ? 63 : 0x1ff);
@@ -59,7 +64,7 @@ export const LONE_RECORDS: RecordLayout = {
   stamp(data, entry, newest) {
     const high = data.getBigUint64(entry + 8, true);
     if (data.getUint32(entry + 4, true) >= PLAIN) return high;
-    // It has 56 bits; the newest one tells the others.
+    // A tiny record stores 56 bits of the stamp. The remaining bits come from the newest stamp.
     const last = newest();
     return (
       last - BigInt.asUintN(56, last - ((high << 16n) | BigInt(data.getUint16(entry + 4, true))))

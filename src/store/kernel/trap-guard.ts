@@ -50,8 +50,8 @@ export class TrapGuard {
   }
 
   /**
-   * Why the node has stopped: RingletError KERNEL_TRAP, or what stop() was given. Otherwise
-   * undefined.
+   * The reason why the node has stopped: RingletError KERNEL_TRAP, or the error passed to stop().
+   * Undefined if the node has not stopped.
    */
   get failure(): RingletError | undefined {
     if (this.#trap === undefined) return undefined;
@@ -81,7 +81,7 @@ export class TrapGuard {
   };
 
   /**
-   * Traps are final from now on. Until then, whoever loads the table may reset the kernel and
+   * Makes traps fatal. Before this call, the code that loads the table may reset the kernel and
    * retry.
    */
   arm(): void {
@@ -123,7 +123,7 @@ export class TrapGuard {
     this.#fail(error);
   };
 
-  /** Runs the steps of closing in order. A trap ends only the step that it occurs in. */
+  /** Runs shutdown steps in order. A trap aborts only the step in which it occurs. */
   async despiteTraps(steps: readonly (() => unknown)[]): Promise<void> {
     for (const step of steps) {
       try {

@@ -1,6 +1,6 @@
 /**
- * Applying what other replicas tell, by stamp: stores that have applied the same records are equal,
- * in whatever order and however often those came.
+ * Applies records from other replicas by stamp. Stores that have applied the same records are
+ * equal, regardless of order and duplicates.
  */
 import {
   decodeFloor,

@@ -1,7 +1,7 @@
 /**
- * Collections of the kernel as frames: see assembly/kernel/disk/elements.ts, which draws them.
- * Hashes travel to other nodes, and came to disks in earlier releases, as states
- * (objects/hash-state.ts).
+ * Encodes the kernel's collections as frames. See assembly/kernel/disk/elements.ts for the layout.
+ * Hashes are sent to other nodes as states (hash-state.ts), and earlier releases also wrote them to
+ * disk in that form.
  */
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
@@ -13,29 +13,32 @@ import type { Key, Table } from "../table.ts";
 import type { HashState } from "./hash-state.ts";
 import { isNewer, nodeOf, timeOf } from "./stamp.ts";
 
-/** In `aux` of a WRITE: its value is all elements of a collection, or those that have changed. */
+/**
+ * The `aux` values of a WRITE that holds all elements of a collection, or only the changed
+ * elements.
+ */
 export const AUX_ELEMENTS = { whole: 5, changed: 6 } as const;
 
 /**
- * What an element in a frame begins with: one that is there, one that is gone, a run of a list's, a
- * field that expires.
+ * The first byte of an element in a frame: a live element, a removed element, a run of list
+ * elements, or an expiring field.
  */
 export const ELEMENT = { set: 1, gone: 2, run: 3, expiring: 4 } as const;
 
 /**
- * How long the parts of a collection in a frame are: its head, and what stands ahead of an
- * element's text.
+ * The sizes of a collection's header in a frame, and of the headers that precede an element's
+ * content.
  */
 export const ELEMENT_BYTES = { head: 4, set: 9, run: 21, expiry: 8 } as const;
 
 const AUX_OFFSET = 6;
-/** Stands for the flags of an encoding that the kernel finds out itself. */
+/** Replaces the encoding flags when the kernel should determine the encoding itself. */
 const UNKNOWN_ENCODING = 0x7f;
 
-/** Whether a WRITE has elements. */
+/** Returns true if a WRITE frame holds elements. */
 export const hasElements = (frame: Uint8Array): boolean => frame[AUX_OFFSET]! >= AUX_ELEMENTS.whole;
 
-/** Has the kernel take in a WRITE with elements: what became of it, as applyFrame() says. */
+/** Applies a WRITE frame with elements in the kernel. The result is as for applyFrame(). */
 export function applyElements(
   store: Table,
   frame: Uint8Array,
@@ -56,8 +59,8 @@ export function applyElements(
 }
 
 /**
- * What a state says of a hash, for a node that is alone; undefined: there is nothing in it, or it
- * has expired.
+ * Converts a hash state to an element frame for a standalone node. Returns undefined if the hash is
+ * empty or has expired.
  */
 export function hashFrame(
   store: Table,
@@ -76,7 +79,7 @@ export function hashFrame(
   return elementsFrame({ ...write, stamp, node, expiry }, fields, AUX_ELEMENTS.whole);
 }
 
-/** What a state says has changed in a hash. */
+/** Converts a hash state to a frame of changed elements. */
 export function changedHashFrame(write: WriteFrame, { fields }: HashState): Uint8Array {
   const changed = fields.map(({ field, value }) => [field, value] as const);
   return elementsFrame(write, changed, AUX_ELEMENTS.changed);
@@ -113,8 +116,8 @@ function elementsFrame(
 }
 
 /**
- * The state that a replica would have of the hash at a key; undefined where something else is
- * there, or nothing.
+ * Returns the state that a replica would have for the hash at a key, or undefined if the key is
+ * missing or has another type.
  */
 export function hashStateAt(store: Table, database: number, key: Key): HashState | undefined {
   const elements = new Elements(store, database, key);
@@ -125,8 +128,7 @@ export function hashStateAt(store: Table, database: number, key: Key): HashState
   return {
     newest: stamp,
     deleted: stamp,
-    // Nothing may expire before the write that it is part of, whose stamp may be ahead of the
-    // clock.
+    // The expiry must be later than the write that set it, whose stamp may be ahead of the clock.
     expiry: expiry === 0 ? 0 : Math.max(expiry, stamp.ms + 1),
     expiryStamp: stamp,
     fields: elements

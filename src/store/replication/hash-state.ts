@@ -14,26 +14,26 @@ import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { malformedState } from "./object-state-error.ts";
 import { compareStamps, isNewer, nodeOf, OLDEST, type Stamp, stampFrom, timeOf } from "./stamp.ts";
 
-/** A field that was set or removed, and by which write. */
+/** A field that was set or removed, with the stamp of that write. */
 export interface StampedField {
   readonly field: string;
   readonly stamp: Stamp;
-  /** undefined: it was removed. */
+  /** Undefined if the field was removed. */
   readonly value: Uint8Array | undefined;
 }
 
-/** What a replica tells of a hash: all of it, or what one write has changed. */
+/** The state of a hash that a replica sends: the whole hash, or the changes of one write. */
 export interface HashState {
   /**
-   * The newest stamp of all that the hash has seen: that of its record. Of an effect: that of the
-   * write.
+   * The newest stamp that the hash has seen, which is the stamp of its record. In an effect, the
+   * stamp of the write.
    */
   readonly newest: Stamp;
-  /** Fields and expiry that are older are gone. */
+  /** Fields and expiries older than this stamp are deleted. */
   readonly deleted: Stamp;
   /**
-   * When the hash expires, in ms since the epoch, 0 for never; set by the write `expiryStamp`,
-   * which is before that time.
+   * The expiry in ms since the epoch, or 0 for never. It was set by the write `expiryStamp`, which
+   * is earlier than the expiry.
    */
   readonly expiry: number;
   readonly expiryStamp: Stamp;
@@ -46,12 +46,12 @@ const FIELD_HEADER_BYTES = 20;
 const REMOVED = 0;
 const SET = 1;
 
-/** Bytes of a state above which it is told in parts. */
+/** The size in bytes above which a state is sent in parts. */
 export const MAX_STATE_BYTES = 16 * 1024 * 1024;
 
 /**
- * The state in parts whose bytes are at most `maxBytes` each, unless a single field takes more; in
- * any order they merge to all.
+ * Splits a state into parts of at most `maxBytes` each, unless a single field is larger. Merging
+ * the parts in any order gives the whole state.
  */
 export function splitState(state: HashState, maxBytes = MAX_STATE_BYTES): HashState[] {
   const parts: HashState[] = [];
@@ -101,9 +101,9 @@ export function encodeHashState({
 }
 
 /**
- * Reads what encodeHashState() writes; the bytes are copied. Throws ObjectStateError
- * MALFORMED_OBJECT for everything else, also where a stamp is newer than `newest` or the expiry not
- * later than its stamp.
+ * Decodes the output of encodeHashState(), copying the bytes. Throws ObjectStateError
+ * MALFORMED_OBJECT for any other input, including a stamp newer than `newest` or an expiry that is
+ * not later than its stamp.
  */
 export function decodeHashState(bytes: Uint8Array, newest: Stamp, expiry: number): HashState {
   check(bytes.length >= HEADER_BYTES, "its header is cut off");

@@ -1,7 +1,7 @@
 /**
- * Has the kernel apply rows of WRITE frames by stamp, as fast as those of a link, but with nobody
- * to answer: hints, and pages of copies. What the kernel leaves to the host (hashes) is applied
- * there.
+ * Applies sequences of WRITE frames that need no response: hints, and the pages of range copies.
+ * The kernel applies them by stamp, as fast as frames from a link. Frames that the kernel hands
+ * back are applied by the host.
  */
 import { decodeWrite } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -12,12 +12,12 @@ import { applyFrame } from "./apply.ts";
 export class RecordFeed {
   readonly #store: EmbeddedStore;
   readonly #refused: (stamp: bigint) => void;
-  /** Where the kernel reads them from: a context of their own, made for the first. */
+  /** The dedicated kernel context from which the frames are read, opened on first use. */
   #context = 0;
 
   /**
-   * `refused`: a record was refused by the host for its stamp. Those that the kernel refuses it
-   * counts (RING_COUNTER.refusedAhead).
+   * `refused` is called when the host refuses a record because of its stamp. The kernel counts its
+   * own refusals in RING_COUNTER.refusedAhead.
    */
   constructor(store: EmbeddedStore, refused: (stamp: bigint) => void) {
     this.#store = store;
@@ -25,9 +25,9 @@ export class RecordFeed {
   }
 
   /**
-   * Applies whole frames: afterwards the store holds each record, or a newer one, or it was
-   * refused. False: from somewhere on they are no row of WRITE frames; what is in front of that is
-   * applied. Throws OutOfMemory, in the same way.
+   * Applies complete frames. Afterwards, each record has been stored, superseded by a newer record,
+   * or refused. Returns false on input that is not a WRITE frame, and throws OutOfMemory if memory
+   * runs out. In both cases, the preceding frames have been applied.
    */
   apply(frames: Uint8Array): boolean {
     const store = this.#store;

@@ -1,15 +1,15 @@
 /**
- * A digest of what a database holds, to compare replicas: equal where keys, values, expiries and
- * stamps are.
+ * Computes a digest of a database for comparing replicas. Digests are equal if the keys, values,
+ * expiries and stamps are equal.
  */
 
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 
 /**
- * 64 bits over the live entries of a database, whatever their order; 0 for none. Tombstones do not
- * count. The digest of two databases without common keys together is the sum of theirs, modulo
- * 2^64. It looks at every entry at once. It tells replicas apart, it keeps nobody out.
+ * Returns an order-independent 64-bit digest of the live entries of a database, or 0 if it is
+ * empty. Tombstones are ignored. The digests of disjoint databases add up, modulo 2^64, to the
+ * digest of their union. All entries are read in a single step. The digest is not cryptographic.
  */
 export function tableDigest(store: EmbeddedStore, database: number): bigint {
   // Members of log version 1 leave out the elements, and all members must give the same answer.

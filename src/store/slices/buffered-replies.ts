@@ -1,29 +1,31 @@
+// Buffers the elements of a long reply.
+
 import { RespWriter, tooLong } from "../../codec/resp-writer.ts";
 import type { LongReply, Steps } from "./steps.ts";
 
-/** Bytes of a part, about. */
+/** The approximate size of a part in bytes. */
 const PART_BYTES = 64 * 1024;
 
-/** Bulk strings, and nulls of RESP 2, that wait until it is known how many there are. */
+/** Buffers bulk strings and RESP2 nulls until their number is known. */
 export class BufferedReplies {
   readonly #writer = new RespWriter();
   #parts: Uint8Array[] = [];
   #bytes = 0;
-  /** How many there are. */
+  /** The number of buffered replies. */
   count = 0;
 
-  /** Bytes that wait. */
+  /** The number of buffered bytes. */
   get bytes(): number {
     return this.#bytes + this.#writer.length;
   }
 
-  /** Adds one. */
+  /** Adds a bulk string. */
   bulk(value: Uint8Array | string): void {
     this.#writer.bulk(value);
     this.#added();
   }
 
-  /** Adds one of text with one character per byte. */
+  /** Adds a bulk string from text with one character per byte. */
   latin1(text: string): void {
     this.#writer.latin1(text);
     this.#added();
@@ -34,21 +36,21 @@ export class BufferedReplies {
     this.#added();
   }
 
-  /** Adds what is encoded already, without counting it. */
+  /** Adds encoded bytes without changing `count`. */
   raw(bytes: Uint8Array): void {
     this.#writer.raw(bytes);
   }
 
   /**
-   * Adds some that are encoded already, or a part of them, without counting them; the bytes are
-   * kept.
+   * Adds encoded replies, or a fragment of them, without changing `count`. The bytes are not
+   * copied.
    */
   encoded(part: Uint8Array): void {
     this.#parts.push(part);
     this.#bytes += part.length;
   }
 
-  /** Forgets all. */
+  /** Discards all buffered replies. */
   clear(): void {
     this.#parts = [];
     this.#bytes = 0;
@@ -57,8 +59,8 @@ export class BufferedReplies {
   }
 
   /**
-   * Writes them, and lets go of each part when it is written. `before` writes what they are part
-   * of.
+   * Writes the replies in steps, releasing each part once it is written. `before` writes the header
+   * of the enclosing aggregate.
    */
   *writeTo(reply: LongReply, before: (count: number) => void): Steps {
     this.#endPart();
@@ -74,7 +76,7 @@ export class BufferedReplies {
     }
   }
 
-  /** Writes them at once, where they are few. */
+  /** Writes the replies in a single step. Use it for short replies. */
   writeAll(reply: Pick<LongReply, "raw">): void {
     for (const part of this.#parts) reply.raw(part);
     reply.raw(this.#writer.view());

@@ -1,12 +1,12 @@
 // Long computations in steps.
 
 /**
- * Comes to a result in steps, each well under a millisecond: where it yields, others may come in
- * between.
+ * A computation that runs in steps of well under a millisecond. Other commands may run whenever it
+ * yields.
  */
 export type Computation<Result> = Generator<undefined, Result, void>;
 
-/** Does all steps now, with nobody in between. */
+/** Runs all steps without interruption, and returns the result. */
 export function resultOf<Result>(computation: Computation<Result>): Result {
   for (;;) {
     const { done, value } = computation.next();
@@ -14,11 +14,11 @@ export function resultOf<Result>(computation: Computation<Result>): Result {
   }
 }
 
-/** Items that are sorted or merged in one step, and those that are mapped. */
+/** The number of items that are sorted or merged in one step, and the number that are mapped. */
 const STEP_ITEMS = 1000;
 const STEP_MAPPED = 5000;
 
-/** The items, some at a time. */
+/** Yields the items in batches. */
 export function* inParts<Item>(items: readonly Item[]): Generator<Item[], void, void> {
   for (let from = 0; from < items.length; from += PART_ITEMS) {
     yield items.slice(from, from + PART_ITEMS);
@@ -27,7 +27,7 @@ export function* inParts<Item>(items: readonly Item[]): Generator<Item[], void, 
 
 const PART_ITEMS = 500;
 
-/** What something makes of each item. */
+/** Maps the items in steps. */
 export function* mapped<Item, Other>(
   items: ArrayLike<Item>,
   of: (item: Item, index: number) => Other,
@@ -39,7 +39,7 @@ export function* mapped<Item, Other>(
   return others;
 }
 
-/** The items in an order; equal ones stay as they were. */
+/** Sorts the items in steps. The sort is stable. */
 export function* sorted<Item>(
   items: readonly Item[],
   compare: (a: Item, b: Item) => number,
@@ -49,8 +49,8 @@ export function* sorted<Item>(
 }
 
 /**
- * The numbers below `count` in an order; equal ones stay as they were. They take no memory that
- * would have to be looked through for garbage.
+ * Sorts the indexes below `count` in steps. The sort is stable, and uses typed arrays, which the
+ * garbage collector need not scan.
  */
 export function* sortedPlaces(
   count: number,
@@ -72,14 +72,14 @@ export function* sortedPlaces(
   return from;
 }
 
-/** The numbers below `count`. */
+/** Returns the indexes from 0 to `count` - 1. */
 export function places(count: number): Uint32Array<ArrayBuffer> {
   const all = new Uint32Array(count);
   for (let i = 0; i < count; i++) all[i] = i;
   return all;
 }
 
-/** Two runs that lie one behind the other, each in order. */
+/** Two adjacent sorted runs. */
 interface Runs {
   readonly from: Uint32Array;
   readonly at: number;
@@ -87,7 +87,7 @@ interface Runs {
   readonly end: number;
 }
 
-/** Merges them into the same place of another array. */
+/** Merges two runs into the same range of another array. */
 function* merge(
   { from, at, middle, end }: Runs,
   to: Uint32Array,

@@ -1,12 +1,12 @@
-// Collections of the kernel that somebody reads in steps: they stay as they were when he began,
-// whatever others write (assembly/kernel/collections/readers.ts).
+// Snapshots of kernel collections that are read in steps. A held collection stays as it was when
+// the read began, regardless of later writes (assembly/kernel/collections/readers.ts).
 
 import type { Table } from "../table.ts";
 import type { BufferedReplies } from "./buffered-replies.ts";
 
 /**
- * What is told of each element; the numbers are the kernel's
- * (assembly/kernel/commands/elements.ts).
+ * Flags that select what the reply contains for each element. The values match
+ * assembly/kernel/commands/elements.ts.
  */
 export const TELL = {
   names: 1,
@@ -15,17 +15,17 @@ export const TELL = {
   backwards: 8,
   nested: 16,
   resp3: 32,
-  /** Entries of a stream, whole. */
+  /** Whole stream entries. */
   entries: 64,
-  /** In both protocols each with its score as an array. */
+  /** Each member with its score as an array, in both protocols. */
   pairs: 128,
 } as const;
 
 const PAGE_BYTES = 65536;
-/** Pages that one step fills, unless an element is longer. */
+/** The number of pages that one step fills, unless an element is larger. */
 const STEP_PAGES = 1;
 
-/** The collection that is open in the kernel when this is made. It must be released. */
+/** A snapshot of the collection that was open in the kernel at creation. It must be released. */
 export class HeldElements {
   readonly size: number;
   readonly #table: Table;
@@ -40,15 +40,18 @@ export class HeldElements {
     this.size = types.collectionSize() >>> 0;
   }
 
-  /** Holds what is open; undefined where that cannot be, of a few long elements. */
+  /**
+   * Holds the open collection. Returns undefined if it cannot be held, as with a collection of a
+   * few long elements.
+   */
   static hold(table: Table): HeldElements | undefined {
     const root = table.types.collectionHold() >>> 0;
     return root === 0 ? undefined : new HeldElements(table, root);
   }
 
   /**
-   * Opens it until the next write or command; false: the kernel had to let go of it, since it
-   * needed the room.
+   * Opens the snapshot until the next write or command. Returns false if the kernel has dropped the
+   * snapshot to free memory.
    */
   open(): boolean {
     const { pointer, length } = this.#table.place(this.#root);
@@ -61,8 +64,8 @@ export class HeldElements {
 }
 
 /**
- * Tells elements of the open collection, up to `count` from a rank on, as `what` says (TELL); how
- * many.
+ * Encodes up to `count` elements of the open collection, starting at `rank`, with the TELL flags in
+ * `what`. Returns the number encoded.
  */
 export function tellSome(
   table: Table,
@@ -76,7 +79,7 @@ export function tellSome(
   });
 }
 
-/** The same of the elements with the next few ranks that `ranks` has; there is one. */
+/** Like tellSome(), for the next few ranks in `ranks`, which must not be exhausted. */
 export function tellRanks(
   table: Table,
   found: Pick<BufferedReplies, "encoded">,
@@ -98,12 +101,12 @@ export function tellRanks(
   });
 }
 
-/** Elements that one step looks up by their ranks. */
+/** The number of elements that one step looks up by rank. */
 const STEP_RANKS = 500;
-/** What the kernel may write without asking for room. */
+/** The number of bytes that the kernel may write without checking for space. */
 const LEAST_ROOM = 512;
 
-/** Has `write` write RESP to an area until it has written something. */
+/** Calls `write` with larger and larger areas until it has written some RESP. */
 function fill(
   table: Table,
   found: Pick<BufferedReplies, "encoded">,

@@ -1,6 +1,6 @@
 /**
- * The keys of a database that fit a pattern, as they are at one moment: the kernel lists them while
- * others write (KEYS).
+ * Implements KEYS. The kernel lists the keys of a database as of one point in time, while other
+ * clients continue to write.
  */
 import { concat } from "../../codec/concat.ts";
 import { Glob } from "../commands/glob.ts";
@@ -10,7 +10,7 @@ import { LISTED, LISTING } from "../kernel/kernel.ts";
 import { BufferedReplies } from "./buffered-replies.ts";
 import type { LongReply, LongWork, Steps, Unfinished } from "./steps.ts";
 
-/** Entries that one step looks at, about. */
+/** The approximate number of entries that one step examines. */
 const STEP_ENTRIES = 1000;
 const PAGE_BYTES = 65536;
 
@@ -33,7 +33,7 @@ export class KeysReply implements LongWork {
 
   *steps(reply: LongReply): Steps {
     const store = this.#store;
-    // The kernel lists for one at a time.
+    // The kernel supports only one listing at a time.
     while (store.listing !== undefined) yield store.listing;
     const listing = new KeyListing(store, this.#database, this.#pattern, this.#found);
     try {
@@ -48,14 +48,14 @@ export class KeysReply implements LongWork {
   }
 }
 
-/** A listing of the kernel, which must come to its end. */
+/** A key listing in the kernel. It must be run to its end. */
 export class KeyListing implements Unfinished {
   readonly #store: EmbeddedStore;
   readonly #database: Database;
-  /** Undefined: all keys fit. */
+  /** Undefined if all keys match. */
   readonly #pattern: Glob | undefined;
   readonly #found: BufferedReplies;
-  /** The beginning of a bulk string that goes on in the next part. */
+  /** The start of a bulk string that continues in the next part. */
   #rest: Uint8Array = NOTHING;
   #isOver = false;
   #isAbandoned = false;
@@ -64,7 +64,7 @@ export class KeyListing implements Unfinished {
     this.#ended = resolve;
   });
 
-  /** Begins now; there may be no other one. Throws OutOfMemory. */
+  /** Starts the listing. No other listing may be active. Throws OutOfMemory. */
   constructor(
     store: EmbeddedStore,
     database: Database,
@@ -79,14 +79,15 @@ export class KeyListing implements Unfinished {
     store.listing = this;
   }
 
-  /** Lists on; whether all keys are there. */
+  /** Continues the listing, and returns true when it is complete. */
   step(): boolean {
     if (this.#isOver) return true;
     let status = this.#next(STEP_ENTRIES);
     while (status === LISTING.full) status = this.#next(0);
     if (status === LISTING.more) return false;
     if (status === LISTING.anew) {
-      // Others have removed more than could be kept for it: nobody comes in between now.
+      // More keys were removed than the kernel could retain for the listing, so start again and
+      // finish without yielding.
       this.#found.clear();
       this.#rest = NOTHING;
       while (status !== LISTING.end) status = this.#next(STEP_ENTRIES);
@@ -107,7 +108,7 @@ export class KeyListing implements Unfinished {
     this.finish();
   }
 
-  /** Looks at about `most` entries. */
+  /** Examines about `most` entries. */
   #next(most: number): number {
     const { kernel, memory, walkArea } = this.#store;
     const status = kernel.listingNext(walkArea, PAGE_BYTES, most);
@@ -124,7 +125,7 @@ export class KeyListing implements Unfinished {
     return status;
   }
 
-  /** Takes bulk strings; the last one may go on in the next part. */
+  /** Consumes bulk strings, the last of which may continue in the next part. */
   #take(part: Uint8Array): void {
     if (this.#pattern === undefined) {
       this.#found.encoded(part);

@@ -1,16 +1,18 @@
-/** Parts of a large one. */
+// A sharded map for large numbers of names.
+
+/** The number of shards in a large map. */
 const PARTS = 256;
-/** Names from which on one Map alone would take too long to grow. */
+/** The number of names above which a single Map would take too long to grow. */
 const MANY_NAMES = 10_000;
 
 /**
- * A Map of names, texts with one character per byte, to which a million can be added while others
- * wait: it never grows as a whole.
+ * A map keyed by names (strings with one character per byte). It is sharded and never rehashes as a
+ * whole, so adding a million names causes no long pause for other clients.
  */
 export class NameMap<Value> {
   readonly #parts: readonly Map<string, Value>[];
 
-  /** `size`: how many names there may be. */
+  /** `size` is the maximum number of names. */
   constructor(size: number) {
     const parts = size > MANY_NAMES ? PARTS : 1;
     this.#parts = Array.from({ length: parts }, () => new Map<string, Value>());

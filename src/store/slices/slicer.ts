@@ -1,14 +1,17 @@
 /**
- * Gives long work its slices of time: one in each turn of the event loop, whatever work there is,
- * so that clients come in between.
+ * Schedules long work in time slices. Only one slice runs per event loop turn, however much work is
+ * queued, so that other clients are served between slices.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import type { Steps, Unfinished } from "./steps.ts";
 
-/** How long a slice is, in ms, unless a step takes longer. */
+/** The length of a slice in milliseconds, unless a single step takes longer. */
 const SLICE_MS = 2;
-/** Steps of a slice at most: there are runtimes whose clock stands still within a turn. */
+/**
+ * The maximum number of steps in a slice. In some runtimes, the clock does not advance within a
+ * turn.
+ */
 const MAX_STEPS = 64;
 
 export class Slicer {
@@ -25,8 +28,9 @@ export class Slicer {
   }
 
   /**
-   * Does steps for one slice, or until `isEnough`. Returns whether that were all, or whom they wait
-   * for. The time must have been set; throws what they throw.
+   * Runs steps for one slice, or until `isEnough` returns true. Returns true if the steps are
+   * finished, false if more remain, or the work that they wait for. The store's time must have been
+   * set. Errors from the steps propagate.
    */
   run(steps: Steps, isEnough: () => boolean): boolean | Unfinished {
     const end = this.#runtime.monotonic() + SLICE_MS;
@@ -39,7 +43,7 @@ export class Slicer {
     return false;
   }
 
-  /** The same in a turn to come; whether those were all. */
+  /** Runs a slice in a later turn, and resolves to true if the steps are finished. */
   async next(steps: Steps, isEnough: () => boolean): Promise<boolean> {
     await this.#turn();
     this.#store.setNow(this.#runtime.now());
@@ -61,7 +65,7 @@ export class Slicer {
     });
   }
 
-  /** Has who waits longest go on in the next turn. */
+  /** Resumes the longest-waiting work in the next turn. */
   #expect(): void {
     const runtime = this.#runtime;
     const task = () => {

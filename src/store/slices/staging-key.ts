@@ -1,5 +1,6 @@
-// Collections at keys that nobody sees (STAGING in assembly/kernel/table/table.ts): what is made in
-// steps and comes to its key at once, and what has left its key and is told in steps.
+// Collections at keys that clients cannot see (STAGING in assembly/kernel/table/table.ts). A
+// staging key holds either a result that is built in steps and then moved to its key atomically, or
+// removed elements that are returned in steps.
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { Database } from "../database.ts";
@@ -9,19 +10,19 @@ import type { Key } from "../table.ts";
 
 export class StagingKey {
   readonly #store: EmbeddedStore;
-  /** Its key. */
+  /** The key in the staging index. */
   readonly name: Uint8Array<ArrayBuffer>;
 
-  /** A key of its own, where nothing is yet. What comes there must be moved or released. */
+  /** Allocates an unused staging key. Any value written to it must be moved or released. */
   constructor(store: EmbeddedStore) {
     this.#store = store;
     this.name = fromLatin1(String(store.stagingKeys++));
   }
 
   /**
-   * Takes `count` elements from a rank on out of the collection at a key, which has so many, and
-   * more than a small one: others find it without them at once. Of a set these are random ones.
-   * Throws OutOfMemory, with nothing changed.
+   * Atomically moves `count` elements, starting at `rank`, from the collection at a key to a new
+   * staging key. From a set, random elements are taken. The collection must have that many
+   * elements, and must not be a small collection. Throws OutOfMemory without changing anything.
    */
   static take(
     store: EmbeddedStore,
@@ -43,29 +44,32 @@ export class StagingKey {
     return taken;
   }
 
-  /** The same in linear memory, until another one is placed there. */
+  /** The key in linear memory, valid until another key is placed there. */
   get key(): Key {
     return this.#store.place(this.name);
   }
 
-  /** Opens it. */
+  /** Opens the staged collection. */
   open(): Elements {
     return new Elements(this.#store, this.#store.staging.index, this.key);
   }
 
-  /** Has it be at a key, whatever was there. Throws OutOfMemory, with nothing changed. */
+  /**
+   * Moves the staged value to a key, replacing any value there. Throws OutOfMemory without changing
+   * anything.
+   */
   moveTo(database: Database, key: Uint8Array): void {
     const [from, to] = placeBoth(this.#store, this.name, key);
     this.#store.staging.rename(from, to, database);
   }
 
-  /** Frees it, unless it has moved. */
+  /** Frees the staged value, unless it was moved. */
   release(): void {
     this.#store.staging.remove(this.key);
   }
 }
 
-/** Two keys in linear memory, until others are placed there. */
+/** Places two keys in linear memory. They are valid until other keys are placed there. */
 export function placeBoth(
   store: Pick<EmbeddedStore, "memory" | "reserveScratch">,
   one: Uint8Array,

@@ -1,52 +1,54 @@
+// Types for commands that run in steps.
+
 import type { Reply } from "../reply.ts";
 
 /**
- * The work of a command that goes over very much, in steps: each takes well under a millisecond,
- * and between two of them others may write. What it answers is as of one moment all the same: a
- * Capture or a KeyListing sees to that. A step may yield whom it has to wait for.
+ * The work of a long command, in steps of well under a millisecond. Other clients may write between
+ * steps, but a snapshot such as a KeyListing keeps the reply consistent as of one point in time. A
+ * step may yield other work that it has to wait for.
  */
 export type Steps = Generator<Unfinished | undefined, void, void>;
 
-/** Something in steps that others wait for. */
+/** Work in progress that other work waits for. */
 export interface Unfinished {
-  /** Does all that is left of it now. */
+  /** Runs all remaining steps immediately. */
   finish(): void;
   readonly over: Promise<void>;
 }
 
 /**
- * What a command leaves to be done in steps. It must not use the command's arguments, which are
- * gone by then.
+ * Work that a command leaves to be done in steps. It must not use the command's arguments, which
+ * are no longer valid by then.
  */
 export interface LongWork {
   /** Writes the command's reply, or throws before it has written anything. */
   steps(reply: LongReply): Steps;
-  /** Bytes of the reply that wait in memory. */
+  /** The number of reply bytes buffered in memory. */
   readonly heldBytes?: number;
   /**
-   * Whether so much is kept for it because of what others write that it may not wait for a slow
-   * client.
+   * True if concurrent writes force so much data to be retained for this work that it must not wait
+   * for a slow client.
    */
   readonly isPressed?: boolean;
 }
 
-/** Where a long reply goes. */
+/** The writer of a long reply. */
 export interface LongReply extends Reply {
   readonly protocol: 2 | 3;
   /**
-   * So many bytes are to come: throws ReplyTooLong, with nothing written, where they are more than
-   * a reply may have.
+   * Announces that `bytes` bytes will follow. Throws ReplyTooLong, with nothing written, if they
+   * exceed the reply limit.
    */
   expect(bytes: number): void;
   /** The same check for a reply that is still being collected, so that its memory stays bounded. */
   checkLimit(bytes: number): void;
-  /** Most bytes of the reply. */
+  /** The maximum size of the reply in bytes. */
   readonly limitBytes: number;
-  /** Replies that are RESP already, in a form that both protocols have. */
+  /** Writes encoded replies, which must be valid in both protocols. */
   raw(bytes: Uint8Array): void;
 }
 
-/** Does all steps now, with nobody in between. */
+/** Runs all steps without interruption. */
 export function runNow(steps: Steps): void {
   for (const first of steps) first?.finish();
 }
