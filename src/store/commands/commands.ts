@@ -1,5 +1,5 @@
-// Every command of the keyspace: what the files in the folders of the families export. The build
-// looks for them (tools/commands.mjs).
+// The list of all keyspace commands. The build collects them from the exports of the files in each
+// command family's folder (tools/commands.mjs).
 
 import { found } from "../generated/commands.ts";
 import type { Command } from "./command.ts";

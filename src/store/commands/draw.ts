@@ -1,8 +1,10 @@
+// Random sampling of the elements of a collection.
+
 import { CommandError } from "./command.ts";
 
 /**
- * `length` places of a collection with `size` elements, all different unless one may come again;
- * each is drawn when it is asked for.
+ * Lazily yields `length` random indexes into a collection of `size` elements. The indexes are
+ * distinct unless `mayRepeat` is set.
  */
 export function* draw(
   size: number,
@@ -27,10 +29,13 @@ export function* draw(
   }
 }
 
-/** Above this share of all places, drawing without repeating takes longer than shuffling. */
+/**
+ * If more than 1 / SHUFFLE_FROM of the indexes are needed, shuffling is faster than rejecting
+ * duplicates.
+ */
 const SHUFFLE_FROM = 3;
 
-/** The first `length` of all places, shuffled (Fisher, Yates). */
+/** Yields the first `length` indexes of a Fisher-Yates shuffle. */
 function* shuffled(size: number, length: number, below: (bound: number) => number) {
   const places = new Uint32Array(size);
   for (let place = 0; place < size; place++) places[place] = place;
@@ -43,16 +48,16 @@ function* shuffled(size: number, length: number, below: (bound: number) => numbe
 }
 
 /**
- * Elements that one call may answer: a reply with more would not fit into memory, however short
- * they are.
+ * The maximum number of elements that one call returns. A longer reply would not fit in memory,
+ * however short the elements are.
  */
 const MAX_DRAWN = 2 ** 24;
 
 export const outOfRange = (): CommandError => new CommandError("ERR value is out of range");
 
 /**
- * How many elements are drawn of `size` where `count` are asked for; a negative number lets them
- * repeat. Throws where those are too many.
+ * Returns how many of `size` elements are drawn for a requested `count`. A negative count allows
+ * repeats. Throws if the count is too large.
  */
 export function drawnOf(size: number, count: number): number {
   if (size === 0) return 0;

@@ -1,5 +1,5 @@
-// HSCAN and SSCAN over the collections of the kernel, in the order of hashes: what is there all the
-// time is told, whatever changes.
+// Implements HSCAN and SSCAN in hash order. An element that exists throughout the scan is returned,
+// regardless of other changes.
 
 import type { Database } from "../database.ts";
 import { Elements } from "../elements.ts";
@@ -12,15 +12,13 @@ import { openElements } from "./hash-value.ts";
 import { isMeant, readCursor, readScanOptions, type ScanOptions } from "./scan-options.ts";
 
 /**
- * Elements up to which a call looks at them at once, and about how many one step of a longer one
- * looks at.
+ * The maximum number of elements that a call examines without yielding, and the approximate number
+ * per step of a longer call.
  */
 const FEW_ELEMENTS = 1000;
 const STEP_ELEMENTS = 250;
 
-/**
- * Replies what a scan of the collection at argument 1 tells from the cursor on that is argument 2.
- */
+/** Scans the collection at argument 1 from the cursor in argument 2, and writes the reply. */
 export function scanElements(call: Call, kind: number): void {
   const { args, database, reply, store } = call;
   const start = store.walker.placeOf(readCursor(args, 2));
@@ -32,7 +30,7 @@ export function scanElements(call: Call, kind: number): void {
     return;
   }
   const asked = readScanOptions(args, 3, kind === KIND.hash ? "novalues" : undefined);
-  // Redis tells all of a compact one at once, whatever COUNT says, and programs rely on that.
+  // Redis returns a compact collection whole regardless of COUNT, and applications rely on that.
   const isCompact = database.encoding(database.peek(call.key(1))) !== "hashtable";
   const options = isCompact ? { ...asked, count: size + 1 } : asked;
   const scan = new Scan(store, database, args.bytes(1), kind, start, options);
@@ -75,12 +73,12 @@ class Scan implements LongWork {
     return this.found.bytes;
   }
 
-  /** Looks at some elements; whether those were all of the call. */
+  /** Examines some elements, and returns true if the call is complete. */
   step(): boolean {
     const key = this.#store.place(this.#key);
     const elements = new Elements(this.#store, this.#database.index, key);
     if (elements.kind !== this.#kind) {
-      // Others have removed it meanwhile.
+      // Another client has removed the collection in the meantime.
       this.#cursor = 0;
       return true;
     }

@@ -1,20 +1,23 @@
-// The part of a string that BITCOUNT and BITPOS look at.
+// The range arguments of BITCOUNT and BITPOS.
 
 import type { Arguments } from "../../arguments.ts";
 import { syntaxError } from "../command.ts";
 import { type Range, resolveRange } from "../parse.ts";
 
-/** What the two ends of a range count. */
+/** The unit of a range's start and end. */
 export type Unit = "byte" | "bit";
 
-/** An argument that is BYTE or BIT; throws a syntax error. */
+/** Parses a BYTE or BIT argument. Throws a syntax error otherwise. */
 export function readUnit(args: Arguments, index: number): Unit {
   const word = args.size(index) <= 4 ? args.word(index) : "";
   if (word === "byte" || word === "bit") return word;
   throw syntaxError();
 }
 
-/** The bits that `start` and `end` mean of so many bytes; undefined when there are none. */
+/**
+ * Resolves `start` and `end` to a bit range in a string of `length` bytes. Returns undefined if the
+ * range is empty.
+ */
 export function resolveBits(
   start: bigint,
   end: bigint,
@@ -26,10 +29,10 @@ export function resolveBits(
   return bytes && { first: bytes.first * 8, last: bytes.last * 8 + 7 };
 }
 
-/** Bits that one step looks at: half a MiB. */
+/** The number of bits that one step examines: half a MiB. */
 export const STEP_BITS = 4 * 1024 * 1024;
 
-/** A range in parts, one for each step. */
+/** Splits a range into one part per step. */
 export function* partsOf({ first, last }: Range): Generator<Range, void, void> {
   for (let from = first; from <= last; ) {
     const to = Math.min(last, (Math.floor(from / STEP_BITS) + 1) * STEP_BITS - 1);

@@ -22,7 +22,7 @@ export const bitcount: Command = {
   run(call) {
     const { database, reply } = call;
     const entry = findString(call, 1);
-    // What else is said about a missing key is not looked at.
+    // For a missing key, the other arguments are not validated.
     const range = entry === 0 ? undefined : readRange(call, database.length(entry));
     if (range === undefined) {
       reply.integer(0);
@@ -48,7 +48,7 @@ function readRange({ args }: Call, length: number): Range | undefined {
   if (args.length === 2) return resolveBits(0n, -1n, "byte", length);
   if (args.length > 5) throw syntaxError();
   const start = readInteger(args, 2);
-  // Valkey takes a start alone.
+  // Valkey accepts a start without an end.
   const end = args.length === 3 ? -1n : readInteger(args, 3);
   if (isReversed(start, end)) return undefined;
   return resolveBits(start, end, args.length === 5 ? readUnit(args, 4) : "byte", length);

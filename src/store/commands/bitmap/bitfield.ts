@@ -24,8 +24,8 @@ export const bitfield: Command = {
 };
 
 /**
- * Runs the operations in order on the string at the first argument's key, and replies the array of
- * their results.
+ * Runs the operations in order on the string at argument 1, and replies with an array of their
+ * results.
  */
 export function runOperations(call: Call, operations: readonly FieldOperation[]): void {
   const { database, reply } = call;
@@ -44,13 +44,13 @@ export function runOperations(call: Call, operations: readonly FieldOperation[])
     else reply.integer(result);
     if (changes) changed = true;
   }
-  // Fields that are set to what they were are no change, for WATCH too.
+  // Setting a field to its current value is not a change, and does not trigger WATCH.
   if (changed && !grows) database.extend(call.key(1), length);
 }
 
 /**
- * What an operation replies: the field before SET, else after it, undefined where OVERFLOW FAIL has
- * stopped it.
+ * The result of an operation: the old value for SET, otherwise the resulting value, or undefined if
+ * OVERFLOW FAIL prevented the write.
  */
 interface Outcome {
   readonly result: number | bigint | undefined;

@@ -29,7 +29,7 @@ export const bitop: Command = {
       database.remove(call.key(2));
       reply.integer(0);
     } else if (length * sources.length <= STEP_BYTES || store.hasRingKernel) {
-      // The sources stay readable where they are; the result may lie on top of one of them.
+      // The sources stay readable at their addresses, but the result may overlap one of them.
       const result = database.write(call.key(2), length, 0);
       combine(operation, store.memory.bytes, sources, result);
       reply.integer(length);
@@ -39,7 +39,7 @@ export const bitop: Command = {
   },
 };
 
-/** Bytes that one step reads. */
+/** The number of bytes that one step reads. */
 const STEP_BYTES = 1024 * 1024;
 
 function combineInSteps(call: Call, operation: Operation): void {
@@ -76,7 +76,7 @@ function readOperation({ args }: Call): Operation {
   return name;
 }
 
-/** The strings at the arguments behind the second one, of which there are `count`. */
+/** Returns the source strings, from argument 3 on. `count` is the total number of arguments. */
 function findSources(call: CommandKeys, count: number): Span[] {
   const sources: Span[] = [];
   for (let i = 3; i < count; i++) {

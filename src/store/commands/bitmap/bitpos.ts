@@ -26,7 +26,7 @@ export const bitpos: Command = {
     }
     const bit = wanted === 1n ? 1 : 0;
     const entry = findString(call, 1);
-    // A missing key is zeros without end, and what else is said is not looked at.
+    // A missing key counts as endless zeros, and the other arguments are not validated.
     if (entry === 0) {
       reply.integer(bit === 1 ? -1 : 0);
       return;
@@ -41,7 +41,7 @@ export const bitpos: Command = {
       reply.integer(-1);
       return;
     }
-    // Zeros follow a string whose end was not set.
+    // Without an explicit end, the string counts as padded with zeros.
     const missing = bit === 0 && args.length <= 4 ? length * 8 : -1;
     lookThrough(call, [1], range.last - range.first > STEP_BITS, {
       *compute(keys): Computation<number> {

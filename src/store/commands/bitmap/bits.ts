@@ -1,5 +1,6 @@
-// Bits of a byte string, numbered from the highest bit of the first byte on. Whole words of 32 bits
-// are looked at where it pays; ranges are of bits, both ends included, and lie within the bytes.
+// Bit operations on byte strings. Bit 0 is the most significant bit of the first byte. Ranges are
+// in bits, include both ends, and must lie within the string. Long ranges are processed in 32-bit
+// words.
 
 import type { Range } from "../parse.ts";
 
@@ -15,7 +16,7 @@ export function setBit(bytes: Uint8Array, bit: number, value: 0 | 1): void {
   bytes[at] = value === 1 ? byte | mask : byte & ~mask;
 }
 
-/** How many bits of a range are 1. */
+/** Counts the set bits in a range. */
 export function countOnes(bytes: Uint8Array, range: Range): number {
   const { first, last } = byteRange(range);
   if (first === last) return onesOf(bytes[first]! & firstMask(range) & lastMask(range));
@@ -23,9 +24,9 @@ export function countOnes(bytes: Uint8Array, range: Range): number {
   return edges + countWhole(bytes, first + 1, last);
 }
 
-/** The first bit of a range that is `value`, or -1. */
+/** Returns the position of the first bit in a range that equals `value`, or -1. */
 export function findBit(bytes: Uint8Array, value: 0 | 1, range: Range): number {
-  // Looks for a 1 in bytes that are turned over when a 0 is wanted.
+  // To find a 0, invert the bytes and search for a 1.
   const flip = value === 1 ? 0 : 0xff;
   const { first, last } = byteRange(range);
   let byte = (bytes[first]! ^ flip) & firstMask(range);
@@ -38,7 +39,9 @@ export function findBit(bytes: Uint8Array, value: 0 | 1, range: Range): number {
   return byte === 0 ? -1 : at * 8 + Math.clz32(byte) - 24;
 }
 
-/** The first byte of start … end that is not `value`, or `end`. */
+/**
+ * Returns the index of the first byte from `start` to `end` that differs from `value`, or `end`.
+ */
 function skipBytes(bytes: Uint8Array, value: number, start: number, end: number): number {
   let at = start;
   const { from, to } = alignedPart(bytes, start, end);
@@ -53,7 +56,7 @@ function skipBytes(bytes: Uint8Array, value: number, start: number, end: number)
   return at;
 }
 
-/** How many bits of the bytes start … end - 1 are 1. */
+/** Counts the set bits in the bytes from `start` to `end` - 1. */
 function countWhole(bytes: Uint8Array, start: number, end: number): number {
   const { from, to } = alignedPart(bytes, start, end);
   let count = 0;
@@ -64,35 +67,35 @@ function countWhole(bytes: Uint8Array, start: number, end: number): number {
   return count;
 }
 
-/** How many bits of a 32-bit word are 1: in pairs, in fours, in bytes, and all. */
+/** Counts the set bits in a 32-bit word by summing pairs, nibbles and bytes. */
 function onesOf(word: number): number {
   const pairs = word - ((word >>> 1) & 0x55555555);
   const fours = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
   return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
-/** The part of start … end that is whole words of memory; from = to when there is none. */
+/**
+ * Returns the word-aligned part of the range from `start` to `end`. `from` equals `to` if there is
+ * none.
+ */
 function alignedPart(bytes: Uint8Array, start: number, end: number): { from: number; to: number } {
   const from = Math.min(end, start + (-(bytes.byteOffset + start) & 3));
   return { from, to: end - ((end - from) & 3) };
 }
 
 function wordsOf(bytes: Uint8Array, from: number, to: number): Int32Array {
-  // A part without a word may not begin where words do.
+  // An empty part may not be aligned.
   if (from === to) return NO_WORDS;
   return new Int32Array(bytes.buffer, bytes.byteOffset + from, (to - from) >>> 2);
 }
 
 const NO_WORDS = new Int32Array(0);
 
-/** The bytes that a range of bits touches. */
+/** Returns the range of bytes that a bit range touches. */
 function byteRange({ first, last }: Range): Range {
   return { first: Math.floor(first / 8), last: Math.floor(last / 8) };
 }
 
-/**
- * The bits of a range's first byte that are in it, as if it went on to its end; and of its last
- * byte.
- */
+/** The masks that select a range's bits in its first and last byte. Each ignores the other end. */
 const firstMask = ({ first }: Range): number => 0xff >> (first % 8);
 const lastMask = ({ last }: Range): number => (0xff80 >> (last % 8)) & 0xff;

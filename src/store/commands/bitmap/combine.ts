@@ -1,7 +1,7 @@
-// The operations of BITOP, block by block: every source's block is read before the result's is
-// written, so that the result may lie where a source lies.
+// Implements the BITOP operations block by block. A block of every source is read before that block
+// of the result is written, so the result may overlap a source.
 
-/** Bytes in linear memory. */
+/** A range of bytes in linear memory. */
 export interface Span {
   readonly pointer: number;
   readonly length: number;
@@ -12,8 +12,8 @@ export type Operation = "and" | "or" | "xor" | "not";
 const BLOCK_BYTES = 16 * 1024;
 
 /**
- * Writes the combination of `sources`, zeros behind each one's end, to `result`, from their byte
- * `start` on; the longest of them goes as far. "not" is of the first source.
+ * Combines `sources` from byte `start` on, and fills `result`, which must not extend past the
+ * longest source. Shorter sources are padded with zeros. "not" uses only the first source.
  */
 export function combine(
   operation: Operation,
@@ -55,7 +55,7 @@ function combineBlocks(operation: Operation, block: Int32Array, other: Int32Arra
   }
 }
 
-/** Copies what a source has from `at` on, and zeros where it ends. */
+/** Copies a block of a source from offset `at`, padded with zeros. */
 function load(block: Int32Array, memory: Uint8Array, source: Span, at: number): void {
   const bytes = new Uint8Array(block.buffer);
   const length = Math.max(0, Math.min(source.length - at, bytes.length));

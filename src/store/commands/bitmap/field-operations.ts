@@ -1,4 +1,4 @@
-// The operations among the arguments of BITFIELD.
+// Parses the operations in the arguments of BITFIELD.
 
 import type { Arguments } from "../../arguments.ts";
 import { type Call, CommandError, syntaxError } from "../command.ts";
@@ -6,18 +6,18 @@ import { readInteger } from "../parse.ts";
 import { type FieldType, type Overflow, parseFieldType } from "./field.ts";
 import { readBitOffset } from "./offset.ts";
 
-/** What is done to one field. */
+/** An operation on one field. */
 export interface FieldOperation {
   readonly kind: "get" | "set" | "incrby";
   readonly type: FieldType;
-  /** Number of the field's first bit. */
+  /** The offset of the field's first bit. */
   readonly offset: number;
-  /** To set, or to add; of "get" 0. */
+  /** The value to set or add. 0 for "get". */
   readonly value: bigint;
   readonly overflow: Overflow;
 }
 
-/** Arguments of an operation behind its name. */
+/** The number of arguments after each operation's name. */
 const OPERANDS: ReadonlyMap<string, number> = new Map([
   ["get", 2],
   ["set", 3],
@@ -25,7 +25,7 @@ const OPERANDS: ReadonlyMap<string, number> = new Map([
   ["overflow", 1],
 ]);
 
-/** Reads all operations of a command, from argument 2 on; an OVERFLOW is for those that follow. */
+/** Parses all operations from argument 2 on. OVERFLOW applies to the operations after it. */
 export function readOperations(call: Call): FieldOperation[] {
   const { args } = call;
   const operations: FieldOperation[] = [];
@@ -49,7 +49,7 @@ function readOperation(
   overflow: Overflow,
 ): FieldOperation {
   const { args } = call;
-  // Unlike the other words, types are in lower case.
+  // Unlike the keywords, types must be in lower case.
   const type = args.size(index + 1) <= 3 ? parseFieldType(args.text(index + 1)) : undefined;
   if (type === undefined) {
     throw new CommandError(
@@ -58,7 +58,7 @@ function readOperation(
   }
   const offset = readBitOffset(call, index + 2, type.bits);
   const value = kind === "get" ? 0n : readInteger(args, index + 3);
-  // A negative number for a field without sign is a large one.
+  // For an unsigned field, a negative number is reinterpreted as a large positive number.
   const large = kind === "set" && !type.signed;
   return { kind, type, offset, value: large ? BigInt.asUintN(64, value) : value, overflow };
 }

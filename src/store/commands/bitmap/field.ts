@@ -1,16 +1,17 @@
-// Bit fields: integers of 1 to 64 bits at any bit of a byte string, highest bit first. Fields of up
-// to 32 bits are numbers; wider ones are bigints, and so is what does not fit.
+// Bit fields: integers of 1 to 64 bits at any bit offset in a byte string, most significant bit
+// first. Fields of up to 32 bits are represented as numbers. Wider fields, and results that are too
+// large for a number, are bigints.
 
-/** Type of a field: i1 … i64, u1 … u63. */
+/** The type of a field: i1 to i64, or u1 to u63. */
 export interface FieldType {
   readonly signed: boolean;
   readonly bits: number;
 }
 
-/** What becomes of a number that does not fit into its field. */
+/** The handling of a number that does not fit in its field. */
 export type Overflow = "wrap" | "sat" | "fail";
 
-/** The type that a word like "u8" names; undefined for none. */
+/** Parses a type such as "u8". Returns undefined if it is invalid. */
 export function parseFieldType(word: string): FieldType | undefined {
   if (!/^[iu][1-9][0-9]?$/.test(word)) return undefined;
   const signed = word[0] === "i";
@@ -18,7 +19,7 @@ export function parseFieldType(word: string): FieldType | undefined {
   return bits <= (signed ? 64 : 63) ? { signed, bits } : undefined;
 }
 
-/** The field at bit `offset`; what lies behind the end of `bytes` is zeros. */
+/** Reads the field at bit `offset`. Bits past the end of `bytes` are zeros. */
 export function readField(bytes: Uint8Array, offset: number, type: FieldType): number | bigint {
   const { bits, signed } = type;
   if (bits <= 32) {
@@ -47,7 +48,7 @@ export function writeField(
   writeBits(bytes, offset + bits - low, low, Number(whole & 0xffffffffn));
 }
 
-/** The sum of a field's value and a 64-bit integer. */
+/** Adds a 64-bit integer to a field's value. */
 export function addToField(value: number | bigint, by: bigint): number | bigint {
   const near = Number(by);
   const exact = typeof value === "number" && Math.abs(near) <= 2 ** 52;
@@ -55,7 +56,7 @@ export function addToField(value: number | bigint, by: bigint): number | bigint 
 }
 
 /**
- * What a field of this type holds for `value`; undefined when it does not fit and must not be
+ * Applies the overflow mode to `value`. Returns undefined if the value does not fit and must not be
  * written.
  */
 export function fitField(
@@ -85,7 +86,7 @@ function boundsOf(
   return { min: signed ? -limit : 0n, max: limit - 1n };
 }
 
-/** Up to 32 bits as a number that is not negative. */
+/** Reads up to 32 bits as an unsigned number. */
 function readBits(bytes: Uint8Array, offset: number, bits: number): number {
   let at = Math.floor(offset / 8);
   const skipped = offset % 8;

@@ -27,7 +27,7 @@ export const setbit: Command = {
     const value = bytesOf(database, findString(call, 1));
     const before = getBit(value, offset);
     const length = Math.floor(offset / 8) + 1;
-    // Nothing is written where nothing changes.
+    // Skip the write if nothing changes.
     if (before !== Number(bit) || value.length < length) {
       setBit(database.extend(call.key(1), length), offset, bit === 1n ? 1 : 0);
     }

@@ -1,17 +1,17 @@
-// Copies of values, in one go.
+// Copies a value in a single step.
 
 import type { Database } from "../../database.ts";
 import type { TypesKernelExports } from "../../kernel/kernel-types.ts";
 import type { Call } from "../command.ts";
 
-/** The keys of a COPY: 1 is the source, in `database`, 2 the target. */
+/** The keys of a COPY. Key 1 is the source, in `database`, and key 2 is the target. */
 export type CopyCall = Pick<Call, "database" | "key" | "store">;
 
 type CollectionCopy = TypesKernelExports["collectionCopy"];
 
 /**
- * Copies what is at key 1 to key 2 of `target`; false: there is nothing, or something at key 2 that
- * is not to be replaced.
+ * Copies key 1 to key 2 in `target`. Returns false if the source is missing, or if the target
+ * exists and `replace` is false.
  */
 export function copyValue(call: CopyCall, target: Database, replace: boolean): boolean {
   const { database } = call;

@@ -33,7 +33,7 @@ export const copy: Command = {
     }
     const isLong = new Elements(store, database.index, call.key(1)).size > FEW_COPIED;
     if (isLong && (replace || target.peek(call.key(2)) === 0)) {
-      // It counts as an access.
+      // Count the copy as an access.
       database.find(call.key(1));
       call.goOn(new LongCopy(call, target, replace));
       return;
@@ -59,7 +59,7 @@ function readOptions(call: Call): { target: Database; replace: boolean } {
   return { target, replace };
 }
 
-/** The database whose number is an argument. Throws CommandError. */
+/** Returns the database whose number is in an argument. Throws CommandError. */
 export function databaseAt(
   databases: readonly Database[],
   args: ArgumentReader,

@@ -19,7 +19,7 @@ export const del: Command = {
   run: removeAll,
 };
 
-/** Removes the keys that are the arguments, and replies how many were there. */
+/** Removes the keys in the arguments, and replies with the number that existed. */
 export function removeAll(call: Call): void {
   const { args, database, reply } = call;
   let removed = 0;

@@ -19,7 +19,7 @@ export const dump: Command = {
   },
 };
 
-/** Throws where the node does without that format. */
+/** Returns the serialization format. Throws if this node does not include it. */
 export function formatOf({ store }: Pick<Call, "store">): ValueFormat {
   if (store.valueFormat !== undefined) return store.valueFormat as ValueFormat;
   throw new CommandError(

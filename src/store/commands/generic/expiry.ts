@@ -1,4 +1,4 @@
-// What the EXPIRE family and the TTL family share.
+// Shared code of the EXPIRE and TTL command families.
 
 import type { Arguments } from "../../arguments.ts";
 import { expiryTime, storedExpiry } from "../../far-expiry.ts";
@@ -6,15 +6,15 @@ import { type Call, CommandError } from "../command.ts";
 import { type ExpiryForm, invalidExpiry, readInteger } from "../parse.ts";
 
 /**
- * EXPIRE and its kin: sets the expiry of the key from argument 2, when the options behind it allow,
- * and replies whether it has. A time that has passed removes the key.
+ * Implements the EXPIRE family. Sets the key's expiry from argument 2 if the options allow it, and
+ * replies with 1 if it did. A time in the past removes the key.
  */
 export function setExpiry(call: Call, form: ExpiryForm): void {
   const { args, database, reply } = call;
   const options = readExpiryOptions(args, 3, args.length);
   const unit = BigInt(form.unitMs);
   const time = readInteger(args, 2) * unit;
-  // The milliseconds must fit into 64 bits before and after the time of the clock is added.
+  // The milliseconds must fit in 64 bits both before and after the current time is added.
   const expiry = time + (form.absolute ? 0n : BigInt(call.store.now));
   if (BigInt.asIntN(64, time) !== time || BigInt.asIntN(64, expiry) !== expiry) {
     throw invalidExpiry(call);
@@ -33,7 +33,7 @@ type Option = "nx" | "xx" | "gt" | "lt";
 
 const OPTIONS: ReadonlySet<string> = new Set<Option>(["nx", "xx", "gt", "lt"]);
 
-/** NX, XX, GT and LT among the arguments from `from` on and before `end`. */
+/** Parses NX, XX, GT and LT in the arguments from `from` (inclusive) to `end` (exclusive). */
 export function readExpiryOptions(args: Arguments, from: number, end: number): ReadonlySet<Option> {
   const options = new Set<Option>();
   for (let i = from; i < end; i++) {
@@ -50,13 +50,13 @@ export function readExpiryOptions(args: Arguments, from: number, end: number): R
   return options;
 }
 
-/** C shows a text up to its first NUL. */
+/** Truncates the option at its first NUL, as a C string would be. */
 const unsupported = (option: string): CommandError =>
   new CommandError(`ERR Unsupported option ${option.split("\0", 1)[0]}`);
 
 /**
- * Whether the options allow to replace an expiry, 0 being never and for GT and LT the latest of
- * all.
+ * Returns true if the options allow an expiry to be replaced. An expiry of 0 means never, which GT
+ * and LT treat as the latest time.
  */
 export function isAllowed(options: ReadonlySet<Option>, before: bigint, after: bigint): boolean {
   if (options.has("nx") && before !== 0n) return false;
@@ -66,7 +66,10 @@ export function isAllowed(options: ReadonlySet<Option>, before: bigint, after: b
   return true;
 }
 
-/** TTL and its kin: replies when the key expires; -1: never, -2: there is no key. */
+/**
+ * Implements the TTL family. Replies with the expiry, -1 if there is none, or -2 if the key is
+ * missing.
+ */
 export function replyExpiry(call: Call, form: ExpiryForm): void {
   const { database, reply, store } = call;
   const entry = database.peek(call.key(1));

@@ -22,7 +22,9 @@ export const flushall: Command = {
   },
 };
 
-/** Throws unless the only option, if any, is ASYNC or SYNC, which come to the same here. */
+/**
+ * Accepts one optional ASYNC or SYNC, which are equivalent here. Throws a syntax error otherwise.
+ */
 export function checkFlushOption(args: Arguments): void {
   if (args.length === 1) return;
   if (args.length > 2 || !["async", "sync"].includes(args.word(1))) throw syntaxError();

@@ -1,5 +1,5 @@
-// COPY of a long collection of the kernel, in steps. The target is written at the end, if the
-// source is still what was copied; else the copy is made anew, and after a few times in one go.
+// Copies a large collection in steps. The target is written at the end if the source is unchanged.
+// Otherwise the copy restarts, and after a few attempts it runs in a single step.
 
 import type { Database, Key } from "../../database.ts";
 import { Elements } from "../../elements.ts";
@@ -10,20 +10,20 @@ import { placeBoth } from "../../slices/staging-key.ts";
 import type { LongReply, LongWork, Steps } from "../../slices/steps.ts";
 import { type CopyCall, copyValue } from "./copy-value.ts";
 
-/** Elements up to which a collection is copied at once. */
+/** The maximum number of elements that are copied in a single step. */
 export const FEW_COPIED = 10_000;
 
 const MAX_ROUNDS = 3;
-/** Leaves that one step copies, of up to a KiB. */
+/** The number of leaves that one step copies. A leaf is at most 1 KiB. */
 const STEP_LEAVES = 64;
 const STEP_BYTES = STEP_LEAVES * 1024;
-/** What a record takes beside its key. */
+/** The size of a record without its key. */
 const RECORD_BYTES = 128;
 
-/** Copies of the trees of a collection, by their numbers in the kernel; 0: none. */
+/** The kernel's handles for the copies of a collection's trees, or 0 for none. */
 type Trees = [elements: number, scores: number];
 
-/** See Database.version(); undefined: there is nothing. */
+/** See Database.version(). Undefined if the key is missing. */
 type Version = bigint | string | undefined;
 
 export class LongCopy implements LongWork {
@@ -73,7 +73,9 @@ export class LongCopy implements LongWork {
     reply.integer(copyValue(call, this.#target, this.#replace) ? 1 : 0);
   }
 
-  /** A sorted set may have scores of members that are gone, which a copy must not have. */
+  /**
+   * Purges the scores of removed members from a sorted set, because a copy must not contain them.
+   */
   *#forget(): Steps {
     const store = this.#store;
     for (;;) {
@@ -83,7 +85,7 @@ export class LongCopy implements LongWork {
     }
   }
 
-  /** Copies what is held; false: the source has changed. */
+  /** Copies the held collection. Returns false if the source has changed. */
   *#copy(
     held: HeldElements,
     trees: Trees,
@@ -111,8 +113,8 @@ export class LongCopy implements LongWork {
   }
 
   /**
-   * Gives the copies to the target; false: the source has changed, or the target is there and is
-   * not to be replaced.
+   * Installs the copied trees at the target. Returns false if the source has changed, or if the
+   * target exists and must not be replaced.
    */
   #end(trees: Trees, stamp: Version): boolean {
     const store = this.#store;
@@ -131,7 +133,7 @@ export class LongCopy implements LongWork {
     return true;
   }
 
-  /** That of the last write to the source; undefined where there is none any more. */
+  /** Returns the version of the source, or undefined if the source no longer exists. */
   #stamp(): Version {
     const entry = this.#database.peek(this.#place()[0]);
     return entry === 0 ? undefined : this.#database.version(entry);

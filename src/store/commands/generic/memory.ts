@@ -5,7 +5,7 @@ import { NO_KEYS, syntaxError } from "../command.ts";
 import { readInteger } from "../parse.ts";
 import { container, type Subcommand } from "../subcommands.ts";
 
-/** Of an entry beside its record: its share of the index. */
+/** An entry's share of the index, in addition to its record. */
 const SLOT_BYTES = 16;
 
 const usage: Subcommand = {
@@ -75,7 +75,7 @@ const stats: Subcommand = {
   },
 };
 
-/** What the subcommands without arguments have in common. */
+/** The common fields of the subcommands without arguments. */
 const PLAIN = {
   arity: 2,
   flags: [],
@@ -86,7 +86,9 @@ const PLAIN = {
   usage: "",
 } as const;
 
-/** Parts of what was removed that one call frees at most: some milliseconds. */
+/**
+ * The maximum number of parts of deleted data that one call frees. This takes a few milliseconds.
+ */
 const FREED_PARTS = 100;
 
 const purge: Subcommand = {

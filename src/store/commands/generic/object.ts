@@ -1,4 +1,4 @@
-// OBJECT ENCODING | FREQ | IDLETIME | REFCOUNT key: what a key's entry is like inside.
+// OBJECT ENCODING | FREQ | IDLETIME | REFCOUNT key: inspects the internals of a key's entry.
 
 import type { Database, Entry } from "../../database.ts";
 import { type Call, CommandError } from "../command.ts";
@@ -76,8 +76,8 @@ function about(name: string, since: string, summary: string) {
 }
 
 /**
- * Runs `tell` with the entry of the key, or replies null where there is none; it does not count as
- * an access.
+ * Calls `tell` with the key's entry, or replies with null if the key is missing. The lookup does
+ * not count as an access.
  */
 function withEntry(tell: (call: Call, entry: Entry) => void): (call: Call) => void {
   return (call) => {
@@ -87,10 +87,10 @@ function withEntry(tell: (call: Call, entry: Entry) => void): (call: Call) => vo
   };
 }
 
-/** Longest string that Redis puts into one allocation with its object. */
+/** The length of the longest string that Redis stores in the same allocation as its object. */
 const MAX_EMBEDDED_BYTES = 44;
 
-/** Redis's name of how the value of an entry is represented. */
+/** Returns the Redis name of the encoding of an entry's value. */
 export function encodingOf(database: Database, entry: Entry): string {
   if (database.isObject(entry)) return database.encoding(entry);
   if (database.isRaw(entry) || database.length(entry) > MAX_EMBEDDED_BYTES) return "raw";

@@ -24,12 +24,12 @@ export const rename: Command = {
   },
 };
 
-/** Throws when the key that is to be renamed is not there. */
+/** Throws if the source key does not exist. */
 export function requireSource(call: Call): void {
   if (call.database.find(call.key(1)) === 0) throw new CommandError("ERR no such key");
 }
 
-/** Whether both keys of a command are the same. */
+/** Returns true if both keys of a command are the same. */
 export function isSameKey({ args }: Call): boolean {
   return areEqualBytes(args.view(1), args.view(2));
 }

@@ -42,16 +42,14 @@ export const scan: Command = {
   },
 };
 
-/**
- * Steps that a call takes at most through places where there is nothing: well under a millisecond.
- */
+/** The base limit on steps through empty slots in one call. They take well under a millisecond. */
 const MIN_STEPS = 1024;
 
-/** Keys up to which a call looks at them at once. */
+/** The maximum number of keys that a call examines without yielding. */
 const MANY = 1000;
 
 /**
- * A call that looks at many keys, in steps: those that are there all the time are told, as ever.
+ * A SCAN with a large COUNT, run in steps. Keys that exist throughout are still always returned.
  */
 class LongScan implements LongWork {
   readonly #store: EmbeddedStore;
@@ -96,10 +94,10 @@ class LongScan implements LongWork {
   }
 }
 
-/** Keys that a step of a long call looks at, about. */
+/** The approximate number of keys that one step of a long call examines. */
 const STEP_KEYS = 100;
 
-/** Walks on from `start` until `count` entries are found, if it does not take too long. */
+/** Scans from `start` until it has found `count` entries or reached the step limit. */
 function walk(
   database: Database,
   start: number,

@@ -1,4 +1,4 @@
-// How SORT orders elements, and what it finds by patterns. Texts have one character per byte.
+// Implements the ordering and the pattern lookups of SORT. Strings have one character per byte.
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { limitOf } from "../../slices/buffered-replies.ts";
@@ -12,27 +12,27 @@ import { readDouble } from "../strtod.ts";
 import { valueByPattern } from "./sort-patterns.ts";
 
 interface SortOptions {
-  /** The pattern of what the order is by; undefined: the elements themselves. */
+  /** The BY pattern. If undefined, the elements themselves are compared. */
   by: string | undefined;
-  /** What is told of each element; none: itself. */
+  /** The GET patterns. If empty, the elements themselves are returned. */
   readonly gets: string[];
   start: number;
-  /** Below 0: all. */
+  /** A negative count means all elements. */
   count: number;
   isDescending: boolean;
   isAlpha: boolean;
-  /** The argument that says where the result goes. */
+  /** The index of the STORE destination argument. */
   target: number | undefined;
-  /** A script has called it. */
+  /** True if a script called the command. */
   readonly isOfScript: boolean;
 }
 
 const KINDS = [KIND.list, KIND.set, KIND.zset];
 
-/** What SORT tells of an element, or orders it by; undefined where there is nothing. */
+/** A value that SORT returns or sorts by. Undefined if the value is missing. */
 type Told = string | undefined;
 
-/** Runs SORT, or, if it may not store, SORT_RO. */
+/** Runs SORT, or SORT_RO if `mayStore` is false. */
 export function sortElements(call: Call, mayStore: boolean): void {
   const { database, store } = call;
   const options = readOptions(call, mayStore);
@@ -116,7 +116,7 @@ class Sorting {
     this.#source = source;
   }
 
-  /** The elements that are asked for, in their order. */
+  /** Returns the requested elements in order. */
   *chosen(): Computation<readonly string[]> {
     const { by, count, isAlpha, isDescending, start, target, isOfScript } = this.#options;
     const { kind, size } = this.#source;
@@ -125,14 +125,17 @@ class Sorting {
     if (by === undefined || by.includes("*")) {
       return yield* this.#sorted(by, isAlpha);
     }
-    // Nothing is to be sorted. A set has no order: so that the same is stored each time, and
-    // scripts do the same, it gets one.
+    // No sorting was requested. A set has no order, so it is sorted anyway for STORE and in
+    // scripts, to make the result deterministic.
     if (isSet && (target !== undefined || isOfScript)) return yield* this.#sorted(undefined, true);
     if (isSet || !isDescending) return yield* this.#names(start, end);
     return (yield* this.#names(Math.max(0, size - end), size - Math.min(start, size))).reverse();
   }
 
-  /** What patterns mean for each of some elements. `limit` is that of the reply that gets them. */
+  /**
+   * Looks up the patterns for each element. `limit` is the limit of the reply that receives the
+   * values.
+   */
   *valuesOf(
     elements: readonly string[],
     patterns: readonly string[],
@@ -162,7 +165,7 @@ class Sorting {
     return names;
   }
 
-  /** Those that are asked for, in the order of what `by` means for them. */
+  /** Returns the requested elements, sorted by the values that `by` refers to. */
   *#sorted(by: string | undefined, isAlpha: boolean): Computation<string[]> {
     const { isDescending, target } = this.#options;
     const elements = yield* this.#names(0, this.#source.size);
@@ -173,7 +176,7 @@ class Sorting {
       ? yield* comparingTexts(keys, isWhole)
       : yield* comparingNumbers(keys, elements);
     const direction = isDescending ? -1 : 1;
-    // What is stored of a set must not depend on where its elements lie.
+    // The stored result must not depend on the internal order of a set.
     const isToBeSame = this.#source.kind === KIND.set && isWhole;
     const places = yield* sortedPlaces(
       elements.length,
@@ -185,14 +188,16 @@ class Sorting {
   }
 }
 
-/** Elements that one step looks at. */
+/** The number of elements that one step processes. */
 const STEP_ELEMENTS = 500;
 
 type ComparePlaces = (a: number, b: number) => number;
 
 const order = (a: string | number, b: string | number): number => (a < b ? -1 : a > b ? 1 : 0);
 
-/** By numbers, and where they are equal by the elements themselves. A missing one counts as 0. */
+/**
+ * Compares numerically, and breaks ties by the elements themselves. A missing value counts as 0.
+ */
 function* comparingNumbers(
   keys: readonly Told[],
   elements: readonly string[],
@@ -205,7 +210,8 @@ function* comparingNumbers(
 }
 
 /**
- * By texts; a missing one comes first. Those that are only shown end at a NUL, as strings of C do.
+ * Compares as strings, with missing values first. Unless the result is stored, a string ends at its
+ * first NUL, as in C.
  */
 function* comparingTexts(keys: readonly Told[], isWhole: boolean): Computation<ComparePlaces> {
   const texts = isWhole ? keys : yield* mapped(keys, (text) => text && textOfC(text));
@@ -221,10 +227,10 @@ const textOfC = (text: string): string => {
   return end === -1 ? text : text.slice(0, end);
 };
 
-/** Longer texts are no numbers. */
+/** Longer strings are not parsed as numbers. */
 const MAX_NUMBER_BYTES = 1024;
 
-/** A text as strtod() of C reads it to its end; nothing at all is 0. */
+/** Parses a whole string as strtod() in C does. An empty string is 0. */
 function numberOf(text: string): number {
   const known = textOfC(text);
   if (known === "") return 0;
