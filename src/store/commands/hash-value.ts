@@ -1,4 +1,4 @@
-// Keys that must hold a hash, or nothing: how the hash family reads and writes.
+// Helpers for commands whose key must be a hash or missing.
 
 import type { Database, Key } from "../database.ts";
 import { Elements } from "../elements.ts";
@@ -8,7 +8,7 @@ import type { Reply } from "../reply.ts";
 import { type Call, wrongType } from "./command.ts";
 
 /**
- * A field of the kernel's hash at the key that argument 1 is, named by argument 2; undefined for
+ * Returns the value of the field in argument 2 of the hash at argument 1, or undefined if there is
  * none. Throws WRONGTYPE for any other type.
  */
 export function findField(call: Call): Uint8Array | undefined {
@@ -19,8 +19,8 @@ export function findField(call: Call): Uint8Array | undefined {
 }
 
 /**
- * The elements at a key that must have a kind of the kernel's, or nothing. Throws WRONGTYPE for any
- * other type.
+ * Opens the collection at a key, which must have the given kind or be missing. Throws WRONGTYPE for
+ * any other type.
  */
 export function openElements(
   store: EmbeddedStore,

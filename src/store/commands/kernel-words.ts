@@ -1,4 +1,4 @@
-// Commands of the kernel that the host has made up itself, as parts of its own.
+// Runs kernel commands that the host constructs as parts of its own commands.
 
 import { latin1 } from "../../base/latin1.ts";
 import { Arguments } from "../arguments.ts";
@@ -8,13 +8,13 @@ import { GIVEN_NUMBERS, RAN } from "../kernel/kernel-types.ts";
 import { type Call, CommandError } from "./command.ts";
 
 const PAGE_BYTES = 65536;
-/** Pages for the reply to a command that is a part of another one. */
+/** The number of pages for the reply to such a command. */
 const REPLY_PAGES = 8;
 const MINUS = 45;
 
 /**
- * Has `use` work with a command as if a client had sent it: a byte that belongs to none of them is
- * between two words.
+ * Places a command in linear memory as if a client had sent it, and calls `use` with its arguments.
+ * One spare byte separates consecutive words.
  */
 export function withWords<Result>(
   store: EmbeddedStore,
@@ -40,8 +40,8 @@ export function withWords<Result>(
 }
 
 /**
- * Has the kernel run a command with a short reply, and returns that, in RESP 2. An error that it
- * replies is thrown as the host's command's.
+ * Runs a command with a short reply in the kernel, and returns the RESP2 reply. An error reply is
+ * thrown as an error of the calling command.
  */
 export function runWords(
   { store, database }: Pick<Call, "store" | "database">,
@@ -50,7 +50,7 @@ export function runWords(
   return withWords(store, words, (args) => runPart(store, database, args, GIVEN_NUMBERS));
 }
 
-/** The same of a command that is in linear memory already. */
+/** Like runWords(), for a command that is already in linear memory. */
 export function runPart(
   store: EmbeddedStore,
   database: Database,
@@ -72,14 +72,14 @@ export function runPart(
   }
 }
 
-/** A number as a word of runWords(): the kernel needs not read it. */
+/** Encodes a number as a binary word for runWords(), which the kernel need not parse. */
 export function numberWord(value: number): Uint8Array<ArrayBuffer> {
   const word = new Uint8Array(9);
   new DataView(word.buffer).setFloat64(1, value, true);
   return word;
 }
 
-/** Throws the error that a reply is. */
+/** Throws a CommandError if the reply is an error. */
 export function throwError(reply: Uint8Array): void {
   if (reply[0] === MINUS) throw new CommandError(latin1(reply.subarray(1, -2)));
 }

@@ -1,9 +1,9 @@
-// The arithmetic of INCRBYFLOAT and HINCRBYFLOAT: floats of 80 bits (the x87 extended format, 64
-// bits of mantissa), because Redis computes in the C type `long double` and shows 17 decimals of
-// the result. Parsing, adding and formatting round to nearest, ties to even, so that results are
-// those of Redis on x86-64 to the last digit.
+// The arithmetic of INCRBYFLOAT and HINCRBYFLOAT. It uses 80-bit floats (the x87 extended format,
+// with a 64-bit mantissa), because Redis computes in the C type `long double` and prints 17
+// decimals. Parsing, addition and formatting round to nearest, ties to even, so the results match
+// Redis on x86-64 to the last digit.
 
-/** mantissa × 2^exponent; infinite when the exponent is. Zero has no sign. */
+/** The number mantissa × 2^exponent. An infinite exponent means infinity. Zero has no sign. */
 export interface LongDouble {
   readonly mantissa: bigint;
   readonly exponent: number;
@@ -12,11 +12,11 @@ export interface LongDouble {
 export const ZERO: LongDouble = { mantissa: 0n, exponent: 0 };
 
 const MANTISSA_BITS = 64;
-/** Exponent of the smallest number, which has one bit of mantissa. */
+/** The exponent of the smallest number, whose mantissa has one bit. */
 const MIN_EXPONENT = -16445;
-/** Finite numbers are below 2 to this. */
+/** Finite numbers are below 2^MAX_BITS. */
 const MAX_BITS = 16384;
-/** Powers of ten and of two that are surely out of range, however many digits stand before them. */
+/** Powers of ten and of two that are out of range regardless of the digits before them. */
 const FAR_POWER_OF_TEN = 11_000;
 const FAR_POWER_OF_TWO = 60_000;
 const DECIMALS = 17;
@@ -26,8 +26,8 @@ const HEXADECIMAL = /^([+-]?)0x(?:([0-9a-f]+)\.?([0-9a-f]*)|\.([0-9a-f]+))(?:p([
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 
 /**
- * Reads what strtold() of C reads: decimal, hexadecimal, infinity; all of the text. Undefined for
- * other text, for NaN, and where the number is too large, or too small to be told from zero.
+ * Parses the whole text as strtold() in C does: decimal, hexadecimal or infinity. Returns undefined
+ * for any other text, for NaN, and if the number overflows or underflows to zero.
  */
 export function parseLongDouble(text: string): LongDouble | undefined {
   const infinite = INFINITE.exec(text);
@@ -48,7 +48,7 @@ export function parseLongDouble(text: string): LongDouble | undefined {
   return sign === "-" ? { mantissa: -value.mantissa, exponent: value.exponent } : value;
 }
 
-/** The sum, rounded; not finite when it is too large or one of the two is not finite. */
+/** Returns the rounded sum. It is infinite on overflow, or if an operand is infinite. */
 export function addLongDoubles(a: LongDouble, b: LongDouble): LongDouble {
   if (isInfinite(a)) return a;
   if (isInfinite(b)) return b;
@@ -62,10 +62,7 @@ export function isInfinite(value: LongDouble): boolean {
   return !Number.isFinite(value.exponent);
 }
 
-/**
- * All digits before the point and up to 17 behind it, without trailing zeros, never with an
- * exponent.
- */
+/** Formats a number with up to 17 decimals, without trailing zeros and never with an exponent. */
 export function formatLongDouble(value: LongDouble): string {
   const magnitude = value.mantissa < 0n ? -value.mantissa : value.mantissa;
   const places = magnitude * 10n ** BigInt(DECIMALS);
@@ -88,7 +85,10 @@ function fromBinary(digits: bigint, power: number): LongDouble {
   return round(digits, 1n, Math.max(-FAR_POWER_OF_TWO, Math.min(FAR_POWER_OF_TWO, power)));
 }
 
-/** The nearest number to numerator / denominator × 2^exponent, both positive or the numerator 0. */
+/**
+ * Rounds numerator / denominator × 2^exponent to the nearest number. The denominator must be
+ * positive, and the numerator must not be negative.
+ */
 function round(numerator: bigint, denominator: bigint, exponent: number): LongDouble {
   if (numerator === 0n) return ZERO;
   const excess = quotientBits(numerator, denominator) - MANTISSA_BITS;
@@ -102,7 +102,10 @@ function round(numerator: bigint, denominator: bigint, exponent: number): LongDo
   return tooLarge ? { mantissa: 1n, exponent: Number.POSITIVE_INFINITY } : result;
 }
 
-/** Bits of the whole part of a quotient; 0 and negative ones count the zeros behind the point. */
+/**
+ * Returns the bit length of a quotient's integer part. For a quotient below 1, returns minus the
+ * number of zeros after the binary point.
+ */
 function quotientBits(numerator: bigint, denominator: bigint): number {
   const bits = bitLength(numerator) - bitLength(denominator);
   const full =
@@ -112,7 +115,7 @@ function quotientBits(numerator: bigint, denominator: bigint): number {
   return full ? bits + 1 : bits;
 }
 
-/** The quotient of two that are not negative, rounded to nearest, ties to even. */
+/** Divides two non-negative numbers, rounding to nearest, ties to even. */
 function divideToEven(numerator: bigint, denominator: bigint): bigint {
   const quotient = numerator / denominator;
   const twice = (numerator % denominator) * 2n;
@@ -120,13 +123,13 @@ function divideToEven(numerator: bigint, denominator: bigint): bigint {
   return up ? quotient + 1n : quotient;
 }
 
-/** The mantissa of `value` for a smaller exponent. */
+/** Returns the mantissa of `value` rescaled to a smaller exponent. */
 function scaled(value: LongDouble, exponent: number): bigint {
   if (value.mantissa === 0n) return 0n;
   return value.mantissa << BigInt(value.exponent - exponent);
 }
 
-/** Bits of a number that is not negative. */
+/** Returns the bit length of a non-negative number. */
 function bitLength(value: bigint): number {
   const digits = value.toString(16);
   return digits.length * 4 - Math.clz32(Number.parseInt(digits[0]!, 16)) + 28;

@@ -1,26 +1,31 @@
-// Commands that look through very long strings, or very many (BITCOUNT, BITOP, PFCOUNT …), while
-// others come in between. Nobody holds a string as it is: where one of them is written meanwhile,
-// the command begins anew, and after a few times it goes on without the others.
+// Runs commands that read very long strings, or very many strings (BITCOUNT, BITOP, PFCOUNT …), in
+// steps between other commands. Strings have no snapshots: if a string is written in the meantime,
+// the command restarts, and after a few attempts it runs without yielding.
 
 import { type Computation, resultOf } from "../slices/computation.ts";
 import { type LongReply, type LongWork, runNow, type Steps } from "../slices/steps.ts";
 import type { Call } from "./command.ts";
 
-/** The keys of a command, by the numbers of their arguments, also when these are gone. */
+/**
+ * Gives access to a command's keys by argument index, even after the arguments have been released.
+ */
 export type CommandKeys = Pick<Call, "store" | "database" | "key">;
 
 export interface Look<Result> {
-  /** Where it yields, strings may lie elsewhere afterwards. */
+  /** Computes the result. Strings may move in memory whenever it yields. */
   compute(keys: CommandKeys): Computation<Result>;
-  /** Replies the result. What is to be written is written in the first step. */
+  /** Replies with the result. Any writes must happen in the first step. */
   tell(result: Result, reply: LongReply, keys: CommandKeys): Steps | undefined;
-  /** Lets go of a result that is not told. */
+  /** Releases a result that is discarded. */
   release?(result: Result): void;
 }
 
 const MAX_ROUNDS = 3;
 
-/** Looks through the strings at some arguments: in one go, or, where `isLong`, in steps. */
+/**
+ * Runs `look` on the keys at the given argument indexes: in steps if `isLong`, otherwise
+ * immediately.
+ */
 export function lookThrough<Result>(
   call: Call,
   keys: readonly number[],
@@ -28,7 +33,7 @@ export function lookThrough<Result>(
   look: Look<Result>,
 ): void {
   const { args, database, reply, store } = call;
-  // Members of a ring answer each other in one go.
+  // Ring members answer each other's requests in a single step.
   if (!isLong || store.hasRingKernel) {
     const steps = look.tell(resultOf(look.compute(call)), reply, call);
     if (steps !== undefined) runNow(steps);
@@ -63,14 +68,14 @@ class LongLook<Result> implements LongWork {
         if (this.#stamps() === stamps) return result;
         this.#look.release?.(result);
       } catch (error) {
-        // What lies there now may be something else.
+        // Ignore the error if a key has changed, because it may now hold a different value.
         if (this.#stamps() === stamps) throw error;
       }
     }
     return resultOf(this.#look.compute(this.#keys));
   }
 
-  /** Those of the last writes to the keys. */
+  /** Returns the stamps of the last writes to the keys. */
   #stamps(): string {
     const { database, key } = this.#keys;
     const stamps = this.#indexes.map((index) => {

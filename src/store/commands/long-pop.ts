@@ -1,5 +1,5 @@
-// Commands that remove very many elements and return them (LPOP, SPOP, ZPOPMIN, LMPOP …): the
-// elements leave their key at once, and are told in steps.
+// Pops very many elements (LPOP, SPOP, ZPOPMIN, LMPOP …). The elements are removed from their key
+// atomically, and the reply is written in steps.
 
 import { Elements } from "../elements.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -12,21 +12,21 @@ import type { Call, Command } from "./command.ts";
 import { openElements } from "./hash-value.ts";
 import { needsAllTypes, runInKernel } from "./kernel-command.ts";
 
-/** Fewer elements are removed and told in one go. */
+/** Up to this many elements are removed and returned in a single step. */
 const FEW_POPPED = 1000;
 
 /** Returns true if popMany() should remove the elements. A ring needs a tombstone for each one. */
 export const isLongPop = (store: EmbeddedStore, count: number): boolean =>
   count > FEW_POPPED && !store.hasRingKernel;
 
-/** What is taken from a key, and how it is told. */
+/** Describes the elements to pop and the form of the reply. */
 export interface Popped {
   readonly count: number;
-  /** From the end on, the last one first. */
+  /** True to pop from the end, last element first. */
   readonly isLast: boolean;
-  /** Which parts are told: see TELL. */
+  /** The TELL flags that select the parts of each element. */
   readonly what: number;
-  /** Writes what the reply begins with. */
+  /** Writes the header of the reply. */
   head(reply: LongReply): void;
 }
 
@@ -49,7 +49,10 @@ const TYPES = {
   },
 };
 
-/** LPOP and its like: the kernel runs them, but where the count, argument 2, means very many. */
+/**
+ * Implements LPOP and similar commands. The kernel runs them unless the count in argument 2 selects
+ * very many elements.
+ */
 export const popping = (kind: keyof typeof TYPES, isLast = false): Command["run"] => {
   const { types, what, head } = TYPES[kind];
   return needsAllTypes(types, (call) =>
@@ -64,11 +67,13 @@ export const popping = (kind: keyof typeof TYPES, isLast = false): Command["run"
   );
 };
 
-/** Takes elements from the key that an argument is, which has so many, and replies them. */
+/**
+ * Pops elements from the key in argument `key`, which must have that many, and replies with them.
+ */
 export function popMany(call: Call, key: number, popped: Popped): void {
   const { args, database, store } = call;
   const { count, isLast } = popped;
-  // It counts as an access.
+  // Count the pop as an access.
   database.find(call.key(key));
   const { size } = new Elements(store, database.index, call.key(key));
   const staging = StagingKey.take(

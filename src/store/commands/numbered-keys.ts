@@ -1,15 +1,14 @@
-// Keys behind their number: numkeys key [key …].
+// Parses keys that follow their count: numkeys key [key …].
 
 import { type Call, CommandError, NO_KEYS, syntaxError } from "./command.ts";
 import { readInteger } from "./parse.ts";
 import { counted } from "./server-only/find-keys.ts";
 
-/** The facts of a command that begins with its keys. */
+/** The key metadata of a command whose arguments start with numkeys. */
 export const NUMBERED_KEYS = { keys: NO_KEYS, findKeys: counted(1) } as const;
 
 /**
- * An argument that is a whole number from `least` on, up to 64 bits; a large one is rounded. Throws
- * "ERR `otherwise`".
+ * Parses a 64-bit integer of at least `least`. Large values are rounded. Throws "ERR `otherwise`".
  */
 export function readCount(
   { args }: Pick<Call, "args">,
@@ -24,8 +23,8 @@ export function readCount(
 }
 
 /**
- * The indexes of the keys whose number is argument 1, as SINTERCARD, LMPOP and ZMPOP read them;
- * `missing`: the error where there are fewer.
+ * Returns the argument indexes of the keys counted by argument 1, as in SINTERCARD, LMPOP and
+ * ZMPOP. Throws `missing` if there are fewer keys.
  */
 export function readKeys(call: Call, missing: () => CommandError = syntaxError): number[] {
   const count = readCount(call, 1, 1, "numkeys should be greater than 0");

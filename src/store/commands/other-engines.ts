@@ -1,25 +1,24 @@
-// What is known of a command that a node does not run itself: a Redis server behind the node runs
-// it, or a Dynomite node of the ring.
+// Metadata for commands that a node does not run itself, but passes to its Redis backend or to a
+// Dynomite node in the ring.
 
 /**
- * What a node with a Redis server behind it does with a command.
+ * How a node with a Redis backend handles a command.
  *
- * - local: the node answers, because the command is about the client's connection to the node, or
- *   about the node.
- * - multi, watch, end, unwatch, select: they change what the server knows of a connection. The
- *   client has a connection of its own until the server knows as much of it as at the beginning.
- * - blocking: the command may take as long as it likes, on a connection of the client's own.
- * - read: as blocking, if the command says BLOCK.
- * - wait: as blocking. The command asks about the writes of the connection, so the node sends
- *   something on it first.
- * - stream: from then on the server sends without being asked. The client keeps a connection of its
- *   own to the end.
- * - kill: with KILL the command must get through while another one keeps the connection busy. DEBUG
+ * - local: the node replies, because the command concerns the client's connection or the node.
+ * - multi, watch, end, unwatch, select: the command changes connection state in the backend. The
+ *   client has a dedicated connection until that state is back to its initial value.
+ * - blocking: the command may block indefinitely, on a dedicated connection.
+ * - read: like blocking, if the command has the BLOCK option.
+ * - wait: like blocking. The command refers to the connection's writes, so the node first sends
+ *   something on the connection.
+ * - stream: the backend pushes messages from then on. The client keeps a dedicated connection until
+ *   it disconnects.
+ * - kill: the KILL subcommand must get through while another command occupies the connection. DEBUG
  *   is refused.
- * - client: CLIENT. The node answers, except for subcommands whose way is "stream".
- * - info: INFO. The node answers if only sections are asked for that the server does not have.
- * - refused: the command would take the server from the other clients, or is for servers among
- *   themselves.
+ * - client: CLIENT. The node replies, except to subcommands whose way is "stream".
+ * - info: INFO. The node replies if the backend has none of the requested sections.
+ * - refused: the command would make the backend unavailable to other clients, or is for use between
+ *   servers.
  */
 export type CommandWay =
   | "local"
@@ -37,70 +36,72 @@ export type CommandWay =
   | "info"
   | "refused";
 
-/**
- * How nodes with Redis servers behind them treat a command, where arity, flags and keys do not say
- * it.
- */
+/** How nodes with Redis backends treat a command, beyond what its arity, flags and keys imply. */
 export interface RedisServerFacts {
-  /** Left out: the server gets the command as it came, over a connection that clients share. */
+  /** If omitted, the command is forwarded unchanged over a shared connection. */
   readonly way?: CommandWay;
-  /** In a ring the node answers, although a node that is alone passes the command on. */
+  /** In a ring, the node replies itself, although a standalone node forwards the command. */
   readonly isLocalInRing?: true;
   /**
-   * Why a ring does not run the command, and what to do instead: the end of an error message.
-   * `option`: only with this one.
+   * The end of the error message that says why a ring refuses the command and what to do instead.
+   * If `option` is set, the command is refused only with that option.
    */
   readonly notInRing?: { readonly because: string; readonly option?: string };
-  /** The subcommands that a ring knows: it runs them, or says why not. It refuses all others. */
+  /**
+   * The subcommands that a ring knows: true to run one, or the reason for refusing it. All others
+   * are refused.
+   */
   readonly subcommands?: Readonly<Record<string, true | string>>;
-  /** The server sends more than one answer, or none. Said of commands whose way is not "stream". */
+  /**
+   * The backend sends more than one reply, or none. Used for commands whose way is not "stream".
+   */
   readonly isEndless?: true;
-  /** The command that a ring tries again and again in the place of one that blocks. */
+  /** The non-blocking command that a ring polls in place of this blocking command. */
   readonly tries?: {
     readonly name: string;
-    /** For each key by itself. */
+    /** The command is tried on each key separately. */
     readonly eachKey?: true;
-    /** Where the timeout stands; left out: behind all other arguments. */
+    /** The position of the timeout. By default, it is the last argument. */
     readonly timeout?: "first";
   };
-  /**
-   * The command that does the same and only reads. A ring sends it where the arguments name no
-   * keys.
-   */
+  /** The read-only variant of the command. A ring sends it if the arguments name no keys. */
   readonly withoutKeys?: string;
   /**
-   * The command that does the same and stores nothing. A ring sends it where the arguments do not
-   * say where to store.
+   * The non-storing variant of the command. A ring sends it if the arguments name no destination.
    */
   readonly withoutStore?: string;
-  /** It reads, and yet the server may change how it keeps the value: a ring sends it as a write. */
+  /**
+   * The command is a read, but the backend may change the value's representation, so a ring sends
+   * it as a write.
+   */
   readonly changesValue?: true;
   /** In a ring, every server runs the command, and the client gets the sum of the replies. */
   readonly runsOnAll?: true;
 }
 
-/** What nodes need to know of a command in a ring with Dynomite nodes. */
+/** The metadata that a ring with Dynomite nodes needs for a command. */
 export interface DynomiteFacts {
   /**
-   * How many arguments Dynomite nodes take, the name included: `true` for what `arity` says, or the
-   * fewest, the most and the step. Left out: they close the connection at the command.
+   * The number of arguments that Dynomite nodes accept, including the name: `true` to follow
+   * `arity`, or the minimum, the maximum and the step. If omitted, Dynomite nodes close the
+   * connection when they receive the command.
    */
   readonly takes?: true | readonly [fewest: number, most: number, step?: number];
-  /** Servers return the items in any order; so many belong together. */
+  /** Backends return the items in arbitrary order, in groups of this size. */
   readonly unordered?: 1 | 2;
-  /** Two replicas answer differently even if they hold the same. */
+  /** Two replicas reply differently even if they hold the same data. */
   readonly isRandom?: true;
-  /** With these options the reply has arrays within arrays, which Dynomite nodes cannot read. */
+  /** With these options, the reply has nested arrays, which Dynomite nodes cannot parse. */
   readonly unreadableWith?: readonly string[];
   /**
-   * What gives a replica the value that this read has found at most others, and what takes the
-   * value away there. `key`, `arg` (the read's second argument) and `value` stand for these; what
-   * is in brackets is only for keys that expire, in `ttl` ms.
+   * The read repair commands: `set` writes the value that most replicas returned, and `unset`
+   * removes the value. `key`, `arg` (the read's second argument) and `value` are placeholders. A
+   * part in brackets applies only to keys that expire, in `ttl` ms.
    */
   readonly repair?: { readonly set: string; readonly unset: string };
-  /** If a Dynomite node sends the command, the server behind this node runs it as it came. */
+  /** If a Dynomite node sends the command, this node's backend runs it unchanged. */
   readonly isPassedOn?: true;
-  /** The name under which /info of Dynomite counts the command. */
+  /** The name under which Dynomite's /info counts the command. */
   readonly countedAs?: string;
 }
 
@@ -108,5 +109,5 @@ export const ONE_DATABASE = {
   because: "a ring has only database 0. Give the keys of each purpose a prefix of their own",
 } as const;
 
-/** The end of a refusal: what the command is for can only be done at the servers. */
+/** The end of the error message for a command that only works directly on the backends. */
 export const OF_SERVERS = "Send it to the servers themselves";

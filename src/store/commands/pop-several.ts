@@ -1,4 +1,4 @@
-// LMPOP and ZMPOP: they take elements from one end of the first key that has some.
+// Implements LMPOP and ZMPOP, which pop elements from one end of the first non-empty key.
 
 import type { Database } from "../database.ts";
 import { type Element, Elements } from "../elements.ts";
@@ -8,18 +8,18 @@ import { runWords } from "./kernel-words.ts";
 import { isLongPop, popMany } from "./long-pop.ts";
 import { readCount, readKeys } from "./numbered-keys.ts";
 
-/** What LMPOP and ZMPOP do with their type. */
+/** The type-specific parts of LMPOP and ZMPOP. */
 export interface Popping {
   readonly kind: number;
-  /** The words for the first elements, and for the last ones. */
+  /** The keywords that select the first and the last elements. */
   readonly ends: readonly [first: string, last: string];
   /**
-   * The command of the kernel that removes the first or last `count` elements, without the key,
-   * which is its argument 1.
+   * Returns the kernel command that removes the first or last `count` elements. The caller inserts
+   * the key as argument 1.
    */
   removal(count: number, isLast: boolean): readonly [name: string, ...rest: string[]];
   tell(element: Element, reply: Reply): void;
-  /** What tell() tells, as the kernel does: see TELL. */
+  /** The TELL flags with which the kernel produces the same output as tell(). */
   readonly what: number;
 }
 

@@ -1,5 +1,5 @@
-// Random elements of a collection of the kernel (HRANDFIELD, SRANDMEMBER, ZRANDMEMBER): several of
-// them in steps, as it was when the command came.
+// Implements HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. Multiple elements are drawn in steps, from a
+// snapshot taken when the command arrived.
 
 import type { Database } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -13,16 +13,12 @@ import { openElements } from "./hash-value.ts";
 import { readInteger } from "./parse.ts";
 import { replyScore } from "./score-text.ts";
 
-/**
- * Kinds of collections that random elements are asked of, and the option that asks for their
- * values, too.
- */
+/** For each kind of collection, the option that also requests the values. */
 const OPTIONS = { [KIND.hash]: "withvalues", [KIND.set]: undefined, [KIND.zset]: "withscores" };
 type DrawnKind = keyof typeof OPTIONS;
 
 /**
- * How many elements are asked for, and whether with their values. A negative count lets elements
- * repeat.
+ * The requested number of elements, and whether to include values. A negative count allows repeats.
  */
 export interface Wanted {
   readonly count: number;
@@ -36,8 +32,8 @@ interface Drawing extends Wanted {
 }
 
 /**
- * Replies what is asked for of the collection at argument 1: one element, or as many as argument 2
- * says.
+ * Replies with random elements of the collection at argument 1: one element, or the count in
+ * argument 2.
  */
 export function replyRandom(call: Call, kind: DrawnKind): void {
   const { args, database, reply, store } = call;
@@ -81,7 +77,10 @@ const scoreOf = (value: Uint8Array): number =>
 
 const LONG_MAX = 2n ** 63n - 1n;
 
-/** Reads the count at argument 2 and the option behind it; undefined: the command has none. */
+/**
+ * Parses the count in argument 2 and the option after it. `option` is undefined if the command has
+ * none.
+ */
 export function readWanted({ args }: Pick<Call, "args">, option: string | undefined): Wanted {
   if (option === undefined && args.length > 3) throw syntaxError();
   const count = readInteger(args, 2);
@@ -125,7 +124,7 @@ class RandomElements implements LongWork {
     try {
       while (ranks.next !== undefined) {
         if (isHeld && !this.#held.open()) {
-          // The kernel had to let go of it: all anew, and in one go.
+          // The kernel dropped the snapshot, so start again and finish without yielding.
           isHeld = false;
           this.#found.clear();
           size = openElements(this.#store, database, this.#store.place(key), kind).size;
@@ -153,7 +152,7 @@ class RandomElements implements LongWork {
   }
 }
 
-/** Ranks one after the other, with a look at the next one. */
+/** An iterator over ranks that can peek at the next rank. */
 class Ranks {
   readonly #ranks: Iterator<number>;
   next: number | undefined;

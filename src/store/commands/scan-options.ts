@@ -1,4 +1,4 @@
-// What SCAN and HSCAN share: the cursor, the options, and the form of the reply.
+// Parses the cursor and the options of SCAN, HSCAN and related commands.
 
 import type { ArgumentReader } from "../arguments.ts";
 import { CommandError, syntaxError } from "./command.ts";
@@ -7,23 +7,23 @@ import { readInteger } from "./parse.ts";
 
 /** The options of a scan. */
 export interface ScanOptions {
-  /** About how many elements one call looks at. */
+  /** The approximate number of elements that one call examines. */
   count: number;
-  /** Which elements are told. */
+  /** The MATCH pattern. */
   pattern: Glob | undefined;
-  /** Of keys: Redis's name of the type that is told. */
+  /** For SCAN: the Redis name of the type to return. */
   type: string | undefined;
-  /** Of fields and members: they are told alone. */
+  /** True to return fields or members without their values or scores. */
   withoutValues: boolean;
 }
 
 const DEFAULT_COUNT = 10;
 
-/** What strtoul() of C reads to the end; nothing at all is 0. */
+/** Matches what strtoul() in C parses completely. An empty string is 0. */
 const CURSOR = /^(?:[+-]?[0-9]+)?$/;
 const MAX_CURSOR_CHARACTERS = 64;
 
-/** The cursor: 64 bits without a sign, as a client may send any. Throws "invalid cursor". */
+/** Parses a cursor, which may be any unsigned 64-bit number. Throws "invalid cursor". */
 export function readCursor(args: ArgumentReader, index: number): bigint {
   const text = args.size(index) <= MAX_CURSOR_CHARACTERS ? args.text(index) : "?";
   if (!CURSOR.test(text)) throw invalidCursor();
@@ -34,10 +34,10 @@ export function readCursor(args: ArgumentReader, index: number): bigint {
 
 const invalidCursor = (): CommandError => new CommandError("ERR invalid cursor");
 
-/** What one kind of scan has beside MATCH and COUNT. */
+/** The option that a scan command supports in addition to MATCH and COUNT. */
 export type ScanWord = "type" | "novalues" | "noscores";
 
-/** The options from argument `from` on. */
+/** Parses the options from argument `from` on. */
 export function readScanOptions(args: ArgumentReader, from: number, own?: ScanWord): ScanOptions {
   const options: ScanOptions = {
     count: DEFAULT_COUNT,
@@ -68,8 +68,7 @@ export function readScanOptions(args: ArgumentReader, from: number, own?: ScanWo
 }
 
 /**
- * Whether a key or field, which `text` tells, is one that the pattern means; without a pattern, all
- * are.
+ * Returns true if there is no pattern, or the pattern matches the key or field that `text` returns.
  */
 export function isMeant(pattern: Glob | undefined, text: () => Uint8Array): boolean {
   return pattern === undefined || pattern.matches(text());

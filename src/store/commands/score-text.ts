@@ -1,8 +1,8 @@
-// Numbers of 64 bits as Redis writes them.
+// Formats doubles as Redis does.
 
 import type { Reply } from "../reply.ts";
 
-/** Replies a score. */
+/** Replies with a score. */
 export function replyScore(reply: Pick<Reply, "latin1" | "protocol" | "raw">, score: number): void {
   const text = scoreText(score);
   if (reply.protocol === 3) reply.raw(TEXT.encode(`,${text}\r\n`));
@@ -11,11 +11,11 @@ export function replyScore(reply: Pick<Reply, "latin1" | "protocol" | "raw">, sc
 
 const TEXT = new TextEncoder();
 
-/** Whole numbers below are written with all their digits. */
+/** Integers below this limit are written with all their digits. */
 const MOST_WHOLE = 4.6e18;
 
 /**
- * A score with the fewest digits that mean the same number, laid out as the kernel does
+ * Formats a score with the fewest digits that round-trip, in the same layout as the kernel
  * (assembly/kernel/decimal.ts).
  */
 export function scoreText(score: number): string {
@@ -32,7 +32,7 @@ export function scoreText(score: number): string {
   return `${sign}${scientific(digits, exponent)}`;
 }
 
-/** A number with 17 digits, as %.17g of C has it. */
+/** Formats a number with 17 significant digits, like %.17g in C. */
 export function fullText(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
   const sign = value < 0 || Object.is(value, -0) ? "-" : "";
@@ -49,8 +49,8 @@ export function fullText(value: number): string {
 const MAX_DIGITS = 17;
 
 /**
- * The digits of what toExponential() has written, without zeros at the end, and the power of ten of
- * the first one.
+ * Splits the output of toExponential() into its digits, without trailing zeros, and the power of
+ * ten of the first digit.
  */
 function digitsOf(text: string): { readonly digits: string; readonly exponent: number } {
   const [mantissa, exponent] = text.split("e") as [string, string];
@@ -58,7 +58,7 @@ function digitsOf(text: string): { readonly digits: string; readonly exponent: n
   return { digits, exponent: Number(exponent) };
 }
 
-/** Digits whose first one stands for 10^exponent. */
+/** Inserts the decimal point into digits whose first digit has the weight 10^exponent. */
 function withPoint(digits: string, exponent: number): string {
   if (exponent < 0) return `0.${"0".repeat(-exponent - 1)}${digits}`;
   const whole = digits.slice(0, exponent + 1);

@@ -25,7 +25,8 @@ export const swapdb: Command = {
         "ERR a ring cannot swap databases, since its members would do it at different times; nothing was changed. Use other keys, strict databases (--strict), or a node without a cluster",
       );
     }
-    // Both are read before either is looked up, as in Redis: "44 a" is no number, not out of range.
+    // Parse both indexes before checking their range, as Redis does: "44 a" fails as an invalid
+    // number, not as out of range.
     const [first, second] = [indexAt(call, 1, "first"), indexAt(call, 2, "second")];
     const [one, other] = [databaseAt(store, first), databaseAt(store, second)];
     if (one !== other) store.types.hostExchange(one.index, other.index);

@@ -1,16 +1,18 @@
-// The area that GEOSEARCH and GEORADIUS look through: a circle, or a box whose sides go to the
-// north and to the east.
+// The search area of GEOSEARCH and GEORADIUS: a circle, or a box aligned north-south and east-west.
 
 import { degrees, distance, EARTH_RADIUS_METERS, radians } from "./distance.ts";
 import { type Cell, cellAt, extentOf, neighbor, type Place } from "./grid.ts";
 
-/** Lengths in meters. */
+/** A search area. Lengths are in meters. */
 export type Area = { readonly center: Place } & (
   | { readonly radius: number }
   | { readonly width: number; readonly height: number }
 );
 
-/** The distance of a place from the middle, in meters; undefined where it is outside. */
+/**
+ * Returns the distance of a point from the center in meters, or undefined if the point is outside
+ * the area.
+ */
 export function distanceInside(area: Area, place: Place): number | undefined {
   const { center } = area;
   if ("radius" in area) {
@@ -23,30 +25,29 @@ export function distanceInside(area: Area, place: Place): number | undefined {
   return distance(center, place);
 }
 
-/** Half of the way around the earth on the map, in meters. */
+/** Half the circumference of the earth in the map projection, in meters. */
 const MAP_HALF_METERS = 20037726.37;
 
 /**
- * The steps of the grid whose cells are so large that nine of them go over the area, as far as can
- * be told from its size.
+ * Estimates, from the size of an area, the grid precision (in steps) at which nine cells cover it.
  */
 function stepsFor(meters: number, latitude: number): number {
   if (meters === 0) return 26;
   let steps = -1;
   for (let reached = meters; reached < MAP_HALF_METERS; reached *= 2) steps++;
-  // Towards the poles cells become narrow.
+  // Cells become narrower towards the poles.
   if (Math.abs(latitude) > 66) steps--;
   if (Math.abs(latitude) > 80) steps--;
   return Math.max(1, Math.min(26, steps));
 }
 
-/** The degrees between which an area lies. */
+/** Returns the bounding box of an area in degrees. */
 function bounds(area: Area) {
   const { longitude, latitude } = area.center;
   const [width, height] =
     "radius" in area ? [area.radius, area.radius] : [area.width / 2, area.height / 2];
   const north = degrees(height / EARTH_RADIUS_METERS);
-  // Where it is widest: the side that is nearer to the pole.
+  // The area spans the most longitude on the side nearer to the pole.
   const edge = latitude < 0 ? latitude - north : latitude + north;
   const east = degrees(width / EARTH_RADIUS_METERS / Math.cos(radians(edge)));
   return {
@@ -58,8 +59,7 @@ function bounds(area: Area) {
 }
 
 /**
- * In the order in which Redis looks through them: the middle, then north, south, east, west, and
- * the corners.
+ * The cell offsets in Redis's search order: center, north, south, east, west, and then the corners.
  */
 const AROUND = [
   [0, 0],
@@ -74,7 +74,7 @@ const AROUND = [
   [-1, -1],
 ] as const;
 
-/** The cells that go over an area, each once. */
+/** Returns the distinct cells that cover an area. */
 export function cellsOver(area: Area): Cell[] {
   const { center } = area;
   const edges = bounds(area);
@@ -99,7 +99,7 @@ export function cellsOver(area: Area): Cell[] {
   for (const [east, north] of AROUND) {
     if (steps >= 2 && isOutside(east!, north!)) continue;
     const cell = neighbor(middle, east!, north!);
-    // Of a coarse grid, the neighbors on both sides are the same.
+    // In a coarse grid, the neighbors on opposite sides can be the same cell.
     const isKnown = cells.some(({ column, row }) => column === cell.column && row === cell.row);
     if (!isKnown) cells.push(cell);
   }

@@ -1,4 +1,4 @@
-// Degrees and lengths among arguments, and as Redis writes them.
+// Parses coordinates and distances in arguments, and formats them as Redis does.
 
 import type { Reply } from "../../reply.ts";
 import { type Call, CommandError } from "../command.ts";
@@ -8,7 +8,7 @@ import { MAP, type Place } from "./grid.ts";
 
 const MAX_NUMBER_BYTES = 1024;
 
-/** An argument that is a number of 64 bits. Throws "ERR `otherwise`". */
+/** Parses an argument as a double. Throws "ERR `otherwise`". */
 export function readNumber(
   { args }: Pick<Call, "args">,
   index: number,
@@ -20,7 +20,7 @@ export function readNumber(
   return value;
 }
 
-/** Two arguments that are a place on the map. */
+/** Parses two arguments as a longitude and a latitude within the map. */
 export function readPlace(call: Pick<Call, "args">, index: number): Place {
   const place = { longitude: readNumber(call, index), latitude: readNumber(call, index + 1) };
   const isInside = (degree: number, [least, most]: readonly [number, number]) =>
@@ -34,7 +34,7 @@ export function readPlace(call: Pick<Call, "args">, index: number): Place {
 
 function sixDecimals(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
-  // Such a number is whole, and toFixed() would write a power.
+  // Such a large number is an integer, and toFixed() would use an exponent.
   return Math.abs(value) >= 1e21 ? `${BigInt(value)}.000000` : value.toFixed(6);
 }
 
@@ -45,7 +45,7 @@ const UNITS: ReadonlyMap<string, number> = new Map([
   ["mi", 1609.34],
 ]);
 
-/** An argument that is a unit of lengths: in meters. */
+/** Parses a distance unit, and returns its length in meters. */
 export function readUnit({ args }: Pick<Call, "args">, index: number): number {
   const unit = UNITS.get(args.word(index));
   if (unit === undefined) {
@@ -54,12 +54,12 @@ export function readUnit({ args }: Pick<Call, "args">, index: number): number {
   return unit;
 }
 
-/** Replies a length. */
+/** Replies with a distance. */
 export function replyLength(reply: Reply, length: number): void {
   reply.latin1(length.toFixed(4));
 }
 
-/** Replies longitude and latitude. */
+/** Replies with a longitude and a latitude. */
 export function replyPlace(reply: Reply, { longitude, latitude }: Place): void {
   reply.array(2);
   for (const degree of [longitude, latitude]) {

@@ -1,4 +1,4 @@
-// Distances on a ball as large as the earth.
+// Distances on a sphere the size of the earth.
 
 import type { Place } from "./grid.ts";
 
@@ -8,7 +8,7 @@ const RADIANS = Math.PI / 180;
 export const radians = (degrees: number): number => degrees * RADIANS;
 export const degrees = (angle: number): number => angle / RADIANS;
 
-/** In meters, along the ground (haversine formula). */
+/** Returns the great-circle distance in meters (haversine formula). */
 export function distance(a: Place, b: Place): number {
   const [one, other] = [radians(a.latitude), radians(b.latitude)];
   const north = Math.sin((other - one) / 2);

@@ -21,7 +21,7 @@ export const geoadd: Command = {
   run: needsAllTypes("sorted sets", addPlaces),
 };
 
-/** Has ZADD add them, with the scores that their places have. */
+/** Adds the members with ZADD, encoding their coordinates as scores. */
 function addPlaces(call: Call): void {
   const { args, reply } = call;
   let first = 2;

@@ -1,31 +1,31 @@
-// Places on the earth as 52 bits: the scores of a geo index. The earth is divided in halves 26
-// times in both directions, and the bits say in which half a place is each time, latitude in the
-// even ones and longitude in the odd ones.
+// Encodes coordinates as the 52-bit scores of a geospatial index. The map is halved 26 times along
+// each axis, and each bit records which half contains the point. The even bits hold the latitude,
+// and the odd bits hold the longitude.
 
 export interface Place {
   readonly longitude: number;
   readonly latitude: number;
 }
 
-/** The smallest and the largest degree that a grid has. */
+/** The minimum and maximum coordinates of a grid, in degrees. */
 interface Extent {
   readonly longitude: readonly [number, number];
   readonly latitude: readonly [number, number];
 }
 
-/** That of the scores: of a map in the projection of Mercator. */
+/** The extent used for scores, which is that of a Mercator map. */
 export const MAP: Extent = {
   longitude: [-180, 180],
   latitude: [-85.05112878, 85.05112878],
 };
-/** That of geohashes as others know them. */
+/** The extent used for standard geohashes. */
 const EARTH: Extent = { longitude: [-180, 180], latitude: [-90, 90] };
 
-/** How often the finest grid is divided. */
+/** The number of times that the finest grid is divided. */
 export const MOST_STEPS = 26;
 const HALF_BITS = 2 ** 26;
 
-/** A field of a grid that was divided `steps` times: the numbers of its column and its row. */
+/** A cell of a grid that was divided `steps` times, identified by its column and row. */
 export interface Cell {
   readonly column: number;
   readonly row: number;
@@ -43,24 +43,24 @@ export function cellAt({ longitude, latitude }: Place, steps: number, extent = M
 }
 
 /**
- * The cell some columns to the east and some rows to the north; behind the last ones come the first
- * ones again.
+ * Returns the cell `east` columns to the east and `north` rows to the north, wrapping around at the
+ * edges.
  */
 export function neighbor({ column, row, steps }: Cell, east: number, north: number): Cell {
   const size = 2 ** steps;
-  // The last degree is a column of its own, and stays so.
+  // The maximum coordinate has a column of its own, which must not wrap if the offset is 0.
   const moved = (number: number, by: number) => (by === 0 ? number : (number + by + size) % size);
   return { column: moved(column, east), row: moved(row, north), steps };
 }
 
-/** The first score in a cell, and the one behind the last one. */
+/** Returns the first score in a cell (inclusive) and the end of its scores (exclusive). */
 export function scoresOf({ column, row, steps }: Cell): readonly [number, number] {
   const finer = 2 ** (MOST_STEPS - steps);
   const first = interleaved(row * finer, column * finer);
   return [first, first + finer * finer];
 }
 
-/** The degrees that a cell goes over. */
+/** Returns the bounds of a cell in degrees. */
 export function extentOf({ column, row, steps }: Cell): Extent {
   const size = 2 ** steps;
   const from = (number: number, [least, most]: readonly [number, number]) =>
@@ -73,7 +73,7 @@ export function extentOf({ column, row, steps }: Cell): Extent {
 
 export const scoreOf = (place: Place): number => scoresOf(cellAt(place, MOST_STEPS))[0];
 
-/** The middle of the cell that a score stands for. */
+/** Returns the center of the cell that a score encodes. */
 export function placeOf(score: number): Place {
   const [row, column] = separated(score);
   const { longitude, latitude } = extentOf({ column, row, steps: MOST_STEPS });
@@ -87,7 +87,7 @@ const middle = (
 
 const LETTERS = "0123456789bcdefghjkmnpqrstuvwxyz";
 
-/** A place as a geohash of eleven letters, the last of which is always "0". */
+/** Returns the 11-character geohash of a point. The last character is always "0". */
 export function geohashOf(place: Place): string {
   const { column, row } = cellAt(place, MOST_STEPS, EARTH);
   const bits = interleaved(row, column);
@@ -96,10 +96,7 @@ export function geohashOf(place: Place): string {
   return `${text}0`;
 }
 
-/**
- * The bits of one number in the even places, and those of another one in the odd places, of 26 bits
- * each.
- */
+/** Interleaves two 26-bit numbers into the even and odd bits of the result. */
 function interleaved(even: number, odd: number): number {
   const high = spread(even >>> 13) + spread(odd >>> 13) * 2;
   return high * HALF_BITS + spread(even & 0x1fff) + spread(odd & 0x1fff) * 2;
@@ -115,7 +112,7 @@ function separated(bits: number): readonly [even: number, odd: number] {
   ];
 }
 
-/** The same of a score that no place has: as 64 bits. */
+/** De-interleaves a score outside the valid range, treating it as a 64-bit integer. */
 function separatedByBits(score: number): readonly [even: number, odd: number] {
   const isInside = score > -(2 ** 63) && score < 2 ** 64;
   let bits = isInside ? BigInt.asUintN(64, BigInt(Math.trunc(score))) : 2n ** 63n;
@@ -127,7 +124,7 @@ function separatedByBits(score: number): readonly [even: number, odd: number] {
   return [even, odd];
 }
 
-/** 14 bits with a 0 between each two of them. */
+/** Inserts a 0 bit between each two of 14 bits. */
 function spread(bits: number): number {
   let wide = (bits | (bits << 8)) & 0x00ff00ff;
   wide = (wide | (wide << 4)) & 0x0f0f0f0f;
@@ -135,7 +132,7 @@ function spread(bits: number): number {
   return (wide | (wide << 1)) & 0x55555555;
 }
 
-/** Undoes spread(), whatever is between the bits. */
+/** Reverses spread(), ignoring the bits in between. */
 function gathered(wide: number): number {
   let bits = wide & 0x55555555;
   bits = (bits | (bits >>> 1)) & 0x33333333;

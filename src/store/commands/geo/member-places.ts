@@ -1,12 +1,12 @@
-// The members of a geo index that a command names.
+// Looks up the members of a geospatial index that a command names.
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { Call } from "../command.ts";
 import { openElements } from "../hash-value.ts";
 
 /**
- * The scores of the members that the arguments from `first` on, and before `end`, name; undefined
- * for each that is missing.
+ * Returns the scores of the members in the arguments from `first` (inclusive) to `end` (exclusive),
+ * with undefined for each missing member.
  */
 export function scoresOfArguments(
   call: Call,

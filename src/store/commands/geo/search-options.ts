@@ -1,4 +1,4 @@
-// The arguments of GEOSEARCH and its kin.
+// Parses the arguments of GEOSEARCH and related commands.
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, CommandError, syntaxError } from "../command.ts";
@@ -8,39 +8,42 @@ import type { Area } from "./area.ts";
 import { readNumber, readPlace, readUnit } from "./coordinates.ts";
 import { type Place, placeOf } from "./grid.ts";
 
-/** What a command of the family is like. */
+/** The argument layout of a search command. */
 export interface SearchForm {
-  /** The argument that is the sorted set. */
+  /** The index of the argument that names the sorted set. */
   readonly source: number;
   /**
-   * What stands behind it: a place and a radius, a member and a radius, or options for both
-   * (GEOSEARCH).
+   * The arguments after the source: coordinates and a radius, a member and a radius, or options
+   * that specify both (GEOSEARCH).
    */
   readonly begins: "place" | "member" | "options";
-  /** It takes STORE and STOREDIST with a key, or STOREDIST alone and stores at argument 1. */
+  /**
+   * With "option", STORE and STOREDIST take a key. With "always", the destination is argument 1 and
+   * STOREDIST is a flag.
+   */
   readonly stores?: "option" | "always";
 }
 
 export interface Search {
-  /** Undefined: there is no sorted set. */
+  /** Undefined if the sorted set does not exist. */
   area: Area | undefined;
   /** The unit of distances, in meters. */
   unit: number;
   withDistance: boolean;
   withHash: boolean;
   withPlace: boolean;
-  /** At most so many; 0: all. */
+  /** The maximum number of results, or 0 for all. */
   count: number;
-  /** Any will do, not just the nearest. */
+  /** True if any matches may be returned, rather than the nearest. */
   isAny: boolean;
-  /** By distance: 1 the nearest first, -1 the farthest, 0 in no order. */
+  /** The order by distance: 1 for nearest first, -1 for farthest first, 0 for unsorted. */
   order: -1 | 0 | 1;
-  /** The argument that says where the result goes. */
+  /** The index of the destination argument. */
   target: number | undefined;
   storesDistance: boolean;
 }
 
-/** What is said of the area. Lengths are in the unit. */
+/** The area as given in the arguments. Lengths are in the command's unit. */
 interface Shape {
   from?: "member" | "place";
   center?: Place;
@@ -48,7 +51,7 @@ interface Shape {
   box?: readonly [width: number, height: number];
 }
 
-/** Reads all behind the source, which is there if `isThere`. */
+/** Parses the arguments after the source. `isThere` is true if the source exists. */
 export function readSearch(call: Call, form: SearchForm, isThere: boolean): Search {
   const search: Search = {
     area: undefined,
@@ -98,8 +101,8 @@ interface Reading {
 }
 
 /**
- * Reads an option, behind which `left` arguments stand; how many of them belong to it, undefined
- * where it may not stand here.
+ * Parses an option that is followed by `left` arguments. Returns the number of arguments that it
+ * consumes, or undefined if the option is not allowed here.
  */
 type Option = (reading: Reading, index: number, left: number) => number | undefined;
 
@@ -179,7 +182,7 @@ function readRadius({ call, search, shape }: Reading, index: number): void {
   shape.radius = radius;
 }
 
-/** Puts the middle where a member is. */
+/** Sets the center to the position of a member. */
 function readMember({ call, form, shape }: Reading, index: number): void {
   const { args, database, store } = call;
   const places = openElements(store, database, call.key(form.source), KIND.zset);
@@ -188,7 +191,7 @@ function readMember({ call, form, shape }: Reading, index: number): void {
   shape.center = placeOf(new DataView(found.value.buffer).getFloat64(0, true));
 }
 
-/** Throws where something is missing, or does not go together. */
+/** Throws if a required option is missing or options conflict. */
 function requireWhole({ call, form, search, shape }: Reading): void {
   const { withDistance, withHash, withPlace } = search;
   if (search.target !== undefined && (withDistance || withHash || withPlace)) {

@@ -1,5 +1,5 @@
-// GEOSEARCH, GEORADIUS, GEORADIUSBYMEMBER, and their forms that store: members of a sorted set
-// whose scores are places in an area.
+// Implements GEOSEARCH, GEORADIUS, GEORADIUSBYMEMBER and their storing variants, which find the
+// members of a sorted set whose scores lie in an area.
 
 import type { Views } from "../../elements.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
@@ -16,17 +16,17 @@ import { placeOf, scoresOf } from "./grid.ts";
 import { readSearch, type Search, type SearchForm } from "./search-options.ts";
 
 /**
- * Members in the area, by their places in all three: so many small objects would take the node's
- * time as garbage.
+ * The members in the area, as parallel arrays. One object per member would cost too much garbage
+ * collection time.
  */
 interface Found {
   readonly names: string[];
   readonly scores: number[];
-  /** From the middle, in meters. */
+  /** The distances from the center, in meters. */
   readonly distances: number[];
 }
 
-/** Those that are answered, in their order. */
+/** The matches, with the indexes of those to return in reply order. */
 interface Chosen extends Found {
   readonly order: Uint32Array;
 }
@@ -96,13 +96,10 @@ function tell(reply: Reply, { names, scores, distances }: Found, at: number, sea
   if (withPlace) replyPlace(reply, placeOf(scores[at]!));
 }
 
-/**
- * Members that are looked at before it is asked whether they are enough, and before others may come
- * in.
- */
+/** The number of members that are examined before the search checks its count and yields. */
 const SOME = 500;
 
-/** Finds the members in an area, or with ANY as many as are asked for. */
+/** Finds the members in an area. With ANY, stops at the requested count. */
 function* find(
   store: EmbeddedStore,
   source: Source,
@@ -125,7 +122,7 @@ function* find(
         scores.push(score);
       }
       if (isAny && names.length >= count) {
-        // The first ones that were found, in the order that is asked for.
+        // Keep the first matches. They are sorted afterwards in the requested order.
         for (const list of [names, scores, distances]) list.length = count;
         return;
       }

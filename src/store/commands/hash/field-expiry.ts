@@ -1,5 +1,5 @@
-// Fields of hashes that expire: what the commands about them share. Texts, and what is looked at
-// first, are those of Valkey.
+// Shared code of the hash field expiry commands. The error texts and the order of checks follow
+// Valkey.
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, type Command, CommandError, notAnInteger, syntaxError } from "../command.ts";
@@ -9,19 +9,21 @@ import { needsAllTypes } from "../kernel-command.ts";
 import { runWords } from "../kernel-words.ts";
 import { type ExpiryForm, invalidExpiry, MAX_EXPIRY_MS, readInteger } from "../parse.ts";
 
-/** A command on such fields: a ring refuses it. */
+/** Wraps a field expiry command, which a ring refuses until it supports all data types. */
 export const onlyWithFields = (run: Command["run"]): Command["run"] =>
   needsAllTypes("hash fields that expire", run);
 
-/** The argument FIELDS from `from` on; undefined: there is none. */
+/**
+ * Returns the index of the FIELDS argument, searching from `from`, or undefined if there is none.
+ */
 export function findFields({ args }: Pick<Call, "args">, from: number): number | undefined {
   for (let i = from; i < args.length - 1; i++) if (args.word(i) === "fields") return i;
   return undefined;
 }
 
 /**
- * The arguments behind the number at `index`, which must say how many they are, in steps of `each`.
- * Throws `error` where it does not.
+ * Returns the indexes of the fields that follow the count at `index`, where each field takes `each`
+ * arguments. Throws `error` if the count does not match.
  */
 export function readFields(
   { args }: Pick<Call, "args">,
@@ -41,8 +43,8 @@ export const wrongNumber = (): CommandError =>
   );
 
 /**
- * When fields are to go, in ms since the epoch: now or before is allowed, less than 0 is not. One
- * beyond MAX_EXPIRY_MS becomes that.
+ * Parses a field expiry into ms since the epoch, capped at MAX_EXPIRY_MS. A time in the past is
+ * allowed, but a negative value is not.
  */
 export function readFieldExpiry(call: Call, index: number, form: ExpiryForm): number {
   const value = readInteger(call.args, index);
@@ -52,8 +54,8 @@ export function readFieldExpiry(call: Call, index: number, form: ExpiryForm): nu
 }
 
 /**
- * When the fields at some arguments go, in ms since the epoch; 0: never, -1: there is no such
- * field. Throws WRONGTYPE.
+ * Returns the expiries of the fields in the given arguments, in ms since the epoch: 0 for never,
+ * and -1 for a missing field. Throws WRONGTYPE.
  */
 export function expiriesOf(call: Call, fields: readonly number[]): number[] {
   const { args, database, store } = call;
@@ -62,10 +64,12 @@ export function expiriesOf(call: Call, fields: readonly number[]): number[] {
   return fields.map((index) => store.types.fieldExpiry(args.pointer(index), args.size(index)));
 }
 
-/** What a field takes in the order of those that expire, and around its value, beside its name. */
+/**
+ * The overhead of an expiring field in the expiry index and around its value, excluding its name.
+ */
 const FIELD_BYTES = 128;
 
-/** Has fields that are there go at this time, or each at its own; 0: never. */
+/** Sets the expiry of existing fields, to one time for all or to one time each. 0 means never. */
 export function expireFields(
   call: Call,
   fields: readonly number[],
@@ -75,7 +79,7 @@ export function expireFields(
   if (fields.length === 0) return;
   const bytes = fields.reduce((sum, index) => sum + 2 * args.size(index) + FIELD_BYTES, 0);
   if (!store.makeRoom(bytes)) throw store.outOfMemory();
-  // Making room may have removed the key.
+  // Freeing memory may have evicted the key.
   if (openElements(store, database, call.key(1), KIND.hash).size === 0) throw store.outOfMemory();
   const types = store.types;
   for (const [i, index] of fields.entries()) {
@@ -88,17 +92,17 @@ export function expireFields(
 
 const HDEL = new TextEncoder().encode("hdel");
 
-/** Removes the fields at some arguments, as far as they are there. */
+/** Removes the fields in the given arguments, if they exist. */
 export function removeFields(call: Call, fields: readonly number[]): void {
   if (fields.length === 0) return;
   const { args } = call;
   runWords(call, [HDEL, args.bytes(1), ...fields.map((index) => args.bytes(index))]);
 }
 
-/** What became of a field. */
+/** The reply codes for a field. */
 const OUTCOME = { missing: -2, without: -1, refused: 0, done: 1, gone: 2 } as const;
 
-/** HEXPIRE and its kin. */
+/** Implements the HEXPIRE family. */
 export const expiringAt = (form: ExpiryForm): Command["run"] =>
   onlyWithFields((call) => {
     const { args, store } = call;
@@ -127,7 +131,7 @@ export const expiringAt = (form: ExpiryForm): Command["run"] =>
     replyAll(call, outcomes);
   });
 
-/** HTTL and its kin. */
+/** Implements the HTTL family. */
 export const tellingExpiry = (form: ExpiryForm): Command["run"] =>
   onlyWithFields((call) => {
     const fields = readFields(call, 3, 1, syntaxError);
@@ -140,7 +144,7 @@ export const tellingExpiry = (form: ExpiryForm): Command["run"] =>
     replyAll(call, told);
   });
 
-/** HPERSIST. */
+/** Implements HPERSIST. */
 export const keepFields: Command["run"] = onlyWithFields((call) => {
   const fields = readFields(call, 3);
   const seen = new Set<string>();

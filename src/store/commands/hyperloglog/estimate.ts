@@ -1,13 +1,13 @@
-// How many different elements a HyperLogLog has seen, by its registers: "New cardinality estimation
-// algorithms for HyperLogLog sketches" (Otmar Ertl, arXiv:1702.01284).
+// Estimates the cardinality of a HyperLogLog from its registers, following "New cardinality
+// estimation algorithms for HyperLogLog sketches" (Otmar Ertl, arXiv:1702.01284).
 
 import { REGISTERS } from "./format.ts";
 
-/** The highest value that a register comes to. */
+/** The highest value that a register can reach. */
 const HIGHEST = 51;
 const ALPHA = 0.7213475204444817;
 
-/** `counts`: how many registers have each value. */
+/** Estimates the cardinality. `counts` holds the number of registers with each value. */
 export function estimate(counts: readonly number[]): number {
   let sum = REGISTERS * tau((REGISTERS - counts[HIGHEST]!) / REGISTERS);
   for (let value = HIGHEST - 1; value >= 1; value--) sum = (sum + counts[value]!) * 0.5;

@@ -1,4 +1,4 @@
-// MurmurHash64A, by which HyperLogLogs of Redis know elements.
+// MurmurHash64A, the hash function that Redis uses for HyperLogLog elements.
 
 const FACTOR = 0xc6a4a7935bd1e995n;
 const SEED = 0xadc83b19n;

@@ -38,7 +38,8 @@ export const pfcount: Command = {
 };
 
 /**
- * The estimate is noted in the value, as Redis does, but in a ring: there a read changes nothing.
+ * Counts one HyperLogLog and caches the estimate in the value, as Redis does. In a ring, a read
+ * changes nothing, so the estimate is not cached.
  */
 function countOne(call: Call): number | bigint {
   const { store } = call;
@@ -54,11 +55,12 @@ function countOne(call: Call): number | bigint {
   return count;
 }
 
-/** HyperLogLogs that one step reads. */
+/** The number of HyperLogLogs that one step reads. */
 export const STEP_SKETCHES = 8;
 
 /**
- * The highest value that each register has in some HyperLogLogs, and whether one of them is dense.
+ * Returns the maximum of each register across several HyperLogLogs, and whether any of them is
+ * dense.
  */
 export function* highestOf(
   at: CommandKeys,
@@ -75,7 +77,7 @@ export function* highestOf(
   return { registers, isDense };
 }
 
-/** Gives each register the value that another one has, if that is higher. */
+/** Raises each register to its value in `others`, if that is higher. */
 function raiseAll(registers: Uint8Array, others: Uint8Array): void {
   for (let i = 0; i < REGISTERS; i++) {
     if (others[i]! > registers[i]!) registers[i] = others[i]!;

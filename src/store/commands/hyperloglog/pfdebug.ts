@@ -1,4 +1,4 @@
-// PFDEBUG GETREG | DECODE | ENCODING | TODENSE key: what a HyperLogLog is like inside.
+// PFDEBUG GETREG | DECODE | ENCODING | TODENSE key: inspects the internals of a HyperLogLog.
 
 import { type Call, type Command, CommandError } from "../command.ts";
 import { OF_SERVERS } from "../other-engines.ts";

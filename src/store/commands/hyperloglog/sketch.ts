@@ -1,4 +1,4 @@
-// One HyperLogLog: see format.ts.
+// Reads and updates one HyperLogLog. See format.ts for the encoding.
 
 import { CommandError } from "../command.ts";
 import { estimate } from "./estimate.ts";
@@ -14,7 +14,7 @@ const ENCODING_AT = 4;
 const ESTIMATE_AT = 8;
 const OUTDATED = 0x80;
 
-/** Nothing has been added. */
+/** An empty HyperLogLog. */
 const EMPTY = new Uint8Array([
   0x48,
   0x59,
@@ -42,8 +42,8 @@ export class Sketch {
   readonly #sparseBytes: number;
 
   /**
-   * `bytes`: a copy of the string, undefined where there is none. `sparseBytes`: up to how many it
-   * is sparse, its header included. Throws where it is no HyperLogLog.
+   * `bytes` is a copy of the string, or undefined for a missing key. `sparseBytes` is the maximum
+   * size of the sparse encoding, including the header. Throws if the string is not a HyperLogLog.
    */
   constructor(bytes: Uint8Array | undefined, sparseBytes: number) {
     this.#sparseBytes = sparseBytes;
@@ -53,7 +53,7 @@ export class Sketch {
     this.#bytes = bytes ?? EMPTY.slice();
   }
 
-  /** The string. */
+  /** The encoded string. */
   get bytes(): Uint8Array {
     return this.#bytes;
   }
@@ -62,18 +62,21 @@ export class Sketch {
     return this.#bytes[ENCODING_AT] === ENCODING.dense;
   }
 
-  /** Adds an element; whether a register has changed. */
+  /** Adds an element, and returns true if a register changed. */
   add(element: Uint8Array): boolean {
     const hash = murmur64(element);
     const index = Number(hash & BigInt(REGISTERS - 1));
-    // How many zeros are at the end, and one more.
+    // The value is the number of trailing zeros plus one.
     let rest = (hash >> 14n) | (1n << 50n);
     let value = 1;
     for (; (rest & 1n) === 0n; rest >>= 1n) value++;
     return this.raise(index, value);
   }
 
-  /** Sets a register to a value if that is higher than the one it has; whether it was. */
+  /**
+   * Sets a register to `value` if that is higher than its current value. Returns true if it
+   * changed.
+   */
   raise(index: number, value: number): boolean {
     if (this.isDense) return this.#raiseDense(index, value);
     const changed = setInRuns(this.#bytes, index, value, this.#sparseBytes);
@@ -120,12 +123,12 @@ export class Sketch {
     for (const [index, value] of registers.entries()) if (value !== 0) this.#setDense(index, value);
   }
 
-  /** All registers. Throws where their runs do not end where they should. */
+  /** Decodes all registers. Throws if the runs do not add up to the number of registers. */
   registers(): Uint8Array {
     const registers = new Uint8Array(REGISTERS);
     if (this.isDense) {
       const bytes = this.#bytes;
-      // Four registers are in three bytes.
+      // Three bytes hold four registers.
       for (let index = 0, at = HEADER_BYTES; index < REGISTERS; index += 4, at += 3) {
         const four = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
         registers[index] = four & HIGHEST_REGISTER;
@@ -147,13 +150,13 @@ export class Sketch {
     return registers;
   }
 
-  /** The last estimate, if it still holds. */
+  /** The cached estimate, or undefined if it is stale. */
   get known(): bigint | undefined {
     if ((this.#bytes[ESTIMATE_AT + 7]! & OUTDATED) !== 0) return undefined;
     return this.#view.getBigUint64(ESTIMATE_AT, true);
   }
 
-  /** Notes an estimate. */
+  /** Caches an estimate. */
   know(count: number): void {
     this.#view.setBigUint64(ESTIMATE_AT, BigInt(count), true);
   }
@@ -167,7 +170,7 @@ export class Sketch {
   }
 }
 
-/** How many different elements registers stand for. */
+/** Estimates the number of distinct elements from the registers. */
 export function countOf(registers: Uint8Array): number {
   const counts = new Array<number>(HIGHEST_REGISTER + 1).fill(0);
   for (const value of registers) counts[value]!++;

@@ -1,13 +1,13 @@
-// The runs of a sparse HyperLogLog: see format.ts. They are changed as Redis does it, so that the
-// same elements give the same string.
+// Edits the runs of a sparse HyperLogLog (see format.ts). The edits match those of Redis, so that
+// the same elements produce the same string.
 
 import { corrupted, HEADER_BYTES } from "./format.ts";
 
 export interface Run {
   readonly value: number;
-  /** Registers that have it. */
+  /** The number of registers in the run. */
   readonly length: number;
-  /** Bytes that the run takes. */
+  /** The encoded size of the run. */
   readonly bytes: 1 | 2;
 }
 
@@ -26,7 +26,7 @@ export function readRun(bytes: Uint8Array, at: number): Run {
   return { value: 0, length: (((first & 0x3f) << 8) | (bytes[at + 1] ?? 0)) + 1, bytes: 2 };
 }
 
-/** The bytes of a run; none for no registers. */
+/** Encodes a run. An empty run has no bytes. */
 function encoded(value: number, length: number): number[] {
   if (length === 0) return [];
   if (value !== 0) return [VALUES | ((value - 1) << 2) | (length - 1)];
@@ -35,8 +35,8 @@ function encoded(value: number, length: number): number[] {
 }
 
 /**
- * A sketch with a register at a value; undefined where it has that already, or a higher one. "too
- * long": it must be dense for that.
+ * Returns a copy of the sketch with a register set to `value`. Returns undefined if the register is
+ * already at least that high, and "too long" if the change requires the dense encoding.
  */
 export function setInRuns(
   sketch: Uint8Array,
@@ -71,10 +71,10 @@ export function setInRuns(
   return joined(result, before);
 }
 
-/** Runs that are looked at for others with the same value. */
+/** The number of runs that are checked for a neighbor with the same value. */
 const JOINED_RUNS = 5;
 
-/** Joins runs of the same value, the first of which begins at `from`. */
+/** Joins adjacent runs with the same value, starting at offset `from`. */
 function joined(sketch: Uint8Array, from: number): Uint8Array {
   let { length } = sketch;
   let at = from;

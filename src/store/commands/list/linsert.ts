@@ -38,7 +38,7 @@ export const linsert: Command = {
         }
         if (!store.makeRoom(element.length + MARGIN_BYTES)) throw store.outOfMemory();
         const { kind, size } = list(keys);
-        // Making room may have removed it.
+        // Freeing memory may have evicted the list.
         if (kind !== KIND.list) throw store.outOfMemory();
         const { pointer, length } = store.place(element);
         const types = store.types;
@@ -52,5 +52,5 @@ export const linsert: Command = {
   }),
 };
 
-/** Bytes that an element takes beside itself, at most. */
+/** The maximum memory that an insertion needs in addition to the element, in bytes. */
 const MARGIN_BYTES = 4096;

@@ -1,4 +1,4 @@
-// LPOS, LREM and LINSERT of long lists: the element is looked for in steps.
+// Searches long lists in steps, for LPOS, LREM and LINSERT.
 
 import { Elements } from "../../elements.ts";
 import { KIND, type TypesKernelExports } from "../../kernel/kernel-types.ts";
@@ -10,15 +10,15 @@ import { runWords } from "../kernel-words.ts";
 import { type CommandKeys, type Look, lookThrough } from "../long-look.ts";
 import { type ElementParts, type Made, make } from "../store-result.ts";
 
-/** The kernel searches shorter lists (assembly/kernel/commands/list-search.ts). */
+/** Lists up to this length are searched by the kernel (assembly/kernel/commands/list-search.ts). */
 const MOST_SEARCHED = 100_000;
-/** Elements that one step looks at, and those that are equal that it notes. */
+/** The maximum numbers of elements that one step examines, and of matches that it records. */
 const STEP_ELEMENTS = 20_000;
 const STEP_FOUND = 1000;
 
 /**
- * Has the kernel run a command on a list that is short enough, and `search` do it for a longer one,
- * when its arguments are known to be right.
+ * Runs a command in the kernel if the list is short enough. For a longer list, validates the
+ * arguments and runs `search`.
  */
 export const searching = <Result>(search: (call: Call) => Look<Result>): Command["run"] =>
   needsAllTypes("lists", (call) => {
@@ -28,29 +28,29 @@ export const searching = <Result>(search: (call: Call) => Look<Result>): Command
       runInKernel(call);
       return;
     }
-    // Where there is no list, the kernel says what is wrong with the arguments.
+    // Run the command on a missing key, so that the kernel validates the arguments.
     const words = args.copy();
     words[1] = new StagingKey(store).name;
     runWords({ store, database: store.staging }, words);
-    // It counts as an access.
+    // Count the search as an access.
     database.find(call.key(1));
     lookThrough(call, [1], true, search(call));
   });
 
-/** What is looked for, and where. */
+/** The element to search for, and the direction and limits of the search. */
 export interface Search {
   readonly element: Uint8Array;
   readonly isBackwards: boolean;
   /**
-   * How many that are equal are passed before the first one that counts, how many count, and how
-   * many elements are looked at.
+   * `passed` is the number of matches to skip, `wanted` the number of matches to return, and `most`
+   * the maximum number of elements to examine.
    */
   readonly passed: number;
   readonly wanted: number;
   readonly most: number;
 }
 
-/** The ranks of the elements that are equal, in the order in which they are found. */
+/** Returns the ranks of the matching elements in the order in which they are found. */
 export function* ranksOf(keys: CommandKeys, search: Search): Computation<number[]> {
   const { element, isBackwards, wanted } = search;
   const { size } = list(keys);
@@ -77,21 +77,18 @@ export function* ranksOf(keys: CommandKeys, search: Search): Computation<number[
   return ranks;
 }
 
-/** Opens what is at argument 1. */
+/** Opens the value at argument 1. */
 export const list = (keys: CommandKeys): Elements =>
   new Elements(keys.store, keys.database.index, keys.key(1));
 
-/**
- * Opens the list once more. Throws where it is not the same any more, which has the command begin
- * anew.
- */
+/** Reopens the list. Throws if the list has changed, which restarts the command. */
 function openAgain(keys: CommandKeys, size: number): TypesKernelExports {
   const { kind, size: now } = list(keys);
   if (kind !== KIND.list || now !== size) throw new Error("the list has changed");
   return keys.store.types;
 }
 
-/** A list without the elements of some ranks, in ascending order. */
+/** Builds a copy of the list without the elements at `ranks`, which must be ascending. */
 export function without(keys: CommandKeys, ranks: readonly number[]): Computation<Made> {
   const parts = function* (): ElementParts {
     const { size } = list(keys);

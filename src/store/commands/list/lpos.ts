@@ -37,7 +37,7 @@ export const lpos: Command = {
   }),
 };
 
-/** The options, which are known to be right; a COUNT of 0 means all. */
+/** Parses the options, which have already been validated. COUNT 0 means all matches. */
 function readOptions({ args }: Call) {
   const options = { rank: 1, count: undefined as number | undefined, maxlen: 0 };
   for (let i = 3; i < args.length; i += 2) {
@@ -46,7 +46,7 @@ function readOptions({ args }: Call) {
   return options;
 }
 
-/** Ranks that one step replies. */
+/** The number of ranks that one step writes to the reply. */
 const STEP_RANKS = 1000;
 
 function* tellAll(ranks: readonly number[], reply: LongReply): Steps {

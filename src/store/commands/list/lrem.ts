@@ -44,12 +44,11 @@ export const lrem: Command = {
   }),
 };
 
-/** So many are removed one by one; if there are more, the list is made anew without them. */
+/** Up to this many elements are removed one by one. For more, the list is rebuilt without them. */
 const FEW_REMOVED = 1000;
 
 /**
- * Elements that go, by their ranks in ascending order, and what is left of the list if it was made
- * anew.
+ * The ranks of the elements to remove, in ascending order, and the rebuilt list if there is one.
  */
 interface Removal {
   readonly ranks: readonly number[];

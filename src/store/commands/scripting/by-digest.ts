@@ -1,19 +1,19 @@
-// Scripts that clients name by a digest: who has others run them sends the text along, since these
-// may not know it.
+// Expands scripts that clients name by digest. A node that forwards a script sends its source,
+// because the receiver may not have it.
 
 import { latin1 } from "../../../base/latin1.ts";
 
-/** The script with a digest, in lower case; undefined: it is not known here. */
+/** Returns the script with a lower-case digest, or undefined if this node does not have it. */
 export type CodeOf = (digest: string) => Uint8Array | undefined;
 
-/** What commands begin with that name a script by its digest. */
+/** The name prefix of the commands that identify a script by its digest. */
 const BY_DIGEST = "evalsha";
 const DIGEST_BYTES = 40;
 const TEXT = new TextEncoder();
 
 /**
- * The digest in EVALSHA and EVALSHA_RO, in lower case; undefined: it is another command, or has
- * none.
+ * Returns the lower-case digest in EVALSHA or EVALSHA_RO. Returns undefined for any other command,
+ * or if there is no digest.
  */
 function digestIn([name, digest]: readonly Uint8Array[]): string | undefined {
   if (digest?.length !== DIGEST_BYTES || name!.length > BY_DIGEST.length + 3) return undefined;
@@ -21,7 +21,9 @@ function digestIn([name, digest]: readonly Uint8Array[]): string | undefined {
   return latin1(digest).toLowerCase();
 }
 
-/** EVALSHA as EVAL, which everybody can run; what is not known stays as it is. */
+/**
+ * Rewrites EVALSHA as EVAL, which any node can run. A command with an unknown digest is unchanged.
+ */
 export function withCode(
   words: readonly Uint8Array[],
   codeOf: CodeOf | undefined,

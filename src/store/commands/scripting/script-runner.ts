@@ -1,15 +1,17 @@
+// The interface between the scripting commands and the Lua runtime.
+
 import type { Call } from "../command.ts";
 
 /**
- * Runs scripts in Lua: what EVAL and FCALL need of the node, which knows all commands that a script
- * may call.
+ * Runs Lua scripts for EVAL and FCALL. The node implements it, because only the node knows all the
+ * commands that a script may call.
  */
 export interface ScriptRunner {
   /**
-   * EVAL and its relatives: the first argument is the script, or names one by its digest.
-   * `onlyReads`: it may write nothing.
+   * Runs a command of the EVAL family. The first argument is the script or its digest. With
+   * `onlyReads`, the script may not write.
    */
   evaluate(call: Call, by: "text" | "digest", onlyReads: boolean): void;
-  /** FCALL: the first argument names a function. */
+  /** Runs FCALL. The first argument is the name of a function. */
   callFunction(call: Call, onlyReads: boolean): void;
 }
