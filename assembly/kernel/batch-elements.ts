@@ -1,6 +1,6 @@
-// What a batch will look for in large collections: the leaves, and the elements in them, are found
-// and loaded before anything runs, as batch.ts does it with records (collections/searches.ts). The
-// commands go the same ways then.
+// Prefetches the parts of large collections that a batch of commands will access. The leaves and
+// their elements are located and loaded before any command runs (collections/searches.ts), as
+// batch.ts does for records. The commands then follow the same paths.
 
 import { nameAt, nameLength, openElement, valueAt, valueLength } from "./collections/element";
 import { HASH, SET, SORTED_SET } from "./collections/kinds";
@@ -18,19 +18,20 @@ import { elementHash, knowHash } from "./records/key-hash";
 import { loneValueOfEach } from "./records/lone-record";
 import { slotRecord } from "./table/table";
 
-/** By the number of a command in its batch: the search for its name. */
+/** For each command in the batch, the search for its element name. */
 const names: u32 = <u32>memory.data(32 * 48, 8);
 /**
- * In such a search: the argument that its key is the hash of, 0 for none; the tree in which that
- * goes to another score, 0 for none.
+ * Extra fields of such a search. NAME: the argument whose hash is the search key, or 0. ORDER: the
+ * tree in which that member moves to another score, or 0.
  */
 const NAME: u32 = OWN;
 const ORDER: u32 = OWN + 4;
-/** By the same number, two searches: for where a member goes, and for where it is. */
+/** For each command, two searches: for the member's new position and for its current position. */
 const scores: u32 = <u32>memory.data(64 * 48, 8);
 
 /**
- * Looks for the names that the first `count` commands of a batch have, whose records are loaded.
+ * Searches for the element names of the first `count` commands of a batch. Their records must
+ * already be loaded.
  */
 export function batchLookInside(context: u32, count: u32): void {
   let isAny = false;
@@ -59,7 +60,7 @@ export function batchLookInside(context: u32, count: u32): void {
         beginSearch(scoresOf(search), order, scoreKey(parsedDecimal), WHOLE);
         hasScores = true;
       } else if (command == ZPOPMIN && popped < load<u32>(tree, TREE_COUNT)) {
-        // Most likely those before it have taken one each from the same set.
+        // The preceding commands have most likely each popped one member of the same set.
         seekRank(tree, popped++);
         openElement(elementAt(leaf, leafEnd, place), true);
         named = 0;
@@ -90,7 +91,7 @@ export function batchLookInside(context: u32, count: u32): void {
   searchTogether(scores, scoresOf(end));
 }
 
-/** The searches for scores of the command that has this one for its name. */
+/** Returns the score searches that belong to the same command as a name search. */
 // @ts-ignore: decorator
 @inline
 function scoresOf(search: u32): u32 {
@@ -104,9 +105,7 @@ function forget(search: u32): void {
   store<u64>(search, 0, OWN);
 }
 
-/**
- * Has known what was found for the command number `index`, and nothing that was found for others.
- */
+/** Makes the search results of command `index` available as hints, replacing earlier hints. */
 // @ts-ignore: decorator
 @inline
 export function batchKnow(index: u32): void {
@@ -115,7 +114,7 @@ export function batchKnow(index: u32): void {
   knowSearches(search, scoresOf(search));
 }
 
-/** Has nothing known: names may lie where others did. */
+/** Clears the hints, because new names may be at the addresses of old ones. */
 // @ts-ignore: decorator
 @inline
 export function batchForget(): void {
@@ -123,7 +122,7 @@ export function batchForget(): void {
   knowSearches(0, 0);
 }
 
-/** The batch is so short that nothing is looked for. */
+/** Clears the searches of a batch that is too short for prefetching. */
 export function batchLooksNowhere(count: u32): void {
   for (let index: u32 = 0; index < count; index++) forget(names + index * SEARCH_BYTES);
 }

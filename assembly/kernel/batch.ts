@@ -1,6 +1,6 @@
-// What a batch will look up, all of it at once: the slots of its keys and their records are loaded
-// before anything runs, so that their cache misses overlap. A loop that only loads has all of a
-// batch under way at once; one that computes in between does not.
+// Prefetches the keys of a batch of commands. Their slots and records are loaded before any command
+// runs, so that the cache misses overlap. A loop that only loads has the whole batch in flight at
+// once, whereas a loop that computes between loads does not.
 
 import { batchLookInside, batchLooksNowhere } from "./batch-elements";
 import { CTX_HASHES, CTX_LAYOUT, CTX_SLOTS } from "./context";
@@ -8,15 +8,15 @@ import { RING } from "./features";
 import { PAGE_BYTES } from "./memory/pages";
 import { slotRecord, tableLayout, tableProbeFrom } from "./table/table";
 
-/** Keys in a batch from which looking them up together pays. */
+/** Minimum number of keys in a batch for which prefetching pays off. */
 const MIN_KEYS: u32 = 3;
 
 /** Keeps the loads from being optimised away. */
 let touched: u32 = 0;
 
 /**
- * Notes the hash of the key number `index` of a batch, and where its look-up begins: tableHome(),
- * or 0 for no key.
+ * Stores the hash and the home slot (tableHome()) of key `index` of a batch. `home` is 0 if there
+ * is no key.
  */
 // @ts-ignore: decorator
 @inline
@@ -32,14 +32,14 @@ export function batchHash(context: u32, index: u32): u32 {
   return load<u32>(context + (index << 2), CTX_HASHES);
 }
 
-/** The slot that most likely holds the key number `index`: see tableFindAt(). */
+/** Returns the slot that most likely holds key `index`. See tableFindAt(). */
 // @ts-ignore: decorator
 @inline
 export function batchSlot(context: u32, index: u32): u32 {
   return load<u32>(context, CTX_LAYOUT) == tableLayout ? load<u32>(context + (index << 2), CTX_SLOTS) : 0;
 }
 
-/** Looks up the first `count` keys of a batch, all of them noted. */
+/** Looks up the first `count` keys of a batch. batchNote() must have been called for each. */
 export function batchLookUp(context: u32, count: u32): void {
   if (count < MIN_KEYS) {
     store<u32>(context, tableLayout - 1, CTX_LAYOUT);
@@ -52,15 +52,15 @@ export function batchLookUp(context: u32, count: u32): void {
 }
 
 /**
- * Looks up `count` keys by their hashes: in the place of each tableHome() comes the slot that most
- * likely holds the key, 0 for none.
+ * Looks up `count` keys by hash. Replaces each home slot at `first` with the slot that most likely
+ * holds the key, or 0.
  */
 export function lookUpTogether(hashes: u32, first: u32, count: u32): void {
   const end = first + (count << 2);
   let loaded: u32 = 0;
-  // Nothing is ever written at address 0 and behind it: there no slot is taken.
+  // Nothing is ever written at or just after address 0, so it reads as empty slots.
   for (let at = first; at < end; at += 4) {
-    // Both ends of the eight slots that are looked at next, as far as they are in the segment.
+    // Load both ends of the eight slots that are probed next, within the segment.
     const home = load<u32>(at);
     loaded ^= load<u32>(home) ^ load<u32>(min(home + 56, home | (PAGE_BYTES - 8)));
   }
@@ -68,7 +68,7 @@ export function lookUpTogether(hashes: u32, first: u32, count: u32): void {
     const home = load<u32>(at);
     if (home != 0) store<u32>(at, tableProbeFrom(home, load<u32>(hashes + (at - first))));
   }
-  // Both ends: records of small values lie across two cache lines more often than not.
+  // Load both ends, because the record of a small value usually spans two cache lines.
   for (let at = first; at < end; at += 4) {
     const record = slotRecord(load<u32>(at));
     loaded ^= load<u32>(record) ^ load<u32>(record, RING ? 52 : 36);

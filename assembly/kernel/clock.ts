@@ -1,21 +1,21 @@
-// Time and stamps. Time enters from the host, once per chunk; a stamp is a hybrid logical clock
-// value: 48 bits of milliseconds, 16 bits of counter. The counter spills into the milliseconds when
-// more than 65,535 writes meet in one.
+// Time and stamps. The host supplies the time once per chunk of input. A stamp is a hybrid logical
+// clock timestamp: 48 bits of milliseconds and a 16-bit counter. The counter overflows into the
+// milliseconds if more than 65,535 writes happen in one millisecond.
 
 import { RING } from "./features";
 
-/** Milliseconds since the Unix epoch, as the host gave them last. */
+/** The time that the host last supplied, in milliseconds since the Unix epoch. */
 export let now: u64 = 0;
 /** Keys and fields with an expiry up to this time have expired: `now`, or 0 while loading. */
 export let expiredUpTo: u64 = 0;
 let isLoading: bool = false;
-/** The newest stamp minted or seen. */
+/** The newest stamp issued or seen. */
 export let lastStamp: u64 = 0;
-/** Changes of entries: stamps minted, and removals that need none. */
+/** Number of changes to entries: issued stamps, plus removals that need no stamp. */
 export let changes: u64 = 0;
 /** Index of this node in stamps. */
 export let nodeIndex: u32 = 0;
-/** Seconds since the epoch, 24 bits: the clock of the last access to an entry. */
+/** The clock for the last access to an entry: seconds since the epoch, truncated to 24 bits. */
 export let accessClock: u32 = 0;
 
 /** Sets the time, in milliseconds since the Unix epoch. */
@@ -31,31 +31,31 @@ export function setLoading(loading: u32): void {
   expiredUpTo = isLoading ? 0 : now;
 }
 
-/** Sets the index of this node (0–65,535) that its stamps carry. A node that is alone has none. */
+/** Sets the node index (0–65,535) that this node's stamps carry. A standalone node has none. */
 export function setNodeIndex(index: u32): void {
   if (RING) nodeIndex = index & 0xffff;
 }
 
-/** Takes note of a stamp seen elsewhere: later stamps are larger. */
+/** Advances the clock past a stamp from elsewhere, so that later stamps are larger. */
 export function observeStamp(stamp: u64): void {
   if (stamp > lastStamp) lastStamp = stamp;
 }
 
 /**
- * The table has become that of another node, and so has the stamp that comes next. What was taken
- * in may have minted some.
+ * Adopts another node's last stamp after its table has been loaded. This can move the clock back,
+ * because loading may have issued stamps.
  */
 export function followStamp(stamp: u64): void {
   lastStamp = stamp;
 }
 
-/** Whether all stamps are one and the same now, and which: 0 while none has been minted. */
+/** Whether all writes currently share one stamp, and that stamp (0 until it has been issued). */
 let isHeld: bool = false;
 let heldStamp: u64 = 0;
 
 /**
- * From `held` = 1 on, the first stamp that is minted stands for all that follow, until it is called
- * with 0: writes that belong together have one stamp. Returns the stamp that was held, 0 for none.
+ * Starts (`held` 1) or ends (0) a group of writes that share one stamp: the first stamp issued in
+ * the group. Returns the stamp that was held until now, or 0.
  */
 export function holdStamp(held: u32): u64 {
   const stamp = heldStamp;
@@ -64,7 +64,7 @@ export function holdStamp(held: u32): u64 {
   return stamp;
 }
 
-/** A stamp larger than every one minted or seen before, or the one that is held. */
+/** Returns a stamp larger than any issued or seen before, or the held stamp. */
 // @ts-ignore: decorator
 @inline
 export function mintStamp(): u64 {
@@ -86,7 +86,7 @@ function mintNewStamp(): u64 {
   return lastStamp;
 }
 
-/** Counts a change that mints no stamp. */
+/** Counts a change that issues no stamp. */
 export function noteChange(): void {
   changes++;
 }

@@ -1,20 +1,20 @@
-// Decimal numbers of 64 bits: scores. Those with up to 15 digits, whole ones with up to 19, are
-// read here, exactly; for others the host is asked (see `unread`). Written as Redis writes them,
-// with the fewest digits that mean the same number.
+// Parses and formats 64-bit floating-point numbers, such as scores. Numbers with up to 15 digits,
+// and integers with up to 19, are parsed here exactly. The host parses the rest (see `unread`).
+// Numbers are formatted as in Redis, with the fewest digits that identify the value.
 
 import { putInteger } from "./number";
 import { digitCount, digitPower, digits, findDigits } from "./shortest-digits";
 
-/** What parseDecimal() has read. */
+/** The result of parseDecimal(). */
 export let parsedDecimal: f64 = 0;
-/** The text that only the host can read, 0 for none, and what it is: one of READ_AS. */
+/** The address of a number that only the host can parse, or 0, and its READ_AS_ mode. */
 export let unread: u32 = 0;
 export let unreadAs: u32 = 0;
 export const READ_AS_VALUE: u32 = 1;
-/** Of a bound of a range more is allowed than of a value. */
+/** A range bound accepts more forms than a value. */
 export const READ_AS_BOUND: u32 = 2;
 
-/** Whether numbers may stand as a 0 and their 8 bytes, as the host gives them. */
+/** Whether an argument may be a number that the host has parsed: a 0 byte and an 8-byte double. */
 let isGiven: bool = false;
 
 export function decimalsBegin(given: bool): void {
@@ -24,7 +24,7 @@ export function decimalsBegin(given: bool): void {
 
 export const DECIMAL: i32 = 1;
 export const NO_DECIMAL: i32 = 0;
-/** Only the host can read it: the command must be left to it. */
+/** Only the host can parse the number, so the host must run the command. */
 export const UNREAD: i32 = 2;
 
 /** 10^0 to 10^15, each exact. */
@@ -34,7 +34,7 @@ const powers: usize = memory.data<f64>([
   1e0, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15,
 ]);
 
-/** Reads a whole argument as a number into `parsedDecimal`: DECIMAL, NO_DECIMAL or UNREAD. */
+/** Parses an entire argument into `parsedDecimal`. Returns DECIMAL, NO_DECIMAL or UNREAD. */
 export function parseDecimal(at: u32, length: u32, as: u32): i32 {
   if (isGiven && length == 9 && load<u8>(at) == 0) {
     parsedDecimal = load<f64>(at, 1);
@@ -44,7 +44,7 @@ export function parseDecimal(at: u32, length: u32, as: u32): i32 {
   const sign = length == 0 ? 0 : <u32>load<u8>(at);
   const isNegative = sign == 45;
   let next = isNegative || sign == 43 ? at + 1 : at;
-  // "inf": most ranges have it.
+  // "inf", which most ranges use.
   if (end - next == 3 && ((load<u16>(next) | load<u8>(next, 2) << 16) | 0x202020) == 0x666e69) {
     parsedDecimal = isNegative ? -Infinity : Infinity;
     return DECIMAL;
@@ -53,7 +53,7 @@ export function parseDecimal(at: u32, length: u32, as: u32): i32 {
   let count: u32 = 0;
   let behindPoint: u32 = 0;
   let hasPoint = false;
-  // Times have 10 digits and more: eight of them at once.
+  // Timestamps have 10 digits or more, so parse eight digits at once.
   const eight = load<u64>(next) ^ 0x3030303030303030;
   if (end - next >= 8 && ((eight | (eight + 0x0606060606060606)) & 0xf0f0f0f0f0f0f0f0) == 0) {
     const pairs = ((eight * 2561) >> 8) & 0x00ff00ff00ff00ff;
@@ -78,18 +78,18 @@ export function parseDecimal(at: u32, length: u32, as: u32): i32 {
     unreadAs = as;
     return UNREAD;
   }
-  // Both are exact, so their quotient is the nearest number; and so is that of a longer whole
-  // number, whose mantissa has 64 bits.
+  // Both operands are exact, so the quotient is correctly rounded. So is the conversion of a longer
+  // integer, which fits in the 64-bit mantissa.
   let value = <f64>mantissa;
   if (hasPoint) value /= load<f64>(powers + (behindPoint << 3));
   parsedDecimal = isNegative ? -value : value;
   return DECIMAL;
 }
 
-/** Whole numbers up to this one are written with all their digits. */
+/** Integers up to this value are written with all their digits. */
 const MOST_WHOLE: f64 = 4611686018427387904;
 
-/** Writes a number at `at`, and returns the address behind it. It may write up to 7 bytes more. */
+/** Writes a number at `at` and returns the end address. May overwrite up to 7 more bytes. */
 export function writeDecimal(at: u32, value: f64): u32 {
   if (isNaN(value)) return put(at, 0x6e616e, 3);
   let to = at;
@@ -107,7 +107,7 @@ function put(at: u32, letters: u32, count: u32): u32 {
   return at + count;
 }
 
-/** Digits and the power of ten that the last one stands for, laid out as Redis does. */
+/** Writes a number in plain or exponential notation, choosing as Redis does. */
 function layOut(at: u32, value: f64): u32 {
   findDigits(value);
   let count = digitCount;

@@ -1,5 +1,6 @@
-// What the host's own commands use: one entry at a time, by the key's bytes in linear memory.
-// Addresses of records hold until the next hostWrite, hostRemove, hostRename or resume().
+// Table access for the commands that run in the host: one entry at a time, identified by key bytes
+// in linear memory. Record addresses stay valid until the next hostWrite(), hostRemove(),
+// hostRename() or resume().
 
 import { isTooFarAhead } from "./ring/limits";
 import { arenaMaintain, compact } from "./table/compaction";
@@ -32,7 +33,7 @@ import { isOver } from "./collections/last-expiry";
 import { forgetSome, noteGoneMembers } from "./types/gone-members";
 import { tableDraw, tableNext, tableWalk, walkCount } from "./table/table-walk";
 
-/** The live record of a key or 0; `touch`: it counts as an access. */
+/** Returns the live record of a key, or 0. With `touch`, the lookup counts as an access. */
 export function hostFind(database: u32, key: u32, length: u32, touch: u32): u32 {
   const record = entryFind(database, keyHash(key, length), key, length);
   if (record != 0 && touch != 0) recordTouch(record, accessClock);
@@ -40,8 +41,8 @@ export function hostFind(database: u32, key: u32, length: u32, touch: u32): u32 
 }
 
 /**
- * Makes or overwrites an entry: see entryWrite(). `expiry` in ms since the epoch, 0 for none. For a
- * host object (FLAG_OBJECT) `valueLength` is its handle. Returns the record, 0 at the ceiling.
+ * Creates or overwrites an entry. See entryWrite(). `expiry` is in ms since the epoch, or 0 for
+ * none. Returns the record, or 0 at the memory ceiling.
  */
 export function hostWrite(
   database: u32,
@@ -55,7 +56,10 @@ export function hostWrite(
   return entryWrite(database, keyHash(key, length), key, length, valueLength, flags, <u64>expiry, slack);
 }
 
-/** Removes a key; whether it was there. Where tombstones are kept, a missing key gets one too. */
+/**
+ * Deletes a key and returns true if it existed. If the table keeps tombstones, a missing key gets
+ * one too.
+ */
 export function hostRemove(database: u32, key: u32, length: u32): bool {
   const hash = keyHash(key, length);
   if (entryFind(database, hash, key, length) == 0) {
@@ -67,8 +71,8 @@ export function hostRemove(database: u32, key: u32, length: u32): bool {
 }
 
 /**
- * Moves the entry of a key to `toKey` of `toDatabase`, which must not be the same: 1, 0 when there
- * is none, -1 at the ceiling.
+ * Moves an entry to `toKey` in `toDatabase`, which must differ from the source. Returns 1 on
+ * success, 0 if the key does not exist, or -1 at the memory ceiling.
  */
 export function hostRename(database: u32, key: u32, length: u32, toDatabase: u32, toKey: u32, toLength: u32): i32 {
   if (entryFind(database, keyHash(key, length), key, length) == 0) return 0;
@@ -79,20 +83,20 @@ export function hostRename(database: u32, key: u32, length: u32, toDatabase: u32
 }
 
 /**
- * Sets the expiry of a key, in ms since the epoch, 0 for none: 1, 0 when it is not there, -1 at the
- * ceiling.
+ * Sets a key's expiry in ms since the epoch, or 0 for none. Returns 1 on success, 0 if the key does
+ * not exist, or -1 at the memory ceiling.
  */
 export function hostSetExpiry(database: u32, key: u32, length: u32, expiry: f64): i32 {
   if (entryFind(database, keyHash(key, length), key, length) == 0) return 0;
   return entrySetExpiry(database, foundSlot, <u64>expiry) || RING ? 1 : -1;
 }
 
-/** The hash of a key: what awaitHash() takes. */
+/** Returns the hash of a key, as awaitHash() expects it. */
 export function hashOfKey(key: u32, length: u32): u32 {
   return keyHash(key, length);
 }
 
-/** A number from 0 to `bound` - 1, each with nearly the same chance; not for secrets. */
+/** Returns a nearly uniform random number from 0 to `bound` - 1. Not for secrets. */
 export function randomBelow(bound: u32): u32 {
   return <u32>(random() % <u64>bound);
 }
@@ -121,9 +125,9 @@ export function hostNode(): u32 {
 }
 
 /**
- * Walks on through a database: writes the records of live entries to `out` (room for 8,192) and
- * returns the cursor to go on from, 0 at the end. Entries are those of 16 home slots, in the order
- * of hashes; walkedCount() tells how many.
+ * Runs one step of a database scan in hash order, covering 16 home slots. Writes the records of
+ * live entries to `out`, which must have space for 8,192. Returns the next cursor, or 0 at the end.
+ * walkedCount() returns the number of records.
  */
 export function hostWalk(database: u32, cursor: u32, out: u32): u32 {
   const next = tableWalk(database, cursor, out);
@@ -141,14 +145,14 @@ export function hostWalk(database: u32, cursor: u32, out: u32): u32 {
 
 let live: u32 = 0;
 
-/** Entries that the last hostWalk() wrote. */
+/** Returns the number of records that the last hostWalk() wrote. */
 export function walkedCount(): u32 {
   return live;
 }
 
 /**
- * A live record at random, each with the same chance, or 0 when there is none. Where `tries` draws
- * meet nothing but empty slots, it is the next one behind a random place.
+ * Returns a uniformly random live record, or 0 if there is none. If `tries` draws hit only empty
+ * slots, returns the first record after a random position.
  */
 export function hostRandom(database: u32, tries: u32): u32 {
   if (entriesCount(database) == 0) return 0;
@@ -168,30 +172,30 @@ export function hostCount(database: u32): u32 {
   return entriesCount(database);
 }
 
-/** Removes every entry of a database, tombstones too. */
+/** Removes every entry of a database, including tombstones. */
 export function hostFlush(database: u32): void {
-  // Nothing in the table is above the newest stamp. Where there are tombstones, setFloor() comes
-  // behind this.
+  // No entry is newer than the last stamp. In a table with tombstones, setFloor() is called
+  // afterwards.
   if (!keepsTombstones()) noteFloor(database, lastStamp, 0xffff);
   if (RING) completeWrite();
   if (observers & WAITS) noteAllReady();
   detach(database);
 }
 
-/** Frees a few thousand entries of what flushes have removed; whether there are more. */
+/** Frees a few thousand flushed entries. Returns true if work remains. */
 export function hostFree(): bool {
   if (!RING && forgetSome()) return true;
   return freeDetached() && hasDetached();
 }
 
-/** After a command of the host: compacts what its writes have earned. */
+/** Compacts in proportion to the recent writes. Called after a command of the host. */
 export function hostMaintain(): void {
   arenaMaintain();
 }
 
 /**
- * The work of a quiet moment: expires among `slots` slots, frees a few thousand entries of what
- * flushes have removed, compacts up to `bytes`. Returns how many entries it expired.
+ * Does background work while idle: checks `slots` slots for expired entries, frees a few thousand
+ * flushed entries, and compacts up to `bytes`. Returns the number of expired entries.
  */
 export function tick(slots: u32, bytes: u32): u32 {
   freeDetached();

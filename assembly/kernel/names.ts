@@ -1,16 +1,19 @@
-// Which command a name is. Each name has a place of its own in an index, so one look is enough.
+// Maps command names to command numbers with a perfect hash, so a lookup needs a single probe.
 
 import { word, wordOfEach } from "./commands/command";
 import { NAME_FACTOR, names } from "./generated/commands";
 
 const INDEX_BITS: u64 = 10;
-/** Numbers of commands, u8. */
+/** The hash table: a u8 command number per position. */
 const index: usize = memory.data(1024, 8);
 /**
- * By number: u64 first letters   8 u64 last letters of a name that is longer than eight   16 u32 letters   20 u8 fewest arguments, 21 u8 most, as in `names`
+ * One entry per command number:
+ *
+ *    0 u64 first letters   8 u64 last letters, if the name is longer than eight
+ *   16 u32 name length    20 u8 minimum and 21 u8 maximum number of arguments, as in `names`
  */
 const entries: usize = memory.data(256 * 32, 8);
-/** In the place of the most arguments: any odd number of them. */
+/** As the maximum number of arguments: any odd number is allowed. */
 const ODD: u32 = 255;
 
 // @ts-ignore: decorator
@@ -20,8 +23,8 @@ function placeOf(first: u64, last: u64): usize {
 }
 
 /**
- * The number of a command that the kernel runs with this many arguments, 0 for any other: that is
- * the host's.
+ * Returns a command's number if the kernel runs it with this many arguments. Returns 0 for commands
+ * that the host must run.
  */
 export function identify(name: u32, length: u32, argc: u32): u32 {
   let first = wordOfEach(name, length);

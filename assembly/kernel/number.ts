@@ -1,14 +1,14 @@
-// Decimal numbers as Redis reads and writes them: a 64-bit integer without leading zeros, plus sign
-// or spaces.
+// Parses and formats decimal integers as Redis does: 64 bits, without leading zeros, plus sign or
+// spaces.
 
 import { copyCalled } from "./memory/bytes";
 
-/** What parseInteger() read last. */
+/** The result of the last parseInteger(). */
 export let parsedInteger: i64 = 0;
 
 /**
- * Reads all `length` bytes at `pointer` as one integer into `parsedInteger`; false when they are
- * none.
+ * Parses all `length` bytes at `pointer` into `parsedInteger`. Returns false if they are not an
+ * integer.
  */
 export function parseInteger(pointer: u32, length: u32): bool {
   if (length == 0 || length > 20) return false;
@@ -41,7 +41,7 @@ export function parseInteger(pointer: u32, length: u32): bool {
   return true;
 }
 
-/** Digits of the decimal of `value`, its sign included. */
+/** Returns the length of `value` in decimal, including its sign. */
 export function integerLength(value: i64): u32 {
   let length: u32 = 1;
   let rest: u64 = <u64>value;
@@ -58,7 +58,7 @@ export function integerLength(value: i64): u32 {
 
 const digits: u32 = <u32>memory.data(32, 8);
 
-/** Writes the decimal of `value` at `pointer`, and returns the address behind it. */
+/** Writes `value` in decimal at `pointer`, and returns the end address. */
 export function writeInteger(pointer: u32, value: i64): u32 {
   if (<u64>value < 10) return putNumber(pointer, value);
   const length = putInteger(digits, value) - digits;
@@ -66,22 +66,22 @@ export function writeInteger(pointer: u32, value: i64): u32 {
   return pointer + length;
 }
 
-/** The same where up to 7 bytes more may be written. */
+/** Like writeInteger(), but may overwrite up to 7 more bytes. */
 export function putInteger(pointer: u32, value: i64): u32 {
   if (value >= 0) return putNumber(pointer, value);
   store<u8>(pointer, 45);
   return putNumber(pointer + 1, 0 - value);
 }
 
-/** The same of a number without a sign. */
+/** Like putInteger(), for an unsigned number. */
 export function putNumber(pointer: u32, value: u64): u32 {
   if (value < 10) {
     store<u8>(pointer, <u8>(48 + value));
     return pointer + 1;
   }
   const above = value < 100_000_000 ? 0 : value / 100_000_000;
-  // Its last eight digits, a byte each: two numbers of four digits become four of two, and eight of
-  // one.
+  // Convert the last eight digits to one byte each: split two 4-digit numbers into four 2-digit
+  // numbers, and those into eight digits.
   const eight = value - above * 100_000_000;
   const high = (eight * 109951163) >> 40;
   const fours = high | ((eight - high * 10_000) << 32);

@@ -1,5 +1,5 @@
-// Replies of the kernel's own commands, RESP 2 and 3, appended at `outNext`. The caller has made
-// sure of the room.
+// Writes the RESP2 and RESP3 replies of the kernel's commands at `outNext`. The caller must have
+// checked that there is enough space.
 
 import { writeDecimal } from "./decimal";
 import { RING } from "./features";
@@ -7,15 +7,15 @@ import { copyBytes } from "./memory/bytes";
 import { putInteger, writeInteger } from "./number";
 import { isSharedFull } from "./table/room";
 
-/** Where the next reply byte goes, and the end of the output region. */
+/** The address of the next reply byte, and the end of the output region. */
 export let outNext: u32 = 0;
 export let outEnd: u32 = 0;
-/** Whether the connection speaks RESP 3. */
+/** True if the connection uses RESP3. */
 export let resp3: bool = false;
 
-/** Bytes that every command may write without asking: errors, integers, nulls. */
+/** Bytes that any command may write without checking for space: errors, integers and nulls. */
 export const MIN_ROOM: u32 = 512;
-/** Most bytes around a bulk string: $, 10 digits, CR LF, CR LF. */
+/** Maximum framing of a bulk string in bytes: $, 10 digits, CR LF, CR LF. */
 export const BULK_OVERHEAD: u32 = 16;
 
 export function setOutput(next: u32, end: u32): void {
@@ -47,7 +47,7 @@ export function replyNull(): void {
   }
 }
 
-/** A missing array. */
+/** Writes a null array. */
 export function replyNullArray(): void {
   if (resp3) {
     replyNull();
@@ -60,7 +60,7 @@ export function replyNullArray(): void {
 
 const decimal: u32 = <u32>memory.data(64, 8);
 
-/** A number with decimals: in RESP 2 a bulk string. */
+/** Writes a double, which is a bulk string in RESP2. */
 export function replyDouble(value: f64): void {
   if (resp3) {
     store<u8>(outNext, 44);
@@ -80,7 +80,7 @@ export function replyInteger(value: i64): void {
   endLine(writeNumber(outNext + 1, value));
 }
 
-/** A ring writes replies into places that are just as large as they are. */
+/** Writes an integer. A ring writes replies into exactly sized gaps, so it must not overrun. */
 // @ts-ignore: decorator
 @inline
 function writeNumber(at: u32, value: i64): u32 {
@@ -111,7 +111,7 @@ export function replyBulk(pointer: u32, length: u32): void {
   endLine(at + length);
 }
 
-/** The same without a copy of it in the caller. */
+/** Non-inlined version of replyBulk(). */
 export function replyBulkCalled(pointer: u32, length: u32): void {
   replyBulk(pointer, length);
 }
@@ -122,27 +122,27 @@ export function replyArray(length: u32): void {
 }
 
 /**
- * The head of an aggregate: its letter in RESP 3, and how many items follow; in RESP 2 an array
- * with `items` of them.
+ * Writes the header of an aggregate: the type `letter` and `count` in RESP3, or an array of `items`
+ * in RESP2.
  */
 function replyHead(letter: u32, count: u32, items: u32): void {
   store<u8>(outNext, <u8>(resp3 ? letter : 42));
   endLine(writeNumber(outNext + 1, resp3 ? count : items));
 }
 
-/** Followed by so many pairs. */
+/** Writes the header of a map with `pairs` pairs. */
 export function replyMap(pairs: u32): void {
   replyHead(37, pairs, pairs << 1);
 }
 
-/** Followed by so many replies. */
+/** Writes the header of a set with `length` members. */
 export function replySet(length: u32): void {
   replyHead(126, length, length);
 }
 
 /**
- * Writes the letters of `text`. The build keeps two of them in each unit of a string, and fills the
- * last one with a 0 (tools/packed-texts.mjs).
+ * Writes `text`. The build packs two characters into each code unit of a string, and pads the last
+ * unit with 0 (tools/packed-texts.mjs).
  */
 export function replyText(text: string): void {
   const from = changetype<usize>(text);
@@ -152,7 +152,7 @@ export function replyText(text: string): void {
   outNext += length;
 }
 
-/** An error line: `text` is all of it but the leading "-" and the CR LF. */
+/** Writes an error reply. `text` excludes the leading "-" and the CR LF. */
 export function replyError(text: string): void {
   store<u8>(outNext, 45);
   outNext++;
@@ -160,7 +160,7 @@ export function replyError(text: string): void {
   endLine(outNext);
 }
 
-/** "-ERR `before``word``after`", the word in lower case. */
+/** Writes an error reply made of `before`, `word` in lower case, and `after`. */
 export function replyErrorWith(before: string, word: u32, length: u32, after: string): void {
   store<u8>(outNext, 45);
   outNext++;
@@ -174,7 +174,7 @@ export function replyErrorWith(before: string, word: u32, length: u32, after: st
   endLine(outNext);
 }
 
-/** An error with one byte in the middle. */
+/** Writes an error reply made of `before`, a single byte, and `after`. */
 export function replyErrorByte(before: string, byte: u32, after: string): void {
   store<u8>(outNext, 45);
   outNext++;
@@ -193,7 +193,7 @@ const SHARED_MEMORY_FULL: string =
   "OOM command not allowed when the nodes of this isolate use more memory than 'isolateMemoryBytes' together.";
 export const STRING_TOO_LONG: string = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 
-/** What a write is answered that finds no room. */
+/** Returns the error message for a write that is rejected for lack of memory. */
 export function noRoom(): string {
   return isSharedFull() != 0 ? SHARED_MEMORY_FULL : OUT_OF_MEMORY;
 }

@@ -1,6 +1,6 @@
-// Running one command for the host, with an output of its choice: what is queued in a transaction,
-// a reply that is longer than the output of a context, and commands that the host's own are made
-// of.
+// Runs a single command for the host, with an output buffer of the host's choice. Used for commands
+// queued in a transaction, for replies that exceed a context's output, and as a building block of
+// the host's own commands.
 
 import { CONNECTION_NO_TOUCH, CONNECTION_RESP3 } from "./connection";
 import { setAnew } from "./commands/collection";
@@ -14,13 +14,13 @@ import { keyHash } from "./records/key-hash";
 import { outNext, setOutput, setProtocol } from "./reply";
 import { tableHint } from "./table/table";
 
-/** The kernel does not have the command. */
+/** The kernel does not implement the command. */
 const UNKNOWN: i32 = -1;
 
-/** Among the flags: numbers may stand as a 0 and their 8 bytes. */
+/** Flag: an argument may be a parsed number, written as a 0 byte and an 8-byte double. */
 const GIVEN_NUMBERS: u32 = 0x100;
 /**
- * The command, which adds elements to a collection, makes that anew: what is at the key goes with
+ * Flag for commands that add elements: create a new collection, which replaces the key's value in
  * the same change.
  */
 const ANEW: u32 = 0x200;
@@ -30,10 +30,11 @@ let ran: u32 = 0;
 let isUnread: u32 = 0;
 
 /**
- * Runs the command whose arguments `argv` points at, and writes its reply to `out`, which has
- * `room` bytes, not less than a context has. `flags`: CONNECTION_ flags. DONE; UNKNOWN; HOST: its
- * reply takes more room, and nothing was done; LARGE: the reply is the value at ranLarge(). Records
- * may move.
+ * Runs the command in `argv` and writes its reply to `out`. `room` is the size of `out`, and must
+ * be at least that of a context's output. `flags` are CONNECTION_ flags. May move records. Returns:
+ * - DONE or UNKNOWN.
+ * - HOST if the reply needs more space. Nothing was done. See also unreadNumber().
+ * - LARGE if the reply is the value at ranLarge().
  */
 export function runFor(database: u32, flags: u32, argv: u32, argc: u32, out: u32, room: u32): i32 {
   const command = identify(load<u32>(argv), load<u32>(argv, 4), argc);
@@ -53,10 +54,9 @@ export function runFor(database: u32, flags: u32, argv: u32, argc: u32, out: u32
   return outcome;
 }
 
-// ---- For scripts, whose module calls this one without the host, and has another memory
-// -----------------------------------
+// ---- For the script module, which calls the kernel directly and has a separate memory ----
 
-/** As runFor(), and counts the command. */
+/** Like runFor(), and also counts the command in the statistics. */
 export function nestedRun(database: u32, flags: u32, argv: u32, argc: u32, out: u32, room: u32): i32 {
   setRunningNested(true);
   const outcome = runFor(database, flags, argv, argc, out, room);
@@ -71,28 +71,27 @@ export function nestedPut(address: u32, first: v128, second: v128): void {
   v128.store(address, second, 16);
 }
 
-/** The 16 bytes at an address. */
+/** Returns the 16 bytes at an address. */
 export function nestedGet(address: u32): v128 {
   return v128.load(address);
 }
 
-// ---- What came of it
-// ------------------------------------------------------------------------------------------------------
+// ---- Results ----
 
 /**
- * After HOST: the address of a number that only the host can read, 0: it is the reply that needs
- * more room.
+ * After HOST, returns the address of a number that only the host can parse, or 0 if the reply needs
+ * more space.
  */
 export function unreadNumber(): u32 {
   return isUnread;
 }
 
-/** What it is: one of READ_AS. */
+/** Returns the READ_AS_ mode of that number. */
 export function unreadKind(): u32 {
   return unreadAs;
 }
 
-/** Bytes of the reply that runFor() has written. */
+/** Returns the length of the reply that runFor() wrote. */
 export function ranLength(): u32 {
   return written;
 }

@@ -1,18 +1,17 @@
-// The digits of a double that mean it and no other, nearly always the fewest: Grisu2 (Loitsch,
-// "Printing floating-point numbers quickly and accurately with integers", 2010), as Redis has them.
+// Finds decimal digits that uniquely identify a double, and are nearly always the shortest such
+// digits. Like Redis, it uses Grisu2 (Loitsch, "Printing floating-point numbers quickly and
+// accurately with integers", 2010).
 
-/**
- * What findDigits() has found: `digitCount` letters, the last of which stands for 10^`digitPower`.
- */
+/** The result of findDigits(): `digitCount` ASCII digits, the last with weight 10^`digitPower`. */
 export const digits: u32 = <u32>memory.data(32, 8);
 export let digitCount: u32 = 0;
 export let digitPower: i32 = 0;
 
-/** The first 64 bits of 10^-348, 10^-340 … 10^340, rounded; filled when they are first needed. */
+/** The leading 64 bits of 10^-348, 10^-340 … 10^340, rounded. Filled on first use. */
 const powers: u32 = <u32>memory.data(87 * 8, 8);
 const POWERS: u32 = 87;
 const LEAST_POWER: i32 = -348;
-/** A long number, 32 bits at a time, the lowest first. */
+/** A big integer in 32-bit limbs, least significant first. */
 const long: u32 = <u32>memory.data(96 * 4, 8);
 
 function fillPowers(): void {
@@ -34,7 +33,7 @@ function fillPowers(): void {
   }
 }
 
-/** The upper half of a product, rounded. */
+/** Returns the upper 64 bits of a product, rounded. */
 function times(a: u64, b: u64): u64 {
   const low = ((a & 0xffffffff) * (b & 0xffffffff)) >> 32;
   const first = (a >> 32) * (b & 0xffffffff) + low;
@@ -42,19 +41,19 @@ function times(a: u64, b: u64): u64 {
   return (a >> 32) * (b >> 32) + (first >> 32) + (second >> 32);
 }
 
-/** Finds the digits of a finite number above 0. */
+/** Finds the digits of a finite positive number. */
 export function findDigits(value: f64): void {
   if (load<u64>(powers) == 0) fillPowers();
   const bits = reinterpret<u64>(value);
   const biased = <i32>(bits >> 52);
   const mantissa = (bits & 0xfffffffffffff) | (<u64>(biased != 0) << 52);
-  // The number, and the middles between it and its neighbours, each as 64 bits times 2^exponent.
-  // Below a power of two the neighbour is nearer.
+  // The value and the midpoints to its neighbours, each as 64 bits times 2^exponent. The lower
+  // neighbour of a power of two is closer.
   const shift = clz(mantissa);
   const middle = mantissa << shift;
   const half: u64 = 1 << (shift - 1);
   const exponent = max(biased, 1) - 1075 - <i32>shift;
-  // A power of ten that brings the point to between the bits 32 and 60.
+  // Choose a power of ten that moves the binary point to between bits 32 and 60.
   const index = (<i32>Math.ceil(<f64>(-61 - exponent) * 0.30102999566398114 + 347) >> 3) + 1;
   const power = LEAST_POWER + (index << 3);
   const scale = load<u64>(powers + (index << 3));
@@ -63,7 +62,7 @@ export function findDigits(value: f64): void {
   let width = high - times(middle - (mantissa == 1 << 52 ? half >> 1 : half), scale) - 1;
   let distance = high - times(middle, scale);
 
-  // Digits of `high`, until what is left of it lies within the width.
+  // Generate digits of `high` until the remainder is within `width`.
   let unit: u64 = 1 << point;
   let place = -power;
   for (; unit <= high / 10; unit *= 10) place++;
@@ -81,7 +80,7 @@ export function findDigits(value: f64): void {
       distance *= 10;
     }
   }
-  // The last one goes down as long as that brings it nearer to the number.
+  // Decrement the last digit while that brings the result closer to the value.
   while (rest < distance && width - rest >= unit && (rest + unit < distance || distance - rest > rest + unit - distance)) {
     store<u8>(at - 1, load<u8>(at - 1) - 1);
     rest += unit;

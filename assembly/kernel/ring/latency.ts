@@ -1,8 +1,9 @@
-// How long requests of clients waited for other nodes: a histogram for each level, of reads and of
-// writes. Replies that do not wait, or only for the end of the turn, are in the first cell.
+// Histograms of how long client requests waited for other nodes, one per consistency level for
+// reads and one for writes. Replies that do not wait, or wait only for the end of the turn, count
+// in the first bucket.
 //
-//   20 × u64 for each of (level · 2 + (1 for writes)): 19 counts (0: up to 64 µs, each next one up to twice as much, the last
-//   one all that took longer), and the sum in µs
+// Histogram number level · 2 + (1 for writes) has 20 u64 cells: 19 buckets and the sum in µs.
+// Bucket 0 counts up to 64 µs, each following bucket doubles the bound, and the last is unbounded.
 
 const CELLS: u32 = 20;
 const LAST_COUNT: u32 = 18;
@@ -17,7 +18,7 @@ export function latencyInit(): void {
 }
 
 /**
- * Counts `times` requests that waited `units` of 1/64 ms each; `kind`: level · 2 + (1 for writes).
+ * Counts `times` requests that each waited `units` of 1/64 ms. `kind` is the histogram's number.
  */
 export function countLatency(kind: u32, units: u32, times: u32): void {
   const microseconds = (<u64>units * 125) >> 3;
@@ -34,7 +35,7 @@ export function countAtOnce(level: u32, writes: bool): void {
   add(histograms + ((level << 1) | (writes ? 1 : 0)) * HISTOGRAM_BYTES, 1);
 }
 
-/** The cell `index` of all histograms in a row. */
+/** Returns cell `index` of the concatenated histograms. */
 export function ringLatency(index: u32): f64 {
   return <f64>load<u64>(histograms + (index << 3));
 }

@@ -1,51 +1,54 @@
-// What the host sets for the ring: the state of this node, its clock for deadlines, and its bounds.
+// Ring settings that the host supplies: this node's state, the clock for deadlines, and limits.
 
 import { lastStamp, now, observeStamp } from "../clock";
 
 /** This node coordinates requests of clients. */
 export const SELF_COORDINATING: u32 = 1;
-/** This node lacks its last store epoch: it takes writes and answers no read. */
+/** This node is missing its last store epoch. It accepts writes but answers no reads. */
 export const SELF_FENCED: u32 = 2;
 
 /**
- * This node coordinates what concerns replicas that are Dynomite nodes alone, and leaves everything
+ * This node coordinates only requests whose replicas are all Dynomite nodes, and leaves everything
  * else to the host.
  */
 export const SELF_WITH_DNODE: u32 = 4;
 
-/** Instead of a stamp: what the others would tell is not known yet. */
+/** Used instead of a stamp while the other members have not reported theirs yet. */
 export const NOT_TOLD: u64 = u64.MAX_VALUE;
 
-/** Bytes of an outbox. */
+/** Size of an outbox in bytes. */
 export const OUTBOX_BYTES: u32 = 256 * 1024;
 
-/** Stands for no slot where the handle of one is expected. */
+/** The handle that means "no slot". */
 export const NO_SLOT: u32 = 0xffffffff;
 
-/** Time of deadlines, in 1/64 ms, modulo 2^32. */
+/** The clock for deadlines, in 1/64 ms, modulo 2^32. */
 export let clock: u32 = 0;
 /** SELF_ flags. */
 export let selfFlags: u32 = 0;
 /**
- * The newest stamp that this node may have acknowledged before it lost its memory; 0: it has lost
- * none. An acknowledgement says that nothing newer was acknowledged before, so it gives none for a
- * write at or below this.
+ * The newest stamp that this node may have acknowledged before it lost its data, or 0 if it lost
+ * none. An acknowledgement promises that nothing newer was acknowledged before, so the node does
+ * not acknowledge writes at or below this stamp.
  */
 export let forgotten: u64 = 0;
 /** Age at which a slot fails, in ms. */
 export let requestTimeoutMs: u32 = 5000;
 /**
- * How long a read waits for the one replica that it was sent to before the host asks others beside
- * it, in 1/64 ms.
+ * How long a read that was sent to a single replica waits before the host also asks other replicas,
+ * in 1/64 ms.
  */
 export let patience: u32 = 5000 << 2;
 /** How far a stamp may be ahead of this node's clock, in ms. */
 export let maxStampAheadMs: u32 = 10_000;
-/** Most slots at once. */
+/** Maximum number of slots in use. */
 export let maxPending: u32 = 1 << 20;
-/** Unanswered requests of one link at which it takes no more; those of one turn may be more. */
+/**
+ * Number of unanswered requests at which a link stops accepting more. The requests of a single turn
+ * may exceed it.
+ */
 export let maxLinkPending: u32 = 1 << 18;
-/** Longest frame that a peer may send, in bytes. */
+/** Maximum size of a frame from a peer, in bytes. */
 export let maxFrameBytes: u32 = 72 * 1024 * 1024;
 
 export function limitsInit(): void {
@@ -66,7 +69,7 @@ export function isFenced(): bool {
   return (selfFlags & SELF_FENCED) != 0;
 }
 
-/** Sets the clock of the deadlines: milliseconds that never go back, from any start. */
+/** Sets the clock for deadlines: monotonic milliseconds from an arbitrary origin. */
 export function ringSetClock(milliseconds: f64): void {
   clock = <u32>(<u64>(milliseconds * 64));
 }
@@ -76,17 +79,15 @@ export function ringSetSelf(flags: u32): void {
   selfFlags = flags;
 }
 
-/**
- * Sets the newest stamp that this node may have forgotten, NOT_TOLD or 0; what it mints is newer.
- */
+/** Sets `forgotten` to a stamp, NOT_TOLD or 0. Stamps issued afterwards are newer. */
 export function ringSetForgotten(stamp: u64): void {
   forgotten = stamp;
   if (stamp != NOT_TOLD) observeStamp(stamp);
 }
 
 /**
- * Whether this node may have acknowledged anything before it lost its memory: its own share of a
- * write counts for nothing.
+ * Returns true if this node may have acknowledged writes with any stamp before it lost its data.
+ * Its own copy of a write then does not count towards a quorum.
  */
 // @ts-ignore: decorator
 @inline
@@ -94,7 +95,7 @@ export function mayHaveForgotten(): bool {
   return forgotten == NOT_TOLD;
 }
 
-/** Sets the bounds: see the fields. */
+/** Sets the limits that are described above. */
 export function ringSetLimits(timeoutMs: u32, aheadMs: u32, pending: u32, linkPending: u32): void {
   requestTimeoutMs = timeoutMs;
   maxStampAheadMs = aheadMs;
@@ -107,15 +108,15 @@ export function ringSetRetryDelay(milliseconds: f64): void {
   patience = <u32>(milliseconds * 64);
 }
 
-/** Sets the longest frame that a peer may send, in bytes. */
+/** Sets the maximum size of a frame from a peer, in bytes. */
 export function ringSetMaxFrame(bytes: u32): void {
   maxFrameBytes = bytes;
 }
 
 /**
- * Whether a stamp is so far ahead of this node's clock that it must not be taken over. The clock is
- * the hybrid one: where the clocks of the members were ahead and have been set back, the stamps
- * that they have seen stay, and the next ones follow those.
+ * Returns true if a stamp is too far ahead of this node's clock to be accepted. Compares with the
+ * hybrid clock: if the members' clocks were ahead and have been set back, the stamps that they have
+ * seen remain, and new stamps continue from there.
  */
 // @ts-ignore: decorator
 @inline

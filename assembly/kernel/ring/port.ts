@@ -1,5 +1,5 @@
-// What the host does with links and records by itself: requests of its own, answers that it owes,
-// records that it applies.
+// The host's direct access to links and records: sending its own requests, answering the requests
+// that were handed to it, and applying records.
 
 import { lastStamp, mintStamp, observeStamp } from "../clock";
 import { keyHash } from "../records/key-hash";
@@ -26,10 +26,12 @@ const ANSWER_FAIL: u32 = 2;
 const ANSWER_SENT: u32 = 3;
 
 /**
- * Appends a data request of the host, a whole frame, to the outbox of a link; `slot` (or NO_SLOT)
- * waits for its answer. With `length` 0 nothing is appended: the host sends a frame that is too
- * large for an outbox itself, right behind the flushed outbox. False: the link is not up, or takes
- * no requests, or its outbox lacks room, or the bytes are no request; nothing was done.
+ * Appends a data request from the host, as a complete frame, to a link's outbox. `slot` (or
+ * NO_SLOT) waits for the answer. If `length` is 0, nothing is appended: the frame is too large for
+ * an outbox, and the host sends it directly after the flushed outbox.
+ *
+ * Returns false, with nothing done, if the link is down or accepts no requests, if the outbox has
+ * no space, or if the bytes are not a request.
  */
 export function linkRequest(link: u32, frame: u32, length: u32, slot: u32): bool {
   if (!(slot == NO_SLOT ? hasRoom(link) : linkTakesAwaited(link))) return false;
@@ -40,16 +42,20 @@ export function linkRequest(link: u32, frame: u32, length: u32, slot: u32): bool
   return true;
 }
 
-/** Whether a link takes a request that nobody waits for. */
+/** Returns true if a link accepts a request that no slot waits for. */
 function hasRoom(link: u32): bool {
   return linkIsUp(link) && load<u32>(linkAddress(link), LINK_PENDING) < maxLinkPending;
 }
 
 /**
- * Answers the request that peerFeed() has handed to the host. `kind`: 0 an acknowledgement, 1 the
- * frame of `length` bytes at `frame`, 2 FAIL with the code `frame`, 3 nothing: the host has sent
- * the answer itself, behind the flushed outbox. False: the outbox lacks room, or no answer is owed,
- * or the bytes are no answer; nothing was done.
+ * Answers the request that peerFeed() handed to the host. `kind` is one of:
+ * - 0: an acknowledgement.
+ * - 1: the frame of `length` bytes at `frame`.
+ * - 2: FAIL with the code `frame`.
+ * - 3: nothing, because the host has sent the answer directly after the flushed outbox.
+ *
+ * Returns false, with nothing done, if the outbox has no space, if no answer is owed, or if the
+ * bytes are not an answer.
  */
 export function peerAnswer(link: u32, kind: u32, frame: u32, length: u32): bool {
   if (!linkIsOpen(link) || load<u32>(linkAddress(link), LINK_OWED) == 0) return false;
@@ -74,15 +80,16 @@ export function peerAnswer(link: u32, kind: u32, frame: u32, length: u32): bool 
   return true;
 }
 
-/** Whether `length` bytes are one frame of a type from `first` to `last`. */
+/** Returns true if `length` bytes are one valid frame with a type from `first` to `last`. */
 function isFrame(frame: u32, length: u32, first: u32, last: u32): bool {
   const type = frameType(frame);
   return frameLength(frame) == length && type >= first && type <= last && fitsType(type, length) && isWellFormed(frame);
 }
 
 /**
- * Applies a record by stamp, as a WRITE of a peer: `expiryAndNode` as in a record, `flags` FRAME_
- * flags. Returns an APPLY_; its stamp is observed unless it is too far ahead.
+ * Applies a record by stamp, like a WRITE from a peer. `expiryAndNode` is encoded as in a record,
+ * and `flags` are FRAME_ flags. Returns an APPLY_ result. Advances the clock past the stamp unless
+ * the stamp is too far ahead.
  */
 export function hostApply(
   database: u32,
@@ -100,12 +107,12 @@ export function hostApply(
   return entryApply(database, hash, key, keyLength, value, valueLength, stamp, expiryAndNode, flags);
 }
 
-/** A stamp larger than every one minted or seen. */
+/** Returns a stamp larger than any issued or seen before. */
 export function hostMint(): u64 {
   return mintStamp();
 }
 
-/** The newest stamp minted or seen. */
+/** Returns the newest stamp issued or seen. */
 export function lastStampSeen(): u64 {
   return lastStamp;
 }

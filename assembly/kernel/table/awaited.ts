@@ -1,21 +1,21 @@
-// Keys that clients wait at (BLPOP, XREAD …): which of them have been written or removed, for the
-// host to look at between two commands. The host knows the clients. Here is only how many of their
-// keys share some bits of the hash, so that a write of any other key is done with one look.
+// Tracks writes and deletions of the keys on which clients are blocked (BLPOP, XREAD …). The host
+// checks these keys between commands, and knows the clients. The kernel only counts blocked keys by
+// some bits of their hash, so that a write to any other key costs a single check.
 
 import { observe, WAITS } from "./observers";
 
-/** Bits of the hash that are looked at. */
+/** Number of counters, indexed by the low bits of the hash. */
 const COUNTS: u32 = 4096;
-/** Keys that a command may write before nobody counts them any more. */
+/** Maximum number of written keys that are tracked individually for one command. */
 const ROOM: u32 = 1024;
 
 const counts: usize = memory.data(COUNTS * 4, 16);
-/** u32 database, u32 hash, of each key that was written. */
+/** The written keys: u32 database, u32 hash. */
 const ready: usize = memory.data(ROOM * 8, 16);
-/** How many these are; ROOM + 1: more than there was room for. */
+/** The number of written keys, or ROOM + 1 after an overflow. */
 export let readyCount: u32 = 0;
 
-/** Keys that somebody waits at. */
+/** The number of keys on which clients are blocked. */
 let awaited: u32 = 0;
 
 export function awaitedInit(): void {
@@ -30,14 +30,14 @@ function countOf(hash: u32): usize {
   return counts + ((hash & (COUNTS - 1)) << 2);
 }
 
-/** Notes that somebody waits at one more key of this hash (`by` 1), or at one less (-1). */
+/** Adds (`by` 1) or removes (-1) a blocked key with this hash. */
 export function awaitHash(hash: u32, by: i32): void {
   store<u32>(countOf(hash), load<u32>(countOf(hash)) + by);
   awaited += by;
   observe(WAITS, awaited != 0);
 }
 
-/** Notes that a key was written or removed. Only while somebody waits. */
+/** Records that a key was written or deleted. Called only while clients are blocked. */
 export function noteReady(database: u32, hash: u32): void {
   if (load<u32>(countOf(hash)) == 0 || readyCount > ROOM) return;
   if (readyCount == ROOM) {
@@ -51,18 +51,19 @@ export function noteReady(database: u32, hash: u32): void {
   readyCount++;
 }
 
-/** Notes that a whole database was changed. */
+/** Records that a whole database has changed. */
 export function noteAllReady(): void {
   readyCount = ROOM + 1;
 }
 
-/** Where the keys are that were written. */
+/** Returns the address of the list of written keys. */
 export function readyKeys(): u32 {
   return <u32>ready;
 }
 
 /**
- * How many they are, more than ROOM: any may have been. From now on they are counted anew.
+ * Returns the number of written keys and resets it. A result above ROOM means that any key may have
+ * been written.
  */
 export function takeReady(): u32 {
   const count = readyCount;

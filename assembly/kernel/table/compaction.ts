@@ -1,5 +1,5 @@
-// Compaction of the arena: moves what lives in the emptiest segment to the head, and tells those
-// who know its records by their address.
+// Compacts the arena. Moves the live records of the emptiest segment (the victim) to the head, and
+// updates the references to their addresses.
 
 import {
   answerAppended,
@@ -25,13 +25,13 @@ import { recordIsDead, recordSize } from "../records/record";
  * Compaction begins when the segments exceed the live bytes by a quarter and by this many bytes.
  */
 const SLACK_BYTES: u64 = 4 << 20;
-/** Bytes of a victim that compaction passes per byte that writes append. */
+/** Bytes of the victim that compaction processes for each byte that writes append. */
 const COMPACT_RATIO: u32 = 3;
 
-/** The record of the victim to look at next. */
+/** The next record of the victim to process. */
 let victimNext: u32 = 0;
 
-/** Whether so much of the segments is dead that compaction pays. */
+/** Returns true if the segments hold enough dead data for compaction to pay off. */
 // @ts-ignore: decorator
 @inline
 function compactionIsDue(): bool {
@@ -39,7 +39,7 @@ function compactionIsDue(): bool {
   return (<u64>segments << 20) > small + (small >> 2) + SLACK_BYTES;
 }
 
-/** Between two commands: compacts as much as the writes since the last call have earned. */
+/** Compacts in proportion to the writes since the last call. Called between commands. */
 // @ts-ignore: decorator
 @inline
 export function arenaMaintain(): void {
@@ -52,7 +52,7 @@ export function arenaMaintain(): void {
 
 
 
-/** Compacts up to `budget` bytes of dead or live records; returns whether there is more to do. */
+/** Processes up to `budget` bytes of dead or live records. Returns true if work remains. */
 export function compact(budget: u32): bool {
   let passed: u32 = 0;
   while (passed < budget) {
@@ -75,7 +75,8 @@ export function compact(budget: u32): bool {
 }
 
 /**
- * Compacts at the ceiling: whole segments until one is free. Returns whether it gained a segment.
+ * Compacts whole segments until one is free. Used at the memory ceiling. Returns true if a segment
+ * was freed.
  */
 export function compactNow(): bool {
   const before = segments;
@@ -89,8 +90,8 @@ export function compactNow(): bool {
 }
 
 /**
- * Picks the sealed segment with the fewest live bytes; false when none would gain an eighth of a
- * segment.
+ * Picks the sealed segment with the fewest live bytes. Returns false if none would free an eighth
+ * of a segment.
  */
 function chooseVictim(): bool {
   let best: u32 = 0;

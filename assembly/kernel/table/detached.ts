@@ -1,7 +1,7 @@
-// Indexes that a flush has taken away from their databases, with all that is in them: nobody finds,
-// walks or counts it any more, and it is freed a few thousand entries at a time, when there is time
-// or when room is needed. Each has an index number behind those of the databases; only compaction
-// still looks records up in them, since it moves those too.
+// Indexes that a flush has detached from their databases. Lookups, scans and counts no longer see
+// their entries, which are freed a few thousand at a time, while idle or when memory is needed.
+// Detached indexes are numbered after the databases. Only compaction still searches them, because
+// it moves their records too.
 
 import { hasReleasedTrees, releaseSome } from "../collections/release";
 import { countCome, noteEmpty, noteUnknown } from "./digests";
@@ -15,12 +15,12 @@ import { STAGING, DATABASES, DETACHED, slotHash, slotMarks, slotRecord, tableEnt
 import { tableDrop, tableHandOver, tableInsert, tableReserve } from "./table-grow";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 
-/** Slots that one call of freeDetached() looks at: those of a segment. */
+/** Number of slots that one freeDetached() call examines: one segment. */
 const SLICE_SLOTS: u32 = 8192;
 
-// Per index: u32 database that it was of, u32 hash to go on from.
+// For each index: u32 its former database, u32 the hash at which freeing continues.
 const detached: usize = memory.data(64 * 8, 16);
-/** Where the oldest is, and how many there are. */
+/** The position of the oldest detached index, and the number of detached indexes. */
 let oldest: u32 = 0;
 let count: u32 = 0;
 
@@ -29,7 +29,7 @@ export function detachedInit(): void {
   count = 0;
 }
 
-/** The index number of the one that came `i` after the oldest. */
+/** Returns the number of the i-th detached index, counting from the oldest. */
 // @ts-ignore: decorator
 @inline
 function indexAt(i: u32): u32 {
@@ -41,27 +41,27 @@ function entryOf(index: u32): u32 {
   return <u32>detached + ((index - DATABASES) << 3);
 }
 
-/** Empties a database. What was in it is freed later; of a small one at once. */
+/** Empties a database. Its entries are freed later, or immediately if there are few. */
 export function detach(database: u32): void {
   if (tableEntries(database) == 0) tableDrop(database);
   else freeSlice(takeAway(database));
 }
 
-/** The same with all that is not newer than a stamp. */
+/** Like detach(), but removes only the entries that are not newer than a stamp. */
 export function detachOlder(database: u32, stamp: u64, node: u32): void {
   const index = takeAway(database);
   if (bringNewer(index, database, stamp, node)) {
     freeSlice(index);
     return;
   }
-  // At the ceiling there are no pages for another index: back, and everything that is older goes at
-  // once.
+  // At the memory ceiling, there are no pages for a second index. Reattach the old index and drop
+  // all older entries immediately.
   bringBack(database, index);
   count--;
   dropOlder(database, stamp, node);
 }
 
-/** Gives the index of a database another number, which it returns; the database has none then. */
+/** Detaches a database's index and returns its new number. The database is left without one. */
 function takeAway(database: u32): u32 {
   while (count == DETACHED) freeSlice(indexAt(0));
   const index = indexAt(count++);
@@ -73,8 +73,8 @@ function takeAway(database: u32): u32 {
 }
 
 /**
- * Moves what is newer than a stamp from a detached index into that of the database; false where
- * there is no room for it.
+ * Moves the entries that are newer than a stamp from a detached index back to the database. Returns
+ * false if there is no memory.
  */
 function bringNewer(index: u32, database: u32, stamp: u64, node: u32): bool {
   let hash: u32 = 0;
@@ -91,7 +91,7 @@ function bringNewer(index: u32, database: u32, stamp: u64, node: u32): bool {
       tableInsert(database, slotHash(slot), record, slotMarks(slot));
       countCome(record);
       if (observers & LISTS) listingChanges(index, slot, GONE);
-      // Removing moves another entry into this slot: look again.
+      // Removing moves another entry into this slot, so check the slot again.
       tableRemove(index, slot);
     }
     hash = tableSweepNext(index, hash);
@@ -131,7 +131,7 @@ function dropOlder(database: u32, stamp: u64, node: u32): void {
   } while (hash != 0);
 }
 
-/** Frees some of what flushes have taken away; whether there was anything. */
+/** Frees some flushed data. Returns false if there was none. */
 export function freeDetached(): bool {
   if (releaseSome()) return true;
   if (count == 0) return false;
@@ -139,12 +139,12 @@ export function freeDetached(): bool {
   return true;
 }
 
-/** Whether freeDetached() has something to do. */
+/** Returns true if freeDetached() has work to do. */
 export function hasDetached(): bool {
   return count != 0 || hasReleasedTrees();
 }
 
-/** Frees a slice of the oldest index or of the newest, and forgets it when it is empty. */
+/** Frees a slice of an index, which must be the oldest or newest. Drops the index once empty. */
 function freeSlice(index: u32): void {
   let hash = load<u32>(entryOf(index), 4);
   for (let looked: u32 = 0; looked < SLICE_SLOTS; looked += SWEEP_SLOTS) {
@@ -165,10 +165,7 @@ function freeSlice(index: u32): void {
   store<u32>(entryOf(index), hash, 4);
 }
 
-/**
- * Puts the new address of a record that has moved into its slot, in whichever index of its database
- * that is.
- */
+/** Updates the slot of a record that has moved, in whichever index of its database holds it. */
 export function recordMoved(from: u32, to: u32): void {
   noteMovedRecord(from, to);
   const database = recordDatabase(to);

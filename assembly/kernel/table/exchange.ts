@@ -1,5 +1,5 @@
-// Has two databases of a node that is alone change places with all that is in them (SWAPDB): the
-// indexes change hands, and each record learns where it is now.
+// Swaps two databases of a standalone node (SWAPDB). Exchanges their indexes, and updates the
+// database number in each record.
 
 import { lastStamp, mintStamp } from "../clock";
 import { isLargeAt } from "../collections/shape";
@@ -11,7 +11,8 @@ import { tableHandOver } from "./table-grow";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 
 export function hostExchange(one: u32, other: u32): void {
-  // For a disk, and for who follows changes, both are emptied, and filled anew with one stamp.
+  // For the disk and for consumers of changes, both databases are flushed and then refilled with a
+  // single stamp.
   noteFloor(one, lastStamp, 0xffff);
   noteFloor(other, lastStamp, 0xffff);
   tableHandOver(one, SPARE);

@@ -1,10 +1,11 @@
-// A listing: the keys of a database as they were when it began, told a part at a time while others
-// write (KEYS). It goes through the index in the order of hashes. A key that is removed before the
-// listing has come to it is told ahead. One that is made then has a mark in its slot that it is not
-// to be told; the listing takes the marks away as it comes by. There is one listing at a time.
+// Lists the keys of a database (KEYS) incrementally, as they were when the listing began, while
+// other clients write. The listing scans the index in hash order. A key that is deleted before the
+// scan reaches it is saved in the "ahead" buffer. A key that is created before the scan reaches it
+// is marked in its slot to be skipped, and the scan clears these marks as it passes. Only one
+// listing runs at a time.
 //
-// The host calls listingBegin(), then listingNext() until that says LISTING_END: marks must not
-// stay. Keys come as bulk strings of RESP.
+// The host calls listingBegin(), then listingNext() until it returns LISTING_END. A listing must be
+// finished, so that no marks remain. Keys are returned as RESP bulk strings.
 
 import { copyCalled } from "../memory/bytes";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
@@ -27,45 +28,50 @@ import {
 import { isOver } from "../collections/last-expiry";
 import { hashAfter, touchRecords, walkArea } from "./table-walk";
 
-/** What has been asked for is done: others may come in before the next call. */
+/** The step is done. Other commands may run before the next call. */
 export const LISTING_MORE: i32 = 0;
 /**
- * The room is full: the next call must come before anything is written. Without bytes: of one key
- * that is too long, there is the record.
+ * The output is full. The next call must come before any write. If the output has no bytes, a
+ * single key was too long, and the header holds its record.
  */
 export const LISTING_FULL: i32 = 1;
-/** All keys have been told. */
+/** All keys have been returned. */
 export const LISTING_END: i32 = 2;
 /**
- * So much was removed that not all could be told ahead: the listing has begun anew. What was told
- * counts no more, and it must come to its end before anything is written.
+ * So many keys were deleted that they could not all be saved, and the listing has restarted.
+ * Discard the keys returned so far, and finish the listing before any write.
  */
 export const LISTING_ANEW: i32 = 3;
 
-/** Homes that are looked at together, so that the cache misses of their keys overlap. */
+/**
+ * Number of home slots that are scanned together, so that the cache misses of their keys overlap.
+ */
 const GROUP_HOMES: u32 = 64;
-/** Pages of keys that are told ahead at most: 16 MiB. */
+/** Maximum size of the ahead buffer in pages: 16 MiB. */
 const MAX_AHEAD_PAGES: u32 = 256;
-/** Most bytes around a bulk string: $, 10 digits, CR LF, CR LF. */
+/** Maximum framing of a bulk string in bytes: $, 10 digits, CR LF, CR LF. */
 const BULK_OVERHEAD: u32 = 16;
-/** What listingNext() leaves in front of the keys. */
+/** Size of the header that listingNext() writes before the keys. */
 const HEADER_BYTES: u32 = 12;
 const NOWHERE: u32 = 0xffffffff;
 
-/** The database, and the index that is gone through: a flush gives that another number. */
+/** The database, and the index being scanned. A flush gives the index another number. */
 let database: u32 = NOWHERE;
 let index: u32 = NOWHERE;
-/** Entries with lower hashes have been told; all, where it is through. */
+/** Entries with hashes below `next` have been listed, or all entries if `isThrough`. */
 let next: u32 = 0;
 let isThrough: bool = true;
-/** The time that it began at: what had expired by then is not told. */
+/** The start time of the listing. Keys that had expired by then are left out. */
 let began: u64 = 0;
 
-/** Records of the present group, in the page of walks: from `groupNext` on they are to be told. */
+/**
+ * The records of the current group, in walkArea(). Those from `groupNext` on are still to be
+ * returned.
+ */
 let groupNext: u32 = 0;
 let groupCount: u32 = 0;
 
-/** What is told ahead: bulk strings, and how many of their bytes the host has. */
+/** The ahead buffer of bulk strings. The host has received `aheadTaken` of its bytes. */
 let ahead: u32 = 0;
 let aheadPages: u32 = 0;
 let aheadLength: u32 = 0;
@@ -94,7 +100,7 @@ function begin(): void {
   told = 0;
 }
 
-/** Begins a listing; none may be under way. False at the ceiling. */
+/** Starts a listing. No other listing may be running. Returns false at the memory ceiling. */
 export function listingBegin(owner: u32): bool {
   if (walkArea() == 0) return false;
   database = owner;
@@ -113,10 +119,11 @@ function end(): void {
 }
 
 /**
- * Tells on, until it has looked at about `most` entries. Returns a LISTING_, and leaves in `room`
- * bytes at `out`:
+ * Continues the listing for about `most` entries. Returns a LISTING_ status, and writes up to
+ * `room` bytes to `out`:
  *
- *   0 u32 bytes of keys   4 u32 how many have been told so far   8 u32 the record of the last one   12 keys
+ *   0 u32 bytes of keys   4 u32 number of keys listed so far   8 u32 record of the last key
+ *  12 keys
  */
 export function listingNext(out: u32, room: u32, most: u32): i32 {
   const first = out + HEADER_BYTES;
@@ -160,8 +167,8 @@ function done(out: u32, end: u32, status: i32): i32 {
 }
 
 /**
- * Gathers the keys to tell whose homes are the next ones; how many entries it has looked at, and a
- * few for the homes.
+ * Collects the keys to list from the next group of home slots. Returns the work done: the number of
+ * entries examined, plus a few for the slots.
  */
 function nextGroup(): u32 {
   groupNext = 0;
@@ -207,7 +214,7 @@ function nextGroup(): u32 {
   return found + GROUP_HOMES / 8;
 }
 
-/** Whether what a record holds had not expired when the listing began. */
+/** Returns true if a record had not expired when the listing began. */
 // @ts-ignore: decorator
 @inline
 function wasAlive(record: u32): bool {
@@ -215,7 +222,7 @@ function wasAlive(record: u32): bool {
   return (expiry == 0 || expiry > began) && !isOver(record, began);
 }
 
-/** Writes the key of a record as a bulk string; where it ends. */
+/** Writes a record's key as a bulk string, and returns the end address. */
 function putBulk(out: u32, record: u32): u32 {
   const length = recordKeyLength(record);
   store<u8>(out, 36);
@@ -228,20 +235,20 @@ function putBulk(out: u32, record: u32): u32 {
   return at + 2;
 }
 
-// ---- What others do meanwhile
-// ---------------------------------------------------------------------------------------
+// ---- Concurrent changes ----
 
-/**
- * The mark of a slot whose key is made: a listing that has still to come to it does not tell it.
- */
+/** Returns the mark for the slot of a new key. A listing that has not reached the key skips it. */
 export function listingMark(owner: u32, hash: u32): u32 {
   return owner == index && hash >= next && !isThrough ? MARK_TOLD : 0;
 }
 
-/** Instead of marks: the entry goes. A tombstone has the same, since nobody sees it. */
+/**
+ * Passed instead of marks if the entry is removed. Equal to the mark of a tombstone, which is
+ * equally invisible.
+ */
 export const GONE: u32 = 2;
 
-/** The entry in a slot is about to get other marks, or, with GONE, to be removed. */
+/** Called before the entry in a slot gets new marks or, with GONE, is removed. */
 export function listingChanges(owner: u32, slot: u32, marks: u32): void {
   const word = load<u32>(slot, 4);
   if (word & MARK_TOLD || listingMark(owner, load<u32>(slot)) == 0) return;
@@ -252,12 +259,12 @@ export function listingChanges(owner: u32, slot: u32, marks: u32): void {
   store<u32>(slot, word | MARK_TOLD, 4);
 }
 
-/** The index `from` has the number `to` from now on. */
+/** Follows an index that is renumbered from `from` to `to`. */
 export function listingFollows(from: u32, to: u32): void {
   if (index == from) index = to;
 }
 
-/** An index is gone, and nothing was left in it. */
+/** Called when an empty index is dropped. */
 export function listingLeaves(owner: u32): void {
   if (index == owner) isThrough = true;
 }

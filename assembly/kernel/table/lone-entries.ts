@@ -1,4 +1,4 @@
-// Where the records of a node that is alone go: what entries.ts does with those of a ring.
+// Allocates the records of a standalone node. entries.ts does the same for a ring.
 
 import { copyBytes } from "../memory/bytes";
 import { noteMovedRecord } from "../disk/changes";
@@ -62,7 +62,7 @@ export function entryPutAlone(
   return record;
 }
 
-/** Takes a record with a key, and room for `room` bytes behind it; 0 at the ceiling. */
+/** Allocates a record with a key and `room` bytes after it. Returns 0 at the memory ceiling. */
 function begin(form: u32, key: u32, keyLength: u32, valueLength: u32, room: u32): u32 {
   const record = arenaTake((headerOf(form) + keyLength + room + 7) & ~7);
   if (record == 0) return 0;
@@ -72,8 +72,8 @@ function begin(form: u32, key: u32, keyLength: u32, valueLength: u32, room: u32)
 }
 
 /**
- * The record in a slot with a place for an expiry, where it has gone if it had none; 0 at the
- * ceiling.
+ * Returns the record in a slot, after moving it to a layout with an expiry field if it had none.
+ * Returns 0 at the memory ceiling.
  */
 export function expiryPlace(database: u32, slot: u32): u32 {
   const old = slotRecord(slot);
@@ -92,8 +92,8 @@ export function expiryPlace(database: u32, slot: u32): u32 {
 }
 
 /**
- * A record that no command has written, with a key and a value of `valueLength` bytes; 0 at the
- * ceiling.
+ * Allocates an internal record, which no command has written, with a key and a value of
+ * `valueLength` bytes. Returns 0 at the memory ceiling.
  */
 export function loneRecord(database: u32, key: u32, keyLength: u32, valueLength: u32): u32 {
   const record = begin(formOf(keyLength, valueLength, false, 0, false), key, keyLength, valueLength, valueLength);

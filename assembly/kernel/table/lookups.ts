@@ -1,6 +1,5 @@
-// Counts look-ups of commands that read.
+// Counts the keyspace hits and misses of read commands.
 
-/** Look-ups that found something, and nothing. */
 export let hits: u64 = 0;
 export let misses: u64 = 0;
 
@@ -16,7 +15,7 @@ export function noteHit(record: u32): void {
   else misses++;
 }
 
-/** Takes a hit or miss back: the command runs again. */
+/** Undoes the count of a hit or miss, because the command will run again. */
 export function forgetHit(record: u32): void {
   if (record != 0) hits--;
   else misses--;

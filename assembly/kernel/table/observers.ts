@@ -1,32 +1,32 @@
-// Who has to hear of keys that come and go: one test for all of them where entries are made and
-// removed.
+// Tracks which features must be notified when keys are created or removed, so that a single test
+// covers all of them.
 
 import { recordKey, recordKeyLength, recordValue } from "../records/record";
 import { slotRecord, tableFind, WATCHED } from "./table";
 
 /** Clients watch missing keys (watched.ts). */
 export const WATCHES: u32 = 1;
-/** A listing is under way (listing.ts). */
+/** A listing is running (listing.ts). */
 export const LISTS: u32 = 2;
-/** Clients wait at keys (awaited.ts). */
+/** Clients are blocked on keys (awaited.ts). */
 export const WAITS: u32 = 4;
 
-/** Of those above, who is there now. */
+/** The active observers, as a combination of the flags above. */
 export let observers: u32 = 0;
 
 export function observersInit(): void {
   observers = 0;
 }
 
-/** Notes that an observer begins, or ends. */
+/** Activates or deactivates an observer. */
 export function observe(observer: u32, on: bool): void {
   observers = on ? observers | observer : observers & ~observer;
 }
 
-/** Where the value of a watched key says how often that has been made. */
+/** Offset of the creation count in the value of a watched key. */
 export const MADE: u32 = 4;
 
-/** Notes for those who watch the key of a record that it is made. */
+/** Increments the creation count of a record's key, if the key is watched. */
 export function noteMade(database: u32, hash: u32, record: u32): void {
   const slot = tableFind(WATCHED + database, hash, recordKey(record), recordKeyLength(record));
   if (slot == 0) return;

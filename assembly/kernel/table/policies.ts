@@ -1,4 +1,4 @@
-// Which entry goes at the memory limit: the policies of eviction, each by samples.
+// Eviction policies, which choose the entry to remove at the memory limit by sampling.
 
 import { accessClock } from "../clock";
 import { RING } from "../features";
@@ -8,7 +8,7 @@ import { recordAccess, recordExpiry } from "../records/record";
 import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotRecord, tableEntries, tableTombstones, tableVolatile } from "./table";
 import { tableNext } from "./table-walk";
 
-/** What happens at the limit. */
+/** The policies at the memory limit. */
 export const POLICY_REFUSE: u32 = 0;
 export const POLICY_ALL_LRU: u32 = 1;
 export const POLICY_VOLATILE_LRU: u32 = 2;
@@ -16,10 +16,10 @@ export const POLICY_ALL_RANDOM: u32 = 3;
 export const POLICY_VOLATILE_RANDOM: u32 = 4;
 export const POLICY_VOLATILE_TTL: u32 = 5;
 
-/** Entries that are compared for one eviction. */
+/** Number of entries sampled for one eviction. */
 const SAMPLES: u32 = 10;
 
-/** The slot of the entry that a policy likes least among some; 0 when there is none to remove. */
+/** Returns the slot of the best eviction candidate in a sample, or 0 if nothing can be evicted. */
 export function leastLiked(policy: u32): u32 {
   const onlyVolatile = policy == POLICY_VOLATILE_LRU || policy == POLICY_VOLATILE_RANDOM || policy == POLICY_VOLATILE_TTL;
   const anyWillDo = policy == POLICY_ALL_RANDOM || policy == POLICY_VOLATILE_RANDOM;
@@ -43,21 +43,21 @@ export function leastLiked(policy: u32): u32 {
   return bestSlot;
 }
 
-/** The same as a record, for a host that has it removed in its own way. */
+/** Like leastLiked(), but returns the record, for a host that removes the key itself. */
 export function leastLikedRecord(policy: u32): u32 {
   const slot = leastLiked(policy);
   return slot == 0 ? 0 : slotRecord(slot);
 }
 
-/** The larger, the sooner it goes: seconds since the last access, or the nearness of its expiry. */
+/** Returns an eviction score, from the idle time in seconds or the expiry. Highest goes first. */
 function scoreOf(record: u32, policy: u32): u64 {
   if (policy == POLICY_VOLATILE_TTL) return ~recordExpiry(record);
   return <u64>((accessClock - recordAccess(record)) & 0xffffff);
 }
 
 /**
- * A database that has something to evict, each with the same chance per entry; DATABASES when none
- * has.
+ * Picks a random database, weighted by its number of evictable entries. Returns DATABASES if there
+ * are none.
  */
 function pickDatabase(onlyVolatile: bool): u32 {
   let total: u64 = 0;

@@ -27,8 +27,9 @@ import { stateAdopt, stateWrite } from "./states";
 import { slotRecord, tableFind } from "./table";
 
 /**
- * Moves the live entry in a slot to another key, perhaps of another database, with its value and
- * expiry and a new stamp; what was there is gone. False at the ceiling, with nothing changed.
+ * Moves the live entry in a slot to another key, possibly in another database, and replaces that
+ * key's value. The entry keeps its value and expiry, and gets a new stamp. Returns false, with
+ * nothing changed, at the memory ceiling.
  */
 export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32, key: u32, length: u32): bool {
   const from = slotRecord(slot);

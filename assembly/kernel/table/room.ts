@@ -1,6 +1,6 @@
-// Room for a write: the memory limit and what to do at it. `maxmemory` bounds what the data takes
-// (live records, index, host objects); the ceiling bounds the pages of linear memory. At the limit
-// entries are evicted by sampling, or the write is refused.
+// Enforces the memory limits before a write. `maxmemory` bounds the size of the data (live records,
+// collection blocks and the index). The ceiling bounds the pages of linear memory. At a limit,
+// entries are evicted by sampling, or the write is rejected.
 
 import { arenaHasRoom, freeEmptyHead, largePages, liveBytes, SEGMENT_BYTES, segments } from "../records/arena";
 import { blockBytes, blockPages } from "../collections/blocks";
@@ -14,25 +14,25 @@ import { leastLiked, POLICY_REFUSE } from "./policies";
 import { CHARGED_SLOT_BYTES, chargedTableBytes, slotRecord, tablePages } from "./table";
 
 /**
- * Pages that a write may need beside its record: a segment of the arena, two of the index, and a
- * directory.
+ * Pages that a write may need in addition to its record: an arena segment, two index segments, and
+ * a directory.
  */
 const MARGIN_PAGES: u32 = 16 + 4 + 32;
 
-/** Bytes that may be evicted for a run of free pages, per byte of the run. */
+/** Maximum bytes to evict for a run of free pages, per byte of the run. */
 const MAX_EVICTED_RATIO: u64 = 16;
 
-/** Whether there is no room for anything, because it could not be kept. */
+/** True if all writes are rejected because they could not be persisted. */
 let isRefusing: bool = false;
-/** Whether it is others that leave no more linear memory. */
+/** True if the ceiling is set by other nodes' use of shared memory. */
 let isShared: bool = false;
-/** Whether it was `maxmemory` that refused the last write. */
+/** True if the last write was rejected because of `maxmemory`. */
 let isOfLimit: bool = false;
 let maxMemory: u64 = 0;
 let policy: u32 = POLICY_REFUSE;
 /**
- * While writes come in that count together: what the data may take after them where that is more
- * than the limit; else 0.
+ * During a group of writes that count together: the size that the data may reach, even above the
+ * limit. Otherwise 0.
  */
 let heldLimit: u64 = 0;
 
@@ -44,53 +44,53 @@ export function roomInit(): void {
   maxMemory = 0;
 }
 
-/** Sets the limit in bytes (0: none but the ceiling) and the policy. */
+/** Sets the eviction policy and `maxmemory` in bytes. With 0, only the ceiling applies. */
 export function setMaxMemory(bytes: f64, newPolicy: u32): void {
   maxMemory = <u64>bytes;
   policy = newPolicy;
 }
 
 /**
- * Sets the ceiling anew; `shared`: 1 where that is what others leave of memory that they have
- * together with this kernel.
+ * Sets the ceiling. `shared` is 1 if the ceiling is what other nodes leave of a memory budget that
+ * they share with this kernel.
  */
 export function setCeiling(bytes: u32, shared: u32): void {
   setLimitBytes(bytes);
   isShared = shared != 0;
 }
 
-/** Whether a write that finds no room does so because of others. */
+/** Returns 1 if a write was rejected because other nodes have used up the shared memory. */
 export function isSharedFull(): u32 {
   return isShared && !isOfLimit ? 1 : 0;
 }
 
-/** Has no room for any write from now on, or, with 0, has it again. */
+/** Starts (1) or stops (0) rejecting all writes. */
 export function refuseWrites(refused: u32): void {
   isRefusing = refused != 0;
 }
 
-/** Bytes that the data takes: live records, index, and host objects. */
+/** Returns the size of the data in bytes: live records, collection blocks and the index. */
 // @ts-ignore: decorator
 @inline
 export function usedBytes(): u64 {
   return liveBytes + blockBytes + chargedTableBytes();
 }
 
-/** Bytes of linear memory that hold data, dead records included. */
+/** Returns the bytes of linear memory that hold data, including dead records. */
 export function heldBytes(): f64 {
   return <f64>(((<u64>segments) << 20) + ((<u64>(largePages + tablePages + blockPages)) << 16));
 }
 
 /**
- * Makes sure that a record of `bytes` bytes, or several that take so many together, can be written:
- * evicts or compacts where that helps. False: the write must be refused. May move records and
- * remove entries, so it comes before any look-up.
+ * Ensures that records of `bytes` bytes in total can be written, evicting or compacting if that
+ * helps. Returns false if the write must be rejected. May move records and remove entries, so it
+ * must be called before any lookup.
  */
 export function makeRoom(bytes: u32): bool {
   return hasRoom(bytes) || makeRoomSlowly(bytes);
 }
 
-/** Whether makeRoom() would have nothing to do: no record moves. */
+/** Returns true if makeRoom() would have nothing to do, and so would move no record. */
 // @ts-ignore: decorator
 @inline
 export function hasRoom(bytes: u32): bool {
@@ -104,17 +104,16 @@ function isBelowLimit(bytes: u32): bool {
 }
 
 /**
- * Until it is called with less than 0, lets in what makes the data grow by no more than `bytes`
- * from now on, at the limit, too: what some of a row of writes free, others may take.
+ * Allows the data to grow by up to `bytes` from its current size, even at the limit, so that a
+ * series of writes can reuse the memory that some of them free. A negative value ends this.
  */
 export function holdRoom(bytes: f64): void {
   heldLimit = bytes < 0 ? 0 : usedBytes() + <u64>bytes;
 }
 
 /**
- * The same as makeRoom() for a record of `bytes` bytes that makes the data grow by `growth` at
- * most: one that adds nothing is written at the limit, too, and one that a row of writes makes room
- * for (see holdRoom()).
+ * Like makeRoom(), for a record of `bytes` bytes that grows the data by at most `growth`. Even at
+ * the limit, it allows a write that adds nothing, or that stays within holdRoom()'s allowance.
  */
 export function makeRoomInPlace(bytes: u32, growth: u32): bool {
   if (makeRoom(bytes)) return true;
@@ -131,7 +130,7 @@ function fits(bytes: u32): bool {
 function makeRoomSlowly(bytes: u32): bool {
   if (isRefusing) return false;
   isOfLimit = true;
-  // Nothing is evicted for what could never be written.
+  // Do not evict anything for a write that can never fit.
   if (maxMemory != 0 && <u64>bytes + CHARGED_SLOT_BYTES > maxMemory) return false;
   isOfLimit = false;
   if (MARGIN_PAGES + (bytes >> 16) >= pagesOverall()) return false;
@@ -145,8 +144,8 @@ function makeRoomSlowly(bytes: u32): bool {
 }
 
 /**
- * Compacts, and evicts, until there are free pages in a row for `bytes` bytes, unless far too much
- * would have to go.
+ * Compacts and evicts until there are contiguous free pages for `bytes` bytes. Gives up if far too
+ * much would have to be evicted.
  */
 function clear(bytes: u32): bool {
   const before = liveBytes;
@@ -175,8 +174,8 @@ export function shrinkTo(bytes: f64): bool {
 }
 
 /**
- * Takes `count` pages that the host fills for a while; room for them is made as for a write. 0
- * where there is none.
+ * Allocates `count` pages for the host's temporary use, freeing memory as for a write. Returns 0 if
+ * there is no memory.
  */
 export function takePagesForHost(count: u32): u32 {
   const address = takePages(count, 1);
@@ -185,19 +184,19 @@ export function takePagesForHost(count: u32): u32 {
 }
 
 /**
- * Evicts up to `most` entries while the data takes more than the limit; whether there may be more
+ * Evicts up to `most` entries while the data exceeds the limit. Returns true if there may be more
  * to evict.
  */
 export function evictSome(most: u32): bool {
   if (maxMemory == 0 || policy == POLICY_REFUSE || expiryHeld) return false;
   for (; most != 0; most--) {
-    // What was flushed counts until it is freed.
+    // Flushed data counts until it is freed.
     if (usedBytes() <= maxMemory || hasDetached() || !evict()) return false;
   }
   return true;
 }
 
-/** Removes the entry that the policy likes least among some; false when there is none to remove. */
+/** Evicts the best candidate in a sample. Returns false if nothing can be evicted. */
 function evict(): bool {
   const slot = leastLiked(policy);
   if (slot == 0) return false;

@@ -1,5 +1,5 @@
-// The sweep through all entries that expire: those whose time has come go, and of the others it
-// knows the mean.
+// Active expiry: sweeps the entries that have an expiry, removes those that are due, and computes
+// the mean expiry of the rest.
 
 import { now } from "../clock";
 import { RING } from "../features";
@@ -11,10 +11,10 @@ import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 let sweepDatabase: u32 = 0;
 let sweepHash: u32 = 0;
 
-// Of the database that is swept: the times until its entries expire, in ms, and how many those are.
+// For the database being swept: the sum of the remaining TTLs in ms, and their number.
 let sum: f64 = 0;
 let count: f64 = 0;
-/** By database: when its entries expire in the mean, in ms since the epoch; 0: not known. */
+/** For each database, the mean expiry in ms since the epoch, or 0 if unknown. */
 const means: usize = memory.data(16 * 8, 16);
 
 export function sweepInit(): void {
@@ -26,8 +26,8 @@ export function sweepInit(): void {
 }
 
 /**
- * Looks at up to `slots` slots for entries whose time has come, from where it stopped last; returns
- * how many it expired.
+ * Checks up to `slots` slots for expired entries, continuing where the last call stopped. Returns
+ * the number of entries that expired.
  */
 export function expireSome(slots: u32): u32 {
   if (expiryHeld) return 0;
@@ -45,7 +45,7 @@ export function expireSome(slots: u32): u32 {
     const first = tableSweep(database, sweepHash);
     let slot = first;
     while (slot < first + (SWEEP_SLOTS << 3)) {
-      // Removing moves another entry into this slot: look again.
+      // Removing moves another entry into this slot, so check the slot again.
       if (entryExpire(database, slot)) {
         expired++;
         continue;
@@ -72,8 +72,8 @@ function nextDatabase(): void {
 }
 
 /**
- * When the entries of a database that expire do so in the mean, in ms since the epoch, as the last
- * sweep found; 0: not known.
+ * Returns the mean expiry that the last sweep found in a database, in ms since the epoch, or 0 if
+ * unknown.
  */
 export function meanExpiry(database: u32): f64 {
   return tableVolatile(database) == 0 ? 0 : load<f64>(means + (database << 3));

@@ -1,5 +1,5 @@
-// The index of the table (table.ts) as it grows and goes: inserting, segments that split,
-// directories that double, whole indexes.
+// Grows and drops the table's indexes (table.ts): insertion, segment splits, directory doubling,
+// and operations on whole indexes.
 
 import { RING } from "../features";
 import { PAGE_BYTES } from "../memory/pages";
@@ -26,17 +26,17 @@ import {
 } from "./table";
 
 /**
- * A segment splits when more slots than this are taken: beyond four fifths, probing gets long. On a
- * node that is alone only some of the segments are that full at a time (uneven() in key-hash.ts),
- * so that they may be fuller.
+ * The number of used slots at which a segment splits. Above four fifths, probe sequences get long.
+ * On a standalone node, only some segments are that full at any time (uneven() in key-hash.ts), so
+ * the threshold is higher.
  */
 const MAX_TAKEN: u32 = RING ? (SLOTS * 4) / 5 : (SLOTS * 7) / 8;
-/** Bits of the hash that a directory can use: the rest must hold a home slot. */
+/** Number of hash bits that a directory can use. The remaining bits must select a home slot. */
 const MAX_DEPTH: u32 = 32 - SLOT_BITS;
 
 /**
- * Makes the room for one more key of this hash; false at the ceiling. May move slots, so it comes
- * before tableFind().
+ * Reserves space for one more key with this hash. Returns false at the memory ceiling. May move
+ * slots, so it must be called before tableFind().
  */
 export function tableReserve(database: u32, hash: u32): bool {
   let entry = segmentEntry(database, hash);
@@ -52,16 +52,16 @@ export function tableReserve(database: u32, hash: u32): bool {
 }
 
 /**
- * Has the segment of a hash split though it is not full: see makeRoomFor() of the host. False at
- * the ceiling.
+ * Splits the segment of a hash even though it is not full. See makeRoomFor() in the host. Returns
+ * false at the memory ceiling.
  */
 export function tableDeepen(database: u32, hash: u32): bool {
   return tableReserve(database, hash) && split(database, hash);
 }
 
 /**
- * Inserts a record whose key is not there. tableReserve() must have returned true since the last
- * insertion.
+ * Inserts a record whose key is not in the index. tableReserve() must have returned true since the
+ * last insertion.
  */
 export function tableInsert(database: u32, hash: u32, record: u32, marks: u32): void {
   const entry = segmentEntry(database, hash);
@@ -70,10 +70,7 @@ export function tableInsert(database: u32, hash: u32, record: u32, marks: u32): 
   countEntry(database, marks, 1);
 }
 
-/**
- * Tells the observers of a record that is inserted; returns the marks that its slot is to have
- * beside its own.
- */
+/** Notifies the observers of an inserted record. Returns additional marks for its slot. */
 function noteInserted(database: u32, hash: u32, record: u32): u32 {
   if (observers & WATCHES && database < DATABASES) noteMade(database, hash, record);
   return observers & LISTS ? listingMark(database, hash) : 0;
@@ -131,7 +128,7 @@ function doubleDirectory(database: u32): bool {
     to = takeTablePages(pages);
     if (to == 0) return false;
   }
-  // From the end, so that it also works in place.
+  // Copy from the end, so that this also works in place.
   for (let i: i32 = <i32>entries - 1; i >= 0; i--) {
     const entry = load<u32>(from + (<u32>i << 2));
     store<u32>(to + (<u32>i << 3), entry);
@@ -175,7 +172,7 @@ function split(database: u32, hash: u32): bool {
   return true;
 }
 
-/** Gives the index of `from`, with all that is in it, to `to`, which must have none. */
+/** Moves the index of `from`, with its entries, to `to`, which must have no index. */
 export function tableHandOver(from: u32, to: u32): void {
   noteMoved();
   listingFollows(from, to);
@@ -183,10 +180,7 @@ export function tableHandOver(from: u32, to: u32): void {
   memory.fill(indexAt(from), 0, DATABASE_BYTES);
 }
 
-/**
- * Exchanges nothing but the index of a database for an empty one; the records in it must have been
- * freed.
- */
+/** Frees the index of a database, but not its records, which must already have been freed. */
 export function tableDrop(database: u32): void {
   const directory = directoryOf(database);
   if (directory == 0) return;

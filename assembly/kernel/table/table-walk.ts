@@ -1,5 +1,5 @@
-// Ways through the index of the table (table.ts): in the order of hashes, slot by slot, to the next
-// of a kind, by chance.
+// Ways to traverse the table's index (table.ts): in hash order, slot by slot, to the next entry
+// with given marks, or at random.
 
 import { RING } from "../features";
 import { PAGE_BYTES, takePages } from "../memory/pages";
@@ -17,17 +17,17 @@ import {
   takenSlots,
 } from "./table";
 
-/** Where tableWalk() notes the hashes of the entries, behind them. */
+/** Offset in the output page at which tableWalk() stores the hashes of the entries. */
 export const NOTED_HASHES: usize = PAGE_BYTES >> 1;
-/** Homes that one step of a walk covers. */
+/** Number of home slots that one step of a walk covers. */
 const WALK_HOMES: u32 = 16;
 
-/** Entries that tableWalk() noted. */
+/** Number of entries that the last tableWalk() found. */
 export let walkCount: u32 = 0;
 
-/** A page for what tableWalk() notes, for who goes on with it at once. */
+/** A shared output page for callers that use the result of tableWalk() immediately. */
 let area: u32 = 0;
-/** The leaves that are walked through: a bit for each of them; 0: all. */
+/** A bitmap of the leaves to visit, or 0 for all leaves. */
 let chosenLeaves: u32 = 0;
 let leafMask: u32 = 0;
 
@@ -36,15 +36,15 @@ export function walkInit(): void {
   chosenLeaves = 0;
 }
 
-/** The page for tableWalk(), taken for the first one; 0 at the ceiling. */
+/** Returns the shared output page, allocating it on first use. Returns 0 at the memory ceiling. */
 export function walkArea(): u32 {
   if (area == 0) area = takePages(1, 1);
   return area;
 }
 
 /**
- * Has tableWalk() pass over entries of other leaves than those whose bit is set at `leaves`,
- * 2^`bits` bits, without a look at their records. 0: none.
+ * Restricts tableWalk() to the leaves that are set in the bitmap `leaves` of 2^`bits` bits. Other
+ * entries are skipped without reading their records. 0 removes the restriction.
  */
 export function walkLeaves(leaves: u32, bits: u32): void {
   chosenLeaves = leaves;
@@ -59,11 +59,12 @@ function isChosen(hash: u32): bool {
 }
 
 /**
- * One step of a walk through a database in the order of hashes: notes in `out` (u32 records) every
- * entry whose home is one of the next 16 from `cursor` on, tombstones included, and returns the
- * cursor to go on from, 0 at the end. The first cursor is 0. `out` is a page, half of which holds
- * all 8,192 entries of a segment. Where records do not know their hashes, these are in the other
- * half.
+ * Runs one step of a database scan in hash order. Writes to `out` the u32 record of every entry,
+ * including tombstones, whose home is among the next 16 slots from `cursor`. Returns the next
+ * cursor, or 0 at the end. The first cursor is 0.
+ *
+ * `out` is a page, half of which can hold all 8,192 entries of a segment. If records do not store
+ * their hashes, the hashes go in the other half.
  */
 export function tableWalk(database: u32, cursor: u32, out: u32): u32 {
   walkCount = 0;
@@ -95,8 +96,8 @@ export function tableWalk(database: u32, cursor: u32, out: u32): u32 {
 }
 
 /**
- * The hash whose home is `home` in the segment of `hash`; the next segment's first one over its
- * end, 0 over the last.
+ * Returns the first hash with the home slot `home` in the segment of `hash`. Past the segment's
+ * end, returns the first hash of the next segment, or 0 after the last segment.
  */
 export function hashAfter(hash: u32, depth: u32, home: u32): u32 {
   const prefix: u32 = depth == 0 ? 0 : hash >>> (32 - depth) << (32 - depth);
@@ -108,14 +109,14 @@ export function hashAfter(hash: u32, depth: u32, home: u32): u32 {
 let touched: u32 = 0;
 
 /**
- * Loads the records that `count` words at `first`, `stride` bytes apart, point to (marks and 0 may
- * be among them), so that their cache misses overlap: who then goes through them one by one meets
- * hardly any.
+ * Prefetches the records that `count` words point to, starting at `first` and `stride` bytes apart.
+ * The words may contain marks or be 0. The cache misses overlap, so that a later pass over the
+ * records has hardly any.
  */
 export function touchRecords(first: u32, count: u32, stride: u32): void {
   const end = first + count * stride;
   let loaded: u32 = 0;
-  // Address 0 may be read, too.
+  // Address 0 is safe to read.
   for (let at = first; at < end; at += stride) loaded ^= load<u32>(load<u32>(at) & ~MARKS);
   for (let at = first; at < end; at += stride) {
     const record = load<u32>(at) & ~MARKS;
@@ -124,12 +125,12 @@ export function touchRecords(first: u32, count: u32, stride: u32): void {
   touched ^= loaded;
 }
 
-/** Slots that one step of a sweep covers. */
+/** Number of slots that one step of a sweep covers. */
 export const SWEEP_SLOTS: u32 = 512;
 
 /**
- * Address of the first of SWEEP_SLOTS slots that lie in a row from the home of `hash` on; 0 without
- * an index.
+ * Returns the address of the run of SWEEP_SLOTS slots that contains the home of `hash`, or 0 if the
+ * database has no index.
  */
 export function tableSweep(database: u32, hash: u32): u32 {
   const entry = segmentEntry(database, hash);
@@ -138,18 +139,15 @@ export function tableSweep(database: u32, hash: u32): u32 {
   return (entry & ~(PAGE_BYTES - 1)) + (first << 3);
 }
 
-/**
- * The hash from which the step after tableSweep(database, hash) goes on; 0 when the database is
- * through.
- */
+/** Returns the hash for the step after tableSweep(database, hash), or 0 at the end. */
 export function tableSweepNext(database: u32, hash: u32): u32 {
   const depth = segmentEntry(database, hash) & DEPTH_MASK;
   return hashAfter(hash, depth, (homeSlot(hash, depth) & ~(SWEEP_SLOTS - 1)) + SWEEP_SLOTS);
 }
 
 /**
- * The first entry from the home of `hash` on, through all segments and around, whose marks under
- * `mask` are `marks`: its slot, or 0 when there is none.
+ * Returns the slot of the first entry whose marks under `mask` equal `marks`, or 0. Searches all
+ * segments, starting at the home of `hash` and wrapping around.
  */
 export function tableNext(database: u32, hash: u32, mask: u32, marks: u32): u32 {
   if (tableEntries(database) == 0) return 0;
@@ -178,15 +176,15 @@ function nextInSegment(entry: u32, hash: u32, mask: u32, marks: u32): u32 {
 }
 
 /**
- * A slot, every one with the same chance; 0 when it is empty, or when the draw must be repeated.
- * `dice`: 64 random bits.
+ * Picks a uniformly random slot, using the 64 random bits in `dice`. Returns 0 if the slot is empty
+ * or the draw must be repeated.
  */
 export function tableDraw(database: u32, dice: u64): u32 {
   const entry = segmentEntry(database, <u32>dice);
   if (entry == 0) return 0;
   const depth = entry & DEPTH_MASK;
-  // A segment that has not split as often as others is met more often: by so much its draws are not
-  // counted.
+  // A segment that has split less often than others is hit more often, so reject the surplus of its
+  // draws.
   const surplus = depthOf(database) - depth;
   if (surplus != 0 && <u32>(dice >> 32) >> (32 - surplus) != 0) return 0;
   const slot = (entry & ~(PAGE_BYTES - 1)) + (homeSlot(<u32>dice, depth) << 3);

@@ -1,18 +1,18 @@
-// The index of the table: extendible hashing, one index per database. The upper bits of a key's
-// hash choose a segment through the directory, the next 13 bits its home slot in the segment, and
-// linear probing goes on from there. A segment that is full splits into two by the next bit, so
-// nothing ever waits for a rehash of everything: the longest step moves one segment.
+// The table's index: extendible hashing, with one index per database. The upper bits of a key's
+// hash select a segment through the directory. The next 13 bits select its home slot in the
+// segment, where linear probing starts. A full segment splits in two by the next bit, so there is
+// never a full rehash: the longest step moves one segment.
 //
-//   hash   | d bits: segment | 13 bits: home slot | rest |
-//   slot   u32 hash, u32 record | marks            (8 bytes; record 0: empty; records lie at multiples of 8)
+//   hash       | d bits: segment | 13 bits: home slot | rest |
+//   slot       u32 hash, u32 record | marks (record 0 means empty; records are 8-byte aligned)
 //   directory  2^depth × u32: segment (a page of 64 KiB) | its own depth d
 //
-// Slots lie in the order of their hashes but for the probing, so SCAN's cursor is simply the hash
-// to go on from: it stays right however many segments split in between, and every key is seen
-// exactly once.
+// Apart from probing, slots are in hash order, so a SCAN cursor is simply the hash at which to
+// continue. It stays valid however many segments split in between, and every key is seen exactly
+// once.
 //
-// Here are the layout and looking up, taking out and replacing; table-grow.ts inserts,
-// table-walk.ts goes through.
+// This file has the layout, lookup, removal and replacement. Insertion is in table-grow.ts, and
+// iteration in table-walk.ts.
 
 import { sameBytes } from "../memory/bytes";
 import { RING } from "../features";
@@ -22,51 +22,45 @@ import { recordDatabase, recordHash, recordKey, recordKeyLength } from "../recor
 
 export const DATABASES: u32 = 16;
 /**
- * Indexes beside those of the databases, with the numbers behind theirs: see detached.ts. A power
- * of 2.
+ * Number of detached indexes (detached.ts), which are numbered after the databases. A power of 2.
  */
 export const DETACHED: u32 = 64;
-/**
- * Behind those, one for each database with the missing keys of it that are watched: see watched.ts.
- */
+/** The next indexes, one per database, hold the missing keys that are watched (watched.ts). */
 export const WATCHED: u32 = DATABASES + DETACHED;
 /**
- * Behind those, of a node that is alone, one for what nobody sees yet, or any more: what the host
- * makes or tells in steps. The number is such that records in it have FLAG_TOMBSTONE, which no
- * other record there has.
+ * The next index holds a standalone node's invisible values, which the host builds or sends in
+ * steps. Its number is chosen so that its records have FLAG_TOMBSTONE, which no other record on
+ * such a node has.
  */
 export const STAGING: u32 = WATCHED + DATABASES;
-/** And one that is taken only while two databases change places. */
+/** The last index is used only while two databases are swapped. */
 export const SPARE: u32 = STAGING + 1;
 export const SLOT_BITS: u32 = 13;
 export const SLOTS: u32 = 1 << SLOT_BITS;
 export const SLOT_MASK: u32 = SLOTS - 1;
 export const DEPTH_MASK: u32 = 0x1f;
 
-/** Mark in a slot: the entry expires. */
+/** Slot mark: the entry has an expiry. */
 export const MARK_VOLATILE: u32 = 1;
 /**
- * Another one says of a replicated table that the entry is a tombstone, and of that of a node that
- * is alone, which has none, that fields of the hash expire.
+ * Slot mark. In a ring: the entry is a tombstone. On a standalone node, which has no tombstones:
+ * the entry is a hash with expiring fields.
  */
 const MARK_OTHER: u32 = 2;
 export const MARK_TOMBSTONE: u32 = RING ? MARK_OTHER : 0;
 export const MARK_FIELDS: u32 = RING ? 0 : MARK_OTHER;
-/**
- * Mark in a slot: the listing that is under way has told the entry, or is not to tell it
- * (listing.ts).
- */
+/** Slot mark: the running listing has already returned the entry, or must skip it (listing.ts). */
 export const MARK_TOLD: u32 = 4;
-/** All of them, and those that say what an entry is. */
+/** All marks, and the marks that describe the entry itself. */
 export const MARKS: u32 = 7;
 const KIND_MARKS: u32 = MARK_VOLATILE | MARK_OTHER;
 
-// Per database, 32 bytes: directory, depth, entries, those with MARK_OTHER, volatile entries,
+// 32 bytes per database: directory, depth, entries, entries with MARK_OTHER, volatile entries,
 // segments.
 export const DATABASE_BYTES: u32 = 32;
 const databases: usize = memory.data((16 + 64 + 16 + 2) * 32, 16);
 
-/** Taken slots per segment, by page. */
+/** Number of used slots in each segment, indexed by page. */
 export const takenSlots: usize = memory.data(65536 * 2, 16);
 
 /** Pages of all segments and directories. */
@@ -74,19 +68,19 @@ export let tablePages: u32 = 0;
 /** Entries and tombstones of all databases. */
 let allEntries: u32 = 0;
 /**
- * What an entry counts for in the index: a slot at the mean fill of the segments. Pages would come
- * in jumps.
+ * Index bytes charged for each entry: one slot at the mean fill of the segments. Charging for pages
+ * would make the usage grow in jumps.
  */
 export const CHARGED_SLOT_BYTES: u32 = 16;
 
-/** Bytes of the index that count against maxmemory. */
+/** Returns the bytes of the index that count against maxmemory. */
 // @ts-ignore: decorator
 @inline
 export function chargedTableBytes(): u64 {
   return <u64>allEntries * CHARGED_SLOT_BYTES;
 }
 
-/** Where the figures of a database lie. */
+/** Returns the address of a database's index header. */
 // @ts-ignore: decorator
 @inline
 export function indexAt(database: u32): usize {
@@ -102,7 +96,7 @@ export function directoryOf(database: u32): u32 {
 export function depthOf(database: u32): u32 {
   return load<u32>(indexAt(database), 4);
 }
-/** Live entries and tombstones of a database. */
+/** Returns the number of live entries and tombstones in a database. */
 // @ts-ignore: decorator
 @inline
 export function tableEntries(database: u32): u32 {
@@ -113,7 +107,7 @@ export function tableEntries(database: u32): u32 {
 export function tableTombstones(database: u32): u32 {
   return RING ? load<u32>(indexAt(database), 12) : 0;
 }
-/** Hashes with fields that expire. */
+/** Returns the number of hashes with expiring fields. */
 // @ts-ignore: decorator
 @inline
 export function tableWithFields(database: u32): u32 {
@@ -125,7 +119,7 @@ export function tableVolatile(database: u32): u32 {
   return load<u32>(indexAt(database), 16);
 }
 
-/** Forgets every index; the pages must have been given back by pagesInit(). */
+/** Resets all indexes. The pages must already have been freed by pagesInit(). */
 export function tableInit(): void {
   memory.fill(databases, 0, (SPARE + 1) * DATABASE_BYTES);
   tablePages = 0;
@@ -133,16 +127,15 @@ export function tableInit(): void {
   noteMoved();
 }
 
-// ---- Looking up
-// ---------------------------------------------------------------------------------------------------
+// ---- Lookup ----
 
-/** Directory entry of the segment that holds `hash`; 0 when the database has no index yet. */
+/** Returns the directory entry of the segment for `hash`, or 0 if the database has no index yet. */
 // @ts-ignore: decorator
 @inline
 export function segmentEntry(database: u32, hash: u32): u32 {
   const directory = directoryOf(database);
   if (directory == 0) return 0;
-  // Two shifts: a shift by 32 would be one by 0.
+  // Two shifts, because a shift by 32 would act as a shift by 0.
   return load<u32>(directory + ((hash >>> 1) >>> (31 - depthOf(database)) << 2));
 }
 
@@ -152,14 +145,16 @@ export function homeSlot(hash: u32, depth: u32): u32 {
   return (hash << depth) >>> (32 - SLOT_BITS);
 }
 
-/** Counts what may move entries to other slots: as long as it stays, so do they. */
+/**
+ * Counts the events that may move entries to other slots. While it is unchanged, none has moved.
+ */
 export let tableLayout: u32 = 0;
-/** The slot that most likely holds the key of the command that runs; 0: unknown. */
+/** The slot that most likely holds the current command's key, or 0 if unknown. */
 let likely: u32 = 0;
 
 /**
- * Has tableFindHinted() try a slot first that tableProbeFrom() returned, until one is given anew.
- * 0: none.
+ * Sets the slot, from tableProbeFrom(), that tableFindHinted() tries first until the next call. 0
+ * means no hint.
  */
 // @ts-ignore: decorator
 @inline
@@ -167,14 +162,14 @@ export function tableHint(slot: u32): void {
   likely = slot;
 }
 
-/** What tableHint() was given, while it is a slot that is taken; else 0. */
+/** Returns the slot given to tableHint() while that slot is still in use, or else 0. */
 // @ts-ignore: decorator
 @inline
 export function hintedSlot(): u32 {
   return likely;
 }
 
-/** Notes that entries have moved to other slots. */
+/** Records that entries have moved to other slots. */
 // @ts-ignore: decorator
 @inline
 export function noteMoved(): void {
@@ -182,7 +177,7 @@ export function noteMoved(): void {
   likely = 0;
 }
 
-/** The slot that a look-up of `hash` begins at; 0 without an index. */
+/** Returns the slot at which a lookup of `hash` starts, or 0 if the database has no index. */
 // @ts-ignore: decorator
 @inline
 export function tableHome(database: u32, hash: u32): u32 {
@@ -190,12 +185,12 @@ export function tableHome(database: u32, hash: u32): u32 {
   return entry == 0 ? 0 : (entry & ~(PAGE_BYTES - 1)) + (homeSlot(hash, entry & DEPTH_MASK) << 3);
 }
 
-/** The first slot from tableHome() on whose entry has this hash; 0: none. */
+/** Returns the first slot from `home` (tableHome()) on whose entry has this hash, or 0. */
 // @ts-ignore: decorator
 @inline
 export function tableProbeFrom(home: u32, hash: u32): u32 {
-  // Eight slots at once, without a branch for each. What lies behind an empty slot cannot have this
-  // hash.
+  // Check eight slots at once, without a branch for each. No entry after an empty slot can have
+  // this hash.
   if ((home & (PAGE_BYTES - 1)) <= PAGE_BYTES - 64) {
     const wanted = i32x4.splat(hash);
     const low = v128.shuffle<i32>(v128.load(home), v128.load(home, 16), 0, 2, 4, 6);
@@ -207,7 +202,7 @@ export function tableProbeFrom(home: u32, hash: u32): u32 {
   return tableProbe(home, hash);
 }
 
-/** The same for those who seldom ask. */
+/** Non-inlined version of tableProbeFrom(), for infrequent callers. */
 export function tableProbe(home: u32, hash: u32): u32 {
   let slot = home;
   while (true) {
@@ -217,7 +212,10 @@ export function tableProbe(home: u32, hash: u32): u32 {
   }
 }
 
-/** As tableFind(), with the slot of tableProbeFrom() where nothing has moved since (0: none). */
+/**
+ * Like tableFind(), but first tries `hint`: a slot from tableProbeFrom() if no entry has moved
+ * since, or else 0.
+ */
 // @ts-ignore: decorator
 @inline
 export function tableFindAt(hint: u32, database: u32, hash: u32, key: u32, length: u32): u32 {
@@ -228,7 +226,7 @@ export function tableFindAt(hint: u32, database: u32, hash: u32, key: u32, lengt
   return tableFind(database, hash, key, length);
 }
 
-/** As tableFind(), for the key of the command that runs: tries the slot of tableHint() first. */
+/** Like tableFind(), for the current command's key. Tries the slot of tableHint() first. */
 // @ts-ignore: decorator
 @inline
 export function tableFindHinted(database: u32, hash: u32, key: u32, length: u32): u32 {
@@ -239,7 +237,7 @@ export function tableFindHinted(database: u32, hash: u32, key: u32, length: u32)
   return tableFind(database, hash, key, length);
 }
 
-/** Address of the slot that holds the key, or 0. */
+/** Returns the address of the slot that holds the key, or 0. */
 export function tableFind(database: u32, hash: u32, key: u32, length: u32): u32 {
   const entry = segmentEntry(database, hash);
   if (entry == 0) return 0;
@@ -257,7 +255,7 @@ export function tableFind(database: u32, hash: u32, key: u32, length: u32): u32 
   }
 }
 
-/** Whether a record is that of a key. */
+/** Returns true if a record has this key. */
 // @ts-ignore: decorator
 @inline
 export function isKey(record: u32, key: u32, length: u32): bool {
@@ -265,13 +263,13 @@ export function isKey(record: u32, key: u32, length: u32): bool {
   return recordKeyLength(record) == length && sameBytes(recordKey(record), key, length);
 }
 
-/** The hash of the entry in a slot. */
+/** Returns the hash of the entry in a slot. */
 // @ts-ignore: decorator
 @inline
 export function slotHash(slot: u32): u32 {
   return load<u32>(slot);
 }
-/** The record in a slot. */
+/** Returns the record in a slot. */
 // @ts-ignore: decorator
 @inline
 export function slotRecord(slot: u32): u32 {
@@ -283,10 +281,7 @@ export function slotMarks(slot: u32): u32 {
   return load<u32>(slot, 4) & KIND_MARKS;
 }
 
-/**
- * Puts `record` with `marks` into a slot that tableFind() or tableInsert() returned, and keeps the
- * counts.
- */
+/** Stores `record` and `marks` in a slot that is in use, and updates the counts. */
 export function slotSet(database: u32, slot: u32, record: u32, marks: u32): void {
   const before = slotMarks(slot);
   if (before != marks) {
@@ -296,7 +291,7 @@ export function slotSet(database: u32, slot: u32, record: u32, marks: u32): void
   store<u32>(slot, record | marks | (load<u32>(slot, 4) & MARK_TOLD), 4);
 }
 
-/** Counts an entry with `marks` in, or with -1 out. */
+/** Adds (`by` 1) or subtracts (-1) an entry with `marks` in the counts. */
 // @ts-ignore: decorator
 @inline
 export function countEntry(database: u32, marks: u32, by: i32): void {
@@ -306,7 +301,7 @@ export function countEntry(database: u32, marks: u32, by: i32): void {
   if (marks & MARK_VOLATILE) count(database, 16, by);
 }
 
-/** Forgets the index of a database: all that is in it is counted out. */
+/** Clears the index header of a database, and subtracts its entries from the total. */
 export function forgetIndex(database: u32): void {
   allEntries -= tableEntries(database);
   memory.fill(indexAt(database), 0, DATABASE_BYTES);
@@ -330,10 +325,9 @@ export function freeTablePages(address: u32, pages: u32): void {
   tablePages -= pages;
 }
 
-// ---- Removing and moving
-// --------------------------------------------------------------------------------------------
+// ---- Removing and moving ----
 
-/** Takes the entry out of its slot, and closes the gap that it leaves in the probing. */
+/** Removes the entry from its slot, and closes the resulting gap in the probe sequence. */
 export function tableRemove(database: u32, slot: u32): void {
   noteMoved();
   const marks = slotMarks(slot);
@@ -350,7 +344,7 @@ export function tableRemove(database: u32, slot: u32): void {
     const word = load<u32>(from, 4);
     if (word == 0) break;
     const home = homeSlot(load<u32>(from), depth);
-    // The entry may fill the gap unless its home lies behind the gap.
+    // The entry may fill the gap unless its home is after the gap.
     if (((index - home) & SLOT_MASK) < ((index - gap) & SLOT_MASK)) continue;
     store<u64>(segment + (gap << 3), load<u64>(from));
     gap = index;
@@ -359,8 +353,7 @@ export function tableRemove(database: u32, slot: u32): void {
 }
 
 /**
- * Puts the new address of a record that has moved into its slot; false when it is not in this
- * index.
+ * Updates the slot of a record that has moved. Returns false if the record is not in this index.
  */
 export function tableReplace(database: u32, from: u32, to: u32): bool {
   const hash = recordHash(to);

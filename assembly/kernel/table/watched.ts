@@ -1,8 +1,8 @@
-// Missing keys that clients watch (WATCH), so that EXEC hears of one that was made in between,
-// though it may be gone again. Each is a record in an index of its own beside that of its database:
-// nobody else finds or counts it, and compaction moves it like any other.
+// Tracks the missing keys that clients watch (WATCH), so that EXEC detects a key that was created
+// in the meantime, even if it has been deleted again. Each key is a record in a separate index for
+// its database. Lookups and counts do not see the record, and compaction moves it like any other.
 //
-//   value   0 u32 how many watch the key   4 u32 how often it has been made since the first of them does
+//   value   0 u32 number of watchers   4 u32 times created since the first watcher started
 
 import { arenaFree, arenaTake } from "../records/arena";
 import { copyCalled } from "../memory/bytes";
@@ -16,7 +16,7 @@ import { tableInsert, tableReserve } from "./table-grow";
 
 const VALUE_BYTES: u32 = 8;
 
-/** Keys that are watched. */
+/** Number of watched keys. */
 let count: u32 = 0;
 
 export function watchedInit(): void {
@@ -24,8 +24,8 @@ export function watchedInit(): void {
 }
 
 /**
- * Has one more watch a missing key (`by` 1), one less (-1), or as many as before (0). Returns how
- * often it has been made since the first of them does, -1 at the ceiling.
+ * Adds a watcher to a missing key (`by` 1), removes one (-1), or only queries (0). Returns how
+ * often the key has been created since the first watcher started, or -1 at the memory ceiling.
  */
 export function hostWatch(database: u32, key: u32, length: u32, by: i32): i32 {
   const hash = keyHash(key, length);

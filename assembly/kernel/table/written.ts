@@ -1,4 +1,4 @@
-// What is done with each record that is written, and with each whose key has another one, or none.
+// Bookkeeping for records that are written, replaced or deleted.
 
 import { accessClock } from "../clock";
 import { clearRemoved } from "../collections/removed";
@@ -20,13 +20,13 @@ import { stateOf } from "../records/state";
 import { noteReady } from "./awaited";
 import { observers, WAITS } from "./observers";
 
-/** Most bytes that a value may leave unused in its place before it is written anew. */
+/** Maximum number of bytes that a value may leave unused before its record is reallocated. */
 export const MAX_WASTE_BYTES: u32 = 64;
 
 /** The record that was last written, changed or turned into a tombstone. */
 export let writtenRecord: u32 = 0;
 
-/** Notes which record was written. */
+/** Records that a record was written, for the journal or the disk. */
 // @ts-ignore: decorator
 @inline
 export function written(record: u32): void {

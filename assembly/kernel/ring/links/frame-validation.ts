@@ -1,5 +1,5 @@
-// Whether bytes are a frame of the kernel's: every length in it is checked before anything of it is
-// used.
+// Validates the frames that the kernel handles. Every length in a frame is checked before any part
+// of the frame is used.
 
 import { TAG_BYTES } from "../../records/record";
 import {
@@ -33,7 +33,8 @@ import {
 } from "./frames";
 
 /**
- * Whether a frame of this type can have this length: all that can be said of one that is not whole.
+ * Returns true if a frame of this type can have this length. This is the only possible check of an
+ * incomplete frame.
  */
 export function fitsType(type: u32, length: u32): bool {
   if (type < FRAME_FIRST || type >= FRAME_HOST) return length >= FRAME_HEADER_BYTES;
@@ -58,7 +59,7 @@ export function fitsType(type: u32, length: u32): bool {
   return false;
 }
 
-/** Whether a whole frame, whose length fits its type, is well-formed. */
+/** Returns true if a complete frame that has passed fitsType() is well-formed. */
 // @ts-ignore: decorator
 @inline
 export function isWellFormed(frame: u32): bool {
@@ -84,8 +85,8 @@ function isOtherWellFormed(frame: u32, type: u32): bool {
 }
 
 /**
- * A WRITE or NEWER: the key within it, nothing in `aux`, a tag where it says so, and no value of a
- * tombstone but one of `seen` bytes.
+ * Validates a WRITE or NEWER frame: the key lies within the frame, `aux` is 0, a tagged frame has a
+ * tag, and a tombstone's value is empty or `seen` bytes long.
  */
 // @ts-ignore: decorator
 @inline
@@ -99,7 +100,7 @@ function isRecord(frame: u32, seen: u32): bool {
   return !(flags & FRAME_TOMBSTONE) || behindKey == 0 || behindKey == seen;
 }
 
-/** Whether `length` bytes (KEY_HEADER_BYTES at least) are one WRITE. */
+/** Returns true if `length` bytes (at least KEY_HEADER_BYTES) are exactly one WRITE frame. */
 function isWrite(frame: u32, length: u32): bool {
   return frameLength(frame) == length && frameType(frame) == FRAME_WRITE && isRecord(frame, WRITE_SEEN_BYTES);
 }

@@ -1,8 +1,9 @@
-// Hints: WRITE frames for members that take no requests now, as they would have got them. They are
-// gathered here, for all links together; the host takes them once a turn and keeps them until the
-// member is back. What finds no room here is only noted (linkMissed()).
+// Hinted handoff. A hint is the WRITE frame that a member would have received if it accepted
+// requests now. Hints for all links are buffered here. The host collects them once per turn and
+// stores them until the member is back. A write that does not fit is only recorded as missed
+// (linkMissed()).
 //
-//   a hint   0 u32 link   4 u32 number of the key's interval (route.ts)   8 the frame
+//   hint   0 u32 link   4 u32 number of the key's interval (route.ts)   8 the frame
 
 import { takePagesForHost } from "../../table/room";
 import { incrementCounter, UNSENT_RECORDS } from "../counters";
@@ -12,11 +13,11 @@ import { writeBytes } from "./record-frames";
 import { putRecord } from "./outbox";
 import { routeInterval } from "../coordinate/route";
 
-/** Bytes of hints between two flushes. */
+/** Capacity for hints between two flushes, in bytes. */
 const HINT_AREA_BYTES: u32 = 512 * 1024;
 const HINT_HEADER_BYTES: u32 = 8;
 
-/** 0: the host keeps no hints. */
+/** The hint buffer, or 0 if the host does not store hints. */
 let area: u32 = 0;
 let used: u32 = 0;
 
@@ -25,20 +26,20 @@ export function hintsInit(): void {
   used = 0;
 }
 
-/** Gathers hints from now on; false without memory. */
+/** Enables hints. Returns false if there is no memory. */
 export function hintsKeep(): bool {
   if (area == 0 && linksReady()) area = takePagesForHost(HINT_AREA_BYTES >> 16);
   return area != 0;
 }
 
-/** Whether hints are kept. */
+/** Returns true if hints are enabled. */
 // @ts-ignore: decorator
 @inline
 export function keepsHints(): bool {
   return area != 0;
 }
 
-/** Where hints lie, and how many bytes of them. */
+/** Returns the address of the buffered hints. hintsLength() returns their size in bytes. */
 export function hintsAddress(): u32 {
   return area;
 }
@@ -46,14 +47,14 @@ export function hintsLength(): u32 {
   return used;
 }
 
-/** The host has taken all that there was. */
+/** Empties the buffer after the host has collected the hints. */
 export function hintsTaken(): void {
   used = 0;
 }
 
 /**
- * Whether `links` hints of a command whose frames take `bytes` must wait until the host has taken
- * what is here.
+ * Returns true if a command must wait for the host to empty the buffer. The command has `bytes` of
+ * frames for each of `links` links.
  */
 export function hintsWait(links: u32, bytes: u32): bool {
   // The header of a hint is less than a third of the shortest frame.
@@ -61,8 +62,8 @@ export function hintsWait(links: u32, bytes: u32): bool {
 }
 
 /**
- * Keeps a record for the member of a link, by its address; `flags`: FRAME_ flags; `interval` that
- * of its key.
+ * Buffers a hint for the member of the link at address `at`. `flags` are FRAME_ flags, and
+ * `interval` is the key's interval.
  */
 export function hintWrite(
   at: u32,
@@ -76,7 +77,7 @@ export function hintWrite(
   value: u32,
   length: u32,
 ): void {
-  // What the coordinator of a DEL saw is of no use later.
+  // The version that the coordinator of a DEL saw is of no use later.
   const valueLength = flags & FRAME_TOMBSTONE ? 0 : length;
   const bytes = writeBytes(keyLength, valueLength);
   if (area == 0 || <u64>used + HINT_HEADER_BYTES + bytes > HINT_AREA_BYTES) {
@@ -91,7 +92,7 @@ export function hintWrite(
   incrementCounter(UNSENT_RECORDS, 1);
 }
 
-/** Keeps a record for a member if it is one that takes no requests now: see linkLacks(). */
+/** Buffers a hint for a member if it accepts no requests now. See linkLacks(). */
 export function hintFor(
   link: u32,
   database: u32,

@@ -1,13 +1,19 @@
-// Links: one for each other member, by number. What the kernel knows of it, the outbox of frames
-// for it, and the FIFO of slots that wait for its answers: the n-th answer belongs to the n-th
-// request. Both are pages, taken while the link is open.
+// Links to the other members, one per member, identified by number. A link has its state, an outbox
+// of frames, and a FIFO of the slots that wait for its answers: the n-th answer belongs to the n-th
+// request. The pages of the outbox and the FIFO are allocated while the link is open.
 //
-//    0 u32 flags (LINK_)            4 u32 outbox                  8 u32 bytes in the outbox     12 u32 requests without an answer
-//   16 u32 acknowledgements owed   20 u32 FIFO of u32 slots      24 u32 its slots - 1           28 u32 oldest entry (counts on)
-//   32 u64 newest stamp that the member minted and that came over this link                     40 u32 1: the host owes an answer
-//   44 u32 pages of the FIFO       48 u64 bytes that came        56 u64 bytes that were flushed
-//   64 u64 oldest stamp of what was not sent because the link took no requests, until the host takes it out; 0: nothing
-//   of version 1 (dnode-links.ts):  72 u32 requests in the outbox   76 u32 digits of the next id   80 u8[20] those digits
+//    0 u32 flags (LINK_)           4 u32 outbox              8 u32 bytes in the outbox
+//   12 u32 unanswered requests    16 u32 acknowledgements owed
+//   20 u32 FIFO of u32 slots      24 u32 FIFO capacity - 1  28 u32 oldest entry (not wrapped)
+//   32 u64 newest stamp that the member issued and sent over this link
+//   40 u32 1 if the host owes an answer                     44 u32 pages of the FIFO
+//   48 u64 bytes received         56 u64 bytes flushed
+//   64 u64 oldest stamp that was not sent because the link accepted no requests, until the host
+//          collects it; 0 for none
+//
+// Links to Dynomite nodes (dnode-links.ts) also use:
+//
+//   72 u32 requests in the outbox   76 u32 digits in the next ID   80 u8[20] those digits
 
 import { freePages, PAGE_BYTES, takePages } from "../../memory/pages";
 import { takePagesForHost } from "../../table/room";
@@ -15,32 +21,32 @@ import { BYTES_OUT, incrementCounter, LINK_OVERFLOWS, UNSENT_RECORDS } from "../
 import { maxLinkPending, NO_SLOT } from "../limits";
 import { slotOf } from "../waiting/slot";
 
-/** Most links; numbers are below. */
+/** Maximum number of links. Link numbers are below this value. */
 export const MAX_LINKS: u32 = 1024;
 
-/** The link is open and takes frames. */
+/** The link is open and accepts frames. */
 export const LINK_UP: u32 = 1;
-/** The member takes writes, answers no read and is no executor. */
+/** The member accepts writes, but answers no reads and is not an executor. */
 export const LINK_FENCED: u32 = 2;
-/** There was no memory for one more request: the host must close the link. */
+/** There was no memory for another request. The host must close the link. */
 export const LINK_OVERFLOW: u32 = 4;
 /**
- * Too many requests are unanswered, or too much waits to leave: until half of that is done it takes
- * no more but those that somebody waits for and that a quorum cannot do without, of which there are
- * as many as slots at most.
+ * Too many requests are unanswered, or too much data is waiting to be sent. Until half of that has
+ * drained, the link accepts only requests that a slot waits for and that a quorum needs. The number
+ * of slots bounds those requests.
  */
 export const LINK_FULL: u32 = 8;
 /**
- * What is sent arrives too late to be of use, as the host finds: it takes no requests, and no
+ * The host has found that frames arrive too late to be useful. The link accepts no requests, and no
  * answers that may be long.
  */
 export const LINK_BEHIND: u32 = 16;
 /**
- * The member is a Dynomite node, as far as is known; whether it is there says the outbox. Such a
- * link is never LINK_UP: nothing but what dnode-links.ts gathers goes over it.
+ * The member is believed to be a Dynomite node. It is connected if the link has an outbox. Such a
+ * link is never LINK_UP, and carries only the requests of dnode-links.ts.
  */
 export const LINK_DNODE: u32 = 32;
-/** The member does not answer, as the host finds: where one replica is enough, it is asked last. */
+/** The host has found the member unresponsive. If one replica is enough, it is asked last. */
 export const LINK_DOUBTED: u32 = 64;
 
 export const LINK_OUTBOX: u32 = 4;
@@ -63,16 +69,14 @@ export const LINK_BYTES: u32 = 128;
 
 const LINK_TAKES_NONE: u32 = LINK_OVERFLOW | LINK_FULL | LINK_BEHIND;
 
-/** Entries of a FIFO that has one page. */
+/** Capacity of a one-page FIFO. */
 export const FIFO_ENTRIES: u32 = PAGE_BYTES >> 2;
 
-/**
- * Links at addresses from here on, in a page that is taken for the first of them; 0 of them before.
- */
+/** The array of links, which is allocated on first use. Until then, `linkCount` is 0. */
 let links: u32 = 0;
 let linkCount: u32 = 0;
 
-/** Grows whenever a link comes up, goes down, or changes its flags. */
+/** Incremented whenever a link comes up, goes down, or changes its flags. */
 export let linkChanges: u32 = 0;
 
 export function linksInit(): void {
@@ -89,7 +93,7 @@ function takeLinks(): bool {
   return true;
 }
 
-/** Address of a link's words; some link has been opened, and `link` is below MAX_LINKS. */
+/** Returns the address of a link. The array must be allocated, and `link` below MAX_LINKS. */
 // @ts-ignore: decorator
 @inline
 export function linkAddress(link: u32): u32 {
@@ -97,8 +101,8 @@ export function linkAddress(link: u32): u32 {
 }
 
 /**
- * Whether a link takes any request: it is up, neither full nor behind. False for a number that is
- * none.
+ * Returns true if a link accepts every request: it is up, and neither full nor lagging. Returns
+ * false for an invalid link number.
  */
 // @ts-ignore: decorator
 @inline
@@ -106,14 +110,14 @@ export function linkIsUp(link: u32): bool {
   return link < linkCount && (load<u32>(linkAddress(link)) & (LINK_UP | LINK_TAKES_NONE)) == LINK_UP;
 }
 
-/** Whether a link takes requests and its member answers reads. */
+/** Returns true if a link accepts requests and its member answers reads. */
 // @ts-ignore: decorator
 @inline
 export function linkIsReadable(link: u32): bool {
   return link < linkCount && (load<u32>(linkAddress(link)) & (LINK_UP | LINK_TAKES_NONE | LINK_FENCED)) == LINK_UP;
 }
 
-/** Whether a link takes a request that a slot waits for: it is up, and not behind. */
+/** Returns true if a link accepts requests that a slot waits for: it is up and not lagging. */
 // @ts-ignore: decorator
 @inline
 export function linkTakesAwaited(link: u32): bool {
@@ -121,7 +125,8 @@ export function linkTakesAwaited(link: u32): bool {
 }
 
 /**
- * Whether the member of a link is there and answers reads, even if its link takes no requests now.
+ * Returns true if a link's member is up and answers reads, even if the link accepts no requests
+ * now.
  */
 // @ts-ignore: decorator
 @inline
@@ -129,7 +134,7 @@ export function linkIsThere(link: u32): bool {
   return link < linkCount && (load<u32>(linkAddress(link)) & (LINK_UP | LINK_OVERFLOW | LINK_FENCED)) == LINK_UP;
 }
 
-/** Whether a link is up and does not take any request. */
+/** Returns true if a link is up but does not accept every request. */
 // @ts-ignore: decorator
 @inline
 export function linkIsShut(link: u32): bool {
@@ -139,9 +144,9 @@ export function linkIsShut(link: u32): bool {
 }
 
 /**
- * The address of a link whose member lacks what it is sent now: of one that is up and takes no
- * requests, and with `gone` of one that is not there either, unless it is a Dynomite node. 0 for
- * any other.
+ * Returns the address of a link whose member misses the writes that are sent now, or else 0. That
+ * is a link that is up but accepts no requests. With `gone`, it is also a link that is down, unless
+ * the member is a Dynomite node.
  */
 export function linkLacks(link: u32, gone: bool): u32 {
   if (linkIsShut(link)) return linkAddress(link);
@@ -150,27 +155,28 @@ export function linkLacks(link: u32, gone: bool): u32 {
   return (load<u32>(at) & (LINK_UP | LINK_DNODE)) == 0 ? at : 0;
 }
 
-/** The number of a link, by its address. */
+/** Returns the number of the link at an address. */
 // @ts-ignore: decorator
 @inline
 export function linkNumber(at: u32): u32 {
   return (at - links) / LINK_BYTES;
 }
 
-/** Whether what goes over an open link arrives too late. */
+/** Returns true if an open link is lagging (LINK_BEHIND). */
 // @ts-ignore: decorator
 @inline
 export function linkIsBehind(link: u32): bool {
   return (load<u32>(linkAddress(link)) & LINK_BEHIND) != 0;
 }
 
-/** What is known of a link has changed. */
+/** Records that the state of a link has changed. */
 export function noteLinkChange(): void {
   linkChanges++;
 }
 
 /**
- * Has the words of all links there, also of those that have never been open. False without memory.
+ * Allocates the array of links if necessary, including links that have never been open. Returns
+ * false if there is no memory.
  */
 export function linksReady(): bool {
   linkChanges++;
@@ -178,7 +184,7 @@ export function linksReady(): bool {
 }
 
 /**
- * Notes what is known of a member that has no open link: LINK_DNODE, or nothing. False without
+ * Sets the flags of a member without an open link to LINK_DNODE or 0. Returns false if there is no
  * memory.
  */
 export function linkKnow(link: u32, flags: u32): bool {
@@ -188,21 +194,21 @@ export function linkKnow(link: u32, flags: u32): bool {
   return true;
 }
 
-/** The flags of a link, open or not. */
+/** Returns the flags of a link, whether or not it is open. */
 // @ts-ignore: decorator
 @inline
 export function linkFlags(link: u32): u32 {
   return link < linkCount ? load<u32>(linkAddress(link)) : 0;
 }
 
-/** Whether a link is open: it has an outbox. */
+/** Returns true if a link is open, which means that it has an outbox. */
 // @ts-ignore: decorator
 @inline
 export function linkIsOpen(link: u32): bool {
   return link < linkCount && load<u32>(linkAddress(link), LINK_OUTBOX) != 0;
 }
 
-/** Sets LINK_UP, LINK_FENCED and LINK_DOUBTED of an open link as they are in `flags`. */
+/** Copies LINK_UP, LINK_FENCED and LINK_DOUBTED from `flags` to an open link. */
 export function linkSetFlags(link: u32, flags: u32): void {
   linkChanges++;
   if (!linkIsOpen(link)) return;
@@ -212,8 +218,9 @@ export function linkSetFlags(link: u32, flags: u32): void {
 }
 
 /**
- * Looks whether a link takes requests; within a command that never changes. `found`: LINK_FULL
- * where too much waits to leave as the host finds, LINK_BEHIND. Returns its LINK_ flags.
+ * Re-evaluates whether a link accepts requests, which never changes within a command. `found` holds
+ * the host's findings: LINK_FULL if too much data is waiting to be sent, and LINK_BEHIND. Returns
+ * the link's flags.
  */
 export function linkSettle(link: u32, found: u32): u32 {
   if (!linkIsOpen(link)) return 0;
@@ -231,8 +238,8 @@ export function linkSettle(link: u32, found: u32): u32 {
 }
 
 /**
- * A record with this stamp was not sent over a link, by its address, because it takes no requests:
- * its member is told later.
+ * Records that a write with this stamp was not sent because the link at `at` accepts no requests.
+ * The member is notified later.
  */
 export function linkMissed(at: u32, stamp: u64): void {
   incrementCounter(UNSENT_RECORDS, 1);
@@ -240,13 +247,12 @@ export function linkMissed(at: u32, stamp: u64): void {
   if (oldest == 0 || stamp < oldest) store<u64>(at, stamp, LINK_MISSED);
 }
 
-// ---- The FIFO
-// -------------------------------------------------------------------------------------------------------
+// ---- The FIFO ----
 
 /**
- * Notes that the next request in the outbox has `slot` (or NO_SLOT) waiting for its answer. Comes
- * before the frame is written. True whenever linkIsUp() is, and with a slot whenever
- * linkTakesAwaited() is; false: the frame must not be written.
+ * Registers `slot` (or NO_SLOT) as waiting for the answer to the next request in the outbox. Must
+ * be called before the frame is written. Returns true whenever linkIsUp() does or, with a slot,
+ * whenever linkTakesAwaited() does. If it returns false, the frame must not be written.
  */
 // @ts-ignore: decorator
 @inline
@@ -256,7 +262,7 @@ export function linkExpect(link: u32, slot: u32): bool {
   return true;
 }
 
-/** As linkExpect(), for the address of a link that takes the request. */
+/** Like linkExpect(), given the address of a link that is known to accept the request. */
 // @ts-ignore: decorator
 @inline
 export function linkExpectAt(at: u32, slot: u32): void {
@@ -264,14 +270,14 @@ export function linkExpectAt(at: u32, slot: u32): void {
   const mask = load<u32>(at, LINK_FIFO_MASK);
   store<u32>(load<u32>(at, LINK_FIFO) + (((load<u32>(at, LINK_FIFO_HEAD) + pending) & mask) << 2), slot);
   store<u32>(at, pending + 1, LINK_PENDING);
-  // Room for the next one is made now, so that a link that is up always has it.
+  // Grow now, so that a link that is up always has space for the next request.
   if (pending == mask) growFifo(at);
 }
 
 function growFifo(at: u32): void {
   const pages = load<u32>(at, LINK_FIFO_PAGES);
   const mask = load<u32>(at, LINK_FIFO_MASK);
-  // Whoever sends may hold addresses of records: nothing may be compacted for this.
+  // The sender may hold record addresses, so this must not trigger compaction.
   const larger = takePages(pages << 1, 1);
   if (larger == 0) {
     store<u32>(at, load<u32>(at) | LINK_OVERFLOW);
@@ -290,14 +296,14 @@ function growFifo(at: u32): void {
   store<u32>(at, 0, LINK_FIFO_HEAD);
 }
 
-/** The slot that waits for the next answer of a link that has requests without one. */
+/** Returns the slot that waits for a link's next answer. A request must be pending. */
 // @ts-ignore: decorator
 @inline
 export function linkAwaited(at: u32): u32 {
   return load<u32>(load<u32>(at, LINK_FIFO) + ((load<u32>(at, LINK_FIFO_HEAD) & load<u32>(at, LINK_FIFO_MASK)) << 2));
 }
 
-/** Requests of a link that have no answer, and the slot that waits for the i-th of them. */
+/** Returns a link's number of unanswered requests. linkWaiting() returns the slot of the i-th. */
 export function linkPending(link: u32): u32 {
   return linkIsOpen(link) ? load<u32>(linkAddress(link), LINK_PENDING) : 0;
 }
@@ -306,7 +312,7 @@ export function linkWaiting(link: u32, i: u32): u32 {
   return load<u32>(load<u32>(at, LINK_FIFO) + (((load<u32>(at, LINK_FIFO_HEAD) + i) & load<u32>(at, LINK_FIFO_MASK)) << 2));
 }
 
-/** The answer that linkAwaited() waits for has come. */
+/** Removes the oldest request from the FIFO after its answer has arrived. */
 // @ts-ignore: decorator
 @inline
 export function linkAnswered(at: u32): void {
@@ -314,7 +320,7 @@ export function linkAnswered(at: u32): void {
   store<u32>(at, load<u32>(at, LINK_PENDING) - 1, LINK_PENDING);
 }
 
-/** Forgets the slots that are gone, on every link: nobody waits for those answers. */
+/** Replaces the handles of freed slots with NO_SLOT on every link. */
 export function linksForgetGone(): void {
   for (let link: u32 = 0; link < linkCount; link++) {
     const at = linkAddress(link);
@@ -329,10 +335,9 @@ export function linksForgetGone(): void {
   }
 }
 
-// ---- Sending
-// --------------------------------------------------------------------------------------------------------
+// ---- Sending ----
 
-/** The outbox of a link was sent: it is empty again. */
+/** Empties a link's outbox after it has been sent. */
 export function linkFlushed(link: u32): void {
   if (!linkIsOpen(link)) return;
   const at = linkAddress(link);

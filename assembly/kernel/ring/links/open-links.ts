@@ -1,4 +1,4 @@
-// Opening a link, and taking it down: those who wait for its answers hear that none will come.
+// Opens and closes links. Closing a link notifies the slots that wait for its answers.
 
 import { freePages } from "../../memory/pages";
 import { takePagesForHost } from "../../table/room";
@@ -29,8 +29,8 @@ import {
 const OUTBOX_PAGES: u32 = OUTBOX_BYTES >> 16;
 
 /**
- * Makes a link ready, with an empty outbox and nothing expected; its address, 0: no memory, or no
- * number of a link. Not up yet.
+ * Opens a link with an empty outbox and no pending requests. The link is not up yet. Returns its
+ * address, or 0 if there is no memory or the link number is invalid.
  */
 export function linkOpen(link: u32): u32 {
   if (link >= MAX_LINKS || !linksReady()) return 0;
@@ -53,12 +53,12 @@ export function linkOpen(link: u32): u32 {
   return at;
 }
 
-/** The link is gone: every request that waits for its answer on it fails; its outbox is dropped. */
+/** Closes a link. Fails every request that waits for an answer on it, and drops its outbox. */
 export function linkDown(link: u32): void {
   if (!linkIsOpen(link)) return;
   const at = linkAddress(link);
   noteLinkChange();
-  // Whoever hears of a failure sends nothing more here.
+  // Clear the flags first, so that failure handlers send nothing more on this link.
   store<u32>(at, 0);
   const outbox = load<u32>(at, LINK_OUTBOX);
   const fifo = load<u32>(at, LINK_FIFO);

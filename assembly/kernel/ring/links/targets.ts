@@ -1,6 +1,6 @@
-// The links that a set's frames go to: who of it is up, by address. They are gathered once and hold
-// until a link changes, or another set is asked for; where all keys have the same replicas that is
-// nearly never.
+// Caches the addresses of the links to which the frames for a replica set go. The cache is valid
+// until a link changes or another set is requested. If all keys have the same replicas, that hardly
+// ever happens.
 
 import { FRAME_SPREAD } from "./frames";
 import { hintWrite, keepsHints } from "./hints";
@@ -18,37 +18,39 @@ import {
 } from "../coordinate/route";
 
 /**
- * Links of a set that take requests: those to local replicas, which are read, too; to members
- * beside them, up to localTakers; and to other datacenters.
+ * The set's links that accept requests, in this order: local replicas, which also serve reads (up
+ * to localWriters), other local members that take the writes (up to localTakers), and other
+ * datacenters (up to allWriters).
  */
 const writers: usize = memory.data(32 * 4, 16);
 export let localWriters: u32 = 0;
 export let localTakers: u32 = 0;
 export let allWriters: u32 = 0;
 /**
- * Behind them, local links that are full, when no quorum can be had without: they take what a slot
- * waits for. Those of replicas come first, as many as localSpare.
+ * The number of spare links, which follow in `writers`. These are local links that are full but
+ * needed for a quorum. They accept only requests that a slot waits for. The first localSpare of
+ * them lead to replicas.
  */
 export let allSpare: u32 = 0;
 export let localSpare: u32 = 0;
 /**
- * Links of a set that do not take any request, or, where hints are kept, are gone: those of
- * allSpare first, and behind localShut those to other datacenters.
+ * The set's links that do not accept every request or, with hints enabled, are down. The spare
+ * links come first. Links to other datacenters start at localShut.
  */
 const shut: usize = memory.data(32 * 4, 16);
 let localShut: u32 = 0;
 export let allShut: u32 = 0;
 
-/** Whose they are, and how the links were then. */
+/** The cached set, and the value of linkChanges when it was cached. */
 let gatheredSet: u32 = 0;
 let gatheredChanges: u32 = 0;
 
-/** Forgets what was gathered: the tables have changed. */
+/** Invalidates the cache after the routing tables have changed. */
 export function targetsInit(): void {
   gatheredSet = 0;
 }
 
-/** Gathers the links of a set. */
+/** Loads the links of a replica set into the cache. */
 // @ts-ignore: decorator
 @inline
 export function gather(set: u32): void {
@@ -77,9 +79,7 @@ function gatherAgain(set: u32): void {
   gatheredChanges = linkChanges;
 }
 
-/**
- * Gathers what does not take any request, and which of that a quorum of the set cannot do without.
- */
+/** Collects the links that do not accept every request, and the spare links among them. */
 function gatherShut(set: u32): void {
   const locals = setLocals(set);
   const takers = setTakers(set);
@@ -113,8 +113,8 @@ function noteShut(link: u32): void {
 }
 
 /**
- * A record was sent to the set that was gathered: it is kept for those whose links are shut or
- * gone, but for the first `taken`.
+ * Buffers hints for a record that was sent to the cached set: one for each link in `shut`, except
+ * for the first `taken`.
  */
 export function keepBack(
   taken: u32,
@@ -135,7 +135,7 @@ export function keepBack(
   }
 }
 
-/** Address of a link that was gathered. */
+/** Returns the address of a cached link. */
 // @ts-ignore: decorator
 @inline
 export function writer(index: u32): u32 {

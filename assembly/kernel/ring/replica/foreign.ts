@@ -1,6 +1,6 @@
-// Records of keys that this node does not hold any more: another member has taken their range over.
-// They go without a tombstone, since whoever holds the range now says what becomes of them; and
-// before the range could ever come back, or it would bring back what was deleted meanwhile.
+// Drops the records of keys whose range another member has taken over. No tombstones are left,
+// because the new owner decides what happens to these keys. The records must be dropped before the
+// range can return to this node, or they would resurrect keys that were deleted in the meantime.
 
 import { RING } from "../../features";
 import { recordKey, recordKeyLength } from "../../records/record";
@@ -9,7 +9,7 @@ import { slotRecord, tableEntries } from "../../table/table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "../../table/table-walk";
 import { ringOn, routeMembers, selfInAllSets, setTakesHere } from "../coordinate/route";
 
-/** Records that have gone. */
+/** Number of dropped records. */
 let dropped: u64 = 0;
 
 export function foreignInit(): void {
@@ -21,8 +21,8 @@ export function droppedForeign(): f64 {
 }
 
 /**
- * Drops what this node does not hold, in about `slots` slots of a database from `hash` on; returns
- * the hash to go on from, 0 at the end.
+ * Drops the records that this node does not own, in about `slots` slots of a database starting at
+ * `hash`. Returns the hash at which to continue, or 0 at the end.
  */
 export function dropForeign(database: u32, hash: u32, slots: u32): u32 {
   if (!RING || !ringOn || selfInAllSets || tableEntries(database) == 0) return 0;
@@ -32,7 +32,7 @@ export function dropForeign(database: u32, hash: u32, slots: u32): u32 {
     if (first == 0) return 0;
     let slot = first;
     while (slot < first + (SWEEP_SLOTS << 3)) {
-      // Dropping moves another entry into this slot: look again.
+      // Dropping moves another entry into this slot, so check the slot again.
       if (isForeign(slot)) {
         dropped++;
         drop(database, slot);

@@ -1,10 +1,9 @@
-// peerFeed(): what came over a link, one call per chunk. As in feed(), up to 32 frames are checked,
-// hashed, and their slots and records loaded; then they run one after the other, and their answers
-// go into the outbox of the link. A frame for the host stops the run, and so does an outbox that is
-// full: before anything of the frame at hand was done.
+// Processes the data received on a link, with one peerFeed() call per chunk. As in feed(), up to 32
+// frames are validated and hashed, and their slots and records are prefetched. The frames then run
+// in order, and their answers go to the link's outbox. A frame for the host or a full outbox stops
+// the run, before the current frame has had any effect.
 //
-// With NO_LINK for the link the frames are the WRITEs of a copy: they are applied, and nobody is
-// answered.
+// If the link is NO_LINK, the frames are the WRITEs of a copy. They are applied without answers.
 
 import { arenaMaintain } from "../../table/compaction";
 import { batchHash, batchLookUp, batchNote, batchSlot } from "../../batch";
@@ -61,26 +60,26 @@ import {
 } from "./run";
 import { fitsType, isWellFormed } from "../links/frame-validation";
 
-/** All whole frames are done; CTX_CONSUMED and CTX_WANTED as with feed(). */
+/** All complete frames were processed. CTX_CONSUMED and CTX_WANTED are set as by feed(). */
 export const PEER_DONE: i32 = 0;
-/** A frame for the host: CTX_LARGE, CTX_LARGE_LENGTH. */
+/** The host must handle the frame at CTX_LARGE, of length CTX_LARGE_LENGTH. */
 export const PEER_HOST: i32 = 1;
-/** The outbox of link CTX_ARGC must be sealed, sent and flushed before going on. */
+/** The outbox of link CTX_ARGC must be sealed, sent and flushed before resuming. */
 export const PEER_OUTBOX_FULL: i32 = 2;
-/** What came is no frame, or answers nothing: the link must close. */
+/** The data is not a valid frame, or is an answer without a request. The link must be closed. */
 export const PEER_BROKEN: i32 = 3;
-/** Only of a copy: there is no memory for a record. CTX_CONSUMED is in front of it. */
+/** Copies only: there is no memory for a record. CTX_CONSUMED points at that record. */
 export const PEER_NO_MEMORY: i32 = 4;
 
-/** Per frame in a batch: its address. */
+/** Size of a batch entry, which holds the address of a frame. */
 const PEER_ENTRY_BYTES: u32 = 4;
 
 /** Bit of CTX_ERROR: the host has seen the next frame of the batch. */
 const SEEN_BY_HOST: u32 = 1;
 
 /**
- * Runs the frames in `length` bytes at `input`, which lie in the context's input, as far as they
- * are whole. Returns a PEER_.
+ * Runs the complete frames in `length` bytes at `input`, which must lie in the context's input
+ * buffer. Returns a PEER_ status.
  */
 export function peerFeed(context: u32, link: u32, input: u32, length: u32): i32 {
   store<u32>(context, link, CTX_CONNECTION);
@@ -95,11 +94,11 @@ export function peerFeed(context: u32, link: u32, input: u32, length: u32): i32 
   return peerResume(context);
 }
 
-/** Goes on after PEER_HOST or PEER_OUTBOX_FULL. */
+/** Resumes after PEER_HOST or PEER_OUTBOX_FULL. */
 export function peerResume(context: u32): i32 {
   const link = load<u32>(context, CTX_CONNECTION);
   if (link != NO_LINK) {
-    // The host may have given the link up meanwhile.
+    // The host may have closed the link in the meantime.
     if (!linkIsOpen(link)) return finish(context, PEER_BROKEN);
     if (!settleOwed(link)) return finishFull(context, link);
   }
@@ -116,8 +115,8 @@ export function peerResume(context: u32): i32 {
 }
 
 /**
- * A request that the host has left unanswered fails; false when the outbox lacks the room to say
- * so.
+ * Fails a request that the host has left unanswered. Returns false if the outbox has no space for
+ * the FAIL frame.
  */
 function settleOwed(link: u32): bool {
   const at = linkAddress(link);
@@ -139,7 +138,7 @@ function finishFull(context: u32, link: u32): i32 {
   return finish(context, PEER_OUTBOX_FULL);
 }
 
-/** Checks up to 32 frames, and loads what they will look up. */
+/** Validates up to 32 frames, and prefetches their keys. */
 function parseBatch(context: u32, link: u32): void {
   const end = load<u32>(context, CTX_END);
   const first = load<u32>(context, CTX_PARSED);
@@ -199,7 +198,7 @@ function noteKey(context: u32, index: u32, frame: u32): void {
   batchNote(context, index, hash, tableHome(frameDatabase(frame), hash));
 }
 
-/** Runs what is left of the batch; PEER_DONE when it is through. */
+/** Runs the rest of the batch. Returns PEER_DONE when the batch is finished. */
 function runBatch(context: u32, link: u32): i32 {
   let next = load<u32>(context, CTX_BATCH_NEXT);
   const count = load<u32>(context, CTX_BATCH_COUNT);

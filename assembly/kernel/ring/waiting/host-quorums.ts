@@ -1,5 +1,6 @@
-// Quorums that the host asks for: it has changed a record, or needs to know whether others hold
-// something newer. Each opens a slot of the host, whose decision comes as an event.
+// Quorum operations that the host requests, after it has changed a record or to find out whether
+// other replicas have a newer version. Each opens a host slot, whose outcome is delivered as an
+// event.
 
 import { isMerged, recordBodyLength } from "../../records/record";
 import { keyHash } from "../../records/key-hash";
@@ -10,17 +11,20 @@ import { writeBytes } from "../links/record-frames";
 import { routeMembers } from "../coordinate/route";
 import { slotExpects, slotOpen, slotSeal } from "./slots";
 
-/** The host must do it by itself: an object, too long, nothing there, or too many slots. */
+/**
+ * The host must do the operation itself: the record has a merge state, is too long or is missing,
+ * or too many slots are in use.
+ */
 const QUORUM_LEFT: i32 = 0;
-/** The frames are in the outboxes; the event follows. */
+/** The frames are in the outboxes. An event will follow. */
 const QUORUM_SENT: i32 = 1;
-/** An outbox lacks the room: flush them all and call again. */
+/** An outbox has no space. Flush all outboxes and call again. */
 const QUORUM_NO_ROOM: i32 = 2;
 
 /**
- * Sends the record of a key, or its tombstone, to its other replicas, as after a write; `need`
- * acknowledgements of local ones decide, and so do those that hold something newer. `age`: see
- * slotOpen(). Returns a QUORUM_.
+ * Sends a key's record or tombstone to its other replicas, as after a write. The slot is decided by
+ * `need` acknowledgements from local replicas, and a replica with a newer version counts as one.
+ * For `age`, see slotOpen(). Returns a QUORUM_ result.
  */
 export function replicate(database: u32, key: u32, length: u32, tag: u32, need: u32, age: u32): i32 {
   const set = routeMembers(key, length);
@@ -39,14 +43,15 @@ export function replicate(database: u32, key: u32, length: u32, tag: u32, need: 
 }
 
 /**
- * Asks the other local replicas for something newer than the record of a key, which is merged as it
- * comes; `need` answers decide. `age`: see slotOpen(). Returns a QUORUM_.
+ * Asks the other local replicas for a newer version of a key, and merges the answers as they
+ * arrive. The slot is decided by `need` answers. For `age`, see slotOpen(). Returns a QUORUM_
+ * result.
  */
 export function readAround(database: u32, key: u32, length: u32, tag: u32, need: u32, age: u32): i32 {
   if (length > MAX_RECORD_BYTES) return QUORUM_LEFT;
   const hash = keyHash(key, length);
   const slot = tableFind(database, hash, key, length);
-  // Objects of one stamp may differ in older elements: the host asks with their digest.
+  // Merge states with the same stamp may differ in older elements, so the host asks with a digest.
   if (slot != 0 && isMerged(slotRecord(slot))) return QUORUM_LEFT;
   const set = routeMembers(key, length);
   if (readableLinks(set, writeBytes(length, 0)) == NO_ROOM) return QUORUM_NO_ROOM;

@@ -1,21 +1,23 @@
-// One slot: a request that waits for answers of other nodes (slots.ts), and the memory of all
-// slots.
+// Layout and allocation of slots. A slot is a request that waits for answers from other nodes
+// (slots.ts).
 //
-//    0 u32 connection (0: none; of a free slot: the next free one)
-//    4 u32 position in the stream at which its reply begins; of the host's: its tag; of a child: its parent
-//    8 u32 position at which it ends
-//   12 u32 next slot of the connection; of the host's: next event
-//   16 u32 when it was opened, in 1/64 ms
-//   20 u8 need: acknowledgements that decide it   21 u8 got   22 u8 open: answers that may still come (5 bits), and links that
-//      were lost with theirs (3 bits: 7 or more)   23 u8 children that are not decided; of a read from elsewhere: links (modulo
-//      8) that hold nothing
-//   24 u32 first attachment (even), or the mark of the key that it writes (odd)
-//   28 u32 generation (10 bits) | configured replicas (5) | command (5) | state (2) | kind (2) | SLOT_ flags (8)
+//    0 u32 connection, or 0 (free slot: the next free slot)
+//    4 u32 stream position at which the reply starts (host slot: its tag; child: its parent)
+//    8 u32 stream position at which the reply ends
+//   12 u32 next slot of the connection (host slot: the next event)
+//   16 u32 time when the slot was opened, in 1/64 ms
+//   20 u8 need: acknowledgements required   21 u8 got: acknowledgements received
+//   22 u8 open: outstanding answers (5 bits), and links lost before they answered (3 bits,
+//      saturating at 7)
+//   23 u8 undecided children (read from other replicas: links, modulo 8, that have no record)
+//   24 u32 first attachment (even), or the mark of the key that is written (odd)
+//   28 u32 generation (10 bits) | configured replicas (5) | command (5) | state (2) | kind (2)
+//      | SLOT_ flags (8)
 //
-// A handle, which is what the FIFO of a link holds: number of the slot (20 bits) | generation (10)
-// | PART (1). Free slots are used again in the order in which they became free, and RESERVE of them
-// always are: so a generation comes again after RESERVE times 1023 other slots at the earliest. A
-// link may leave a request unanswered for longer: sweep.ts voids what is void before that.
+// The FIFO of a link holds handles: slot number (20 bits) | generation (10) | PART (1). Free slots
+// are reused in the order in which they were freed, and RESERVE slots are always free. A generation
+// therefore repeats after RESERVE × 1023 other allocations at the earliest. A link may leave a
+// request unanswered for longer, so sweep.ts clears stale handles before then.
 
 import { freePages, PAGE_BYTES, takePages } from "../../memory/pages";
 import {
@@ -29,52 +31,53 @@ import {
 } from "./attachments";
 import { clock, NO_SLOT } from "../limits";
 
-/** The command writes: that it failed does not mean that nothing was written. */
+/** The command is a write. Its failure does not mean that nothing was written. */
 export const SLOT_WRITE: u32 = 1 << 24;
 /** This node's own answer counts. */
 export const SLOT_SELF: u32 = 1 << 25;
-/** Whatever is newest must be held by a quorum before the reply may leave. */
+/** A quorum must hold the newest version before the reply is sent. */
 export const SLOT_SAFE: u32 = 1 << 26;
 /**
- * Of the host: a replica that refuses for something newer counts, since it holds at least as much
- * as it was sent. Of a child: it carries a later write of this node in the place of its parent's.
+ * Host slot: a replica that rejects the write for a newer version counts as an acknowledgement,
+ * because it holds at least what was sent. Child: the slot carries a later write by this node
+ * instead of its parent's write.
  */
 export const SLOT_HOLDS: u32 = SLOT_SAFE;
-/** The command has several keys: only the last of its frames on a link counts. */
+/** The command has several keys. Only the last of its frames on each link counts. */
 export const SLOT_MULTI: u32 = 1 << 27;
-/** Acknowledgements need a closer look: slotsAcked() leaves them to slotAcked(). */
+/** Acknowledgements need the slow path, so slotsAcked() leaves them to slotAcked(). */
 export const SLOT_CAREFUL: u32 = 1 << 28;
 /**
- * Of the host: a replica has answered STALE. Else: what replicas refused was sent again, under
- * children.
+ * Host slot: a replica has answered STALE. Other slots: the rejected writes have been resent in
+ * child slots.
  */
 export const SLOT_STALE: u32 = 1 << 29;
-/** An event of it waits for the host. */
+/** An event for this slot is queued for the host. */
 export const SLOT_QUEUED: u32 = 1 << 30;
-/** Not all requests of a slot of the host, or of a child, are out. */
+/** Host or child slot: not all of its requests have been sent yet. */
 export const SLOT_UNSEALED: u32 = 1 << 31;
-/** Of a client, decided: it failed. */
+/** Decided client slot: the request failed. */
 export const SLOT_FAILED: u32 = SLOT_UNSEALED;
 
 export const STATE_BITS: u32 = 3 << 20;
 export const STATE_FREE: u32 = 0;
 /** Not decided. */
 export const STATE_OPEN: u32 = 1 << 20;
-/** Decided, and waiting for those of the connection before it. */
+/** Decided, and waiting for the connection's earlier slots. */
 export const STATE_DECIDED: u32 = 2 << 20;
-/** The host runs the request again. */
+/** The host is retrying the request. */
 export const STATE_RETRY: u32 = 3 << 20;
 
 export const KIND_BITS: u32 = 3 << 22;
 export const KIND_CLIENT: u32 = 0;
 export const KIND_HOST: u32 = 1 << 22;
-/** Sends a refused write again with a new stamp; its parent waits for it. */
+/** A child resends a rejected write with a new stamp. Its parent waits for it. */
 export const KIND_CHILD: u32 = 2 << 22;
 
 /** In a handle: more frames of the same command follow on this link. */
 export const PART: u32 = 1 << 30;
 
-/** Children that a slot counts. */
+/** Maximum number of children of a slot. */
 export const MOST_CHILDREN: u32 = 255;
 
 const SLOT_BYTES: u32 = 32;
@@ -93,7 +96,7 @@ export const REPLICAS_SHIFT: u32 = 10;
 export const COMMAND_SHIFT: u32 = 15;
 export const FIVE_BITS: u32 = 31;
 
-/** In the byte of open answers. */
+/** Bit fields of the byte at AT_OPEN. */
 export const OPEN_MASK: u32 = 31;
 export const LOST_SHIFT: u32 = 5;
 export const MOST_LOST: u32 = 7;
@@ -101,14 +104,14 @@ export const MOST_LOST: u32 = 7;
 export const INDEX_MASK: u32 = 0xfffff;
 export const GENERATION_SHIFT: u32 = 20;
 export const GENERATION_MASK: u32 = 0x3ff;
-/** What must be as expected for slotAcked() to take an acknowledgement without a closer look. */
+/** The bits that must have their expected values for the fast path of slotAcked(). */
 export const PLAIN_MASK: u32 = GENERATION_MASK | STATE_BITS | SLOT_CAREFUL;
 const MAX_SLOTS: u32 = 1 << 20;
 /** Slots that are always free. */
 export const RESERVE: u32 = 1024;
 /**
- * Slots that are taken between two sweeps: half as many as are taken until a generation comes
- * again.
+ * Number of slot allocations between two sweeps: half the number after which a generation can
+ * repeat.
  */
 const TAKEN_BETWEEN_SWEEPS: u32 = (RESERVE * GENERATION_MASK) >> 1;
 
@@ -117,7 +120,7 @@ export let capacity: u32 = 0;
 let freeFirst: u32 = 0;
 let freeLast: u32 = 0;
 export let freeCount: u32 = 0;
-/** Slots to take until the next sweep. */
+/** Number of slot allocations until the next sweep. */
 let untilSweep: u32 = TAKEN_BETWEEN_SWEEPS;
 
 export function slotsInit(): void {
@@ -127,12 +130,12 @@ export function slotsInit(): void {
   untilSweep = TAKEN_BETWEEN_SWEEPS;
 }
 
-/** Takes the memory of the first slots; false at the ceiling. */
+/** Allocates the first slots if necessary. Returns false at the memory ceiling. */
 export function slotsReady(): bool {
   return capacity != 0 || grow(PAGE_BYTES / SLOT_BYTES);
 }
 
-/** Slots in use, and slots that there is memory for. */
+/** Returns the number of slots in use. */
 export function slotsPending(): u32 {
   return capacity - freeCount;
 }
@@ -140,8 +143,7 @@ export function slotsCapacity(): u32 {
   return capacity;
 }
 
-// ---- Memory
-// ---------------------------------------------------------------------------------------------------------
+// ---- Memory ----
 
 // @ts-ignore: decorator
 @inline
@@ -175,8 +177,8 @@ function putFree(index: u32): void {
 }
 
 /**
- * Takes a slot and returns its handle, NO_SLOT when there are too many. `word`: all of word 28 but
- * the generation.
+ * Allocates a slot and returns its handle, or NO_SLOT if too many are in use. `word` is the word at
+ * offset 28, without the generation.
  */
 // @ts-ignore: decorator
 @inline
@@ -200,8 +202,8 @@ export function makeSlotRoom(): bool {
 }
 
 /**
- * Whether so many slots were taken that what holds handles must be swept (sweep.ts). To be asked
- * before each slotTake().
+ * Returns true if stored handles are due to be swept (sweep.ts). Must be called before each
+ * slotTake().
  */
 // @ts-ignore: decorator
 @inline
@@ -211,18 +213,18 @@ export function sweepIsDue(): bool {
   return true;
 }
 
-/** Gives a slot back; handles of it are void from now on. */
+/** Frees a slot, which invalidates its handles. */
 export function slotFree(slot: u32): void {
   const word = load<u32>(slot, AT_WORD);
   const next = (word + 1) & GENERATION_MASK;
-  // One that waits in the queue of events is given back there.
+  // A slot in the event queue is released when its event is taken.
   store<u32>(slot, next | (word & (SLOT_QUEUED | KIND_BITS)), AT_WORD);
   if (word & SLOT_QUEUED) return;
   dropAttachments(slot);
   putFree(slotNumber(slot));
 }
 
-/** Gives a slot back whose event was taken after it was freed. */
+/** Releases a freed slot once its event has been taken from the queue. */
 export function slotDropQueued(slot: u32): void {
   dropAttachments(slot);
   putFree(slotNumber(slot));
@@ -233,10 +235,9 @@ function dropAttachments(slot: u32): void {
   if (isAttachment(extra)) attachmentsFree(extra);
 }
 
-// ---- One slot
-// -------------------------------------------------------------------------------------------------------
+// ---- One slot ----
 
-/** Address of a handle's slot while it is in use, 0 when it is gone. */
+/** Returns the address of a handle's slot, or 0 if the slot has been freed. */
 // @ts-ignore: decorator
 @inline
 export function slotOf(handle: u32): u32 {
@@ -248,7 +249,7 @@ export function slotOf(handle: u32): u32 {
   return (word & GENERATION_MASK) == generation && (word & STATE_BITS) != STATE_FREE ? slot : 0;
 }
 
-/** As slotOf(), but 0 for one that is decided or handed to the host, too. */
+/** Like slotOf(), but also returns 0 if the slot is decided or has been handed to the host. */
 // @ts-ignore: decorator
 @inline
 export function openSlotOf(handle: u32): u32 {
@@ -256,12 +257,12 @@ export function openSlotOf(handle: u32): u32 {
   return slot != 0 && (load<u32>(slot, AT_WORD) & STATE_BITS) == STATE_OPEN ? slot : 0;
 }
 
-/** The handle of a slot that is in use. */
+/** Returns the handle of a slot that is in use. */
 export function handleOf(slot: u32): u32 {
   return slotNumber(slot) | ((load<u32>(slot, AT_WORD) & GENERATION_MASK) << GENERATION_SHIFT);
 }
 
-/** The number of a slot, and the slot of a number: addresses change when more slots are needed. */
+/** Returns a slot's number. Unlike its address, the number stays valid when the array grows. */
 // @ts-ignore: decorator
 @inline
 export function slotNumber(slot: u32): u32 {
@@ -308,7 +309,7 @@ export function slotSetState(slot: u32, state: u32): void {
 export function slotCommand(slot: u32): u32 {
   return (load<u32>(slot, AT_WORD) >> COMMAND_SHIFT) & FIVE_BITS;
 }
-/** Configured replicas of what it asks for. */
+/** Returns the configured number of replicas for the slot's request. */
 // @ts-ignore: decorator
 @inline
 export function slotReplicas(slot: u32): u32 {
@@ -329,19 +330,19 @@ export function slotBegin(slot: u32): u32 {
 export function slotEnd(slot: u32): u32 {
   return load<u32>(slot, AT_END);
 }
-/** The tag of a slot of the host. */
+/** Returns the tag of a host slot. */
 // @ts-ignore: decorator
 @inline
 export function slotTag(slot: u32): u32 {
   return load<u32>(slot, AT_BEGIN);
 }
-/** The parent of a child. */
+/** Returns the parent of a child slot. */
 // @ts-ignore: decorator
 @inline
 export function slotParent(slot: u32): u32 {
   return load<u32>(slot, AT_BEGIN);
 }
-/** Where the next event of the queue is noted: see events.ts. */
+/** Returns the address of the slot's link to the next event in the queue. See events.ts. */
 // @ts-ignore: decorator
 @inline
 export function slotEventLink(slot: u32): u32 {
@@ -362,7 +363,7 @@ export function slotGot(slot: u32): u32 {
 export function slotExtra(slot: u32): u32 {
   return load<u32>(slot, AT_EXTRA);
 }
-/** Links (modulo 8) that hold nothing of what a read from elsewhere asks for. */
+/** For a read from other replicas, returns the links (modulo 8) that have no record of the key. */
 // @ts-ignore: decorator
 @inline
 export function slotEmptyLinks(slot: u32): u32 {
@@ -370,8 +371,8 @@ export function slotEmptyLinks(slot: u32): u32 {
 }
 
 /**
- * Whether a slot is a client's read that one other replica alone was asked for: the host can ask
- * more of them.
+ * Returns true if a slot is a client read that was sent to only one other replica, so that the host
+ * can ask more replicas.
  */
 export function slotAsksOne(slot: u32): bool {
   if (slotKind(slot) != KIND_CLIENT || slotHas(slot, SLOT_WRITE | SLOT_SAFE)) return false;
@@ -383,18 +384,18 @@ export function slotAsksOne(slot: u32): bool {
 export function slotChildren(slot: u32): u32 {
   return load<u8>(slot, AT_CHILDREN);
 }
-/** One more child, of MOST_CHILDREN. */
+/** Counts another child. The limit is MOST_CHILDREN. */
 export function slotAddChild(slot: u32): void {
   store<u8>(slot, load<u8>(slot, AT_CHILDREN) + 1, AT_CHILDREN);
 }
 
-/** Puts an attachment in front of those of a slot. */
+/** Adds an attachment to the front of a slot's list. */
 export function slotAttach(slot: u32, attachment: u32): void {
   attachmentSetNext(attachment, slotExtra(slot));
   store<u32>(slot, attachment, AT_EXTRA);
 }
 
-/** Takes an attachment out of those of a slot. */
+/** Removes an attachment from a slot's list. */
 export function slotDetach(slot: u32, attachment: u32): void {
   const next = attachmentNext(attachment);
   let at = slotExtra(slot);

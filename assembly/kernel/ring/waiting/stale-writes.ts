@@ -1,5 +1,6 @@
-// Writes that a replica refuses for something newer: what is refused is kept with the slot that
-// waits, and when no quorum can hold it any more, it gets a newer stamp and goes out again.
+// Handles writes that a replica rejects because it has a newer version. The rejected write is
+// stored with the waiting slot. Once a quorum is no longer possible, the write gets a newer stamp
+// and is sent again.
 
 import { mintStamp, nodeIndex } from "../../clock";
 import {
@@ -89,9 +90,9 @@ import { slotFail, slotAnswered, slotCheck, slotExpects, slotOpenCarrier, slotOp
 import { slotHolders, slotIsLost, slotLost, slotMayBeHeld, slotOpenAnswers, slotRefused } from "./lost-answers";
 
 /**
- * A replica refuses a write for something newer. It does not count; but as long as other answers
- * can decide the slot, nothing more happens: a quorum that held nothing newer is enough. Returns a
- * SLOT_, or the link whose outbox lacks room.
+ * Handles a replica's STALE answer to a write. The answer does not count as an acknowledgement.
+ * Nothing else happens while other answers can still decide the slot, because a quorum that had no
+ * newer version is enough. Returns a SLOT_ result, or the link whose outbox has no space.
  */
 export function slotStale(handle: u32, link: u32, frame: u32): i32 {
   const slot = openSlotOf(handle);
@@ -101,15 +102,15 @@ export function slotStale(handle: u32, link: u32, frame: u32): i32 {
     slotAnswered(slot, link, slotHas(slot, SLOT_HOLDS));
     return SLOT_DONE;
   }
-  // It carries another write of this node, which only that one's own slot may send again: a quorum
-  // must hold it as it is.
+  // The child carries another write by this node, which only that write's own slot may resend. A
+  // quorum must hold it unchanged.
   if (slotKind(slot) == KIND_CHILD && slotHas(slot, SLOT_HOLDS)) {
     slotAnswered(slot, link, false);
     return SLOT_DONE;
   }
   const isPart = (handle & PART) != 0;
   const root = rootOf(slot);
-  // A repair is not refused: who holds something newer needs none.
+  // A rejected repair counts as a success: a replica with a newer version needs no repair.
   if (root == 0 || !slotHas(root, SLOT_WRITE)) {
     if (!isPart) slotAnswered(slot, link, true);
     return SLOT_DONE;
@@ -128,8 +129,8 @@ export function slotStale(handle: u32, link: u32, frame: u32): i32 {
 }
 
 /**
- * Keeps a STALE frame, if it is the newest for its key, and who has refused that; false without
- * memory.
+ * Stores a STALE frame if it is the newest for its key, and records which links rejected that key.
+ * Returns false if there is no memory.
  */
 function keepStale(slot: u32, frame: u32, link: u32): bool {
   const echo = frame + STALE_HEADER_BYTES;
@@ -156,8 +157,8 @@ function keepStale(slot: u32, frame: u32, link: u32): bool {
 }
 
 /**
- * The first link that lacks room for sending again what was refused of a slot, `frame` the last of
- * it; -1 for none.
+ * Returns the first link without space for resending a slot's rejected writes, or -1. `frame` is
+ * the latest rejection.
  */
 function fullForAgain(slot: u32, frame: u32): i32 {
   const echo = frame + STALE_HEADER_BYTES;
@@ -166,8 +167,8 @@ function fullForAgain(slot: u32, frame: u32): i32 {
 }
 
 /**
- * The first link that lacks room for sending again what was refused of a write of several keys,
- * when the next answer for it is the last that is missing; -1 for none.
+ * Returns the first link without space for resending the rejected parts of a multi-key write, in
+ * case the next answer is the last one missing. Returns -1 if there is none.
  */
 export function fullForNext(handle: u32): i32 {
   const slot = handle & PART ? 0 : openSlotOf(handle);
@@ -179,7 +180,7 @@ export function fullForNext(handle: u32): i32 {
   return bytes > OUTBOX_ROOM ? -1 : fullLink(routeMembers(frameKey(echo), frameKeyLength(echo)), bytes);
 }
 
-/** Bytes of the frames that replicas have refused. */
+/** Returns the total size of the frames that replicas have rejected. */
 function bytesRefused(slot: u32): u32 {
   let bytes: u32 = 0;
   let at = slotExtra(slot);
@@ -191,10 +192,11 @@ function bytesRefused(slot: u32): u32 {
 }
 
 /**
- * So many replicas have refused a write that no quorum will hold it: what they refused gets new
- * stamps and is sent again. The slot is decided when all of it is acknowledged. Where a quorum may
- * hold it, because links were lost with their answers, it may have been read, and must not come
- * back above what was written since: it fails.
+ * Resends rejected writes with new stamps, after so many replicas have rejected them that no quorum
+ * is possible. The slot is decided when all resent writes are acknowledged.
+ *
+ * If links were lost before they answered, a quorum may hold the write, and it may have been read.
+ * It must not reappear on top of later writes, so the slot fails instead.
  */
 export function slotSendAgain(slot: u32): void {
   if (slotHas(slot, SLOT_MULTI)) {
@@ -216,7 +218,7 @@ export function slotSendAgain(slot: u32): void {
   const handle = handleOf(slot);
   const root = handleOf(rootSlot);
   slotSet(slot, SLOT_STALE);
-  /** Who waits for the next key. */
+  /** The slot that waits for the next key. */
   let waiting = handle;
   let open = slot;
   while (open != 0) {
@@ -241,18 +243,18 @@ export function slotSendAgain(slot: u32): void {
   if (open != 0) slotCheck(open);
 }
 
-// What is known of a key of several, of which a quorum has not acknowledged all.
+// The states of one key of a multi-key write that a quorum has not fully acknowledged.
 const KEY_IS_HELD: u32 = 0;
-/** Too many have refused it. */
+/** Too many replicas have rejected the key. */
 const KEY_IS_LOST: u32 = 1;
-/** Answers that may still come decide. */
+/** Outstanding answers will decide. */
 const KEY_MAY_COME: u32 = 2;
-/** Nobody knows: links were lost with their answers, or have answered FAIL. */
+/** Unknown, because links were lost before they answered, or answered FAIL. */
 const KEY_MAY_BE_HELD: u32 = 3;
 
 /**
- * The least certain fate of the keys of a slot; those that nobody has refused must be held, since
- * they are not kept.
+ * Returns the least certain state among a slot's keys. Keys that no replica has rejected must be
+ * held by a quorum, because they are not stored for resending.
  */
 function fateOfKeys(slot: u32): u32 {
   let fate = fateOf(slot, 0);
@@ -265,7 +267,7 @@ function fateOfKeys(slot: u32): u32 {
   return fate;
 }
 
-/** What is known of a key that `refusers` have refused. */
+/** Returns the state of a key that the links in `refusers` have rejected. */
 function fateOf(slot: u32, refusers: u32): u32 {
   const need = slotNeed(slot);
   const held = slotGot(slot) + slotHolders(slot, refusers);
@@ -275,7 +277,7 @@ function fateOf(slot: u32, refusers: u32): u32 {
   return held + open + slotLost(slot) >= need ? KEY_MAY_BE_HELD : KEY_IS_LOST;
 }
 
-/** What sendAgain() sends. */
+/** The write that sendAgain() sends. */
 let againStamp: u64 = 0;
 let againExpiryAndNode: u64 = 0;
 let againFlags: u32 = 0;
@@ -283,8 +285,8 @@ let againValue: u32 = 0;
 let againLength: u32 = 0;
 
 /**
- * Sends what a replica refused again, under a child of the slot `waiting`, whose client's is
- * `root`. False: it cannot be.
+ * Resends a rejected write in a child of the slot `waiting`. `root` is the client's slot. Returns
+ * false if the write cannot be resent.
  */
 function sendAgain(waiting: u32, root: u32, stale: u32): bool {
   const echo = stale + STALE_HEADER_BYTES;
@@ -302,14 +304,14 @@ function sendAgain(waiting: u32, root: u32, stale: u32): bool {
   const place = self ? tableFind(database, hash, key, keyLength) : 0;
   let record: u32 = place == 0 ? 0 : slotRecord(place);
   if (record != 0 && !isNewer(recordStamp(record), recordNode(record), frameStamp(stale), frameNode(stale))) record = 0;
-  // What came from elsewhere may have been acknowledged before this write began: this one must go
-  // on top of it.
+  // A write from another node may have been acknowledged before this write began, so this write
+  // must supersede it.
   if (record != 0 && recordNode(record) != nodeIndex) record = 0;
-  // A later write of this node, but not one that this client has made after this one: either may be
-  // on top.
+  // The record is a later write by this node, but not one that this client made after this write,
+  // so either may win.
   if (record != 0 && slotIsLast(slotOf(root))) record = 0;
-  // A later write of this node is newer than what the replica holds: it is what the others must
-  // hold, and it comes after this one.
+  // A later write by this node is newer than the replica's version. It follows this write, so it is
+  // the version that the other replicas must hold.
   if (record != 0) {
     if (isMerged(record)) return false;
     againFlags = recordFlags(record) & FLAG_TOMBSTONE ? FRAME_TOMBSTONE : tagFlag(record);
@@ -326,7 +328,7 @@ function sendAgain(waiting: u32, root: u32, stale: u32): bool {
     if (self && applyAgain(database, hash, key, keyLength) == APPLY_NO_MEMORY) return false;
     incrementCounter(WRITES_RESTAMPED, 1);
   }
-  // The range may have begun to move since the write was first sent.
+  // The range may have started to move since the write was first sent.
   const least = (setReplicas(set) >> 1) + setAllBeside(set) + (self ? 0 : 1);
   const needed = slotNeed(slotOf(root));
   const child = slotOpenChild(waiting, setAllBeside(set) == 0 || needed > least ? needed : least);
@@ -338,13 +340,13 @@ function sendAgain(waiting: u32, root: u32, stale: u32): bool {
 }
 
 function applyAgain(database: u32, hash: u32, key: u32, keyLength: u32): i32 {
-  // What a DEL saw stays in its frame.
+  // The version that a DEL saw stays in its frame.
   return entryApply(database, hash, key, keyLength, againValue, againLength, againStamp, againExpiryAndNode, againFlags);
 }
 
 /**
- * The first link of a set, remote ones too, that is up and whose outbox lacks room for `bytes`; -1
- * for none.
+ * Returns the first link of a replica set, local or remote, that is up and has no space for `bytes`
+ * in its outbox. Returns -1 if there is none.
  */
 function fullLink(set: u32, bytes: u32): i32 {
   const full = fullLocal(set, NO_SLOT, bytes);
@@ -358,7 +360,8 @@ function fullLink(set: u32, bytes: u32): i32 {
 }
 
 /**
- * Sends it to all replicas whose links are up, and keeps it for the others; to how many local ones.
+ * Sends the write to all replicas whose links are up, and buffers hints for the others. Returns the
+ * number of local members that it was sent to.
  */
 function sendTo(set: u32, child: u32, database: u32, key: u32, keyLength: u32): u32 {
   let sent: u32 = 0;
