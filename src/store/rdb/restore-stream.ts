@@ -58,7 +58,7 @@ function writeEntries(call: Call, { key, expiry, bytes, type }: RestoredStream):
     for (const entries of readStream(RdbInput.of(bytes), type)) {
       for (const { id, items } of entries.filter(hasId)) collection.add(id, writeItems(items));
     }
-    // The kernel takes no collection without elements. In log version 1 that fails the command.
+    // The kernel rejects an empty collection. In log version 1, that makes the command fail.
     if (collection.size > 0 || store.logVersion < LOG_VERSION.deterministicScripts) {
       collection.finish(0);
     } else {
