@@ -1,5 +1,6 @@
-// Several collections that one command reads together (SINTER, ZUNIONSTORE …). Where they are long,
-// others come in between, and the result is as of one moment all the same.
+// Runs commands that read several collections together (SINTER, ZUNIONSTORE …). Large collections
+// are processed in steps, with other commands running in between. The result still reflects a
+// single point in time.
 
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import type { Database, Key } from "../database.ts";
@@ -10,39 +11,40 @@ import { HeldElements } from "../slices/held-elements.ts";
 import { type LongReply, type LongWork, runNow, type Steps } from "../slices/steps.ts";
 import { type Call, wrongType } from "./command.ts";
 
-/** One of the collections. */
+/** A collection that a command reads. */
 export interface Source {
-  /** One of KIND; 0: there is nothing. */
+  /** One of KIND, or 0 if the key does not exist. */
   readonly kind: number;
   readonly size: number;
-  /** Opens it, until another one is opened or something is written. */
+  /** Opens the collection. It stays open until another one is opened or until the next write. */
   open(): OpenElements;
 }
 
-/** What a command makes of its sources. */
+/** Defines how a command computes its result from its sources, and how it replies. */
 export interface Combination<Result> {
   /**
-   * `isStill` is to be called when other keys have been read, too: it throws where anything was
-   * written since this began, which then begins anew.
+   * Computes the result. An implementation that also reads other keys must call `isStill`
+   * afterwards. `isStill` throws if anything was written since the computation began, and the
+   * computation then restarts.
    */
   compute(sources: readonly Source[], isStill: () => void): Computation<Result>;
-  /** Replies the result. A command that writes it does so in the first step. */
+  /** Replies with the result. A command that stores its result must do so in the first step. */
   tell(result: Result, reply: LongReply): Steps | undefined;
-  /** The key that it is written to; left out: none. */
+  /** The key that the result is stored at, if any. */
   readonly target?: Uint8Array | undefined;
-  /** Lets go of a result that is not told. */
+  /** Frees a result that is discarded. */
   release?(result: Result): void;
 }
 
-/** Elements of all sources up to which the command is done at once. */
+/** The command runs in a single step if the sources have at most this many elements in total. */
 const FEW_ELEMENTS = 1000;
-/** How often what is written is computed anew because others have changed the sources. */
+/** The most attempts to compute a result in steps while other clients change the sources. */
 const MAX_ROUNDS = 3;
 
 /**
- * Runs a command on the collections at some arguments, which must be of one of these kinds, or
- * missing. Throws WRONGTYPE. `plan` comes behind that: it may read more arguments, and gets the
- * number of all elements.
+ * Runs a command on the collections at the argument indexes `keys`. Throws WRONGTYPE unless each
+ * key is missing or has one of `kinds`. `plan` is called after that check with the total number of
+ * elements, and may parse further arguments.
  */
 export function combine<Result>(
   call: Call,
@@ -52,7 +54,7 @@ export function combine<Result>(
 ): void {
   const { database, store } = call;
   const sources = keys.map((index) => {
-    // It counts as an access.
+    // Count this as an access to the key.
     database.find(call.key(index));
     return sourceAt(store, database, call.key(index), kinds);
   });
@@ -67,7 +69,7 @@ export function combine<Result>(
   if (steps !== undefined) runNow(steps);
 }
 
-/** What is at a key now, which stays in linear memory. */
+/** Returns the current collection at a key. The key's bytes must stay in linear memory. */
 function sourceAt(
   store: EmbeddedStore,
   database: Database,
@@ -81,12 +83,12 @@ function sourceAt(
 
 const NOTHING = () => {};
 
-/** The kernel had to let go of what was held. */
+/** Thrown if the kernel had to release a held collection. */
 class Lost extends Error {}
-/** Others have written something. */
+/** Thrown if another command wrote something during the computation. */
 class Changed extends Error {}
 
-/** Where the sources are. */
+/** The location and the allowed kinds of the sources. */
 interface Places {
   readonly store: EmbeddedStore;
   readonly database: Database;
@@ -120,8 +122,8 @@ class LongCombination<Result> implements LongWork {
         if (sources === undefined) break;
         const result = yield* this.#combination.compute(sources, this.#sameAsNow());
         if (target === undefined || this.#stamps() === stamps) return result;
-        // Others write on and on: the result is that of the moment when this round began. Only what
-        // would undo their writes may not be.
+        // The sources keep changing, so accept the result as of the start of this round. That is
+        // not allowed if the target is also a source, because it would undo the concurrent writes.
         if (round === MAX_ROUNDS && !isOwnSource) return result;
         this.#combination.release?.(result);
       } catch (error) {
@@ -135,7 +137,7 @@ class LongCombination<Result> implements LongWork {
     return resultOf(this.#combination.compute(sources, NOTHING));
   }
 
-  /** What throws where anything has been written since now. */
+  /** Returns a function that throws Changed if anything was written after this call. */
   #sameAsNow(): () => void {
     const { store } = this.#places;
     const changes = store.counter("changes");
@@ -144,7 +146,9 @@ class LongCombination<Result> implements LongWork {
     };
   }
 
-  /** Holds all sources, and notes them in `held`; undefined: one of them cannot be held. */
+  /**
+   * Holds all sources and adds the holds to `held`. Returns undefined if a source cannot be held.
+   */
   #hold(held: HeldElements[]): Source[] | undefined {
     const { keys, store } = this.#places;
     const sources: Source[] = [];
@@ -167,14 +171,14 @@ class LongCombination<Result> implements LongWork {
     return sources;
   }
 
-  /** What is at a key now. */
+  /** Returns the current collection at a key. */
   #sourceAt(key: Uint8Array): Source {
     const { database, kinds, store } = this.#places;
     const { kind, size } = sourceAt(store, database, store.place(key), kinds);
     return { kind, size, open: () => new Elements(store, database.index, store.place(key)) };
   }
 
-  /** Those of the last writes to the sources. */
+  /** Returns the stamps of the last writes to the sources, joined for comparison. */
   #stamps(): string {
     const { database, keys, store } = this.#places;
     const stamps = keys.map((key) => {

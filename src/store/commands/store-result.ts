@@ -1,4 +1,5 @@
-// What the STORE forms of commands write: a whole collection in the place of what was at a key.
+// Builds the collection that the STORE form of a command writes, and replaces the target key with
+// it.
 
 import { latin1 } from "../../base/latin1.ts";
 import { Arguments } from "../arguments.ts";
@@ -12,35 +13,35 @@ import { runPart } from "./kernel-words.ts";
 import type { Combination } from "./sources.ts";
 
 const PAGE_BYTES = 65536;
-/** An argument in linear memory: its address and its length. */
+/** The size of an argument's address and length in linear memory. */
 const PLACE_BYTES = 8;
-/** A number as the kernel takes it from the host: a 0, and its 8 bytes. */
+/** The size of a number that the host passes to the kernel: a zero byte, then 8 bytes of double. */
 const NUMBER_BYTES = 9;
-/** Elements that come to their key without a way aside. */
+/** A result with at most this many elements is written directly, without a staging key. */
 const STEP_ELEMENTS = 500;
 
-/** Elements of a collection, in their order. Names have one character per byte. */
+/** Elements of a collection, in order. Names have one character per byte. */
 export interface NewElements {
   readonly names: readonly string[];
-  /** Of a sorted set. */
+  /** The scores, if the collection is a sorted set. */
   readonly scores?: readonly number[];
 }
 
-/** Which collection is made: the command that adds elements to it. */
+/** The command that adds the elements, which determines the type of the collection. */
 export type Adding = "sadd" | "rpush" | "zadd";
 
-/** Some of the elements at a time. */
+/** Yields the elements in batches. */
 export type ElementParts = Generator<NewElements, void, void>;
 
-/** A collection that is about to come to a key. It must be put there or released. */
+/** A collection under construction. The caller must store it at a key or release it. */
 export class Made {
   readonly #store: EmbeddedStore;
   readonly #adding: Adding;
   readonly #names: string[] = [];
   readonly #scores: number[] = [];
-  /** Where it is, if it is a long one. */
+  /** The temporary key of a large collection. */
   #staging: StagingKey | undefined;
-  /** Different elements so far, once they are somewhere. */
+  /** The number of elements written to the kernel so far, without duplicates in a set. */
   size = 0;
 
   constructor(store: EmbeddedStore, adding: Adding) {
@@ -48,7 +49,7 @@ export class Made {
     this.#adding = adding;
   }
 
-  /** Adds elements; a set may have had them already. Throws OutOfMemory. */
+  /** Adds elements. For a set, they may include duplicates. Throws OutOfMemory. */
   add({ names, scores }: NewElements): void {
     for (const name of names) this.#names.push(name);
     if (scores !== undefined) for (const score of scores) this.#scores.push(score);
@@ -56,8 +57,8 @@ export class Made {
   }
 
   /**
-   * Gives it to a key, whatever was there, as one change; without elements, the key is removed.
-   * Throws OutOfMemory, with nothing changed.
+   * Atomically replaces the value at a key with the collection, or deletes the key if the
+   * collection is empty. Throws OutOfMemory, with nothing changed.
    */
   putAt(database: Database, key: Uint8Array): void {
     if (this.#staging !== undefined) {
@@ -87,7 +88,7 @@ export class Made {
     try {
       this.#add(database, store.place(key), ANEW | GIVEN_NUMBERS);
     } catch (error) {
-      // Where memory ends on the way, nothing is left of it.
+      // If memory ran out midway, remove the partial result.
       if (stampOf(database, store.place(key)) !== before) database.remove(store.place(key));
       throw error;
     }
@@ -105,8 +106,8 @@ export class Made {
 }
 
 /**
- * How a command tells what it has made: it goes to the key that an argument is, and the reply is
- * its size.
+ * Returns the part of a Combination that stores the result at the key in argument `index` and
+ * replies with its size.
  */
 export function writing(
   { args, database }: Pick<Call, "args" | "database">,
@@ -127,9 +128,7 @@ export function writing(
   };
 }
 
-/**
- * Makes a collection of elements that come some at a time: a long one in steps. Throws OutOfMemory.
- */
+/** Builds a collection from batches of elements, one batch per step. Throws OutOfMemory. */
 export function* make(
   store: EmbeddedStore,
   adding: Adding,
@@ -149,7 +148,7 @@ export function* make(
   return made;
 }
 
-/** Runs the command that adds elements to a key; its reply. */
+/** Runs the command that adds elements to a key, and returns its reply. */
 function add(
   store: EmbeddedStore,
   database: Database,
@@ -200,8 +199,8 @@ function add(
 }
 
 /**
- * The index of the longest name. It comes first, since it decides on the encoding, and that on
- * whether a score can be -0.
+ * Returns the index of the longest name. That name is added first because it determines the
+ * encoding, and the encoding determines whether a score can be -0.
  */
 function longestOf(names: readonly string[]): number {
   let longest = 0;

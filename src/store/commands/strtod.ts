@@ -1,8 +1,8 @@
-// Numbers as Redis reads them: by strtod() of C, which knows infinities and hexadecimal digits.
+// Parses numbers as Redis does with C's strtod(), which accepts infinities and hexadecimal digits.
 
 /**
- * Reads a score; NaN for what is none. `isBound`: as a bound of a range, which may also be empty,
- * begin with spaces, or be too large.
+ * Parses a score, and returns NaN if the text is invalid. With `isBound`, the text is a bound of a
+ * range, which may also be empty, start with spaces, or be out of range for a double.
  */
 export function readDouble(text: string, isBound: boolean): number {
   if (!isBound && (text === "" || /^\s/.test(text))) return Number.NaN;

@@ -1,20 +1,20 @@
-// Commands that consist of subcommands: OBJECT, MEMORY.
+// Builds commands that consist of subcommands, such as OBJECT and MEMORY.
 
 import { type Command, NO_KEYS, unknownSubcommand } from "./command.ts";
 import { usageOf } from "./syntax.ts";
 
-/** What is common to a command that only has subcommands. */
+/** The metadata of a command that only has subcommands. */
 type ContainerFacts = Pick<Command, "name" | "summary" | "since" | "group">;
 
-/** A subcommand, and what HELP says about it. */
+/** A subcommand with its HELP text. */
 export interface Subcommand extends Command {
   /** Scripts can store these lines, so rewording them needs a new log version. */
   readonly help: readonly string[];
 }
 
 /**
- * A command whose second argument names one of `subcommands`, or HELP, which tells about them;
- * `helpSince`: its version.
+ * Returns a command whose second argument names one of `subcommands`, or HELP, which lists them.
+ * `helpSince` is the Redis version that added HELP.
  */
 export function container(
   facts: ContainerFacts,

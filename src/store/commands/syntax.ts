@@ -1,15 +1,15 @@
-// The arguments of a command as a line of text, as Redis's documentation has them, and what COMMAND
-// DOCS makes of it.
+// Parses a command's syntax line, in the notation of the Redis documentation, into the structure
+// that COMMAND DOCS returns.
 //
-//   key value                        values by their names, which say their types
-//   start:string                     a value with another type than its name says
-//   [NX | XX] [EX seconds]           what may be left out
-//   <BEFORE | AFTER>                 one of them
-//   field value [field value ...]    as many as there are
+//   key value                        values, whose names imply their types
+//   start:string                     a value with an explicit type
+//   [NX | XX] [EX seconds]           optional arguments
+//   <BEFORE | AFTER>                 a required choice
+//   field value [field value ...]    repeated arguments
 
 import type { CommandFacts } from "./command.ts";
 
-/** Redis's types of values. */
+/** The value types of COMMAND DOCS. */
 const TYPES = ["string", "integer", "double", "key", "pattern", "unix-time"] as const;
 export type ValueType = (typeof TYPES)[number];
 
@@ -17,27 +17,27 @@ export type ValueType = (typeof TYPES)[number];
 export interface Argument {
   readonly name: string;
   readonly type: ValueType | "pure-token" | "oneof" | "block";
-  /** The word in front of it, or that it is. */
+  /** The keyword that precedes the argument, or the argument itself for a "pure-token". */
   readonly token?: string;
   readonly optional?: boolean;
   readonly multiple?: boolean;
-  /** Its token is repeated with it. */
+  /** True if the token is repeated with each value. */
   readonly repeatsToken?: boolean;
-  /** Of "oneof" and "block". */
+  /** The nested arguments of a "oneof" or a "block". */
   readonly arguments?: readonly Argument[];
 }
 
-/** Throws for a text that is none; the message says what is wrong. */
+/** Parses a syntax line. Throws an error that names the problem if the line is invalid. */
 export function parseSyntax(syntax: string): readonly Argument[] {
   return new SyntaxReader(syntax).all();
 }
 
-/** For people: without types. */
+/** Returns a syntax line for display, without type annotations. */
 export function shownSyntax(syntax: string): string {
   return syntax.replace(TYPED, "$1");
 }
 
-/** A subcommand as Redis's HELP shows it: `USAGE <key> [SAMPLES <count>]`. */
+/** Formats a subcommand as Redis's HELP does: `USAGE <key> [SAMPLES <count>]`. */
 export function usageOf({ name, syntax = "" }: Pick<CommandFacts, "name" | "syntax">): string {
   const plain = shownSyntax(syntax).replace(/</g, "(").replace(/>/g, ")").replace(/ \| /g, "|");
   const values = plain.replace(/(?<![^\s[(|])[a-z][^\s[\]()|]*/g, "<$&>");
@@ -46,7 +46,7 @@ export function usageOf({ name, syntax = "" }: Pick<CommandFacts, "name" | "synt
 
 const TYPED = new RegExp(`([^\\s[<]):(?:${TYPES.join("|")})(?![^\\s\\]>])`, "g");
 
-/** What values are that are called so; all others are strings. */
+/** The value names that imply each type. All other values are strings. */
 const NAMES: Readonly<Partial<Record<ValueType, readonly string[]>>> = {
   key: "key key1 key2 newkey source destination src dst sourcekey destkey".split(" "),
   integer: [
@@ -58,7 +58,7 @@ const NAMES: Readonly<Partial<Record<ValueType, readonly string[]>>> = {
   "unix-time": ["unix-time-seconds", "unix-time-milliseconds"],
 };
 
-/** The type of a value with this name, where the text does not say it. */
+/** Returns the type of a value that has no type annotation. */
 export function typeOfName(name: string): ValueType {
   return TYPES.find((type) => NAMES[type]?.includes(name)) ?? "string";
 }
@@ -66,7 +66,7 @@ export function typeOfName(name: string): ValueType {
 const isValue = (word: string | undefined): word is string =>
   word !== undefined && /^[a-z]/.test(word);
 
-/** Reads the text from left to right. */
+/** A recursive descent parser for syntax lines. */
 class SyntaxReader {
   readonly #words: readonly string[];
   #at = 0;
@@ -81,10 +81,7 @@ class SyntaxReader {
     return found;
   }
 
-  /**
-   * Arguments one behind the other, up to the end of the bracket, of the alternative or of the
-   * text.
-   */
+  /** Reads consecutive arguments up to the end of the bracket, the alternative or the text. */
   #sequence(): Argument[] {
     const found: Argument[] = [];
     for (;;) {
@@ -99,7 +96,7 @@ class SyntaxReader {
     }
   }
 
-  /** A token, and the values that it introduces. */
+  /** Reads the values that follow a token. */
   #behindToken(token: string): Argument {
     const values: Argument[] = [];
     for (;;) {
@@ -125,7 +122,9 @@ class SyntaxReader {
       : { ...introduced, token };
   }
 
-  /** Alternatives up to the closing bracket; one that is alone is none. */
+  /**
+   * Reads alternatives up to the closing bracket. A single alternative is not wrapped in a "oneof".
+   */
   #choice(close: string): Argument {
     const alternatives: Argument[] = [];
     do {
@@ -138,7 +137,7 @@ class SyntaxReader {
     return { name: nameOf(alternatives), type: "oneof", arguments: alternatives };
   }
 
-  /** Whether the bracket that begins here, or before here, ends with "...". */
+  /** Returns true if the bracket that opens here, or is already open, ends with "...". */
   #isRepetition(): boolean {
     let depth = this.#words[this.#at] === "[" ? 0 : 1;
     for (let i = this.#at; i < this.#words.length; i++) {
@@ -148,7 +147,10 @@ class SyntaxReader {
     return false;
   }
 
-  /** Marks the last of the arguments as one of many, when the bracket has read up to its end. */
+  /**
+   * Reads a repetition up to its closing bracket, and marks the arguments that it repeats as
+   * `multiple`.
+   */
   #repeat(found: Argument[]): void {
     const again = this.#sequence();
     if (this.#words[this.#at++] !== "..." || this.#words[this.#at++] !== "]") {
@@ -174,7 +176,7 @@ function valueNamed(word: string): Argument {
   return { name: word, type: typeOfName(word) };
 }
 
-/** Several arguments as one. */
+/** Combines several arguments into a block. */
 function together(sequence: readonly Argument[]): Argument {
   if (sequence.length === 1) return sequence[0]!;
   return { name: nameOf(sequence), type: "block", arguments: sequence };

@@ -1,5 +1,5 @@
-// Commands of the kernel that tell elements of a collection (HGETALL, SMEMBERS, LRANGE, ZRANGE …):
-// in steps where there are many of them.
+// Runs kernel commands that return elements of a collection (HGETALL, SMEMBERS, LRANGE, ZRANGE …).
+// Large replies are produced in steps.
 
 import type { Database } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -11,7 +11,8 @@ import { runInKernel } from "./kernel-command.ts";
 import { withWords } from "./kernel-words.ts";
 
 /**
- * Has the kernel run the command. What its reply has no room for is told in steps, as it is now.
+ * Runs the command in the kernel. If the elements do not fit into the kernel's reply, they are
+ * returned in steps, from the collection as it is at the time of this call.
  */
 export function tellElements(call: Call): void {
   const { database, store } = call;
@@ -22,7 +23,7 @@ export function tellElements(call: Call): void {
     const head = memory.bytes.slice(area, memory.bytes.indexOf(LF, area) + 1);
     const [rank, count, what] = [0, 1, 2].map((index) => types.tellingOf(index) >>> 0);
     const words = Array.from({ length: call.args.length }, (_, index) => call.args.bytes(index));
-    // It counts as an access.
+    // Count this as an access to the key.
     database.find(call.key(1));
     const telling = { rank: rank!, count: count!, what: what! };
     call.goOn(new LongTelling(store, database, held, head, telling, words));
@@ -31,7 +32,7 @@ export function tellElements(call: Call): void {
   runInKernel(call, inSteps, true);
 }
 
-/** Which elements are told, and what of them (TELL). */
+/** The range of elements to return, and the TELL flags that select their parts. */
 interface Telling {
   readonly rank: number;
   readonly count: number;
@@ -47,7 +48,7 @@ class LongTelling implements LongWork {
   readonly #words: readonly Uint8Array[];
   readonly #found = new BufferedReplies();
 
-  /** `head`: what the reply begins with; `words`: the command. */
+  /** `head` is the header of the reply, and `words` are the command's name and arguments. */
   constructor(
     store: EmbeddedStore,
     database: Database,
@@ -90,7 +91,7 @@ class LongTelling implements LongWork {
     yield* this.#found.writeTo(reply, () => reply.raw(this.#head));
   }
 
-  /** Runs the command once more, and in one go. */
+  /** Runs the command again, in a single step. */
   #runAgain(reply: LongReply): void {
     const [store, database] = [this.#store, this.#database];
     withWords(store, this.#words, (args) =>

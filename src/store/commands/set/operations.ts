@@ -1,4 +1,4 @@
-// What SINTER, SUNION and SDIFF, and their STORE forms, make of several sets.
+// Set operations for SINTER, SUNION, SDIFF and their STORE forms.
 
 import { LOG_VERSION } from "../../../base/log-version.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
@@ -11,15 +11,16 @@ import { needsAllTypes } from "../kernel-command.ts";
 import { combine, type Source } from "../sources.ts";
 import { type ElementParts, make, writing } from "../store-result.ts";
 
-/** Members that one step looks at. */
+/** The number of members processed per step. */
 const STEP_MEMBERS = 500;
 
-/** Comes to the members of a new set, some at a time. */
+/** Yields the members of the result in batches. */
 type Parts = Generator<readonly string[], void, void>;
 export type SetOperation = (sources: readonly Source[], store: EmbeddedStore) => Parts;
 
 /**
- * Replies what an operation makes of the sets at all arguments; it must come to each member once.
+ * Returns a command handler that applies an operation to the sets at all arguments and replies with
+ * the result. The operation must yield each member only once.
  */
 export const replyingOf = (operation: SetOperation): Command["run"] =>
   needsAllTypes("sets", (call) => {
@@ -38,7 +39,10 @@ export const replyingOf = (operation: SetOperation): Command["run"] =>
     }));
   });
 
-/** Writes it to the first argument, from the sets at the others. */
+/**
+ * Returns a command handler that stores the result at the first argument. The other arguments are
+ * the sources.
+ */
 export const storingOf = (operation: SetOperation): Command["run"] =>
   needsAllTypes("sets", (call) => {
     combine(call, argumentsFrom(call, 2), [KIND.set], () => ({
@@ -54,7 +58,7 @@ function* elementsOf(parts: Parts): ElementParts {
 const argumentsFrom = ({ args }: Call, first: number): number[] =>
   Array.from({ length: args.length - first }, (_, i) => first + i);
 
-/** Returns the most members of a set that is sorted if they are all integers. */
+/** Returns the size up to which a set of integers is sorted. */
 const maxSorted = (store: EmbeddedStore): number =>
   store.logVersion < LOG_VERSION.deterministicScripts
     ? 0
@@ -88,13 +92,13 @@ export const inIntsetOrder = (operation: SetOperation): SetOperation =>
   };
 
 /**
- * The members that SUNIONSTORE adds. A new set gets its encoding from the number of members that
- * are added first, so duplicates are left out if the result may be an intset.
+ * Yields the members that SUNIONSTORE adds. A new set gets its encoding from the number of members
+ * that are added first, so duplicates are left out if the result may be an intset.
  */
 export const storedUnion: SetOperation = (sources, store) =>
   sources.every(({ size }) => size <= maxSorted(store)) ? union(sources) : all(sources);
 
-/** The members that all sets have: those of the smallest one are looked for in the others. */
+/** Yields the intersection by looking up the members of the smallest set in the other sets. */
 export function* intersection(sources: readonly Source[]): Parts {
   const [smallest, ...others] = [...sources].sort((a, b) => a.size - b.size);
   for (let rank = 0; rank < smallest!.size; rank += STEP_MEMBERS) {
@@ -104,14 +108,14 @@ export function* intersection(sources: readonly Source[]): Parts {
   }
 }
 
-/** Those of some names that a set has, or, with `isThere` false, does not have. */
+/** Returns the names that are in a set or, if `isThere` is false, the names that are not. */
 function among(names: readonly string[], source: Source, isThere: boolean): readonly string[] {
   if (names.length === 0) return names;
   const scores = source.open().scores(names);
   return names.filter((_, i) => (scores[i] !== undefined) === isThere);
 }
 
-/** The members of all sets, one that several have as often. */
+/** Yields the members of all sets, including duplicates. */
 function* all(sources: readonly Source[]): Parts {
   for (const source of sources) {
     for (let rank = 0; rank < source.size; rank += STEP_MEMBERS) {
@@ -120,10 +124,13 @@ function* all(sources: readonly Source[]): Parts {
   }
 }
 
-/** Sets up to which members are looked for in each; of more, all are noted. */
+/**
+ * With up to this many sets, members are looked up in each set. With more, they are collected in a
+ * map.
+ */
 const FEW_SETS = 4;
 
-/** The members of all sets, each once. */
+/** Yields the members of all sets, without duplicates. */
 export function* union(sources: readonly Source[]): Parts {
   const seen =
     sources.length > FEW_SETS
@@ -142,11 +149,12 @@ export function* union(sources: readonly Source[]): Parts {
   }
 }
 
-/** The members of the first set that no other one has. */
+/** Yields the members of the first set that are in no other set. */
 export function* difference([first, ...others]: readonly Source[]): Parts {
   const some = others.filter(({ size }) => size !== 0);
   const size = some.reduce((sum, other) => sum + other.size, 0);
-  // Of few members to leave out, one list is looked at; many are looked up where they are.
+  // If the other sets are many but small, collect their members in one map. Otherwise, look up each
+  // member in each set.
   const gone = some.length > FEW_SETS && size < first!.size ? new NameMap<true>(size) : undefined;
   if (gone !== undefined) {
     for (const names of all(some)) {

@@ -35,7 +35,7 @@ function move(call: Call): boolean {
   if (target !== 0 && database.type(target) !== "set") throw wrongType();
   if (!isThere || isSameKey(call)) return isThere;
   const [from, to, member] = [args.bytes(1), args.bytes(2), args.bytes(3)];
-  // First the new one: without memory for it, nothing is changed.
+  // Add before removing, so that nothing changes if memory runs out.
   runWords(call, [SADD, to, member]);
   runWords(call, [SREM, from, member]);
   return true;

@@ -1,6 +1,6 @@
-// ZSCAN: members by their hashes, since their scores may change during a walk. A sorted set is not
-// in the order of hashes, so each call looks at all members and tells those with hashes in the next
-// part: of many members, a large part.
+// Implements ZSCAN. The scan follows the hashes of the members, because scores may change during an
+// iteration. A sorted set is not ordered by hash, so each call examines all members and returns
+// those in the next hash range. In a large sorted set, each range therefore holds many members.
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { Member, OpenElements, Views } from "../../elements.ts";
@@ -13,10 +13,10 @@ import { isMeant, readCursor, readScanOptions } from "../scan-options.ts";
 import { fullText, scoreText } from "../score-text.ts";
 import { combine, type Source } from "../sources.ts";
 
-/** Calls that a walk has at most, whatever COUNT says. */
+/** The most calls that a full iteration takes, regardless of COUNT. */
 const MAX_PARTS = 64;
 const HASHES = 2 ** 32;
-/** Members that one step looks at. */
+/** The number of members processed per step. */
 const STEP_MEMBERS = 2000;
 
 export function scanMembers(call: Call): void {
@@ -24,7 +24,7 @@ export function scanMembers(call: Call): void {
   const cursor = store.walker.placeOf(readCursor(args, 2));
   combine(call, [1], [KIND.zset], (size) => {
     const isPacked = size === 0 || database.encoding(database.peek(call.key(1))) === "listpack";
-    // Where there is nothing, Redis does not look at the options.
+    // Redis does not parse the options if the key does not exist.
     const { count, pattern, withoutValues } =
       size === 0 ? NO_OPTIONS : readScanOptions(args, 3, "noscores");
     const start = isPacked ? 0 : cursor;
@@ -77,7 +77,8 @@ function* membersBetween(
 }
 
 /**
- * 32 bits that a member always has (FNV-1a, with the last step of Murmur3 so that all bits count).
+ * Returns a stable 32-bit hash of a member: FNV-1a, followed by the Murmur3 finalizer to mix all
+ * bits.
  */
 function hashOf(bytes: Uint8Array, from: number, to: number): number {
   let hash = 0x811c9dc5;

@@ -1,45 +1,45 @@
-// The arguments of ZUNION, ZINTER, ZDIFF, their STORE forms, and ZINTERCARD.
+// Parses the arguments of ZUNION, ZINTER, ZDIFF, their STORE forms, and ZINTERCARD.
 
 import { type Call, CommandError, syntaxError } from "../command.ts";
 import { readCount } from "../numbered-keys.ts";
 import { readInteger } from "../parse.ts";
 import { readDouble } from "../strtod.ts";
 
-/** What two scores of a member become. */
+/** Combines two scores of the same member. */
 export type Aggregate = (score: number, other: number) => number;
 
 export interface SortedSetOptions {
-  /** One for each key; undefined: all are 1. */
+  /** One weight per key. Undefined if all weights are 1. */
   weights: readonly number[] | undefined;
   aggregate: Aggregate;
   withScores: boolean;
-  /** Of ZINTERCARD; 0: none. */
+  /** The LIMIT of ZINTERCARD, or 0 for no limit. */
   limit: number;
 }
 
-/** What a command allows. */
+/** Selects the options that a command accepts. */
 interface Allowed {
   readonly isDifference?: true;
   readonly hasScores?: true;
-  /** It is ZINTERCARD. */
+  /** True for ZINTERCARD. */
   readonly counts?: true;
 }
 
 const AGGREGATES: ReadonlyMap<string, Aggregate> = new Map<string, Aggregate>([
-  // Of infinities that cancel each other, 0 is left.
+  // The sum of opposite infinities is 0.
   ["sum", (score, other) => (Number.isNaN(score + other) ? 0 : score + other)],
   ["min", (score, other) => chosen(score, other, other < score)],
   ["max", (score, other) => chosen(score, other, other > score)],
 ]);
 
-/** Unlike Math.min(), this keeps a score where the other one is no number, or an equal zero. */
+/** Unlike Math.min(), this keeps `score` if `other` is NaN or if both are zeros. */
 const chosen = (score: number, other: number, isOther: boolean): number =>
   isOther ? other : score;
 
-/** Bytes that the text of a number has at most. */
+/** The maximum length of a number's text. */
 const MAX_NUMBER_BYTES = 1024;
 
-/** Reads the options behind the keys, which are these arguments. */
+/** Parses the options that follow the keys. `keys` holds the argument indexes of the keys. */
 export function readOptions(
   call: Call,
   keys: readonly number[],
@@ -74,7 +74,7 @@ export function readOptions(
   return options;
 }
 
-/** Which arguments are the keys, whose number is argument `from`. */
+/** Returns the argument indexes of the keys. Argument `from` is numkeys. */
 export function readKeys({ args }: Call, from: number): number[] {
   const count = Number(readInteger(args, from));
   if (count < 1) {

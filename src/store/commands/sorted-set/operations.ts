@@ -1,5 +1,5 @@
-// What ZUNION, ZINTER and ZDIFF, and their STORE forms, make of several sorted sets. Sets are
-// sources, too: all their scores are 1.
+// Sorted set operations for ZUNION, ZINTER, ZDIFF and their STORE forms. A plain set is also a
+// valid source, and its members have the score 1.
 
 import type { Member } from "../../elements.ts";
 import type { EmbeddedStore } from "../../embedded-store.ts";
@@ -19,25 +19,28 @@ import {
   type SortedSetOptions,
 } from "./operation-options.ts";
 
-/** Members that one step looks at, or replies. */
+/** The number of members processed or returned per step. */
 const STEP_MEMBERS = 500;
 
-/** Comes to the members of a new sorted set, each once, in any order, some at a time. */
+/** Yields the members of the result in batches, in any order and without duplicates. */
 type Parts = Generator<readonly Member[], void, void>;
 export type SortedSetOperation = (sources: readonly Weighted[], aggregate: Aggregate) => Parts;
 
-/** A source, and what its scores are multiplied with. */
+/** A source and the factor for its scores. */
 export interface Weighted {
   readonly source: Source;
   readonly weight: number;
 }
 
-/** `isDifference`: the command has neither WEIGHTS nor AGGREGATE. */
+/** `isDifference` is set for commands that accept neither WEIGHTS nor AGGREGATE. */
 interface Form {
   readonly isDifference?: true;
 }
 
-/** Replies what an operation makes of the keys behind their number. */
+/**
+ * Returns a command handler that applies an operation to the keys after numkeys and replies with
+ * the result.
+ */
 export const replyingOf = (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
   needsAllTypes("sorted sets", (call) => {
     const keys = readKeys(call, 1);
@@ -57,7 +60,7 @@ export const replyingOf = (operation: SortedSetOperation, form: Form = {}): Comm
     });
   });
 
-/** Writes it to the first argument. */
+/** Returns a command handler that stores the result of an operation at the first argument. */
 export const storingOf = (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
   needsAllTypes("sorted sets", (call) => {
     const { store } = call;
@@ -74,7 +77,7 @@ export const storingOf = (operation: SortedSetOperation, form: Form = {}): Comma
 
 export const KINDS = [KIND.zset, KIND.set];
 
-/** Makes a sorted set of members that come some at a time. */
+/** Builds a sorted set from batches of members. */
 export const makeSorted = (
   store: EmbeddedStore,
   parts: Iterable<readonly Member[]>,
@@ -86,7 +89,7 @@ function* elementsOf(parts: Iterable<readonly Member[]>): ElementParts {
   }
 }
 
-/** By score, then by name. */
+/** Compares members by score, then by name. */
 export function inOrder([name, score]: Member, [otherName, otherScore]: Member): number {
   if (score !== otherScore) return score < otherScore ? -1 : 1;
   return name < otherName ? -1 : name > otherName ? 1 : 0;
@@ -115,17 +118,19 @@ export function* tellMembers(
   }
 }
 
-/** The smallest first: scores are added up in this order, which counts for their last digits. */
+/**
+ * Sorts the sources, smallest first. Scores are summed in this order, which affects their rounding.
+ */
 const bySize = (sources: readonly Weighted[]): Weighted[] =>
   [...sources].sort((a, b) => a.source.size - b.source.size);
 
-/** An infinite score with the weight 0 counts as 0. */
+/** Applies a weight. An infinite score times 0 is 0. */
 const times = (score: number, weight: number): number => {
   const product = score * weight;
   return Number.isNaN(product) ? 0 : product;
 };
 
-/** The members that all sources have. */
+/** Yields the members that are in all sources. */
 export function* intersection(sources: readonly Weighted[], aggregate: Aggregate): Parts {
   const [smallest, ...others] = bySize(sources);
   for (let members of own(smallest!)) {
@@ -140,7 +145,7 @@ export function* intersection(sources: readonly Weighted[], aggregate: Aggregate
   }
 }
 
-/** The members of a source, with its weight. */
+/** Yields the members of a source with weighted scores. */
 function* own({ source, weight }: Weighted): Parts {
   for (let rank = 0; rank < source.size; rank += STEP_MEMBERS) {
     const members = source.open().members(rank, STEP_MEMBERS);
@@ -154,10 +159,13 @@ function scoresIn(source: Source, members: readonly Member[]): (number | undefin
   return source.open().scores(members.map(([name]) => name));
 }
 
-/** Sources up to which members are looked for in each; of more, all are noted. */
+/**
+ * With up to this many sources, members are looked up in each source. With more, they are collected
+ * in a map.
+ */
 const FEW_SOURCES = 4;
 
-/** The members of all sources. */
+/** Yields the members of all sources. */
 export function* union(sources: readonly Weighted[], aggregate: Aggregate): Parts {
   const ordered = bySize(sources);
   if (sources.length > FEW_SOURCES) {
@@ -166,7 +174,7 @@ export function* union(sources: readonly Weighted[], aggregate: Aggregate): Part
   }
   for (const [index, one] of ordered.entries()) {
     for (let members of own(one)) {
-      // What a source in front has was told with that.
+      // Skip members that were already yielded with an earlier source.
       for (const { source } of ordered.slice(0, index)) {
         const scores = scoresIn(source, members);
         members = members.filter((_, i) => scores[i] === undefined);
@@ -183,7 +191,7 @@ export function* union(sources: readonly Weighted[], aggregate: Aggregate): Part
   }
 }
 
-/** The same of many sources. */
+/** Yields the union of many sources by collecting their members in a map. */
 function* gathered(sources: readonly Weighted[], aggregate: Aggregate): Parts {
   const found = new NameMap<Member>(sources.reduce((sum, { source }) => sum + source.size, 0));
   const all: Member[] = [];
@@ -206,11 +214,12 @@ function* gathered(sources: readonly Weighted[], aggregate: Aggregate): Parts {
   }
 }
 
-/** The members of the first source that no other one has. */
+/** Yields the members of the first source that are in no other source. */
 export function* difference([first, ...others]: readonly Weighted[]): Parts {
   const some = others.map((other) => other.source).filter(({ size }) => size !== 0);
   const size = some.reduce((sum, other) => sum + other.size, 0);
-  // Of few members to leave out, one list is looked at; many are looked up where they are.
+  // If the other sources are many but small, collect their members in one map. Otherwise, look up
+  // each member in each source.
   const isNoted = some.length > FEW_SOURCES && size < first!.source.size;
   const gone = isNoted ? new NameMap<true>(size) : undefined;
   if (gone !== undefined) {

@@ -39,7 +39,7 @@ export const zrangestore: Command = {
     }
     combine(call, [2], [KIND.zset], () => ({
       compute([source]) {
-        // Others may have changed it since.
+        // Other clients may have changed the source in the meantime.
         const range = findRange({ store, database }, words);
         return makeSorted(store, membersOf(source!, range));
       },
@@ -57,25 +57,25 @@ function* membersOf(
   }
 }
 
-/** Members that one step reads, and up to which all is done at once. */
+/** The number of members read per step. A range up to this size is stored in a single step. */
 const STEP_MEMBERS = 500;
 
 const TEXT = new TextEncoder();
 const ZRANGE = TEXT.encode("zrange");
-/** Of the arguments of ZRANGESTORE: where the options begin. */
+/** The argument index of the first option of ZRANGESTORE. */
 const FIRST_OPTION = 5;
 
-/** The ZRANGE that tells what is to be stored. */
+/** Returns the ZRANGE command that selects the members to store. */
 function wordsOf({ args }: Call): Uint8Array[] {
   const words = Array.from({ length: args.length - 2 }, (_, i) => args.bytes(i + 2));
-  // ZRANGE has an option more.
+  // Only ZRANGE accepts WITHSCORES, so blank that word to get a syntax error.
   for (let i = FIRST_OPTION; i < args.length; i++) {
     if (args.word(i) === "withscores") words[i - 2] = new Uint8Array(0);
   }
   return [ZRANGE, ...words];
 }
 
-/** Has the kernel run it: it knows then which ranks were meant. Throws the errors of ZRANGE. */
+/** Runs ZRANGE in the kernel and returns the selected ranks. Throws the errors of ZRANGE. */
 function findRange({ store, database }: Pick<Call, "store" | "database">, words: Uint8Array[]) {
   const reply = new RespWriter();
   withWords(store, words, (range) =>

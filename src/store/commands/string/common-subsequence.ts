@@ -1,8 +1,8 @@
-// The longest common subsequence of two strings, by the table of the lengths for all their
-// beginnings. Among several of the same length it is the one that Redis finds: going back from both
-// ends, a tie leaves out the last byte of the second string.
+// Finds the longest common subsequence of two strings, using a table of the lengths for all pairs
+// of prefixes. If several subsequences are equally long, the result matches Redis: when tracing
+// back from the ends, a tie drops the last byte of the second string.
 
-/** A part that both strings have, with its place in each. */
+/** A common substring and its offset in each string. */
 export interface Match {
   readonly inA: number;
   readonly inB: number;
@@ -12,10 +12,13 @@ export interface Match {
 export class CommonSubsequence {
   readonly #a: Uint8Array;
   readonly #b: Uint8Array;
-  /** At i × (b.length + 1) + j: the length for the first i bytes of a and the first j of b. */
+  /**
+   * Index i × (b.length + 1) + j holds the length for the first i bytes of a and the first j bytes
+   * of b.
+   */
   readonly #lengths: Uint32Array;
 
-  /** Bytes of memory that the table for two strings takes. */
+  /** Returns the size of the table for two strings, in bytes. */
   static tableBytes(a: Uint8Array, b: Uint8Array): number {
     return (a.length + 1) * (b.length + 1) * Uint32Array.BYTES_PER_ELEMENT;
   }
@@ -41,7 +44,7 @@ export class CommonSubsequence {
     return this.#lengths[this.#lengths.length - 1]!;
   }
 
-  /** The parts that make up the subsequence, the last one first; each as long as it can be. */
+  /** Returns the maximal substrings that make up the subsequence, from last to first. */
   matches(): Match[] {
     const matches: Match[] = [];
     const width = this.#b.length + 1;
@@ -61,7 +64,7 @@ export class CommonSubsequence {
     return matches;
   }
 
-  /** The subsequence itself. */
+  /** Returns the subsequence. */
   bytes(): Uint8Array {
     const bytes = new Uint8Array(this.length);
     let end = bytes.length;

@@ -24,5 +24,5 @@ export const decrby: Command = {
   },
 };
 
-/** The one integer of 64 bits whose opposite is none. */
+/** The only 64-bit integer whose negation overflows. */
 const MIN_INTEGER = -(2n ** 63n);

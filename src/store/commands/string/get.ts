@@ -25,7 +25,7 @@ export const get: Command = {
   },
 };
 
-/** Replies the string at a key, or null; whether there is one. */
+/** Replies with the string at a key, or with null. Returns true if the key exists. */
 export function replyValue(call: Call, index: number): boolean {
   const counted = counterText(call, index);
   if (counted !== undefined) {

@@ -19,7 +19,7 @@ export const lcs: Command = {
   complexity: "O(N*M), N and M being the lengths of the two strings",
   summary: "Finds the longest common subsequence of the strings at two keys.",
   run(call) {
-    // Neither look-up moves what the other has found.
+    // The second lookup does not move the entry that the first one found.
     const first = findText(call, 1);
     const second = findText(call, 2);
     const options = readOptions(call.args);
@@ -83,7 +83,7 @@ function readOptions(args: Arguments): LcsOptions {
 const LONGEST_OPTION = "withmatchlen".length;
 
 /**
- * The entry of a key that must be a string or missing: this command has its own error for other
+ * Returns the entry of a key that must be a string or missing. LCS has its own error for other
  * types.
  */
 function findText(call: Call, index: number): Entry {

@@ -48,7 +48,7 @@ export const mget: Command = {
  */
 const SHORT_REPLY_BYTES = 256 * 1024;
 
-/** Returns the bytes of the strings at the keys from an argument on. */
+/** Returns the total size of the strings at the keys from argument `first` on. */
 function valueBytesFrom(call: Call, first: number): number {
   const { args, database } = call;
   let bytes = 0;

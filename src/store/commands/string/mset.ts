@@ -32,7 +32,7 @@ export function requirePairs({ args }: Call): void {
   if (args.length % 2 === 0) throw wrongArity(args.word(0));
 }
 
-/** Writes every pair, or none where memory lacks for all of them. */
+/** Writes all pairs, or none if there is not enough memory for all of them. */
 export function writePairs(call: Call): void {
   const { args, store } = call;
   let bytes = 0;
@@ -43,5 +43,5 @@ export function writePairs(call: Call): void {
   for (let i = 1; i < args.length; i += 2) writeArgument(call, i, i + 1);
 }
 
-/** Bytes that an entry takes beside its key and its value, at most. */
+/** The maximum overhead of an entry in bytes, in addition to its key and value. */
 const RECORD_BYTES = 43;

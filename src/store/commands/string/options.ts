@@ -1,4 +1,4 @@
-// The options of SET and GETEX.
+// Parses the options of SET and GETEX, and of their counterparts for hash fields.
 
 import type { Arguments } from "../../arguments.ts";
 import { syntaxError } from "../command.ts";
@@ -6,14 +6,14 @@ import type { ExpiryForm } from "../parse.ts";
 
 /** The options that were given. */
 export interface Options {
-  /** Write only where the key is missing (NX), or only where it is there (XX). */
+  /** Write only if the key does not exist (NX), or only if it exists (XX). */
   condition: "nx" | "xx" | undefined;
-  /** The same about each field of a hash. */
+  /** The corresponding condition for the fields of a hash (FNX, FXX). */
   fields: "fnx" | "fxx" | undefined;
   get: boolean;
   keepTtl: boolean;
   persist: boolean;
-  /** The last option that gives an expiry, and the argument with its number. */
+  /** The last expiry option, with the argument index of its value. */
   expiry: { readonly word: string; readonly index: number; readonly form: ExpiryForm } | undefined;
 }
 
@@ -25,9 +25,10 @@ const EXPIRY_FORMS: ReadonlyMap<string, ExpiryForm> = new Map([
 ]);
 
 /**
- * Reads the options from argument `from` on and before `end`, which must be among `allowed`. NX
- * excludes XX; KEEPTTL, PERSIST and an expiry exclude one another, and so do different forms of
- * expiry, while the same form may be given again. Throws a syntax error.
+ * Parses the options from argument `from` to before `end`. Throws a syntax error for an option that
+ * is not in `allowed`, or that conflicts with another. NX conflicts with XX. KEEPTTL and PERSIST
+ * conflict with an expiry. Different forms of expiry conflict with each other, but the same form
+ * may be repeated.
  */
 export function readOptions(
   args: Arguments,

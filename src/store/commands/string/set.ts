@@ -26,7 +26,7 @@ export const set: Command = {
     const options = readOptions(call.args, 3, ALLOWED);
     const given = options.expiry;
     let expiry = given === undefined ? 0 : readExpiry(call, given.index, given.form);
-    // Only GET cares about the type of what is there.
+    // The type of the existing value matters only with the GET option.
     const entry = options.get ? findString(call, 1) : database.find(call.key(1));
     if (options.keepTtl && entry !== 0) expiry = database.expiry(entry);
     const refused = options.condition === (entry === 0 ? "xx" : "nx");

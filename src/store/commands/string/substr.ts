@@ -3,7 +3,7 @@
 import type { Command } from "../command.ts";
 import { getrange } from "./getrange.ts";
 
-// The kernel knows it by its later name only.
+// The kernel implements this command only under the name GETRANGE.
 const { kernel: _, ...facts } = getrange;
 
 export const substr: Command = {
