@@ -51,7 +51,6 @@ export type LookOutcome = "stable" | "updated" | "refused";
 /** The state of one look. */
 interface Look {
   readonly list: Uint8Array;
-  readonly withRemoved: boolean;
   readonly deadline: number;
   readonly claim: Claim | undefined;
   isRefused: boolean;
@@ -129,7 +128,6 @@ export class Looks {
     const list = withVersions(store, keys, withRemoved);
     const look: Look = {
       list,
-      withRemoved,
       deadline,
       claim,
       isRefused: false,
@@ -211,19 +209,14 @@ export class Looks {
     }
   }
 
-  async #reconcileAll(member: Member, keys: PlacedKey[], look: Look): Promise<void> {
+  async #reconcileAll(member: Member, keys: PlacedKey[], { deadline }: Look): Promise<void> {
+    const { port } = this.#context;
     while (keys.length > 0) {
       const some = keys.splice(0, PARALLEL_KEYS);
-      await Promise.all(some.map((key) => this.#reconcile(member, key, look)));
+      await Promise.all(
+        some.map(({ database, key }) => port.reconcile(member, database, key, deadline)),
+      );
     }
-  }
-
-  async #reconcile(member: Member, key: PlacedKey, { deadline, withRemoved }: Look): Promise<void> {
-    const { embedded } = this.#context;
-    const options = { among: [member], deadline };
-    const isRead = (await embedded.readAround(key, 1, options)).ok;
-    if (isRead && (!withRemoved || (await embedded.replicate(key, 1, options)).ok)) return;
-    throw new RingletError("NO_ANSWER", "a replica could not be read");
   }
 
   #answer(link: number, body: Uint8Array): Uint8Array {

@@ -107,12 +107,17 @@ describe("three members", () => {
     const grown = await growth(one, () => one.send(["GET", "w1"], ["GET", "w2"]));
     expect(grown("ring_commands_total kernel")).toBe(2);
     expect(grown("ring_commands_total host")).toBe(0);
-    // Two of three keys have another first replica, which executes what depends on what is there.
+    // The kernel forwards INCR to the executor. The SADD has too many arguments for that.
+    const members = Array.from({ length: 600 }, (_, i) => `m${i}`);
     const counted = await growth(one, () =>
-      one.send(...Array.from({ length: 30 }, (_, i) => ["INCR", `n${i}`])),
+      one.send(...Array.from({ length: 30 }, (_, i) => ["INCR", `n${i}`]), [
+        "SADD",
+        "many",
+        ...members,
+      ]),
     );
-    expect(counted("ring_commands_total host")).toBeGreaterThan(0);
-    expect(counted("ring_commands_total host") + counted("ring_commands_total kernel")).toBe(30);
+    expect(counted("ring_commands_total kernel")).toBe(30);
+    expect(counted("ring_commands_total host")).toBe(1);
     expect(grown("ring_latency_seconds_count dc_quorum read")).toBe(2);
     expect(grown("ring_frames_total out read")).toBe(4);
   });
