@@ -1,11 +1,11 @@
-// One element of a collection: a name, and for some kinds a value.
+// The layout of one element of a collection: a name and, in some types, a value.
 //
-//   0 u8 bytes of the name   (1 u8 bytes of the value)   name, value, nothing up to a multiple of 4
+//   0 u8 length of the name   (1 u8 length of the value)   name, value, padding to a multiple of 4
 //
-// LONG for a length: a u32 with it stands behind both bytes. ELSEWHERE for the first: the element
-// has a block of its own, whose address is the u32 at 4; it begins at ELEMENT_IN_BLOCK there.
-// EXPIRING for the first, there or here: an u48 at 2 says when the element goes by itself, in ms
-// since the epoch, and what is drawn above follows at 8.
+// If a length is LONG, the real length follows the length bytes as a u32. If the first byte is
+// ELSEWHERE, the element is stored at ELEMENT_IN_BLOCK in its own block, whose address is the u32
+// at offset 4. If the first byte (here or in that block) is EXPIRING, a u48 at offset 2 holds the
+// expiry in ms since the epoch, and the layout above starts at offset 8.
 
 import { RING } from "../features";
 import { copyBytes, copyCalled, sameBytes } from "../memory/bytes";
@@ -24,7 +24,7 @@ const ELSEWHERE: u32 = 0xfe;
 const EXPIRING: u32 = 0xff;
 const EXPIRY_BYTES: u32 = 8;
 const ELEMENT_IN_BLOCK: u32 = 8;
-/** Longer elements have a block of their own: at least two fit into a leaf. */
+/** Longer elements get their own block, so that at least two elements fit into a leaf. */
 const MAX_INSIDE: u32 = 480;
 const REFERENCE_BYTES: u32 = 8;
 const TRAILER_BYTES: u32 = 11;
@@ -32,18 +32,18 @@ const LONG_EXTRA: u32 = 127;
 /** The element is in the journal, and has not been encoded yet. */
 const NOTED: u32 = 1;
 
-/** What openElement() has read. */
+/** The name and the value of the open element. openElement() sets them. */
 export let nameAt: u32 = 0;
 export let nameLength: u32 = 0;
 export let valueAt: u32 = 0;
 export let valueLength: u32 = 0;
 
-/** Reads where name and value of an element are; `pairs`: whether it has a value. */
+/** Opens an element by locating its name and value. `pairs` is true if the element has a value. */
 export function openElement(element: u32, pairs: bool): void {
   openEach(element, pairs);
 }
 
-/** The same for loops over many elements, which get a copy of it. */
+/** An inlined version of openElement(), for loops over many elements. */
 // @ts-ignore: decorator
 @inline
 export function openEach(element: u32, pairs: bool): void {
@@ -74,19 +74,19 @@ function whereverItIs(element: u32): u32 {
   return load<u8>(element) == ELSEWHERE ? load<u32>(element, 4) + ELEMENT_IN_BLOCK : element;
 }
 
-/** When an element goes by itself, in ms since the epoch; 0: never. */
+/** Returns an element's expiry in ms since the epoch, or 0 if it has none. */
 export function expiryOf(element: u32): u64 {
   const at = whereverItIs(element);
   return load<u8>(at) == EXPIRING ? load<u64>(at) >> 16 : 0;
 }
 
-/** Whether an element has this name; what openElement() reads is known then. */
+/** Opens an element, and returns true if it has the given name. */
 export function isNamed(element: u32, pairs: bool, name: u32, length: u32): bool {
   openEach(element, pairs);
   return nameLength == length && sameBytes(nameAt, name, length);
 }
 
-/** The same of an element of a list, for loops over many. */
+/** Returns true if a list element has the given bytes. Inlined for loops over many elements. */
 // @ts-ignore: decorator
 @inline
 export function isItem(element: u32, name: u32, length: u32): bool {
@@ -95,8 +95,8 @@ export function isItem(element: u32, name: u32, length: u32): bool {
 }
 
 /**
- * Whether an element cannot have a name of `length` bytes whose last one is `last`, as far as a
- * look tells.
+ * Returns true if a quick check shows that an element's name does not have this length and last
+ * byte.
  */
 // @ts-ignore: decorator
 @inline
@@ -157,12 +157,12 @@ function wholeBytes(first: u32, second: u32, pairs: bool): u32 {
   return ((pairs ? 5 : 4) + (first >= LONG ? 4 : 0) + (second >= LONG ? 4 : 0) + first + second + last) & ~3;
 }
 
-/** Bytes that an element takes where it lies. */
+/** Returns the number of bytes that an element occupies in its leaf. */
 export function bytesInPlace(element: u32, pairs: bool): u32 {
   return bytesOfEach(element, pairs);
 }
 
-/** The same for loops over many elements, which get a copy of it. */
+/** An inlined version of bytesInPlace(), for loops over many elements. */
 // @ts-ignore: decorator
 @inline
 export function bytesOfEach(element: u32, pairs: bool): u32 {
@@ -179,16 +179,15 @@ function bytesOfLong(element: u32, pairs: bool): u32 {
   return (trailer() + trailerBytes(trailer()) - element + 3) & ~3;
 }
 
-/** Bytes that one would take in a leaf. */
+/** Returns the number of bytes that a new element with these lengths would occupy in a leaf. */
 export function bytesInLeaf(first: u32, second: u32, pairs: bool): u32 {
   const bytes = wholeBytes(first, second, pairs);
   return bytes > MAX_INSIDE ? REFERENCE_BYTES : bytes;
 }
 
-// ---- A new element
-// --------------------------------------------------------------------------------------------------
+// ---- Creating an element
 
-/** Bytes that the element of prepare() takes in a leaf. */
+/** The number of bytes that the prepared element occupies in a leaf. */
 export let newBytes: u32 = 0;
 let newName: u32 = 0;
 let newLength: u32 = 0;
@@ -197,7 +196,7 @@ let newSecond: u32 = 0;
 let newPairs: bool = false;
 let newBlock: u32 = 0;
 
-/** When elements go that are made from now on, in ms since the epoch; 0: never. */
+/** The expiry of new elements, in ms since the epoch, or 0 for none. */
 export let newExpiry: u64 = 0;
 
 export function setNewExpiry(expiry: u64): void {
@@ -219,7 +218,9 @@ export function overwriteExtra(): void {
   newExtraLength = 0;
 }
 
-/** Gets an element ready for putPrepared(), which must follow. False: there is no memory for it. */
+/**
+ * Prepares an element for putPrepared(), which must follow. Returns false if there is no memory.
+ */
 export function prepare(name: u32, length: u32, value: u32, second: u32, pairs: bool): bool {
   newName = name;
   newLength = length;
@@ -239,14 +240,14 @@ export function prepare(name: u32, length: u32, value: u32, second: u32, pairs: 
   return true;
 }
 
-/** Lets go of what prepare() has taken. */
+/** Frees what prepare() has allocated. */
 export function unprepare(): void {
   if (newBlock != 0) giveBlock(newBlock);
   newBlock = 0;
   if (RING) newExtraLength = 0;
 }
 
-/** Writes the element where there is room for `newBytes`; whether it has a block of its own. */
+/** Writes the prepared element into `newBytes` bytes. Returns true if it has its own block. */
 export function putPrepared(at: u32): bool {
   if (newBlock == 0) {
     write(at);
@@ -288,26 +289,26 @@ function writeTrailer(at: u32): void {
   newExtraLength = 0;
 }
 
-/** The hash of the name of the element of prepare(). */
+/** Returns the hash of the prepared element's name. */
 // @ts-ignore: decorator
 @inline
 export function preparedHash(): u64 {
   return elementHash(newName, newLength);
 }
 
-/** Whether the element of prepare() has a block of its own. */
+/** Returns true if the prepared element has its own block. */
 // @ts-ignore: decorator
 @inline
 export function isPreparedElsewhere(): bool {
   return newBlock != 0;
 }
 
-/** Gives the block of an element back, if it has one. */
+/** Frees an element's block, if it has one. */
 export function freeElement(element: u32): void {
   if (load<u8>(element) == ELSEWHERE) giveBlock(load<u32>(element, 4));
 }
 
-/** Has an element that was copied have a copy of its block, too; false: there is no memory. */
+/** Gives a copied element its own copy of its block. Returns false if there is no memory. */
 export function copyElsewhere(element: u32): bool {
   if (load<u8>(element) != ELSEWHERE) return true;
   const from = load<u32>(element, 4);
@@ -318,7 +319,7 @@ export function copyElsewhere(element: u32): bool {
   return true;
 }
 
-/** Bytes of the block that an element has, 0 for none. */
+/** Returns the size of an element's block, or 0 if it has none. */
 export function bytesElsewhere(element: u32): u32 {
   return load<u8>(element) == ELSEWHERE ? load<u32>(load<u32>(element, 4)) : 0;
 }

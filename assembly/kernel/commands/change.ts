@@ -1,4 +1,4 @@
-// INCR and its kind, APPEND: writes whose result depends on the value that is there.
+// INCR, DECR, INCRBY, DECRBY and APPEND: string writes whose result depends on the current value.
 
 import { accessClock } from "../clock";
 import { DECIMAL } from "../counters/amounts";
@@ -23,7 +23,7 @@ import {
   touch,
 } from "./command";
 
-/** Bytes that APPEND keeps free behind a value that grows: as many as it has, at most this. */
+/** APPEND reserves as many free bytes as the value has, up to this limit. */
 const MAX_SLACK_BYTES: u32 = 1024 * 1024;
 
 export function commandIncr(argv: u32, argc: u32, hash: u32): i32 {
@@ -42,7 +42,7 @@ export function commandDecrby(argv: u32, argc: u32, hash: u32): i32 {
   return incrementByArgument(argv, hash, true);
 }
 
-/** The increment is argv[2]. */
+/** Increments a key by argv[2], or decrements it if `negated` is true. */
 function incrementByArgument(argv: u32, hash: u32, negated: bool): i32 {
   if (!parseInteger(argument(argv, 2), argumentLength(argv, 2))) {
     return refuse(NOT_AN_INTEGER);
@@ -94,14 +94,14 @@ function incrementBy(argv: u32, hash: u32, by: i64): i32 {
 }
 
 /**
- * Changes a counter in its place, by the digits of the reply; false, with nothing done, where it
- * gets more digits or fewer, or is no plain one.
+ * Updates a counter in place by copying the digits of the reply. Returns false, with nothing
+ * changed, if the number of digits changes, a number is negative, or the record has flags.
  */
 // @ts-ignore: decorator
 @inline
 function countOn(record: u32, digits: u32, length: u32, value: i64, by: i64): bool {
   const sum = value + by;
-  // An overflow is below 0, too.
+  // An overflow also gives a negative sum.
   if ((value | sum) < 0 || recordFlags(record) != database) return false;
   const reply = outNext;
   replyInteger(sum);
@@ -127,7 +127,7 @@ export function commandAppend(argv: u32, argc: u32, hash: u32): i32 {
     return refuse(STRING_TOO_LONG);
   }
   if (old != 0 && recordRoom(old) >= before + added) {
-    // The bytes behind the value are the record's already: they need no room.
+    // The record already owns the bytes after the value, so no memory is needed.
     memory.copy(recordValue(old) + before, argument(argv, 2), added);
     recordSetValueLength(old, before + added);
     recordSetFlags(old, (recordFlags(old) & ~FLAG_TAGGED) | FLAG_RAW);
@@ -141,7 +141,7 @@ export function commandAppend(argv: u32, argc: u32, hash: u32): i32 {
   if (!makeRoom(recordBytes(keyLength, before + added + slack))) {
     return refuse(noRoom());
   }
-  // Making room may have moved the entry, or removed it.
+  // Freeing memory may have moved or evicted the entry.
   old = findKey(argv, 1, hash);
   if (old == 0) before = 0;
   const length = before + added;

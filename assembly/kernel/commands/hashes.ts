@@ -1,4 +1,4 @@
-// Hashes of a node that is alone.
+// The hash commands that run in the kernel.
 
 import { bytesInLeaf, expiryOf, setNewExpiry, valueAt, valueLength } from "../collections/element";
 import { HASH } from "../collections/kinds";
@@ -13,10 +13,10 @@ import { createFor, hasRoomFor, NOTHING, openKey, openToRead, OTHER, outOfMemory
 import { answer, argument, argumentLength, DONE, readInteger, refuse } from "./command";
 import { NAMES, replyElements, VALUES } from "./elements";
 
-/** How many fields setFields() has found new. */
+/** The number of new fields that setFields() has added. */
 let added: u32 = 0;
 
-/** Sets the fields from argv[2] on; false: the reply is written. */
+/** Sets the fields from argv[2] on. Returns false if it has written an error reply. */
 function setFields(argv: u32, argc: u32, hash: u32): bool {
   if (argc & 1) {
     refuseArity(argv);
@@ -102,7 +102,7 @@ export function commandHstrlen(argv: u32, argc: u32, hash: u32): i32 {
   return answer(isThere ? valueLength : 0);
 }
 
-/** Where HINCRBY writes a number: at most 20 digits and a sign. */
+/** The buffer for the result of HINCRBY, which has at most 20 digits and a sign. */
 const digits: u32 = <u32>memory.data(32, 8);
 
 export function commandHincrby(argv: u32, argc: u32, hash: u32): i32 {

@@ -1,4 +1,4 @@
-// Parts of strings: GETRANGE, SETRANGE, GETBIT, SETBIT; and GETEX, TYPE.
+// Commands on parts of a string (GETRANGE, SETRANGE, GETBIT and SETBIT), and GETEX and TYPE.
 
 import { expiredUpTo } from "../clock";
 import { HASH, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
@@ -44,7 +44,7 @@ import {
 import { commandGet, roomFor } from "./get";
 import { expiryRead, readExpiry } from "./set";
 
-/** Bytes that are kept free behind a string that grows: as many as it has, at most this. */
+/** A growing string reserves as many free bytes as it has, up to this limit. */
 const MAX_SLACK_BYTES: u32 = 1024 * 1024;
 const WORD_PERSIST: u64 = 0x74736973726570;
 
@@ -87,8 +87,8 @@ export function commandSetrange(argv: u32, argc: u32, hash: u32): i32 {
 }
 
 /**
- * Makes the string of a record, which may be 0, at least `least` bytes long, to be changed in
- * place. 0: there is no memory.
+ * Extends a string to at least `least` bytes, so that it can be changed in place. `record` is 0 if
+ * the key is missing. Returns the record, or 0 if there is no memory.
  */
 function extend(argv: u32, hash: u32, record: u32, least: u32): u32 {
   const before: u32 = record == 0 ? 0 : recordValueLength(record);
@@ -108,7 +108,7 @@ function extend(argv: u32, hash: u32, record: u32, least: u32): u32 {
   }
   const slack = record == 0 ? 0 : min(length, MAX_SLACK_BYTES);
   if (!makeRoom(recordBytes(keyLength, length + slack))) return 0;
-  // Making room may have moved the string, or removed it.
+  // Freeing memory may have moved or evicted the string.
   const old = findKey(argv, 1, hash);
   const kept: u32 = old == 0 ? 0 : recordValueLength(old);
   const expiry: u64 = old == 0 ? 0 : recordExpiry(old);
@@ -119,7 +119,7 @@ function extend(argv: u32, hash: u32, record: u32, least: u32): u32 {
   return written;
 }
 
-/** Reads the offset of a bit in argv[2]; -1: the error is written. */
+/** Parses the bit offset in argv[2]. Returns -1 if it has written an error reply. */
 function readBit(argv: u32): i64 {
   const isWell = readInteger(argv, 2);
   if (isWell && parsedInteger >= 0 && parsedInteger < <i64>maxValueBytes << 3) return parsedInteger;
@@ -127,7 +127,7 @@ function readBit(argv: u32): i64 {
   return -1;
 }
 
-/** A bit of a string; 0 behind its end. */
+/** Returns a bit of a string. Bits after the end are 0. */
 function bitOf(record: u32, bit: i64): u32 {
   if (record == 0 || bit >> 3 >= <i64>recordValueLength(record)) return 0;
   return (<u32>load<u8>(recordValue(record) + <u32>(bit >> 3)) >> (7 - (<u32>bit & 7))) & 1;
@@ -154,7 +154,7 @@ export function commandSetbit(argv: u32, argc: u32, hash: u32): i32 {
   if (record != 0 && isObject(record)) return refuse(WRONG_TYPE);
   const before = bitOf(record, bit);
   const length = <u32>(bit >> 3) + 1;
-  // Nothing is written where nothing changes.
+  // Skip the write if it would change nothing.
   if (before != on || record == 0 || recordValueLength(record) < length) {
     const written = extend(argv, hash, record, length);
     if (written == 0) return refuse(noRoom());
@@ -172,7 +172,7 @@ export function commandGetex(argv: u32, argc: u32, hash: u32): i32 {
   const isAbsolute = option == WORD_EXAT || option == WORD_PXAT;
   const isExpiry = argc == 4 && (isAbsolute || option == WORD_EX || option == WORD_PX);
   const record = findKey(argv, 1, hash);
-  // What is rare, and what is wrong, is for the host.
+  // The host handles rare cases and errors.
   if ((!persists && !isExpiry) || record == 0 || isObject(record)) return HOST;
   const room = roomFor(recordValueLength(record));
   if (room != DONE) return room == FULL ? FULL : HOST;

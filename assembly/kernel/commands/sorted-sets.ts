@@ -1,4 +1,4 @@
-// Sorted sets: members and their scores. Ranges are in sorted-ranges.ts.
+// The sorted set commands for members and scores. The range commands are in sorted-ranges.ts.
 
 import { bytesInLeaf, extraLength, newExtraLength } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
@@ -88,7 +88,7 @@ function add(argv: u32, argc: u32, hash: u32, first: u32, options: u32): i32 {
   for (let i = first; i < argc; i += 2) {
     const member = argument(argv, i + 1);
     const length = argumentLength(argv, i + 1);
-    // A single one was read just now.
+    // A single score is still in `parsedDecimal` from the validation above.
     if (argc - first != 2) parseDecimal(argument(argv, i), argumentLength(argv, i), READ_AS_VALUE);
     score = parsedDecimal;
     if (findMember(member, length)) {
@@ -138,7 +138,7 @@ function rewriteMember(member: u32, length: u32, score: f64): bool {
   return true;
 }
 
-/** A score as Redis keeps it: a listpack knows no -0. */
+/** Returns a score as Redis stores it. A listpack cannot represent -0. */
 function kept(score: f64): f64 {
   return score == 0 && flags() == PACKED ? 0 : score;
 }

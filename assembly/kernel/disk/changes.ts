@@ -1,15 +1,19 @@
-// What has changed in the table since the host took it last, as frames, for a disk and for those
-// who follow changes. A change is noted when its record is written, and becomes a frame when the
-// next one is noted or the host comes: by then its value is filled in, and a value that changes
-// many times in a row is told once.
+// The change feed: the table's changes since the host last took them, as frames for the disk and
+// for change streams. A record becomes pending when it is written. It is encoded when another
+// record is written or the host takes the frames. By then its value has been filled in, and
+// consecutive changes to one record produce a single frame.
 //
-//   region   room for the header of an entry (entry.ts) · frames
+//   region   space for the header of a disk entry (entry.ts) · frames
 //
-// Frames are WRITE and FLOOR as between nodes. In `aux` of a WRITE stands AUX_LEFT_OUT where the
-// host puts the value in, behind all others, AUX_PART where it tells what has changed in a hash of
-// a node that is alone, AUX_GONE where the record has been removed without a tombstone, AUX_EVICTED
-// where that was for room, and AUX_FORGOTTEN where it was a tombstone. What is removed has the flag
-// of tombstones, and an expiry only if that is why.
+// The frames are WRITE and FLOOR frames, as between nodes. The `aux` field of a WRITE can be:
+//
+// - AUX_LEFT_OUT: the host appends the value after all other frames.
+// - AUX_PART: the frame has only the changes to a hash of a standalone node.
+// - AUX_GONE: the record was removed without a tombstone.
+// - AUX_EVICTED: the record was evicted to free memory.
+// - AUX_FORGOTTEN: a tombstone was freed.
+//
+// The frame of a removal has the tombstone flag. It has an expiry only if the key expired.
 
 import { journalLength } from "../records/journal";
 import { FRAME_FLOOR, FRAME_TOMBSTONE, FRAME_WRITE, FLOOR_BYTES, putHeader } from "../ring/links/frames";
@@ -31,24 +35,27 @@ import { forgetFrames, frames, framesLength, hasGap, regionClose, regionInit, re
 import { ceilingInit, ceilingWritten, ENTRY_HEADER_BYTES, entrySeal, needsCeiling } from "./entry";
 
 /**
- * In `aux` of a WRITE: the record with this stamp, or an older one, has been removed and nothing is
- * known of the key.
+ * In the `aux` field of a WRITE: the record with this stamp, or an older one, was removed, and
+ * nothing is known about the key.
  */
 export const AUX_GONE: u32 = 2;
-/** The same of a tombstone: for those who read the key nothing has changed. */
+/** Like AUX_GONE, but for a tombstone. Clients see no change. */
 export const AUX_FORGOTTEN: u32 = 4;
-/** The same as AUX_GONE, where the memory limit is why. */
+/** Like AUX_GONE, but the record was evicted because of the memory limit. */
 export const AUX_EVICTED: u32 = 7;
 
 const NONE: u32 = 0xffffffff;
-/** Longer values are left out: the host copies them once, however often they have changed. */
+/**
+ * Longer values are left out of their frames. The host copies each once, however often it has
+ * changed.
+ */
 const MAX_FRAME_BYTES: u32 = 64 * 1024;
 
-/** Whether changes are noted. */
+/** True while changes are recorded. */
 export let changesOn: bool = false;
-/** The record whose change is no frame yet, 0 for none. */
+/** The changed record that has not been encoded yet, or 0. */
 let pending: u32 = 0;
-/** Where among the frames the first one is that lacks its value; NONE: there is none. */
+/** The offset of the first frame whose value is left out, or NONE. */
 let leftOut: u32 = NONE;
 
 export function changesInit(): void {
@@ -60,20 +67,20 @@ export function changesInit(): void {
   leftOut = NONE;
 }
 
-/** Begins to note changes; false at the ceiling. */
+/** Starts to record changes. Returns false at the memory ceiling. */
 export function changesBegin(): bool {
   changesOn = regionOpen();
   return changesOn;
 }
 
-/** Nobody needs to know of changes any more. */
+/** Stops recording changes. */
 export function changesEnd(): void {
   regionClose();
   changesInit();
 }
 
 /**
- * Notes that a record was written or changed; its value may still be filled in, until the next
+ * Records that a record was written or changed. The caller may fill in its value until the next
  * call.
  */
 // @ts-ignore: decorator
@@ -86,8 +93,8 @@ export function noteWritten(record: u32): void {
 }
 
 /**
- * Notes that a record, which was written just now, holds a large collection of which nothing was
- * told.
+ * Records that a record that was just written holds a large collection, which must be encoded
+ * whole.
  */
 export function noteWhole(record: u32): void {
   if (!changesOn) return;
@@ -95,7 +102,7 @@ export function noteWhole(record: u32): void {
   markWhole();
 }
 
-/** Notes that a record is freed: what has come in its place is told. */
+/** Forgets a pending record that is being freed. Its replacement is encoded instead. */
 // @ts-ignore: decorator
 @inline
 export function noteFreed(record: u32): void {
@@ -104,14 +111,14 @@ export function noteFreed(record: u32): void {
   pending = 0;
 }
 
-/** Notes that a record has moved. */
+/** Updates the pending record's address after compaction has moved it. */
 // @ts-ignore: decorator
 @inline
 export function noteMovedRecord(from: u32, to: u32): void {
   if (from == pending) pending = to;
 }
 
-/** Notes that a record is removed and leaves no tombstone. */
+/** Records that a record is removed without a tombstone. */
 export function noteGone(record: u32, isEvicted: bool): void {
   if (!changesOn) return;
   noteFreed(record);
@@ -124,7 +131,7 @@ export function noteGone(record: u32, isEvicted: bool): void {
   if (recordExpiry(record) > now) store<u64>(at, <u64>recordNode(record), 16);
 }
 
-/** Notes that everything in a database up to a stamp is removed. */
+/** Records that everything in a database up to a stamp is removed. */
 export function noteFloor(database: u32, stamp: u64, node: u32): void {
   if (!changesOn) return;
   tellPending();
@@ -161,21 +168,17 @@ function tell(record: u32): void {
   if (leftOut == NONE) leftOut = at - frames();
 }
 
-// ---- What the host calls
-// --------------------------------------------------------------------------------------------
+// ---- Exports for the host
 
 /**
- * Whether there is something to write: a change (also one that there was no memory for), or a stamp
- * above the ceiling that is kept.
+ * Returns true if there is something to write: a change, a change that was lost for lack of memory,
+ * or a stamp above the persisted stamp ceiling.
  */
 export function changesWait(): bool {
   return pending != 0 || (RING && journalLength() != 0) || framesLength != 0 || hasGap || needsCeiling();
 }
 
-/**
- * Makes frames of all that has changed, and returns how many bytes they take; changesFrames() is
- * where they are.
- */
+/** Encodes all pending changes, and returns the length of the frames at changesFrames(). */
 export function changesGather(): u32 {
   tellPending();
   return framesLength;
@@ -186,46 +189,47 @@ export function changesFrames(): u32 {
 }
 
 /**
- * Where among the frames the first one is whose value the host must put in, behind all others; -1:
- * there is none.
+ * Returns the offset of the first frame whose value the host must append, or -1 if there is none.
  */
 export function changesLeftOut(): u32 {
   return leftOut;
 }
 
-/** The host has put in what was left out. */
+/** Reports that the host has appended the values that were left out. */
 export function changesFilled(): void {
   leftOut = NONE;
 }
 
 /**
- * Changes that there was no memory for, since this was asked last: the disk lacks them until the
- * whole table is written.
+ * Returns the number of changes that were lost for lack of memory since the last call. The disk
+ * lacks them until the whole table is written.
  */
 export function changesLost(): u32 {
   return takeLost();
 }
 
-/** Room for `bytes` bytes of frames of the host behind the others, 0 at the ceiling. */
+/**
+ * Appends space for the host's frames, and returns its address. Returns 0 at the memory ceiling.
+ */
 export function changesRoom(bytes: u32): u32 {
   return takeFrame(bytes);
 }
 
 /**
- * Makes an entry of the frames, to be written from changesFrames() less ENTRY_HEADER_BYTES on; its
- * length. See entrySeal().
+ * Turns the frames into a disk entry and returns its length. The entry starts ENTRY_HEADER_BYTES
+ * before changesFrames(). See entrySeal().
  */
 export function changesSeal(synced: f64): u32 {
   return entrySeal(frames() - ENTRY_HEADER_BYTES, framesLength, synced);
 }
 
-/** The entry has been written: the next one begins. */
+/** Starts the next disk entry after the current one has been written. */
 export function changesTaken(): void {
   ceilingWritten(frames() - ENTRY_HEADER_BYTES);
   changesForget();
 }
 
-/** Begins anew: no disk needs what was gathered. */
+/** Discards the gathered frames, because no disk needs them. */
 export function changesForget(): void {
   forgetFrames();
   leftOut = NONE;

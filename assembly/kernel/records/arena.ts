@@ -1,12 +1,12 @@
-// The arena: records, appended to segments of 1 MiB. A record that grows out of its place is
-// written anew at the head; its old place is dead until its segment is compacted. Compaction takes
-// the emptiest segment, moves what lives in it to the head, and gives the segment back, a few
-// records at a time, paid for by the bytes that writes append. Records above MAX_SMALL_BYTES have a
-// run of pages each. On a node that is alone, a record takes the place of a dead one of its size
-// first (places.ts).
+// The arena allocates records by appending them to segments of 1 MiB. A record that outgrows its
+// space is rewritten at the head, and its old space is dead until the segment is compacted.
+// Compaction picks the emptiest segment, moves its live records to the head, and frees it. This
+// happens a few records at a time, in proportion to the bytes that writes append. A record above
+// MAX_SMALL_BYTES gets its own pages. A standalone node first tries to reuse the space of a dead
+// record of the same size (places.ts).
 //
-// A record may move only in compact() (compaction.ts), which the kernel calls between two commands;
-// within a command every address holds.
+// Records move only in compact() (compaction.ts), which the kernel calls between commands.
+// Addresses are therefore stable within a command.
 
 import { freePages, hasPages, PAGE_BYTES, takePages } from "../memory/pages";
 import { RING } from "../features";
@@ -16,42 +16,42 @@ import { recordSetDead, recordSize } from "./record";
 
 const SEGMENT_PAGES: u32 = 16;
 export const SEGMENT_BYTES: u32 = SEGMENT_PAGES << 16;
-/** Larger records take pages of their own. */
+/** Larger records get their own pages. */
 const MAX_SMALL_BYTES: u32 = 256 * 1024;
 /**
- * Bytes that the head must have left beside what is asked for: what a command writes is not always
- * known to the byte.
+ * The free bytes that the head must have beyond a request, because the size of a command's writes
+ * is not always known exactly.
  */
 const HEAD_MARGIN_BYTES: u32 = 4096;
 
-/** Bytes of live records per segment of 1 MiB, by address; used up to segmentUsed. */
+/** The live bytes and the used bytes of each segment, indexed by its address in MiB. */
 export const segmentLive: usize = memory.data(4096 * 4, 16);
 export const segmentUsed: usize = memory.data(4096 * 4, 16);
 
-/** Address of the segment that is appended to, 0 for none, and where its next record goes. */
+/** The segment that records are appended to (0 if none), and the address of its next record. */
 export let head: u32 = 0;
 let headNext: u32 = 0;
 /**
- * A free segment that only compaction may open, 0 for none: without it, full memory could not be
+ * A free segment that only compaction may use, or 0. Without it, full memory could not be
  * compacted.
  */
 let reserve: u32 = 0;
-/** The segment in compaction, 0 for none. */
+/** The segment that is being compacted, or 0. */
 export let victim: u32 = 0;
-/** Bytes appended that compaction has not yet answered. */
+/** The bytes that have been appended since compaction last accounted for them. */
 export let appended: u32 = 0;
 
-/** Segments in use. */
+/** The number of segments in use. */
 export let segments: u32 = 0;
-/** Bytes of live records, large ones included. */
+/** The bytes of all live records, including large ones. */
 export let liveBytes: u64 = 0;
-/** Bytes of the pages of large records, and of the records in them. */
+/** The pages of large records, and their size in bytes. */
 export let largePages: u32 = 0;
 export let largeBytes: u64 = 0;
-/** Records that compaction has moved. */
+/** The number of records that compaction has moved. */
 export let movedRecords: u64 = 0;
 
-/** Forgets every record; the pages must have been given back by pagesInit(). */
+/** Forgets all records. pagesInit() must have freed the pages. */
 export function arenaInit(): void {
   memory.fill(segmentLive, 0, 4096 * 4);
   memory.fill(segmentUsed, 0, 4096 * 4);
@@ -69,8 +69,8 @@ export function arenaInit(): void {
 }
 
 /**
- * Takes `size` bytes (a multiple of 8) for a record and returns their address, 0 at the ceiling.
- * Sets the record's size.
+ * Allocates a record of `size` bytes, a multiple of 8, and stores the size in it. Returns its
+ * address, or 0 at the memory ceiling.
  */
 export function arenaTake(size: u32): u32 {
   if (size > MAX_SMALL_BYTES) return takeLarge(size);
@@ -78,8 +78,8 @@ export function arenaTake(size: u32): u32 {
 }
 
 /**
- * Whether a record of `bytes` bytes will find its place, or nearly always several that take so many
- * together.
+ * Returns true if a record of `bytes` bytes can be allocated. Several records with that total size
+ * then nearly always fit too.
  */
 // @ts-ignore: decorator
 @inline
@@ -131,7 +131,7 @@ function openSegment(compacting: bool): bool {
   return true;
 }
 
-/** Notes how far the head is filled; a head without a live record goes back at once. */
+/** Records how far the head is filled, and frees it if it has no live record. */
 function sealHead(): void {
   const index = head >> 20 << 2;
   store<u32>(segmentUsed + index, headNext - head);
@@ -140,7 +140,8 @@ function sealHead(): void {
 }
 
 /**
- * Gives back a head without a live record, which may divide the free pages; false if there is none.
+ * Frees the head if it has no live record, because it may split a run of free pages. Returns true
+ * if it did.
  */
 export function freeEmptyHead(): bool {
   if (head == 0 || load<u32>(segmentLive + (head >> 20 << 2)) != 0) return false;
@@ -169,7 +170,7 @@ function takeLarge(size: u32): u32 {
   return record;
 }
 
-/** Gives a record's bytes back. */
+/** Frees a record. */
 export function arenaFree(record: u32): void {
   const size = recordSize(record);
   liveBytes -= size;
@@ -190,29 +191,31 @@ export function arenaFree(record: u32): void {
 }
 
 // ---- For compaction
-// -------------------------------------------------------------------------------------------------
 
-/** Compaction has answered what was appended. */
+/** Reports that compaction has accounted for the appended bytes. */
 // @ts-ignore: decorator
 @inline
 export function answerAppended(): void {
   appended = 0;
 }
 
-/** A segment is compacted from now on. */
+/** Starts to compact a segment. */
 export function beginVictim(segment: u32): void {
   if (!RING) forgetPlaces(segment, SEGMENT_BYTES);
   victim = segment;
 }
 
-/** Nothing lives in the victim any more. */
+/** Frees the compacted segment, which has no live record left. */
 export function closeVictim(): void {
   const done = victim;
   victim = 0;
   closeSegment(done);
 }
 
-/** Copies a record of the victim to the head; its new address, 0 at the ceiling. */
+/**
+ * Moves a record from the compacted segment to the head. Returns its new address, or 0 at the
+ * memory ceiling.
+ */
 // @ts-ignore: decorator
 @inline
 export function moveFromVictim(record: u32, size: u32): u32 {

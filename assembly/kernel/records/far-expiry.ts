@@ -1,23 +1,24 @@
-// Expiries far ahead. An entry has 48 bits for its expiry. Up to the year 3084 they are ms since
-// the epoch; then they count larger and larger steps, and reach as far as 64 bits of ms do. They
-// are in the order of the times: who only compares them need not know.
+// Encodes expiries in the far future. An entry has 48 bits for its expiry. Up to the year 3084,
+// they hold ms since the epoch. Later times are stored in increasingly coarse steps, up to the
+// largest 64-bit time. The encoding preserves order, so code that only compares expiries can ignore
+// it.
 //
 //   ms from    2^45   2^50   2^52   2^53 + 2^42
 //   step, ms   16     32     128    262144
 //
-// Locks are often set for ever with the largest safe integer, 2^53 - 1, as their time to live.
-// Until the year 2109, that ends before the last column.
+// Locks that should never expire often use the largest safe integer, 2^53 - 1, as their time to
+// live. Until the year 2109, such an expiry falls before the last column.
 
 const NEAR: u64 = 1 << 45;
 const FAR: u64 = 1 << 50;
 const FARTHER: u64 = 1 << 52;
 const FARTHEST: u64 = (1 << 53) + (1 << 42);
-/** What stands for these times. */
+/** The stored values of the times above. */
 const FAR_FROM: u64 = NEAR + ((FAR - NEAR) >> 4);
 const FARTHER_FROM: u64 = FAR_FROM + ((FARTHER - FAR) >> 5);
 const FARTHEST_FROM: u64 = FARTHER_FROM + ((FARTHEST - FARTHER) >> 7);
 
-/** What an entry holds for a time in ms since the epoch. */
+/** Converts a time in ms since the epoch to the value that an entry stores. */
 export function storedExpiry(ms: u64): u64 {
   if (ms < NEAR) return ms;
   if (ms < FAR) return NEAR + ((ms - NEAR) >> 4);
@@ -26,7 +27,7 @@ export function storedExpiry(ms: u64): u64 {
   return FARTHEST_FROM + ((ms - FARTHEST + 131072) >> 18);
 }
 
-/** The time that an entry holds, in ms since the epoch. */
+/** Converts a stored expiry to ms since the epoch. */
 export function expiryTime(stored: u64): u64 {
   if (stored < NEAR) return stored;
   if (stored < FAR_FROM) return NEAR + ((stored - NEAR) << 4);

@@ -1,6 +1,6 @@
-// A 64-bit hash for digests of data. It is the same on every node, and not fit for secrets.
+// A 64-bit hash for digests of data. It is the same on every node, and is not cryptographic.
 
-/** A 64-bit hash of bytes (words through the finalizer of SplitMix64), continued from `seed`. */
+/** Hashes bytes, starting from `seed`, by passing each word through the finalizer of SplitMix64. */
 export function hashBytes(pointer: u32, length: u32, seed: u64): u64 {
   let hash = mix(seed ^ <u64>length);
   const whole = pointer + (length & ~7);

@@ -1,12 +1,12 @@
-// The digest of a key: 64 bits that are the same on every node, and spread well also where keys
-// differ in a few characters. It says in which leaf of the digests a key counts, and by which
-// factor. Not for secrets: whoever likes can find keys with the same one.
+// The digest of a key: 64 bits that are the same on every node, and well distributed even if keys
+// differ in few characters. It selects the key's leaf in the anti-entropy digests, and the factor
+// with which the key counts there. It is not cryptographic, so anyone can find keys that collide.
 
 const FIRST: u64 = 0x9e3779b97f4a7c15;
 const LAST: u64 = 0xd6e8feb86659fd93;
 const BOTH: u64 = 0xa0761d6478bd642f;
 
-/** The digest of `length` bytes at `pointer`. Reads up to 7 bytes behind them. */
+/** Returns the digest of `length` bytes at `pointer`. Reads up to 7 bytes past their end. */
 // @ts-ignore: decorator
 @inline
 export function keyDigest(pointer: u32, length: u32): u64 {
@@ -25,8 +25,8 @@ function otherDigest(pointer: u32, length: u32): u64 {
 // @ts-ignore: decorator
 @inline
 function blend(first: u64, last: u64, length: u32): u64 {
-  // The upper bits of a product depend on all bits of its factors, the lower ones on few: they
-  // change places.
+  // The upper bits of a product depend on all bits of its factors, but the lower bits on few. The
+  // rotation swaps the halves.
   const word = rotl((first ^ <u64>length) * FIRST, 32) + last * LAST;
   const product = (word ^ (word >> 29)) * BOTH;
   return product ^ (product >> 32);

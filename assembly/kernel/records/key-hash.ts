@@ -1,15 +1,16 @@
-// The hash of the table, 32 bits: the upper 18 are those of SipHash-1-3 (Aumasson, Bernstein 2012)
-// with a 128-bit secret, so that a client cannot choose keys that collide; the lower 14 are those
-// of the key's digest, the *leaf*, which is the same on every node. So the index alone says which
-// entries belong to a leaf of the digests that replicas compare (digests.ts). Keys of one leaf,
-// which anybody can choose, lie in 2^18 places all over the index.
+// The 32-bit hash of keys in the table. The upper 18 bits come from SipHash-1-3 (Aumasson,
+// Bernstein 2012) with a 128-bit secret, so a client cannot choose keys that collide. The lower 14
+// bits, the *leaf*, come from the key's digest and are the same on every node. The index alone
+// therefore shows which entries belong to a leaf of the digests that replicas compare (digests.ts).
+// Anyone can choose keys with the same leaf, but they are spread over 2^18 positions in the index.
 //
-// A node that is alone has nobody to compare with: all 32 bits are SipHash's, spread unevenly.
+// A standalone node has no replicas to compare with. It takes all 32 bits from SipHash, and
+// distributes them unevenly (see uneven()).
 
 import { RING } from "../features";
 import { keyDigest } from "./key-digest";
 
-/** Bits of a hash that say its leaf. */
+/** The number of bits in a hash that select its leaf. */
 export const LEAF_BITS: u32 = 14;
 export const LEAF_MASK: u32 = (1 << LEAF_BITS) - 1;
 
@@ -22,16 +23,16 @@ export function siphashSeed(low: u64, high: u64): void {
   secret1 = high;
 }
 
-/** The hash of `length` bytes at `pointer`. Reads up to 7 bytes behind them. */
+/** Returns the hash of `length` bytes at `pointer`. Reads up to 7 bytes past their end. */
 export function keyHash(pointer: u32, length: u32): u32 {
   if (!RING) return uneven(<u32>(siphash(pointer, length) >> 32));
   return (<u32>(siphash(pointer, length) >> 32) & ~LEAF_MASK) | (<u32>keyDigest(pointer, length) & LEAF_MASK);
 }
 
 /**
- * Spreads numbers of 32 bits, in their order, so that they lie nearly twice as close at one end as
- * at the other. Segments of the index are full one after the other then: with even hashes all of
- * them split at about the same time, and the index is half empty behind that.
+ * Maps 32-bit numbers, preserving their order, so that they are nearly twice as dense at one end as
+ * at the other. The segments of the index then fill up one after another. With uniform hashes, all
+ * segments would split at about the same time, and leave the index half empty.
  */
 // @ts-ignore: decorator
 @inline
@@ -40,13 +41,13 @@ export function uneven(word: u32): u32 {
   return <u32>((wide * 11 + ((wide * wide) >> 32) * 5) >> 4);
 }
 
-/** An argument of the command that runs whose hash is known, 0 for none, and that hash. */
+/** An argument of the current command whose hash is cached (0 if none), and that hash. */
 let knownName: u32 = 0;
 let knownHash: u64 = 0;
 
 /**
- * Has elementHash() know the hash of what lies at `name`, which stays there until this is called
- * anew.
+ * Caches the hash of the bytes at `name` for elementHash(). The bytes must not change until the
+ * next call.
  */
 // @ts-ignore: decorator
 @inline
@@ -56,8 +57,8 @@ export function knowHash(name: u32, hash: u64): void {
 }
 
 /**
- * The hash of an element of a collection: all 64 bits of SipHash-1-3. Reads up to 7 bytes behind
- * it.
+ * Returns the hash of an element's name, which is all 64 bits of SipHash-1-3. Reads up to 7 bytes
+ * past the end.
  */
 export function elementHash(pointer: u32, length: u32): u64 {
   return pointer == knownName ? knownHash : siphash(pointer, length);

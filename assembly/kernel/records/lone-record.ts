@@ -1,20 +1,21 @@
-// A record of a node that is alone: nobody else's records are compared with it, and most are short.
+// The record layout of a standalone node. It is compact, because its records are never compared
+// with another node's, and most of them are short.
 //
 //    0 u32 access          seconds (24 bits) of the last access in the upper bits, flags in the lower 8
-//    4 u32 lengths         in the upper bits the form (2), and 1: the record is dead
+//    4 u32 lengths         the form in the upper 2 bits, then 1 bit that marks a dead record
 //
-// and, by its form:
+// The rest depends on the form:
 //
-//    TINY      4 u16 stamp, its lowest bits   6 u16 key length (6 bits), value length (6), 1: 8 bytes behind them are unused   8 40 bits of the stamp
+//    TINY      4 u16 lowest bits of the stamp   6 u16 key length (6 bits), value length (6), 1 if 8 unused bytes follow   8 40 bits of the stamp
 //             13 key, value
-//    PLAIN     4 value length (16 bits), key length (9), units of 8 bytes behind them that are unused (4)   8 u64 stamp   16 key, value
+//    PLAIN     4 value length (16 bits), key length (9), unused bytes after them / 8 (4)   8 u64 stamp   16 key, value
 //    EXPIRES   4 and 8 as PLAIN   16 u64 expiry and node, as in a ring   24 key, value
 //    LONG      4 size / 8   8 u64 stamp   16 u64 expiry and node   24 u32 key length   28 u32 value length   32 key, value, tag
 //
-// The stamp is that of the write that made the value. None is newer than the newest one, which
-// tells the upper 8 bits of those that have 56.
+// The stamp belongs to the write that produced the value. A TINY record stores only 56 bits of it.
+// The upper 8 bits are derived from the node's newest stamp, which no record exceeds.
 //
-// The index knows the hash, and compaction finds it out anew.
+// The key's hash is stored only in the index, so compaction recomputes it.
 
 import { lastStamp } from "../clock";
 import { sameBytes } from "../memory/bytes";
@@ -24,33 +25,33 @@ export const TINY: u32 = 0;
 export const PLAIN: u32 = 1 << FORM;
 export const EXPIRES: u32 = 2 << FORM;
 export const LONG: u32 = 3 << FORM;
-/** Bytes in front of the key, by form. */
+/** The header size of each form, one byte per form. */
 const HEADERS: u32 = 0x2018100d;
 
 const KEY: u32 = 16;
 const UNUSED: u32 = 25;
 const DEAD: u32 = 1 << 29;
 /**
- * Longest key and value of a record that is not LONG. A value may grow into what is unused behind
- * it.
+ * The longest key and value of a record that is not LONG. The value may still grow into the unused
+ * bytes after it.
  */
 const MOST_KEY: u32 = (1 << (UNUSED - KEY)) - 1;
 const MOST_VALUE: u32 = 0xff00;
-/** Most bytes that such a record can have unused. */
+/** The maximum number of unused bytes in such a record. */
 const MOST_UNUSED: u32 = 15 << 3;
 
 const TINY_VALUE: u32 = 22;
 const TINY_UNUSED: u32 = 28;
 const TINY_MASK: u32 = 63;
-/** Longest value of a TINY record: it may grow by what is unused. */
+/** The longest value of a new TINY record. It may still grow into the unused bytes. */
 const MOST_TINY: u32 = 48;
-/** Most bytes behind such a value. */
+/** The maximum number of unused bytes after the value of a TINY record. */
 const TINY_WASTE: u32 = 15;
 const STAMP_MASK: u64 = (1 << 56) - 1;
 
 /**
- * The form of a record with `unused` bytes behind its value; `expires`: it has an expiry, or the
- * node of another.
+ * Returns the form for a record with `unused` bytes after its value. `expires` is true if the
+ * record has an expiry or another node's stamp.
  */
 export function formOf(keyLength: u32, valueLength: u32, expires: bool, unused: u32, isTagged: bool): u32 {
   const isShort = keyLength <= MOST_KEY && valueLength <= MOST_VALUE && unused < MOST_UNUSED && !isTagged;
@@ -59,14 +60,14 @@ export function formOf(keyLength: u32, valueLength: u32, expires: bool, unused: 
   return keyLength <= TINY_MASK && valueLength <= MOST_TINY && unused == 0 ? TINY : PLAIN;
 }
 
-/** Bytes in front of the key. */
+/** Returns the number of bytes before the key. */
 // @ts-ignore: decorator
 @inline
 export function headerOf(form: u32): u32 {
   return (HEADERS >> (form >> FORM << 3)) & 0xff;
 }
 
-/** What a record takes that does not expire. */
+/** Returns the size of a record without an expiry. */
 export function loneBytes(keyLength: u32, valueLength: u32): u32 {
   return (headerOf(formOf(keyLength, valueLength, false, 0, false)) + keyLength + valueLength + 7) & ~7;
 }
@@ -83,7 +84,7 @@ export function loneForm(record: u32): u32 {
   return wordOf(record) >> FORM << FORM;
 }
 
-/** Whether there is a place for an expiry. */
+/** Returns true if the record has a field for an expiry. */
 // @ts-ignore: decorator
 @inline
 export function hasExpiryPlace(record: u32): bool {
@@ -115,7 +116,7 @@ export function loneValueLength(record: u32): u32 {
   return word < LONG ? valueIn(word) : load<u32>(record, 28);
 }
 
-/** Whether a record is that of a key. */
+/** Returns true if the record has the given key. */
 // @ts-ignore: decorator
 @inline
 export function isLoneKey(record: u32, key: u32, length: u32): bool {
@@ -127,14 +128,14 @@ export function loneValue(record: u32): u32 {
   return loneValueOfEach(record);
 }
 
-/** The same for what every command on a collection needs, which gets a copy of it. */
+/** An inlined version of loneValue(), for the hot path of collection commands. */
 // @ts-ignore: decorator
 @inline
 export function loneValueOfEach(record: u32): u32 {
   return loneKey(record) + loneKeyLength(record);
 }
 
-/** What the word of a short record says that it takes. */
+/** Computes the size of a short record from its lengths word. */
 function sizeIn(word: u32): u32 {
   const used = headerOf(word) + keyIn(word) + valueIn(word);
   return ((used + 7) & ~7) + (word < PLAIN ? (word >> TINY_UNUSED & 1) << 3 : (word >> UNUSED & 15) << 3);
@@ -153,14 +154,14 @@ export function loneSetDead(record: u32): void {
   store<u32>(record, wordOf(record) | DEAD, 4);
 }
 
-/** Notes the size of a record that begins: it is LONG until loneBegin(). */
+/** Stores the size of a newly allocated record. The record is LONG until loneBegin(). */
 // @ts-ignore: decorator
 @inline
 export function loneTaken(record: u32, size: u32): void {
   store<u32>(record, LONG | (size >> 3), 4);
 }
 
-/** Gives a record that was taken its form and its lengths. */
+/** Sets the form and the lengths of a newly allocated record. */
 export function loneBegin(record: u32, form: u32, keyLength: u32, valueLength: u32): void {
   if (form == LONG) {
     store<u32>(record, keyLength, 24);
@@ -170,7 +171,7 @@ export function loneBegin(record: u32, form: u32, keyLength: u32, valueLength: u
   setShort(record, form, keyLength, valueLength);
 }
 
-/** The stamp follows. */
+/** Sets the value's length. The caller must set the stamp afterwards. */
 export function loneSetValueLength(record: u32, length: u32): void {
   const word = wordOf(record);
   if (word < LONG && valueIn(word) == length) return;
@@ -178,7 +179,7 @@ export function loneSetValueLength(record: u32, length: u32): void {
   else setShort(record, word >> FORM << FORM, keyIn(word), length);
 }
 
-/** Has a short record say what it holds, as large as it is. */
+/** Stores the lengths of a short record, and preserves its size. */
 function setShort(record: u32, form: u32, keyLength: u32, valueLength: u32): void {
   const isTiny = form == TINY;
   const word = form | (keyLength << KEY) | (isTiny ? valueLength << TINY_VALUE : valueLength);
@@ -186,8 +187,8 @@ function setShort(record: u32, form: u32, keyLength: u32, valueLength: u32): voi
 }
 
 /**
- * Most bytes that a value may leave unused in the place of the present one, if `most` are good
- * elsewhere.
+ * Returns how many bytes a new value may leave unused in this record. `most` is the limit for
+ * records that are not TINY.
  */
 // @ts-ignore: decorator
 @inline
@@ -211,7 +212,7 @@ export function loneSetStamp(record: u32, stamp: u64): void {
   store<u8>(record, <u8>(stamp >> 48), 12);
 }
 
-/** The same, with expiry and node, which a record without a place for them has not. */
+/** Sets the stamp, and also the expiry and node if the record has a field for them. */
 export function loneStampWith(record: u32, stamp: u64, expiryAndNode: u64): void {
   loneSetStamp(record, stamp);
   if (hasExpiryPlace(record)) store<u64>(record, expiryAndNode, 16);

@@ -1,19 +1,22 @@
-// Places of records that have gone, by their size: the next record of that size takes one. What
-// grows a little with each write leaves one behind each time, and the next to grow takes it, so
-// that little is dead.
+// Free lists of dead records on a standalone node, by size. The next record of the same size reuses
+// the space. Values that grow a little with each write free a record each time, and the next
+// growing value reuses it, so little memory is dead.
 //
-// Until the command ends, what is gone can still be read. So its place waits in the first row,
+// A freed record must stay readable until the command ends. It therefore waits in the first row
 // until settlePlaces().
 //
-//   row   u32 places   then each of them, the newest last
+//   row   u32 number of records   then their addresses, the newest last
 
 import { recordSize } from "./record";
 
-/** Larger records leave no place: a small collection may be as large, with its key. */
+/**
+ * The space of larger records is not reused. This is the largest size of a small collection with
+ * its key.
+ */
 const MOST_BYTES: u32 = 1144;
 const ROW_BYTES: u32 = 128;
 const MOST_PLACES: u32 = ROW_BYTES / 4 - 1;
-/** A row for each multiple of 8. */
+/** There is one row for each multiple of 8 bytes. */
 const ROWS_BYTES: u32 = (MOST_BYTES / 8 + 1) * ROW_BYTES;
 const rows: u32 = <u32>memory.data(144 * 128, 8);
 
@@ -21,7 +24,7 @@ export function placesInit(): void {
   memory.fill(rows, 0, ROWS_BYTES);
 }
 
-/** The place of a record of `size` bytes that has gone, 0 for none. */
+/** Takes the space of a dead record of `size` bytes. Returns 0 if there is none. */
 // @ts-ignore: decorator
 @inline
 export function takePlace(size: u32): u32 {
@@ -33,7 +36,7 @@ export function takePlace(size: u32): u32 {
   return load<u32>(row + (count << 2));
 }
 
-/** Notes the place of a record that goes. */
+/** Adds a record that is being freed to the waiting row. */
 // @ts-ignore: decorator
 @inline
 export function leavePlace(record: u32, size: u32): void {
@@ -47,7 +50,7 @@ function put(row: u32, record: u32): void {
   store<u32>(row + (count << 2), record);
 }
 
-/** Between two commands: nobody reads any more what has gone. */
+/** Makes the waiting records available. Runs between commands, when nothing reads them any more. */
 // @ts-ignore: decorator
 @inline
 export function settlePlaces(): void {
@@ -62,7 +65,7 @@ function settle(): void {
   store<u32>(rows, 0);
 }
 
-/** Forgets the places in a segment. */
+/** Removes the records of a segment from all rows. */
 export function forgetPlaces(segment: u32, bytes: u32): void {
   for (let row = rows; row < rows + ROWS_BYTES; row += ROW_BYTES) {
     const end = row + (load<u32>(row) << 2);

@@ -1,17 +1,16 @@
-// One record: an entry of the table, in the arena. Records lie at multiples of 8. In the kernel of
-// rings:
+// A record is an entry of the table, stored in the arena and aligned to 8 bytes. In the ring's
+// kernel, its layout is:
 //
 //    0 u32 hash            of the key
-//    4 u32 size            bytes this record takes (a multiple of 8); bits 0 to 2: DEAD, MERGED, JOURNALED
-//    8 u64 stamp           of the write that made the value
-//   16 u64 expiry          milliseconds since the epoch in the upper 48 bits (0: none), node index of the stamp in the lower 16
+//    4 u32 size            of the record in bytes (a multiple of 8); bits 0 to 2: DEAD, MERGED, JOURNALED
+//    8 u64 stamp           of the write that produced the value
+//   16 u64 expiry          ms since the epoch in the upper 48 bits (0: none), node index of the stamp in the lower 16
 //   24 u32 key length
 //   28 u32 value length
 //   32 u32 access          seconds (24 bits) of the last access in the upper bits, flags in the lower 8
-//   36 key, then value, then the tag (FLAG_TAGGED) or the merge state (MERGED, see state.ts)
+//   36 key, then value, then the tag (FLAG_TAGGED) or merge data (MERGED, see state.ts and counter.ts)
 //
-// On a node that is alone, lone-record.ts says what they look like. Here is what all others ask of
-// either.
+// lone-record.ts has the layout for a standalone node. The accessors in this file work for both.
 
 import { RING } from "../features";
 import {
@@ -30,30 +29,29 @@ import {
 } from "./lone-record";
 import { keyHash } from "./key-hash";
 
-/** Where the word with access and flags lies. */
+/** The offset of the word with the access time and the flags. */
 const ACCESS: usize = RING ? 32 : 0;
 export const RECORD_HEADER_BYTES: u32 = 36;
 /** The value is a collection. */
 export const FLAG_OBJECT: u32 = 0x10;
 /**
- * The entry is a tombstone: a deleted key with the stamp of the deletion. On a node that is alone:
- * see STAGING in table.ts.
+ * The entry is a tombstone: a deleted key with the stamp of the deletion. For the flag's meaning on
+ * a standalone node, see STAGING in table.ts.
  */
 export const FLAG_TOMBSTONE: u32 = 0x20;
 /** The value has been changed in place (OBJECT ENCODING answers "raw"). */
 export const FLAG_RAW: u32 = 0x40;
 /**
- * Of a string: TAG_BYTES behind the value are the client's flags of the memcached protocol. They
- * are no part of what commands read, and go with the value wherever it is copied to; whoever writes
- * a new value writes it without them.
+ * The string is followed by TAG_BYTES with the client's flags of the memcached protocol. Commands
+ * do not see the tag. A copy of the value keeps the tag, and a new value drops it.
  */
 export const FLAG_TAGGED: u32 = 0x80;
 export const TAG_BYTES: u32 = 4;
-/** Bits of the database's number. */
+/** The bits that hold the database number. */
 export const FLAG_DATABASE: u32 = 0x0f;
 
 const DEAD: u32 = 1;
-/** The record has a merge state. */
+/** The record is a collection with a merge state, or a counter string. */
 const MERGED: u32 = 2;
 /** The record is in the journal, and its frame has not been encoded yet. */
 const JOURNALED: u32 = 4;
@@ -126,7 +124,7 @@ export function recordSetStamp(record: u32, stamp: u64, node: u32): void {
     return;
   }
   loneSetStamp(record, stamp);
-  // A node that is alone has no number.
+  // A standalone node has no node index.
   if (hasExpiryPlace(record)) store<u16>(record, 0, 16);
 }
 // @ts-ignore: decorator
@@ -139,7 +137,7 @@ export function recordNode(record: u32): u32 {
 export function recordExpiryAndNode(record: u32): u64 {
   return RING || hasExpiryPlace(record) ? load<u64>(record, 16) : 0;
 }
-/** Milliseconds since the epoch, 0 when the entry does not expire. */
+/** Returns the expiry in ms since the epoch, or 0 if the entry does not expire. */
 // @ts-ignore: decorator
 @inline
 export function recordExpiry(record: u32): u64 {
@@ -161,13 +159,13 @@ export function recordKeyLength(record: u32): u32 {
 export function recordValueLength(record: u32): u32 {
   return RING ? load<u32>(record, 28) : loneValueLength(record);
 }
-/** Whether a record has a tag. */
+/** Returns true if the record has a tag. */
 // @ts-ignore: decorator
 @inline
 export function recordIsTagged(record: u32): bool {
   return (recordFlags(record) & (FLAG_TAGGED | FLAG_OBJECT)) == FLAG_TAGGED;
 }
-/** Bytes of the value and its tag, which is what frames carry; not of a host object. */
+/** Returns the length of a string's value and tag, which is what its frame carries. */
 // @ts-ignore: decorator
 @inline
 export function recordBodyLength(record: u32): u32 {
@@ -194,15 +192,14 @@ export function recordSetFlags(record: u32, flags: u32): void {
 export function recordAccess(record: u32): u32 {
   return load<u32>(record, ACCESS) >> 8;
 }
-/** Sets the clock of the last access, and the flags. */
+/** Sets the time of the last access, and the flags. */
 // @ts-ignore: decorator
 @inline
 export function recordSetAccess(record: u32, clock: u32, flags: u32): void {
   store<u32>(record, (clock << 8) | flags, ACCESS);
 }
 /**
- * Sets the clock of the last access; writes only where it has changed, to leave the cache line
- * clean.
+ * Sets the time of the last access. Writes only if it has changed, to keep the cache line clean.
  */
 // @ts-ignore: decorator
 @inline
@@ -220,7 +217,10 @@ export function recordKey(record: u32): u32 {
 export function recordValue(record: u32): u32 {
   return RING ? record + RECORD_HEADER_BYTES + load<u32>(record, 24) : loneValue(record);
 }
-/** Bytes that a value may take where the present one is. */
+/**
+ * Returns the number of bytes that a value may take in place. This is 0 if merge data follows the
+ * value.
+ */
 export function recordRoom(record: u32): u32 {
   return isMerged(record) ? 0 : record + recordSize(record) - recordValue(record);
 }

@@ -1,11 +1,11 @@
-// What removals leave in the table: tombstones where it is replicated, nothing on a node that is
-// alone.
+// Says whether removals leave tombstones. A replicated table needs them, and a standalone node does
+// not.
 
 import { RING } from "../features";
 
 let isKept: bool = false;
 
-/** Whether removals leave tombstones. */
+/** Returns true if removals leave tombstones. */
 // @ts-ignore: decorator
 @inline
 export function keepsTombstones(): bool {

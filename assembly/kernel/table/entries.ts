@@ -1,8 +1,8 @@
-// Entries: what the commands do to the table. Looking up with expiry, writing in place or anew,
-// removing, and tombstones.
+// The operations that commands use on the table's entries: lookup with expiry, writing, removal,
+// and tombstones.
 //
-// Addresses of records and slots hold until the next call of entryWrite(), entryRemove() or a
-// look-up that may expire.
+// Addresses of records and slots are valid until the next entryWrite(), entryRemove(), or lookup
+// that may expire a key.
 
 import { expiredUpTo, mintStamp, nodeIndex, noteChange } from "../clock";
 import { hasExpiringFields } from "../collections/shape";
@@ -64,10 +64,10 @@ import {
 } from "./table";
 import { tableInsert, tableReserve } from "./table-grow";
 
-/** Entries that have expired. */
+/** The number of entries that have expired. */
 export let expiredEntries: u64 = 0;
 
-/** The slot that entryFind() found its record in. */
+/** The slot of the record that entryFind() has returned. */
 export let foundSlot: u32 = 0;
 
 export function entriesInit(): void {
@@ -80,7 +80,8 @@ export function entriesInit(): void {
 }
 
 /**
- * The live record of a key, or 0; expires it if its time has come. Leaves its slot in `foundSlot`.
+ * Returns the live record of a key and sets `foundSlot`, or returns 0. Expires the key if it is
+ * due.
  */
 export function entryFind(database: u32, hash: u32, key: u32, length: u32): u32 {
   const slot = tableFindHinted(database, hash, key, length);
@@ -96,13 +97,15 @@ export function entryFind(database: u32, hash: u32, key: u32, length: u32): u32 
 }
 
 /**
- * Makes the entry of a key anew, or overwrites it in place where it fits: `valueLength` bytes for
- * the caller to fill (for a host object the handle), `flags` (FLAG_OBJECT, FLAG_RAW, FLAG_TAGGED),
- * `expiry` in ms since the epoch or 0, and a stamp minted now. The old value's bytes stay readable
- * until the next call. `slack`: bytes to keep free behind the value. `stamp`: instead of a new one,
- * for a value that only needs other room, and is changed afterwards. Stamps count writes, and when
- * a value needs room depends on how it has come here, which differs among replicas. Returns the
- * record, 0 at the ceiling, with nothing changed.
+ * Creates or replaces the entry of a key, in place if it fits. The caller fills in `valueLength`
+ * bytes. The old value stays readable until the next call. Returns the record, or 0 at the memory
+ * ceiling, with nothing changed.
+ *
+ * - `flags`: FLAG_OBJECT, FLAG_RAW or FLAG_TAGGED.
+ * - `expiry`: in ms since the epoch, or 0.
+ * - `slack`: the bytes to reserve after the value.
+ * - `stamp`: used instead of a new stamp when a value is only moved to a larger record. Stamps
+ *   count writes, and replicas may need to move a value at different times.
  */
 export function entryWrite(
   database: u32,
@@ -124,10 +127,10 @@ export function entryWrite(
 }
 
 /**
- * Gives the key whose slot is `slot` (0: it has none) a record for `valueLength` bytes with
- * `flags`, and the slot `marks`; see entryWrite(). The caller fills in the value, and stamp, expiry
- * and node with recordStampWith(); `expires`: one of the last two is not 0. Returns the record, 0
- * at the ceiling, with nothing changed.
+ * Gives a key a record for `valueLength` bytes with `flags`, and sets the slot's `marks`. `slot` is
+ * 0 if the key has no entry. The caller fills in the value, and calls recordStampWith(). `expires`
+ * is true if the expiry or the node will not be 0. Returns the record, or 0 at the memory ceiling,
+ * with nothing changed. See entryWrite().
  */
 // @ts-ignore: decorator
 @inline
@@ -174,7 +177,7 @@ export function entryPut(
   return record;
 }
 
-/** The same without a copy of it in the caller, for what is not written for each command. */
+/** A version of entryPut() that is not inlined, for callers outside the hot path of SET. */
 export function entryPutCalled(
   database: u32,
   slot: u32,
@@ -189,10 +192,10 @@ export function entryPutCalled(
 }
 
 /**
- * Overwrites the value of a key whose record is most likely in `slot`, where that changes nothing
- * but value, stamp and access: of a string that does not expire, by one that fits. The caller fills
- * in stamp, expiry (none) and node, and has made sure of the room. Returns the record; 0, with
- * nothing changed, when entryPut() must look closer.
+ * The fast path of entryPut(). It overwrites a plain string without an expiry in place, if the
+ * key's record is in `slot` and the new value fits. The caller has checked the memory limit, and
+ * sets the stamp, the node and an expiry of 0. Returns the record, or 0, with nothing changed, if
+ * entryPut() is needed.
  */
 // @ts-ignore: decorator
 @inline
@@ -214,10 +217,7 @@ export function entryOverwrite(
   return record;
 }
 
-/**
- * Whether a record may take a value that needs `needed` bytes in all, without leaving too many
- * unused.
- */
+/** Returns true if a record can be reused for `needed` bytes in total without wasting too many. */
 // @ts-ignore: decorator
 @inline
 function fitsInPlace(record: u32, needed: u32, slack: u32): bool {
@@ -226,7 +226,9 @@ function fitsInPlace(record: u32, needed: u32, slack: u32): bool {
   return slack != 0 || size - needed <= MAX_WASTE_BYTES;
 }
 
-/** Has a record count for nothing, as if it had not been there before what takes its place. */
+/**
+ * Removes a record from the digests and clears its stamp, so that its replacement counts as new.
+ */
 function forgetStamp(record: u32): void {
   countGone(record);
   recordSetStamp(record, 0, 0);
@@ -239,7 +241,10 @@ export function makePlain(record: u32): void {
   recordSetMerged(record, false);
 }
 
-/** Notes that the value of a live record has been changed in place: a new stamp. */
+/**
+ * Gives a live record a new stamp because its value is changed in place. A counter becomes a plain
+ * string.
+ */
 export function entryChanged(record: u32): void {
   if (isMerged(record)) makePlain(record);
   written(record);
@@ -250,8 +255,8 @@ export function entryChanged(record: u32): void {
 }
 
 /**
- * Sets the expiry (ms since the epoch, 0: none) of the record in a slot, with a new stamp. False:
- * there is no memory for it.
+ * Sets the expiry (ms since the epoch, or 0 for none) of the record in a slot, with a new stamp.
+ * Returns false if there is no memory.
  */
 export function entrySetExpiry(database: u32, slot: u32, expiry: u64): bool {
   if (RING && isCounterRecord(slotRecord(slot))) return writeCounterExpiry(database, slot, expiry);
@@ -268,7 +273,8 @@ export function entrySetExpiry(database: u32, slot: u32, expiry: u64): bool {
 }
 
 /**
- * Removes the live entry in a slot, leaving a tombstone with a new stamp where tombstones are kept.
+ * Removes the live entry in a slot. In a replicated table, this leaves a tombstone with a new
+ * stamp.
  */
 export function entryRemove(database: u32, slot: u32): void {
   if (keepsTombstones() && database < DATABASES) {
@@ -280,13 +286,14 @@ export function entryRemove(database: u32, slot: u32): void {
 }
 
 /**
- * Writes a tombstone for a key that has no entry, where tombstones are kept. False at the ceiling.
+ * Writes a tombstone for a missing key if the table is replicated. Returns false at the memory
+ * ceiling.
  */
 export function entryBuryMissing(database: u32, hash: u32, key: u32, length: u32): bool {
   if (!keepsTombstones() || database >= DATABASES) return true;
   const slot = tableFind(database, hash, key, length);
   if (slot != 0) {
-    // A tombstone, or an entry that has expired and is held.
+    // The slot has a tombstone, or an expired entry whose removal is paused.
     entryBury(database, slot, mintStamp(), <u64>nodeIndex);
     return true;
   }
@@ -300,17 +307,18 @@ let isEvicting: bool = false;
 export let evictedEntries: u64 = 0;
 
 /**
- * Until it is called with 0, what is removed without a tombstone is counted and told as evicted.
+ * While this is set, entries that are removed without a tombstone are counted and reported as
+ * evicted.
  */
 export function setEvicting(evicting: u32): void {
   isEvicting = evicting != 0;
 }
 
-/** Removes the entry in a slot without a trace. */
+/** Removes the entry in a slot without leaving a tombstone. */
 export function drop(database: u32, slot: u32): void {
   if (observers & LISTS) listingChanges(database, slot, GONE);
   const record = slotRecord(slot);
-  // What a flush has taken away is gone already.
+  // Entries that a flush has detached already count as removed.
   if (database < DATABASES) {
     countGone(record);
     noteGone(record, isEvicting);
@@ -321,8 +329,9 @@ export function drop(database: u32, slot: u32): void {
 }
 
 /**
- * Expires the live entry in a slot if its time has come; whether it has. While expiry is held it
- * stays, unseen. Of a hash that stays, the fields go whose time has come.
+ * Expires the live entry in a slot if it is due, and returns true if so. While expiry is paused,
+ * the entry stays in the table but is invisible. If a hash is not due, this removes its expired
+ * fields.
  */
 export function entryExpire(database: u32, slot: u32): bool {
   const record = slotRecord(slot);
@@ -348,18 +357,18 @@ export function entryRefresh(database: u32, slot: u32): void {
   else if (recordFlags(record) & FLAG_OBJECT && recordExpiry(record) - 1 < expiredUpTo && !stateHasPassed(stateOf(record))) stateExpire(database, record);
 }
 
-/** Whether what has expired is left in the table, unseen (CLIENT PAUSE). */
+/** True if expired entries stay in the table, invisible to clients (CLIENT PAUSE). */
 export let expiryHeld: bool = false;
 
-/** Has entries whose time has come stay in the table, unseen, until it is called with 0. */
+/** Pauses (1) or resumes (0) the removal of expired entries. */
 export function holdExpiry(held: u32): void {
   expiryHeld = held != 0;
 }
 
 function expire(database: u32, slot: u32): void {
   expiredEntries++;
-  // The tombstone of an expiry has the stamp of the write that set it: every replica comes to the
-  // same one.
+  // The tombstone of an expired key has the stamp of the write that set the expiry, so every
+  // replica arrives at the same tombstone.
   const record = slotRecord(slot);
   if (!keepsTombstones() || database >= DATABASES) drop(database, slot);
   else if (RING && isCounterRecord(record)) hideCounter(database, slot);
@@ -368,8 +377,8 @@ function expire(database: u32, slot: u32): void {
 }
 
 /**
- * Puts a tombstone with a stamp and the node that minted it in the place of the entry in a slot.
- * The expiry in `expiryAndNode` is that of a value that has expired, 0 of one that was removed.
+ * Replaces the entry in a slot with a tombstone. The expiry in `expiryAndNode` is that of an
+ * expired value, or 0 for a deletion.
  */
 export function entryBury(database: u32, slot: u32, stamp: u64, expiryAndNode: u64): void {
   if (!RING) {
@@ -395,7 +404,10 @@ export function entryBury(database: u32, slot: u32, stamp: u64, expiryAndNode: u
   slotSet(database, slot, record, MARK_TOMBSTONE);
 }
 
-/** Live entries of a database. Entries that have expired count until they are found. */
+/**
+ * Returns the number of live entries in a database. Expired entries count until a lookup or sweep
+ * finds them.
+ */
 export function entriesCount(database: u32): u32 {
   return tableEntries(database) - tableTombstones(database);
 }

@@ -1,8 +1,8 @@
-// Fields of hashes that go by themselves. Each has its expiry in front of it
-// (collections/element.ts), and the second tree of the hash, which is a large one then, has them in
-// the order in which they go: like a sorted set, with the expiry as the score. Whoever looks a key
-// up has those removed first whose time has come (entryExpire()), so that nobody else must know of
-// them. That mints no stamp: members of strict databases come to it at different moments.
+// Removes expired hash fields. Each expiring field stores its expiry before its name
+// (collections/element.ts). Such a hash is always a large collection, and its second tree orders
+// the fields by expiry, like a sorted set. Every lookup of the key first removes the fields that
+// are due (entryExpire()), so other code never sees them. This generates no stamp, because the
+// members of a strict database do it at different times.
 
 import { giveBlock } from "../collections/blocks";
 import {
@@ -40,7 +40,7 @@ import { queueFieldEvent } from "./field-events";
 import { stateChanged } from "./states";
 import { MARK_FIELDS, slotMarks, slotSet, tableFind } from "./table";
 
-/** Fields that have gone by themselves. */
+/** The number of fields that have expired. */
 export let expiredFields: f64 = 0;
 
 export function expiredFieldsInit(): void {
@@ -56,8 +56,7 @@ export function markFields(record: u32): void {
 }
 
 /**
- * Removes the fields whose time has come from the hash of the record in a slot that is marked;
- * whether none is left.
+ * Removes the fields that are due from the hash in a marked slot. Returns true if no field is left.
  */
 export function expireFields(database: u32, slot: u32, record: u32): bool {
   const root = recordValue(record);
@@ -69,7 +68,7 @@ export function expireFields(database: u32, slot: u32, record: u32): bool {
     seekEnd(order, false);
     openElement(elementAt(leaf, leafEnd, 0), true);
     if (readScore(valueAt, valueLength) > <f64>expiredUpTo) break;
-    // Another collection may be told first, whose elements are opened then.
+    // The change feed may first encode another collection, which opens other elements.
     const name = nameAt;
     const length = nameLength;
     if (!RING && changesOn) {

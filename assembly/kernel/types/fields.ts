@@ -1,4 +1,4 @@
-// When fields of the open hash expire, for the commands of the host.
+// Reads and sets the expiry of the open hash's fields, for the host's commands.
 
 import { expiryOf, setNewExpiry, valueAt, valueLength } from "../collections/element";
 import { prepareExpiry } from "../counters/elements";
@@ -7,18 +7,21 @@ import { enlarge, isLarge, setFlags } from "./collection";
 import { SPREAD } from "./encoding";
 import { find, put, PUT_NOTHING } from "./named";
 
-/** When a field goes, in ms since the epoch; 0: never, -1: there is no such field. */
+/**
+ * Returns a field's expiry in ms since the epoch, 0 if it has none, or -1 if the field does not
+ * exist.
+ */
 export function fieldExpiry(name: u32, length: u32): f64 {
   const element = find(name, length);
   return element == 0 ? -1 : <f64>expiryOf(element);
 }
 
-/** Where the content of a short field is kept while it is written anew. */
+/** Holds the value of a short field while the field is rewritten. */
 const kept: u32 = <u32>memory.data(512, 8);
 
 /**
- * Has a field, which is there, go at a time in ms since the epoch, or never, 0. False: there is no
- * memory.
+ * Sets the expiry of an existing field, in ms since the epoch, or clears it with 0. Returns false
+ * if there is no memory.
  */
 export function fieldExpire(name: u32, length: u32, expiry: f64): bool {
   if (!isLarge) {
@@ -30,7 +33,7 @@ export function fieldExpire(name: u32, length: u32, expiry: f64): bool {
   find(name, length);
   let value = valueAt;
   const bytes = valueLength;
-  // A longer one has a block of its own, which is there until the new one is made.
+  // A longer value has its own block, which stays valid until the new element has been created.
   if (bytes <= 512) {
     memory.copy(kept, value, bytes);
     value = kept;

@@ -1,4 +1,4 @@
-// Hashes, sets, and the tree of scores: elements that are found by their names.
+// Finds, writes and removes elements by name, in hashes, sets and the score tree of a sorted set.
 
 import {
   expiryOf,
@@ -40,14 +40,14 @@ import {
 import { forgetExpiry, noteExpiry } from "./expiring";
 import { noteElement, noteGoneElement } from "./notes";
 
-/** What put() has done. */
+/** The results of put(). */
 export const PUT_OVER: i32 = 0;
 export const PUT_NEW: i32 = 1;
 export const PUT_NOTHING: i32 = -1;
 
 /**
- * The element of a tree with a name; 0 for none. Its place is in `foundIndex`, but the way there
- * may be unknown.
+ * Returns the element of a tree with a name, or 0. Sets `foundIndex`, but may not record the path
+ * to the leaf.
  */
 export function findIn(tree: u32, kind: u32, name: u32, length: u32): u32 {
   foundHash = nameHash(kind, name, length);
@@ -60,8 +60,7 @@ let foundIndex: i32 = 0;
 let foundHash: u64 = 0;
 
 /**
- * The element of the open collection, a hash or a set, with a name; 0 for none. What openElement()
- * reads of it is known.
+ * Opens and returns the element with a name in the open hash or set. Returns 0 if there is none.
  */
 export function find(name: u32, length: u32): u32 {
   if (isLarge) return findIn(tree, kind, name, length);
@@ -69,7 +68,7 @@ export function find(name: u32, length: u32): u32 {
   return foundIndex < 0 ? 0 : elementAt(root, rootEnd, foundIndex);
 }
 
-/** Removes the element of a name; whether it was there. */
+/** Removes the element with a name. Returns true if it existed. */
 export function remove(name: u32, length: u32): bool {
   if (isLarge) {
     const element = findIn(tree, kind, name, length);
@@ -86,7 +85,7 @@ export function remove(name: u32, length: u32): bool {
   return true;
 }
 
-/** The same in a tree. */
+/** Like remove(), for a given tree. */
 export function removeIn(tree: u32, kind: u32, name: u32, length: u32): bool {
   if (findIn(tree, kind, name, length) == 0) return false;
   removeFound(tree, kind);
@@ -117,10 +116,10 @@ export function overwrite(kind: u32, value: u32, length: u32): bool {
   return true;
 }
 
-/** The element that putIn() finds has another expiry than the new one. */
+/** True if the element that putIn() will find has a different expiry than the new element. */
 let isOther: bool = false;
 
-/** The same as putIn() in a hash some of whose fields expire, or the one that is put. */
+/** Like putIn(), if the new field or any field of the hash has an expiry. */
 function putExpiring(name: u32, length: u32, value: u32, second: u32): i32 {
   const expiry = newExpiry;
   const element = findIn(tree, kind, name, length);
@@ -135,8 +134,8 @@ function putExpiring(name: u32, length: u32, value: u32, second: u32): i32 {
 }
 
 /**
- * Gives a name of the open collection its element: PUT_OVER, PUT_NEW, or PUT_NOTHING where there is
- * no memory. What is set with setNewExpiry() before, in a large hash, is for this element.
+ * Writes an element to the open collection. Returns PUT_OVER, PUT_NEW, or PUT_NOTHING if there is
+ * no memory. In a large hash, the element gets the expiry of a preceding setNewExpiry().
  */
 export function put(name: u32, length: u32, value: u32, second: u32): i32 {
   if (isLarge) {
@@ -152,7 +151,7 @@ export function put(name: u32, length: u32, value: u32, second: u32): i32 {
   if (!prepare(name, length, value, second, pairs)) return PUT_NOTHING;
   let index = leafCount(root);
   if (element != 0) {
-    // It keeps its place.
+    // The element keeps its position.
     index = foundIndex;
     removeSmall(index);
   }
@@ -163,7 +162,7 @@ export function put(name: u32, length: u32, value: u32, second: u32): i32 {
   return element != 0 ? PUT_OVER : PUT_NEW;
 }
 
-/** The same in a tree. */
+/** Like put(), for a given tree. */
 export function putIn(tree: u32, kind: u32, name: u32, length: u32, value: u32, second: u32): i32 {
   const pairs = hasValues(kind);
   const hash = nameHash(kind, name, length);
@@ -180,12 +179,12 @@ export function putIn(tree: u32, kind: u32, name: u32, length: u32, value: u32, 
   return index >= 0 ? PUT_OVER : PUT_NEW;
 }
 
-/** Adds an element to a tree that has none of its name. False: there is no memory. */
+/** Adds an element whose name is not yet in the tree. Returns false if there is no memory. */
 export function addIn(tree: u32, kind: u32, name: u32, length: u32, value: u32, second: u32): bool {
   return prepare(name, length, value, second, hasValues(kind)) && insert(tree, kind, nameHash(kind, name, length));
 }
 
-/** The same with the element of prepare(). */
+/** Inserts the prepared element into a tree. Returns false if there is no memory. */
 function insert(tree: u32, kind: u32, hash: u64): bool {
   const element = insertHashed(tree, kind, hash);
   if (element != 0 && kind != SCORES) elementAdded(element);

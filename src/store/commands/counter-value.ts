@@ -1,4 +1,5 @@
-// Keys that are declared counters: a hash with what each node has added, read as the sum of that.
+// Keys that are declared with --counters. Such a key is a hash with one field per node, and reads
+// return the sum of the fields.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { Elements } from "../elements.ts";
@@ -9,15 +10,18 @@ import { runWords } from "./kernel-words.ts";
 import { MAX_INTEGER_CHARACTERS, parseInteger } from "./parse.ts";
 import { shortText } from "./string-value.ts";
 
-/** The field with what was there as a string before a node first added to it. */
+/** The field that holds the key's string value from before the first increment. */
 const START = new Uint8Array(0);
 
-/** Whether a key among the arguments is declared a counter. */
+/** Returns true if the key at an argument is a declared counter. */
 export function isCounter({ store, args }: Call, index: number): boolean {
   return store.counters?.has(args.text(index)) === true;
 }
 
-/** What a counter has come to; undefined: the key is none, or holds no sums. */
+/**
+ * Returns the value of a declared counter. Returns undefined if the key is not declared, or is not
+ * a hash.
+ */
 export function counterText(call: Call, index: number): string | undefined {
   if (!isCounter(call, index)) return undefined;
   const { database } = call;

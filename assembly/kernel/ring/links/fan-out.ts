@@ -1,5 +1,5 @@
-// Sending to the replicas of a set: who is up, whether their outboxes have the room, and the
-// frames. Room is asked for before anything is done, so that nothing has to be taken back.
+// Sends frames to the replicas of a set. Callers first count the links that are up and check that
+// their outboxes have space, so that a command never has to be undone.
 
 import { copyBytes } from "../../memory/bytes";
 import { floorNode, floorStamp } from "../../records/floors";
@@ -27,18 +27,21 @@ import { outboxRoomAt, outboxTake, putRecord } from "./outbox";
 import { setLocal, setPosition } from "../coordinate/route";
 import { allShut, allSpare, allWriters, gather, keepBack, localSpare, localTakers, localWriters, writer } from "./targets";
 
-/** Longest key and value together that the kernel sends: an outbox always takes a few of them. */
+/**
+ * The maximum combined length of a key and value that the kernel sends. An outbox holds several
+ * such frames.
+ */
 export const MAX_RECORD_BYTES: u32 = 64 * 1024;
-/** Most bytes of all frames of one command on a link. */
+/** The maximum number of bytes that one command sends on a link. */
 export const MAX_COMMAND_BYTES: u32 = 128 * 1024;
 
-/** Instead of a number of links: an outbox lacks the room. */
+/** Returned instead of a number of links if an outbox is full. */
 export const NO_ROOM: u32 = 0xffffffff;
 
 /**
- * How many other local members take a write of `bytes`, those beside the replicas among them;
- * NO_ROOM when an outbox, of another datacenter too, lacks the room, or there is none for its
- * hints.
+ * Returns the number of other local members that accept a write of `bytes` bytes, including those
+ * that take writes while a range moves. Returns NO_ROOM if a local or remote outbox is full, or if
+ * there is no space for the hints.
  */
 // @ts-ignore: decorator
 @inline
@@ -51,8 +54,8 @@ export function writableLinks(set: u32, bytes: u32): u32 {
 }
 
 /**
- * Whether so many of the full links that a slot cannot do without have room for a request of
- * `bytes`.
+ * Returns true if the first `spare` backlogged links, which a quorum cannot do without, have space
+ * for a request of `bytes` bytes.
  */
 // @ts-ignore: decorator
 @inline
@@ -62,9 +65,9 @@ function spareHasRoom(spare: u32, bytes: u32): bool {
 }
 
 /**
- * How many other local replicas can be asked to read by `bytes`; NO_ROOM when an outbox lacks the
- * room. One that is fenced counts: whether it is, only itself knows for certain, and it refuses
- * then.
+ * Returns the number of other local replicas that can receive a read of `bytes` bytes, or NO_ROOM
+ * if an outbox is full. A fenced replica is counted, because only the replica knows for certain
+ * that it is fenced. It then refuses the read.
  */
 // @ts-ignore: decorator
 @inline
@@ -76,9 +79,9 @@ export function readableLinks(set: u32, bytes: u32): u32 {
 }
 
 /**
- * Whether this node, a replica of the set and not fenced, is the first of its fixed order that is
- * there. One whose link takes no requests is there: a key has one executor, however busy the links
- * are.
+ * Returns true if this node, an unfenced replica of the set, is the first reachable one in the
+ * set's fixed order. A backlogged link counts as reachable, so that a key has one executor however
+ * busy the links are.
  */
 export function isExecutor(set: u32): bool {
   const before = setPosition(set);
@@ -86,10 +89,12 @@ export function isExecutor(set: u32): bool {
   return true;
 }
 
-/** What a DEL has seen: u64 stamp, u16 node. */
+/** The record that a DEL has seen, as a u64 stamp and a u16 node. */
 export const seenRecord: u32 = <u32>memory.data(16, 8);
 
-/** Notes what is there for a key that a DEL is about to remove, the floor where nothing is. */
+/**
+ * Saves the stamp of the record that a DEL is about to remove, or the floor if the key is missing.
+ */
 export function noteSeen(database: u32, hash: u32, key: u32, keyLength: u32): void {
   const slot = tableFind(database, hash, key, keyLength);
   const record: u32 = slot == 0 ? 0 : slotRecord(slot);
@@ -97,13 +102,16 @@ export function noteSeen(database: u32, hash: u32, key: u32, keyLength: u32): vo
   store<u16>(seenRecord, <u16>(record == 0 ? floorNode(database) : recordNode(record)), 8);
 }
 
-/** Frames that the last sendRecord() or sendWrite() wrote, those to other datacenters included. */
+/**
+ * The number of frames that the last sendRecord() or sendWrite() wrote, including those to other
+ * datacenters.
+ */
 export let framesSent: u32 = 0;
 
 /**
- * Sends a record, or a tombstone with `seen` (0: none) in it, to the other replicas of its set and
- * those beside them, and to other datacenters; `handle` waits for the local ones. How many those
- * are.
+ * Sends a record or a tombstone to the other members that take the set's writes, and to other
+ * datacenters. A tombstone includes the stamp at `seen`, unless that is 0. Returns the number of
+ * local members, whose answers go to `handle`.
  */
 export function sendRecord(set: u32, handle: u32, database: u32, record: u32, key: u32, keyLength: u32, seen: u32): u32 {
   const dead = (recordFlags(record) & FLAG_TOMBSTONE) != 0;
@@ -117,7 +125,7 @@ export function sendRecord(set: u32, handle: u32, database: u32, record: u32, ke
   const all = allWriters;
   const spare = spareFor(handle);
   framesSent = all + spare;
-  // Key, value and tag lie in a record as in a frame; a tombstone has no value.
+  // Key, value and tag have the same layout in a record and in a frame. A tombstone has no value.
   const length = keyLength + recordBodyLength(record);
   const bytes = writeBytes(length, 0);
   const frameFlags = dead ? FRAME_TOMBSTONE : tagFlag(record);
@@ -142,8 +150,8 @@ export function sendRecord(set: u32, handle: u32, database: u32, record: u32, ke
 }
 
 /**
- * How many links that are full are sent something for which `handle` waits: nobody's is not worth
- * exceeding their bound.
+ * Returns the number of backlogged links to send to. A frame that no slot waits for does not
+ * justify exceeding their limit.
  */
 // @ts-ignore: decorator
 @inline
@@ -151,7 +159,7 @@ function spareFor(handle: u32): u32 {
   return handle == NO_SLOT ? 0 : allSpare;
 }
 
-/** As sendRecord(), with the fields of the frame. */
+/** Like sendRecord(), but takes the fields of the frame. */
 export function sendWrite(
   set: u32,
   handle: u32,
@@ -191,8 +199,8 @@ export function sendWrite(
 }
 
 /**
- * Copies a frame from one outbox to another. Behind the bytes that an outbox hands out are more
- * than 15 that are its own.
+ * Copies a frame from one outbox to another. This may write up to 15 bytes too many, for which
+ * every outbox has spare space.
  */
 // @ts-ignore: decorator
 @inline
@@ -204,7 +212,10 @@ function copyFrame(to: u32, from: u32, bytes: u32): void {
   for (let at: u32 = 0; at < bytes; at += 16) v128.store(to + at, v128.load(from + at));
 }
 
-/** Asks the other local replicas for something newer than what is held here; how many. */
+/**
+ * Asks the other local replicas for anything newer than this node's record. Returns the number of
+ * replicas asked.
+ */
 // @ts-ignore: decorator
 @inline
 export function sendRead(set: u32, handle: u32, database: u32, hash: u32, key: u32, keyLength: u32): u32 {
@@ -217,12 +228,17 @@ export function sendRead(set: u32, handle: u32, database: u32, hash: u32, key: u
   return sendReadOf(set, handle, database, recordStamp(record), (mark << 16) | recordNode(record), key, keyLength);
 }
 
-/** As sendRead(), of what is not here: only what is above the floor is newer. */
+/**
+ * Like sendRead(), for a key that this node does not have. Only records above the floor are newer.
+ */
 export function sendReadOfNothing(set: u32, handle: u32, database: u32, key: u32, keyLength: u32): u32 {
   return sendReadOf(set, handle, database, floorStamp(database), floorNode(database), key, keyLength);
 }
 
-/** Asks the other local replicas for something newer than a stamp; how many. */
+/**
+ * Asks the other local replicas for anything newer than a stamp. Returns the number of replicas
+ * asked.
+ */
 function sendReadOf(
   set: u32,
   handle: u32,

@@ -1,7 +1,7 @@
-// The outbox of a link: frames are appended to it within a turn; the host seals it, sends it and
-// says that it was flushed. Acknowledgements are only counted; the run of them is written where
-// another answer follows, and when the outbox is sealed. Room for two runs is always kept, so
-// acknowledging never fails.
+// The outbox of a link. The kernel appends frames during a turn. The host then seals the outbox,
+// sends it, and reports it flushed. Acknowledgements are only counted, and are written as one ACKS
+// frame before another answer or when the outbox is sealed. Space for two ACKS frames is always
+// reserved, so acknowledging never fails.
 
 import { copyBytes } from "../../memory/bytes";
 import { floorNode, floorStamp } from "../../records/floors";
@@ -40,17 +40,17 @@ import {
   linkTakesAwaited,
 } from "./links";
 
-/** Most bytes of frames that an outbox takes. */
+/** The capacity of an outbox in bytes. */
 export const OUTBOX_ROOM: u32 = OUTBOX_BYTES - 2 * ACKS_BYTES;
 
-/** Whether the outbox of an open link takes so many bytes more. */
+/** Returns true if the outbox of an open link has space for `bytes` more bytes. */
 // @ts-ignore: decorator
 @inline
 export function outboxRoom(link: u32, bytes: u32): bool {
   return outboxRoomAt(linkAddress(link), bytes);
 }
 
-/** As outboxRoom(), for the address of the link. */
+/** Like outboxRoom(), but takes the address of the link. */
 // @ts-ignore: decorator
 @inline
 export function outboxRoomAt(at: u32, bytes: u32): bool {
@@ -58,8 +58,8 @@ export function outboxRoomAt(at: u32, bytes: u32): bool {
 }
 
 /**
- * Takes the next `bytes` of an outbox, by the address of its link, that has room for them; they are
- * not counted as a frame.
+ * Appends `bytes` bytes to an outbox that has space for them, without counting a frame. `at` is the
+ * address of the link.
  */
 // @ts-ignore: decorator
 @inline
@@ -69,7 +69,7 @@ export function outboxTake(at: u32, bytes: u32): u32 {
   return load<u32>(at, LINK_OUTBOX) + length;
 }
 
-/** Takes the next `bytes` of an outbox that has room for them, and counts the frame. */
+/** Appends `bytes` bytes to an outbox that has space for them, and counts one frame. */
 // @ts-ignore: decorator
 @inline
 function take(link: u32, bytes: u32, type: u32): u32 {
@@ -77,10 +77,9 @@ function take(link: u32, bytes: u32, type: u32): u32 {
   return outboxTake(linkAddress(link), bytes);
 }
 
-// ---- Requests: outboxRoom() must have been true, and linkExpect()
-// ----------------------------------------------------
+// ---- Requests. The caller must have checked outboxRoom() and called linkExpect().
 
-/** Appends a WRITE. `flags`: FRAME_ flags. */
+/** Appends a WRITE with the given FRAME_ flags. */
 // @ts-ignore: decorator
 @inline
 export function frameWrite(
@@ -99,7 +98,7 @@ export function frameWrite(
   putRecord(at, bytes, FRAME_WRITE, flags | database, stamp, expiryAndNode, key, keyLength, value, valueLength);
 }
 
-/** Appends a READ: `stamp` and `node` of what the asker holds, 0 and 0 for nothing. */
+/** Appends a READ. `stamp` and `node` identify this node's record, and are 0 if it has none. */
 // @ts-ignore: decorator
 @inline
 export function frameRead(link: u32, database: u32, stamp: u64, node: u32, key: u32, keyLength: u32): void {
@@ -114,7 +113,7 @@ function takeKey(link: u32, type: u32, flags: u32, stamp: u64, node: u32, key: u
   putRecord(take(link, bytes, type), bytes, type, flags, stamp, <u64>node, key, keyLength, 0, 0);
 }
 
-/** Appends bytes that are whole frames, of one type as far as the figures go. */
+/** Appends complete frames. The statistics count them as one frame of the first frame's type. */
 export function frameCopy(link: u32, frame: u32, length: u32): void {
   memory.copy(take(link, length, frameType(frame)), frame, length);
 }
@@ -142,16 +141,15 @@ export function putRecord(
 }
 
 // ---- Answers
-// --------------------------------------------------------------------------------------------------------
 
-/** Whether the outbox of an open link takes an answer of so many bytes. */
+/** Returns true if the outbox of an open link has space for an answer of `bytes` bytes. */
 // @ts-ignore: decorator
 @inline
 export function answerRoom(link: u32, bytes: u32): bool {
   return outboxRoom(link, bytes + ACKS_BYTES);
 }
 
-/** Whether an answer of so many bytes fits into an outbox that is empty. */
+/** Returns true if an answer of `bytes` bytes fits into an empty outbox. */
 // @ts-ignore: decorator
 @inline
 export function answerFits(bytes: u32): bool {
@@ -166,7 +164,7 @@ export function answerAck(link: u32): void {
   store<u32>(at, load<u32>(at, LINK_ACKS) + 1, LINK_ACKS);
 }
 
-/** Writes the run of acknowledgements that is owed. */
+/** Writes the pending acknowledgements. */
 function putAcks(link: u32): void {
   const at = linkAddress(link);
   const count = load<u32>(at, LINK_ACKS);
@@ -178,7 +176,10 @@ function putAcks(link: u32): void {
   incrementCounter(ACKS_SENT, count);
 }
 
-/** Answers FAIL; answerRoom() must have been true for FAIL_BYTES, as for the others here. */
+/**
+ * Answers FAIL. As for the other answers, the caller must have checked answerRoom(), here for
+ * FAIL_BYTES.
+ */
 export function answerFail(link: u32, code: u32): void {
   putAcks(link);
   const frame = take(link, FAIL_BYTES, FRAME_FAIL);
@@ -187,8 +188,8 @@ export function answerFail(link: u32, code: u32): void {
 }
 
 /**
- * Answers a WRITE that is older than what is held: `stamp`, `node`. Takes STALE_HEADER_BYTES and
- * the frame.
+ * Answers a WRITE that is older than the record with `stamp` and `node`. Needs STALE_HEADER_BYTES
+ * plus the length of the refused frame.
  */
 export function answerStale(link: u32, stamp: u64, node: u32, refused: u32): void {
   putAcks(link);
@@ -200,7 +201,7 @@ export function answerStale(link: u32, stamp: u64, node: u32, refused: u32): voi
   memory.copy(frame + STALE_HEADER_BYTES, refused, length);
 }
 
-/** Answers a READ with a newer record of the table that is alive. Takes writeBytes(). */
+/** Answers a READ with a record that is not a collection. Needs wholeFrameBytes(). */
 export function answerRecord(link: u32, database: u32, record: u32): void {
   putAcks(link);
   const bytes = wholeFrameBytes(record);
@@ -210,15 +211,16 @@ export function answerRecord(link: u32, database: u32, record: u32): void {
 }
 
 /**
- * Answers a READ without a value: FRAME_NEWER with FRAME_TOMBSTONE in `flags`, or FRAME_OLDER where
- * the asker holds something newer than `stamp` and `node`. Takes writeBytes() without a value.
+ * Answers a READ without a value. The type is FRAME_NEWER with FRAME_TOMBSTONE in `flags`, or
+ * FRAME_OLDER if the asker's record is newer than `stamp` and `node`. Needs writeBytes() for the
+ * key alone.
  */
 export function answerKey(link: u32, type: u32, flags: u32, stamp: u64, node: u32, key: u32, keyLength: u32): void {
   putAcks(link);
   takeKey(link, type, flags, stamp, node, key, keyLength);
 }
 
-/** Answers a DEL that came upon something newer than its coordinator saw. Takes PRIOR_BYTES. */
+/** Answers a DEL that removed a newer record than its coordinator saw. Needs PRIOR_BYTES. */
 export function answerPrior(link: u32, stamp: u64, node: u32, alive: bool): void {
   putAcks(link);
   const frame = take(link, PRIOR_BYTES, FRAME_PRIOR);
@@ -228,13 +230,13 @@ export function answerPrior(link: u32, stamp: u64, node: u32, alive: bool): void
   store<u32>(frame, alive ? 1 : 0, 24);
 }
 
-/** Answers with the bytes of a whole frame. */
+/** Answers with a complete frame. */
 export function answerFrame(link: u32, frame: u32, length: u32): void {
   putAcks(link);
   frameCopy(link, frame, length);
 }
 
-/** Completes the outbox of a link, the acknowledgements that are owed included; its length. */
+/** Writes the pending acknowledgements of a link, and returns the length of its outbox. */
 export function linkSeal(link: u32): u32 {
   if (!linkIsOpen(link)) return 0;
   putAcks(link);
@@ -242,20 +244,19 @@ export function linkSeal(link: u32): u32 {
 }
 
 // ---- Repairs
-// --------------------------------------------------------------------------------------------------------
 
 /** The record was sent. */
 export const REPAIR_SENT: i32 = 0;
-/** The outbox of the link lacks room now. */
+/** The link's outbox is full. */
 export const REPAIR_NO_ROOM: i32 = 1;
-/** The host must send it: an object, or too large for an outbox. */
+/** The host must send the record, because it is a collection or is too large for an outbox. */
 export const REPAIR_HOST: i32 = 2;
-/** There is nothing to send any more, or the link does not take it. */
+/** There is nothing to send, or the link does not accept the frame. */
 export const REPAIR_NONE: i32 = 3;
 
 /**
- * Sends the record that the table holds for a key, or its tombstone, to one replica; `slot` (or
- * NO_SLOT) waits for the answer. Returns a REPAIR_.
+ * Sends a key's record or tombstone to one replica. `slot` waits for the answer, unless it is
+ * NO_SLOT. Returns a REPAIR_ result.
  */
 export function repairTo(link: u32, database: u32, key: u32, keyLength: u32, slot: u32): i32 {
   if (!(slot == NO_SLOT ? linkIsUp(link) : linkTakesAwaited(link))) return REPAIR_NONE;
@@ -271,7 +272,7 @@ export function repairTo(link: u32, database: u32, key: u32, keyLength: u32, slo
   return REPAIR_SENT;
 }
 
-/** Sends a replica that the key is gone by the floor, if there is one. */
+/** Sends a tombstone with the stamp of the database's floor, if there is a floor. */
 function buryAt(link: u32, database: u32, key: u32, keyLength: u32, slot: u32): i32 {
   const stamp = floorStamp(database);
   if (stamp == 0) return REPAIR_NONE;

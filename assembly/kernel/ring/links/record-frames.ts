@@ -1,4 +1,4 @@
-// Records of the table as frames: for links, for disks and for those who follow changes.
+// Encodes the table's records as frames, for links, disks and change streams.
 
 import { RING } from "../../features";
 import { copyCalled } from "../../memory/bytes";
@@ -20,35 +20,36 @@ import {
 import { FRAME_OBJECT, FRAME_TOMBSTONE, FRAME_WRITE, KEY_HEADER_BYTES, putHeader, tagFlag } from "./frames";
 
 /**
- * In `aux` of a WRITE: the value is not in the frame, only its key and stamp are. Never on a link.
+ * In the `aux` field of a WRITE: the frame has the key and the stamp, but not the value. Such a
+ * frame is never sent on a link.
  */
 export const AUX_LEFT_OUT: u32 = 1;
 
-/** Bytes of a WRITE or NEWER frame. */
+/** Returns the length of a WRITE or NEWER frame. */
 // @ts-ignore: decorator
 @inline
 export function writeBytes(keyLength: u32, valueLength: u32): u32 {
   return KEY_HEADER_BYTES + keyLength + valueLength;
 }
 
-/** Writes a record of the table as a frame of `bytes` bytes, which may end before its value. */
+/** Writes a record as a frame of `bytes` bytes. The frame may end before the value. */
 export function putHeld(at: u32, bytes: u32, type: u32, flags: u32, record: u32): void {
   putHeader(at, bytes, type, flags);
   if (RING) {
-    // Stamp, expiry and node, and the key's length lie in a record as in a frame.
+    // Stamp, expiry, node and key length have the same layout in a record and in a frame.
     memory.copy(at + 8, record + 8, 20);
   } else {
     store<u64>(at, recordStamp(record), 8);
     store<u64>(at, recordExpiryAndNode(record), 16);
     store<u32>(at, recordKeyLength(record), 24);
   }
-  // Key and value lie in both one behind the other.
+  // In both, the value directly follows the key.
   copyCalled(at + KEY_HEADER_BYTES, recordKey(record), bytes - KEY_HEADER_BYTES);
 }
 
 /**
- * Bytes of the frame of a record: without its value where that is the host's, or the frame would
- * take more than `room`.
+ * Returns the length of a record's frame. The value is left out if it is a collection, or if the
+ * frame would exceed `room` bytes.
  */
 export function frameBytes(record: u32, room: u32): u32 {
   const keyLength = recordKeyLength(record);
@@ -57,7 +58,7 @@ export function frameBytes(record: u32, room: u32): u32 {
   return bytes > room ? writeBytes(keyLength, 0) : bytes;
 }
 
-/** Writes it: `bytes` are those of frameBytes(). */
+/** Writes the WRITE frame of a record. `bytes` is the result of frameBytes(). */
 export function putWrite(at: u32, record: u32, bytes: u32, database: u32): void {
   const flags = recordFlags(record);
   const head = writeBytes(recordKeyLength(record), 0);

@@ -1,6 +1,6 @@
-// Answers that say more than "acknowledged": a replica holds something newer or older. Each merges
-// or repairs what it concerns, and counts for the slot that waits, if there still is one. A write
-// that is refused for something newer: stale-writes.ts.
+// Handles the answers in which a replica reports a newer or an older record. Each answer is merged
+// or triggers a repair, and then counts for the waiting slot, if there still is one.
+// stale-writes.ts handles writes that a replica refuses because it has a newer record.
 
 import { isCounterFrame, isCounterRecord } from "../../records/counter";
 import { keyHash } from "../../records/key-hash";
@@ -74,18 +74,17 @@ import { slotFail, slotAnswered, slotFailed, slotExpects, slotOpenChild, slotRet
 import { keepOwnRecord, mergedRecord, newerCounter } from "./counter-reads";
 
 /**
- * What slotOlder(), slotNewer() and slotStale() return: done; done, but the host must repair; else
- * the link that lacks room.
+ * The results of slotOlder(), slotNewer() and slotStale(). A result of 0 or more is a link whose
+ * outbox is full.
  */
 export const SLOT_DONE: i32 = -1;
 export const SLOT_HOST_REPAIRS: i32 = -2;
 
-// ---- A DEL that came upon something newer
-// ---------------------------------------------------------------------------
+// ---- A DEL that removed a newer record
 
 /**
- * A replica held this, newer than what a DEL's coordinator saw: the newest of them says what the
- * DEL counts.
+ * Handles a replica's report that it held a newer record than the DEL's coordinator saw. The newest
+ * such record decides the count that DEL returns.
  */
 export function slotPrior(handle: u32, link: u32, stamp: u64, node: u32, alive: bool): void {
   const slot = openSlotOf(handle);
@@ -113,19 +112,18 @@ export function slotPrior(handle: u32, link: u32, stamp: u64, node: u32, alive: 
   slotAnswered(slot, link, true);
 }
 
-/** The slot that a chain of children is for, 0 when it is gone. */
+/** Returns the slot at the top of a chain of child slots, or 0 if it has been closed. */
 export function rootOf(slot: u32): u32 {
   let root = slot;
   while (root != 0 && slotKind(root) == KIND_CHILD) root = openSlotOf(slotParent(root));
   return root;
 }
 
-// ---- READ: older
-// ----------------------------------------------------------------------------------------------------
+// ---- READ: the replica's record is older
 
 /**
- * A replica holds less than this node: it is repaired. Returns a SLOT_, or the link whose outbox
- * lacks room.
+ * Repairs a replica whose record is older than this node's. Returns a SLOT_ result, or a link whose
+ * outbox is full.
  */
 export function slotOlder(handle: u32, link: u32, frame: u32): i32 {
   const slot = openSlotOf(handle);
@@ -133,19 +131,18 @@ export function slotOlder(handle: u32, link: u32, frame: u32): i32 {
   const waits = slot != 0 && !isPart && slotHas(slot, SLOT_SAFE);
   const outcome = repairTo(link, frameDatabase(frame), frameKey(frame), frameKeyLength(frame), waits ? handle : NO_SLOT);
   if (outcome == REPAIR_NO_ROOM) return link;
-  // With DC_SAFE_QUORUM what counts is that the repair is acknowledged.
+  // At DC_SAFE_QUORUM, the replica counts only when it has acknowledged the repair.
   const isUnsent = outcome == REPAIR_HOST || (outcome == REPAIR_NONE && linkIsShut(link));
   if (slot != 0 && !isPart && !(waits && outcome == REPAIR_SENT)) slotAnswered(slot, link, !waits || !isUnsent);
   return outcome == REPAIR_HOST ? SLOT_HOST_REPAIRS : SLOT_DONE;
 }
 
-// ---- READ: newer
-// ----------------------------------------------------------------------------------------------------
+// ---- READ: the replica's record is newer
 
 /**
- * A replica holds a newer record: it is merged here where this node is a replica (the host has done
- * so with an object), passed on to the other replicas, and makes the reply. Returns a SLOT_, or the
- * link whose outbox lacks room.
+ * Handles a newer record from a replica. If this node is a replica, it merges the record (the host
+ * has already merged a collection) and forwards it to the other replicas. The reply is made from
+ * the record. Returns a SLOT_ result, or a link whose outbox is full.
  */
 export function slotNewer(handle: u32, link: u32, frame: u32): i32 {
   const waiting = openSlotOf(handle);
@@ -179,7 +176,7 @@ export function slotNewer(handle: u32, link: u32, frame: u32): i32 {
       slotRetry(slot);
       return SLOT_DONE;
     }
-    // What another replica has answered already is on its way to a quorum.
+    // If another replica has answered with the same record, it is already on its way to a quorum.
     if (isSafe && !isKnown(slot, frame)) writeBack(handle, set, link, frame);
     else if (!isSafe && passes && merged == APPLY_APPLIED && !isUntold(frame)) passOn(set, link, frame, NO_SLOT);
   }
@@ -189,12 +186,16 @@ export function slotNewer(handle: u32, link: u32, frame: u32): i32 {
     slotFail(slot);
     return SLOT_DONE;
   }
-  // The host looks at what is here: that is not the newest where there was no room for it.
+  // The host reads the local record, which is not the newest if there was no memory to merge the
+  // answer.
   if (!(handle & PART)) slotAnswered(slot, link, isHere || slotKind(slot) != KIND_HOST);
   return SLOT_DONE;
 }
 
-/** Whether the host had the room to merge the object in a frame: then what is here is as new. */
+/**
+ * Returns true if the host had the memory to merge a collection's frame, so that the local record
+ * is at least as new.
+ */
 function wasMerged(frame: u32): bool {
   if (hasRoom(frameLength(frame))) return true;
   const own = ownRecordOf(frame);
@@ -226,8 +227,8 @@ function applyFrame(frame: u32): i32 {
 }
 
 /**
- * The first local link of a set that takes writes, but for `without`, that takes what is waited for
- * and whose outbox lacks room for `bytes`; -1 for none.
+ * Returns the first local link of a set, other than `without`, that accepts awaited writes but has
+ * no space for `bytes` bytes. Returns -1 if there is none.
  */
 export function fullLocal(set: u32, without: u32, bytes: u32): i32 {
   const takers = setTakers(set);
@@ -239,8 +240,8 @@ export function fullLocal(set: u32, without: u32, bytes: u32): i32 {
 }
 
 /**
- * Sends a NEWER frame as a WRITE to the local replicas that are up and those beside them, but for
- * `without`; how many.
+ * Forwards a NEWER frame as a WRITE to the reachable local members that take the set's writes,
+ * except `without`. Returns their number.
  */
 function passOn(set: u32, without: u32, frame: u32, handle: u32): u32 {
   let sent: u32 = 0;
@@ -254,7 +255,7 @@ function passOn(set: u32, without: u32, frame: u32, handle: u32): u32 {
   return sent;
 }
 
-/** Appends a NEWER frame as a WRITE to an outbox that has the room. */
+/** Appends a NEWER frame as a WRITE to an outbox that has space for it. */
 function copyAsWrite(link: u32, frame: u32): void {
   const type = load<u8>(frame, 4);
   store<u8>(frame, <u8>FRAME_WRITE, 4);
@@ -264,8 +265,8 @@ function copyAsWrite(link: u32, frame: u32): void {
 }
 
 /**
- * DC_SAFE_QUORUM: has a quorum hold the newer record, that this node and `link` hold, before the
- * slot is decided.
+ * At DC_SAFE_QUORUM, writes the newer record to a quorum before the slot is decided. This node and
+ * `link` already hold it.
  */
 function writeBack(handle: u32, set: u32, link: u32, frame: u32): void {
   const others = setReplicas(set) >> 1;
@@ -283,8 +284,8 @@ function writeBack(handle: u32, set: u32, link: u32, frame: u32): void {
 }
 
 /**
- * Keeps the newest record of a key that has come for a slot; false without memory. Where it is not
- * applied here, repairs.
+ * Stores the newest answer for a key in the slot. If this node is not a replica, it also repairs
+ * the replicas with older answers. Returns false if there is no memory.
  */
 function keepRecord(slot: u32, link: u32, frame: u32, set: u32): bool {
   const elsewhere = !slotHas(slot, SLOT_SELF);
@@ -340,7 +341,7 @@ function repairIfDifferent(link: u32, answered: u32, merged: u32): void {
   if (frameLength(answered) != length || !sameBytes(answered, merged, length)) repairWith(link, merged);
 }
 
-/** Whether the newest record that has come for a slot is that of a frame. */
+/** Returns true if the slot's newest answer for the frame's key has the frame's stamp. */
 function isKnown(slot: u32, frame: u32): bool {
   const record = recordFor(slot, frame);
   if (record == 0) return false;
@@ -348,7 +349,7 @@ function isKnown(slot: u32, frame: u32): bool {
   return frameStamp(known) == frameStamp(frame) && frameNode(known) == frameNode(frame);
 }
 
-/** The RECORD of a slot for the key of a frame, 0 for none. */
+/** Returns the slot's RECORD attachment for the key of a frame, or 0. */
 function recordFor(slot: u32, frame: u32): u32 {
   let at = slotExtra(slot);
   while (isAttachment(at)) {
@@ -365,7 +366,7 @@ export function hasSameKey(a: u32, b: u32): bool {
   return frameKeyLength(b) == length && sameBytes(frameKey(a), frameKey(b), length);
 }
 
-/** Sends a record that came as a NEWER frame to a replica that holds less, if there is room. */
+/** Sends the record of a NEWER frame to a replica that lacks it, if the outbox has space. */
 function repairWith(link: u32, frame: u32): void {
   if (isUntold(frame) || !linkIsUp(link) || !outboxRoom(link, frameLength(frame))) return;
   linkExpect(link, NO_SLOT);
@@ -373,8 +374,8 @@ function repairWith(link: u32, frame: u32): void {
 }
 
 /**
- * A replica that holds nothing has acknowledged a read from elsewhere: it is sent what others have
- * answered.
+ * Sends the other replicas' answer to a replica that has acknowledged a read because it has no
+ * record either.
  */
 export function repairEmpty(slot: u32, link: u32): void {
   const record = attachmentFind(slotExtra(slot), ATTACHMENT_RECORD);

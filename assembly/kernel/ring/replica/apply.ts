@@ -1,5 +1,6 @@
-// Applying records of other nodes by stamp: the newer of two wins, whichever comes first, so that
-// replicas that have seen the same records hold the same. Tombstones and floors count as records.
+// Applies the records of other nodes. The last write wins in any order of arrival, so replicas that
+// have seen the same records hold the same data. Tombstones and floors count as records.
+// Collections and counters are merged (merge/merge.ts).
 
 import { mergeCounterString } from "../../counters/strings";
 import { MERGE_STALE, mergeFloor, mergeState, winnerNode, winnerStamp } from "../../merge/merge";
@@ -36,33 +37,33 @@ import { MARK_TOMBSTONE, MARK_VOLATILE, slotMarks, slotRecord, tableFind, tableF
 import { bytesOf } from "../../types/copy";
 import { FRAME_OBJECT, FRAME_TAGGED, FRAME_TOMBSTONE, isNewer } from "../links/frames";
 
-/** The record is in the table now. */
+/** The record has been stored. */
 export const APPLY_APPLIED: i32 = 0;
-/** The table holds it already. */
+/** The table already holds the record. */
 export const APPLY_EQUAL: i32 = 1;
-/** The table holds a newer one, or its floor is not below: see heldStamp. */
+/** The table holds a newer record, or the floor covers this one. See heldStamp. */
 export const APPLY_STALE: i32 = 2;
-/** There is no memory for it. */
+/** There is no memory for the record. */
 export const APPLY_NO_MEMORY: i32 = 3;
-/** Its stamp is too far ahead of this node's clock. */
+/** The record's stamp is too far ahead of this node's clock. */
 export const APPLY_TOO_FAR_AHEAD: i32 = 4;
 /** The host must handle it: a malformed state frame, or any state frame on a standalone node. */
 export const APPLY_OBJECT: i32 = 5;
 
 /**
- * Of what was stale, and of a tombstone: stamp and node of what was held for the key (a floor
- * included, where that is newer), 0 and 0 for nothing.
+ * After a stale record or an applied tombstone: the stamp and node that the table held for the key,
+ * or the floor if that is newer. Both are 0 if there was nothing.
  */
 export let heldStamp: u64 = 0;
 export let heldNode: u32 = 0;
-/** Whether a tombstone that was applied removed something that was alive. */
+/** True if the applied tombstone removed a live key. */
 export let heldAlive: bool = false;
 
 /**
- * Applies a record by stamp. `expiryAndNode` as in a record; `flags`: FRAME_TOMBSTONE (no value),
- * FRAME_OBJECT (always APPLY_OBJECT), FRAME_TAGGED. One that has expired already becomes a
- * tombstone with its stamp. The stamp must not be too far ahead, and has been observed. Returns an
- * APPLY_.
+ * Applies a record and returns an APPLY_ result. `expiryAndNode` is as in a record. `flags` may
+ * have FRAME_TOMBSTONE (no value), FRAME_OBJECT (a state frame) or FRAME_TAGGED. An expired string
+ * becomes a tombstone with the same stamp. The caller has checked that the stamp is not too far
+ * ahead, and has observed it.
  */
 export function entryApply(
   database: u32,
@@ -78,7 +79,7 @@ export function entryApply(
   return entryApplyAt(0, database, hash, key, keyLength, value, valueLength, stamp, expiryAndNode, flags);
 }
 
-/** The same with the slot that tableFindAt() may try first. */
+/** Like entryApply(), with a slot that tableFindAt() tries first. */
 // @ts-ignore: decorator
 @inline
 export function entryApplyAt(
@@ -98,7 +99,7 @@ export function entryApplyAt(
   let beforeStamp = floorStamp(database);
   let beforeNode = floorNode(database);
   if (!isNewer(stamp, node, beforeStamp, beforeNode)) {
-    // That a key is gone by this very floor is held.
+    // The floor already represents this deletion.
     if (flags & FRAME_TOMBSTONE && stamp == beforeStamp && node == beforeNode) return APPLY_EQUAL;
     return stale(beforeStamp, beforeNode);
   }
@@ -139,8 +140,8 @@ export function entryApplyAt(
 }
 
 /**
- * Bytes that are added where a record takes the place of another one: 0 for the same value, which
- * only expires otherwise, else at least 1.
+ * Returns the bytes that are added by replacing a record. This is 0 if only the expiry changes, and
+ * otherwise at least 1.
  */
 function growthOf(record: u32, bytes: u32, value: u32, valueLength: u32, frameFlags: u32): u32 {
   const flags = recordFlags(record);
@@ -171,7 +172,7 @@ function applyState(database: u32, hash: u32, key: u32, keyLength: u32, value: u
   return merged == MERGE_STALE ? stale(winnerStamp, winnerNode) : merged;
 }
 
-/** Notes what is held. */
+/** Saves the stamp that the table holds, and returns APPLY_STALE. */
 function stale(stamp: u64, node: u32): i32 {
   heldStamp = stamp;
   heldNode = node;
@@ -179,8 +180,8 @@ function stale(stamp: u64, node: u32): i32 {
 }
 
 /**
- * As entryApplyAt() for a plain value, where all that it does is to overwrite one that is older:
- * the common case. False, with nothing done, when entryApplyAt() must look closer.
+ * The fast path of entryApplyAt(), for a plain value that overwrites an older one in place. Returns
+ * false, with nothing changed, if entryApplyAt() is needed.
  */
 // @ts-ignore: decorator
 @inline
@@ -204,10 +205,11 @@ export function applyOver(
 
 function bury(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32, stamp: u64, expiryAndNode: u64): i32 {
   heldAlive = slot != 0 && isAlive(slot);
-  // A node that is alone keeps no tombstones.
+  // A standalone node has no tombstones.
   if (!RING && slot == 0) return APPLY_EQUAL;
   const bytes = recordBytes(keyLength, 0);
-  // Deletions go through at the memory limit; only the ceiling stops those that need a new record.
+  // Deletions succeed at the memory limit. Only the ceiling stops a deletion that needs a new
+  // record.
   if (slot == 0 && !arenaHasRoom(bytes)) {
     if (!makeRoom(bytes)) return APPLY_NO_MEMORY;
     slot = tableFind(database, hash, key, keyLength);
@@ -224,7 +226,7 @@ function bury(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32, sta
   return APPLY_APPLIED;
 }
 
-/** Whether the entry in a slot is neither a tombstone nor expired. */
+/** Returns true if the entry in a slot is neither a tombstone nor expired. */
 function isAlive(slot: u32): bool {
   const marks = slotMarks(slot);
   if (marks & MARK_TOMBSTONE) return false;

@@ -1,6 +1,6 @@
-// A digest of what a database holds, to compare replicas: the sum of a 64-bit hash of each live
-// entry, so order does not matter. Tombstones do not count: they are collected at different times.
-// Not for secrets.
+// Computes a digest of a database for comparing replicas. It is the sum of a 64-bit hash of each
+// live entry, so order does not matter. Tombstones are excluded, because replicas free them at
+// different times. The digest is not cryptographic.
 
 import { now } from "../../clock";
 import { RING } from "../../features";
@@ -23,17 +23,14 @@ import { slotRecord, tableEntries } from "../../table/table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext, touchRecords } from "../../table/table-walk";
 import { collectionDigest } from "../../types/content-digest";
 
-/** Slots whose records are loaded together. */
+/** The number of slots whose records are prefetched together. */
 const TOUCHED_SLOTS: u32 = 64;
 
 /** Flags that add stamps with their nodes, and the elements of collections, to a digest. */
 const STAMPS: u32 = 1;
 const ELEMENTS: u32 = 2;
 
-/**
- * Returns the digest of a database. `covers` has the flags above. The host adds the values of its
- * objects.
- */
+/** Returns the digest of a database. `covers` has the flags above. */
 export function digest(database: u32, covers: u32): u64 {
   let sum: u64 = 0;
   if (tableEntries(database) == 0) return sum;
@@ -43,8 +40,7 @@ export function digest(database: u32, covers: u32): u64 {
     const end = first + (SWEEP_SLOTS << 3);
     for (let slot = first; slot < end; slot += 8) {
       if (((slot - first) & (TOUCHED_SLOTS * 8 - 1)) == 0) touchRecords(slot + 4, TOUCHED_SLOTS, 8);
-      // A hash may have nothing but fields that have expired. Removing it moves another entry into
-      // the slot.
+      // A hash may have only expired fields. Removing it moves another entry into the slot.
       while (!expiryHeld && slotRecord(slot) != 0 && entryExpire(database, slot));
       const record = slotRecord(slot);
       if (record != 0) sum += entryDigest(record, covers);

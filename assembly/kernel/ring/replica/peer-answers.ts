@@ -1,5 +1,5 @@
-// Answers of peers to this node as a coordinator: each goes to the slot that waits for it. An
-// answer to nothing breaks the link.
+// Passes each answer from a peer to the slot that waits for it. An answer without a request breaks
+// the link.
 
 import { observeStamp } from "../../clock";
 import { isValidState } from "../../merge/state-format";
@@ -38,7 +38,7 @@ import { slotAcked, slotsAcked, slotFailed } from "../waiting/slots";
 import { fullForNext, slotStale } from "../waiting/stale-writes";
 
 
-/** Runs an answer. `seen`: the host has seen it. */
+/** Handles an answer. `seen` is true if the host has already handled the frame. */
 export function runAnswer(link: u32, frame: u32, seen: bool): i32 {
   const at = linkAddress(link);
   const type = frameType(frame);
@@ -54,14 +54,15 @@ export function runAnswer(link: u32, frame: u32, seen: bool): i32 {
   }
   const stamp = frameStamp(frame);
   if (isTooFarAhead(stamp)) {
-    // Nothing of such a stamp is taken over; that it is there says that what was asked is not the
-    // newest.
+    // The record is not applied. Its existence shows that this node's record is not the newest, so
+    // the answer counts as a failure.
     incrementCounter(REFUSED_AHEAD, 1);
     linkAnswered(at);
     if (slot != NO_SLOT) slotFailed(slot, link, FAIL_TOO_FAR_AHEAD);
     return RUN_DONE;
   }
-  // The object must be merged before the slot looks at the outcome.
+  // The host must merge a collection before the slot looks at the outcome. The kernel merges a
+  // counter.
   if (type == FRAME_NEWER && isCounterFrame(frame)) {
     if (!isValidState(frameValue(frame), frameValueLength(frame), stamp, frameNode(frame), 0)) return RUN_BROKEN;
   } else if (type == FRAME_NEWER && frameFlags(frame) & FRAME_OBJECT && !seen && !isUntold(frame)) {
@@ -83,8 +84,8 @@ export function runAnswer(link: u32, frame: u32, seen: bool): i32 {
 }
 
 /**
- * The next requests of a link are acknowledged. Where an outbox lacks room, the frame is left with
- * those that are not done.
+ * Handles acknowledgements for the next requests of a link. If an outbox is full, the frame is left
+ * with the number that remain.
  */
 function runAcks(link: u32, frame: u32): i32 {
   const at = linkAddress(link);
@@ -109,8 +110,8 @@ function runAcks(link: u32, frame: u32): i32 {
 }
 
 /**
- * Has the slots take up to `count` acknowledgements, as many as need no closer look; returns how
- * many that were. `count` is at most the number of requests without an answer.
+ * Passes up to `count` acknowledgements to their slots, as long as they need no special handling,
+ * and returns their number. `count` is at most the number of unanswered requests.
  */
 // @ts-ignore: decorator
 @inline

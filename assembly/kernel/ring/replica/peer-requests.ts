@@ -1,5 +1,6 @@
-// Requests of peers to this node as a replica: WRITE, READ, BATCH and FLOOR. Each gets one answer,
-// in order; an answer for which the outbox lacks room stops the run before anything was done.
+// Handles the requests that peers send to this node as a replica: WRITE, READ, BATCH and FLOOR.
+// Each request gets one answer, in order. If the outbox has no space for the answer, processing
+// stops before the request has any effect.
 
 import { now, observeStamp } from "../../clock";
 import { floorNode, floorStamp } from "../../records/floors";
@@ -84,10 +85,10 @@ import { counterMark } from "./counter-reads";
 import { fullOutbox, NO_LINK, RUN_DONE, RUN_HOST, RUN_HOST_ANSWERS, RUN_NO_MEMORY } from "./run";
 import { ringOn, routeMembers, selfInAllSets, setAnswersHere, setLocal, setTakers, setTakesHere } from "../coordinate/route";
 
-/** The node of the newest write that may have a stamp. */
+/** The highest node index, which makes a stamp newer than all others with the same time. */
 const ANY_NODE: u32 = 0xffff;
 
-/** Answers FAIL, and counts why. */
+/** Answers FAIL, and counts the reason. */
 function refuse(link: u32, code: u32, counter: u32): i32 {
   if (link != NO_LINK) {
     if (!answerRoom(link, FAIL_BYTES)) return fullOutbox(link);
@@ -97,21 +98,23 @@ function refuse(link: u32, code: u32, counter: u32): i32 {
   return RUN_DONE;
 }
 
-/** Whether this node takes writes of a frame's key. Without a ring it holds every key. */
+/**
+ * Returns true if this node accepts writes to a frame's key. Outside a ring, it holds every key.
+ */
 // @ts-ignore: decorator
 @inline
 function isTaken(frame: u32): bool {
   return selfInAllSets || !ringOn || setTakesHere(routeMembers(frameKey(frame), frameKeyLength(frame)));
 }
 
-/** Whether this node answers reads of a frame's key. */
+/** Returns true if this node serves reads of a frame's key. */
 // @ts-ignore: decorator
 @inline
 function isAnswered(frame: u32): bool {
   return selfInAllSets || !ringOn || setAnswersHere(routeMembers(frameKey(frame), frameKeyLength(frame)));
 }
 
-/** Runs a WRITE whose key has `hash`; `hint`: see tableFindAt(). */
+/** Handles a WRITE whose key has `hash`. For `hint`, see tableFindAt(). */
 export function runWrite(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   const stamp = frameStamp(frame);
   if (isTooFarAhead(stamp)) return refuse(link, FAIL_TOO_FAR_AHEAD, REFUSED_AHEAD);
@@ -175,14 +178,18 @@ export function runWrite(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   return RUN_DONE;
 }
 
-/** Bytes of the answer to a record at or below what this node may have forgotten. */
+/**
+ * Returns the length of the answer to a record that is not newer than the writes this node may have
+ * lost.
+ */
 function forgottenBytes(link: u32, frame: u32): u32 {
   return mayHaveForgotten() || linkIsBehind(link) ? FAIL_BYTES : STALE_HEADER_BYTES + frameLength(frame);
 }
 
 /**
- * Answers a record that is held now, but may be older than one that this node has acknowledged and
- * forgotten: whose write it is stamps it again, and who repairs knows that it is held.
+ * Answers a record that is now stored, but may be older than a write that this node acknowledged
+ * and then lost. A coordinator stamps its write again. A repairing node learns that the record is
+ * stored.
  */
 function refuseForgotten(link: u32, frame: u32): i32 {
   incrementCounter(REFUSED_FENCED, 1);
@@ -191,14 +198,12 @@ function refuseForgotten(link: u32, frame: u32): i32 {
   return RUN_DONE;
 }
 
-/** Whether what was held is newer than what the coordinator of a DEL saw. */
+/** Returns true if the deleted record is newer than the one that the DEL's coordinator saw. */
 function heldMore(seen: u32): bool {
   return isNewer(heldStamp, heldNode, load<u64>(seen), <u32>load<u16>(seen, 8));
 }
 
-/**
- * Makes sure, before a record is applied, that it can be passed on and that PRIOR can be answered.
- */
+/** Checks, before a record is applied, that there is space to forward it and to answer PRIOR. */
 function prepare(link: u32, frame: u32, flags: u32, valueLength: u32): i32 {
   if (!answerRoom(link, PRIOR_BYTES)) return fullOutbox(link);
   if (!(flags & FRAME_SPREAD)) return RUN_DONE;
@@ -214,8 +219,8 @@ function prepare(link: u32, frame: u32, flags: u32, valueLength: u32): i32 {
 }
 
 /**
- * Passes a record on to the owners of its key in the other racks of this datacenter, but for who
- * sent it.
+ * Forwards a record to the owners of its key in the other racks of this datacenter, except the
+ * sender.
  */
 function spread(link: u32, frame: u32, flags: u32, valueLength: u32): void {
   if (!ringOn) return;
@@ -252,7 +257,7 @@ function spread(link: u32, frame: u32, flags: u32, valueLength: u32): void {
   }
 }
 
-/** Keeps the newest stamp that the member of a link minted itself. */
+/** Tracks the newest stamp that the link's member has generated itself. */
 // @ts-ignore: decorator
 @inline
 function noteNewest(link: u32, stamp: u64, node: u32): void {
@@ -273,7 +278,7 @@ function refuseRecord(link: u32, frame: u32, applied: i32): i32 {
   return RUN_DONE;
 }
 
-/** Ends a record of a copy. */
+/** Counts the result of a record from a range copy. */
 function endCopied(applied: i32): i32 {
   switch (applied) {
     case APPLY_APPLIED:
@@ -293,8 +298,8 @@ function endCopied(applied: i32): i32 {
 }
 
 /**
- * Runs a READ whose key has `hash` (`hint` as in runWrite()): acknowledges what is equal, and says
- * what is newer, or that all there is is older.
+ * Handles a READ whose key has `hash`. Acknowledges an equal record, sends a newer one, or reports
+ * an older one. For `hint`, see tableFindAt().
  */
 export function runRead(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   if (isFenced()) return refuse(link, FAIL_FENCED, REFUSED_FENCED);
@@ -302,7 +307,7 @@ export function runRead(link: u32, frame: u32, hash: u32, hint: u32): i32 {
   if (!isAnswered(frame)) return refuse(link, FAIL_NOT_A_REPLICA, REFUSED_FOREIGN);
   const key = frameKey(frame);
   const keyLength = frameKeyLength(frame);
-  // Bytes behind the key are for the host.
+  // The host handles a READ with a digest or flags.
   if (frameValueLength(frame) != 0 || frameFlags(frame) != 0) return RUN_HOST_ANSWERS;
   const database = frameDatabase(frame);
   const asked = frameStamp(frame);
@@ -336,8 +341,8 @@ export function runRead(link: u32, frame: u32, hash: u32, hint: u32): i32 {
 }
 
 /**
- * Answers a READ of a key that is not here; the floor may know that what the asker, or another
- * replica, holds is gone.
+ * Answers a READ of a missing key. The floor may show that the record of the asker or of another
+ * replica is deleted.
  */
 function readMissing(link: u32, database: u32, asked: u64, askedNode: u32, key: u32, keyLength: u32): i32 {
   const stamp = floorStamp(database);
@@ -350,7 +355,7 @@ function readMissing(link: u32, database: u32, asked: u64, askedNode: u32, key: 
   return answer(link, FRAME_NEWER, database | FRAME_TOMBSTONE, stamp, node, key, keyLength);
 }
 
-/** Answers a READ without a value: see answerKey(). */
+/** Answers a READ without a value. See answerKey(). */
 function answer(link: u32, type: u32, flags: u32, stamp: u64, node: u32, key: u32, keyLength: u32): i32 {
   const bytes = writeBytes(keyLength, 0);
   if (!answerFits(bytes)) return RUN_HOST_ANSWERS;
@@ -359,7 +364,7 @@ function answer(link: u32, type: u32, flags: u32, stamp: u64, node: u32, key: u3
   return RUN_DONE;
 }
 
-/** BATCH and FLOOR: the host applies them, unless their stamp is too far ahead. */
+/** Passes a BATCH or FLOOR to the host, unless its stamp is too far ahead. */
 export function runStamped(link: u32, frame: u32): i32 {
   const stamp = frameStamp(frame);
   if (isTooFarAhead(stamp)) return refuse(link, FAIL_TOO_FAR_AHEAD, REFUSED_AHEAD);

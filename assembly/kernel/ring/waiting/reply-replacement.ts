@@ -1,6 +1,6 @@
-// Replies that take the place of those in a stream: of the newest record that replicas have
-// answered, of what a DEL came upon, and errors. They are written when a slot is decided, as its
-// attachment.
+// Builds replies that replace a provisional reply in a connection's stream: the newest record that
+// replicas have answered, the corrected count of a DEL, or an error. The reply is attached to the
+// slot when the slot is decided.
 
 import { connectionFlags, CONNECTION_RESP3 } from "../../connection";
 import { now } from "../../clock";
@@ -68,14 +68,14 @@ import {
 } from "./slot";
 import { streamPeek, streamPoke } from "./streams";
 
-/** Bytes of a reply that has no value: an error, an integer. */
+/** An upper bound for a reply without a value, such as an error or an integer. */
 const SHORT_BYTES: u32 = 192;
 const KEY_ALIVE: u32 = 1 << 31;
 const DOLLAR: u32 = 36;
 const MINUS: u32 = 45;
 const LINE_FEED: u32 = 10;
 
-/** Writes the reply of a slot that is decided, if other nodes have changed it. */
+/** Writes the reply of a decided slot, if the answers of other nodes have changed it. */
 export function decideReply(slot: u32): void {
   const extra = slotExtra(slot);
   if (!isAttachment(extra)) return;
@@ -113,7 +113,7 @@ function hasAnswer(first: u32): bool {
   return false;
 }
 
-/** Writes the error of a slot that did not get what it needs. */
+/** Writes the error for a slot that did not reach its quorum. */
 export function failReply(slot: u32): void {
   const own: u32 = slotHas(slot, SLOT_SELF) ? 1 : 0;
   const replicas = slotReplicas(slot);
@@ -125,8 +125,8 @@ export function failReply(slot: u32): void {
 }
 
 /**
- * An error: too few replicas answered; `unknown`: they may have written nevertheless; `asked`: they
- * had been sent something.
+ * Writes the error for too few answers. `unknown` is true if replicas may still have applied the
+ * write. `asked` is true if a request was sent.
  */
 export function replyNoQuorum(
   needed: u32,
@@ -137,7 +137,7 @@ export function replyNoQuorum(
 ): void {
   store<u8>(outNext, 45);
   setOutput(outNext + 1, outEnd);
-  // The words of Dynomite.
+  // These are Dynomite's error texts.
   if (needed > 1 || answered != 0) replyText("ERR Dynomite: Failed to achieve Quorum (");
   else if (asked) replyText("ERR Peer: Peer Node refused connection (");
   else replyText("ERR Peer: Peer Node is not connected (");
@@ -157,12 +157,11 @@ function number(value: u32): void {
   setOutput(writeInteger(outNext, value), outEnd);
 }
 
-// ---- Where a reply is written
-// ---------------------------------------------------------------------------------------
+// ---- The buffer for a reply
 
 /**
- * Has replies go to a new attachment with room for `bytes`; 0 without memory, and an error is in
- * the reply's place.
+ * Directs replies to a new attachment of `bytes` bytes. If there is no memory, turns the
+ * provisional reply into an error and returns 0.
  */
 function begin(slot: u32, bytes: u32): u32 {
   const before = attachmentFind(slotExtra(slot), ATTACHMENT_REPLY);
@@ -187,21 +186,20 @@ function end(slot: u32, reply: u32): void {
   slotAttach(slot, reply);
 }
 
-/** Without memory for another reply, the one in the stream becomes an error of the same length. */
+/** Overwrites the reply in the stream with an error of the same length, which needs no memory. */
 function spoilReply(slot: u32): void {
   const connection = slotConnection(slot);
   const first = slotBegin(slot);
   const length = slotEnd(slot) - first;
   for (let i: u32 = 0; i < length; i++) {
     const fromEnd = length - i;
-    // "-OOM" as far as it fits, then spaces, CR and LF.
+    // As much of "-OOM" as fits, then spaces, CR and LF.
     const byte = fromEnd == 2 ? 13 : fromEnd == 1 ? 10 : i == 0 ? MINUS : i < 4 ? (i < 3 ? 79 : 77) : 32;
     streamPoke(connection, first + i, byte);
   }
 }
 
 // ---- Replies from records
-// -------------------------------------------------------------------------------------------
 
 function isAlive(frame: u32): bool {
   const expiry = frameExpiryAndNode(frame) >> 16;
@@ -221,7 +219,7 @@ function replyString(frame: u32): void {
   replyBulkCalled(isCounterFrame(frame) ? counterValue(frameValue(frame)) : frameValue(frame), stringLength(frame));
 }
 
-/** The reply of a command with one key that reads, from the record in a NEWER frame. */
+/** Writes the reply of a single-key read from the record in a NEWER frame. */
 function replyRecord(command: u32, frame: u32): void {
   const alive = isAlive(frame);
   switch (command) {
@@ -252,7 +250,7 @@ function replyRecord(command: u32, frame: u32): void {
   }
 }
 
-/** The newest record that came for a key, as a NEWER frame; 0 for none. */
+/** Returns the frame of the newest answer for a key, or 0. */
 function recordOf(slot: u32, key: u32, length: u32): u32 {
   let at = slotExtra(slot);
   while (isAttachment(at)) {
@@ -265,7 +263,10 @@ function recordOf(slot: u32, key: u32, length: u32): u32 {
   return 0;
 }
 
-/** EXISTS, TOUCH: counts the keys, as they were here or as replicas say. */
+/**
+ * For EXISTS and TOUCH, counts the keys that exist according to the replicas' answers, or else
+ * locally.
+ */
 function mergeCount(slot: u32, keys: u32): void {
   let count: u32 = 0;
   let key = keys + 4;
@@ -282,7 +283,10 @@ function mergeCount(slot: u32, keys: u32): void {
   end(slot, reply);
 }
 
-/** MGET: the values in the stream, but for those keys of which replicas hold newer ones. */
+/**
+ * For MGET, copies the values from the stream, and replaces those for which replicas have newer
+ * records.
+ */
 function mergeValues(slot: u32, keys: u32): void {
   const count = load<u32>(keys);
   const length = slotEnd(slot) - slotBegin(slot);
@@ -325,13 +329,13 @@ function mergeValues(slot: u32, keys: u32): void {
   blockFree(copy, length);
 }
 
-/** Address behind the line at `at`. */
+/** Returns the address after the line at `at`. */
 function lineEnd(at: u32): u32 {
   while (<u32>load<u8>(at) != LINE_FEED) at++;
   return at + 1;
 }
 
-/** Address behind the bulk string or null at `at`. */
+/** Returns the address after the bulk string or null at `at`. */
 function elementEnd(at: u32): u32 {
   const next = lineEnd(at);
   if (<u32>load<u8>(at) != DOLLAR || <u32>load<u8>(at, 1) == MINUS) return next;

@@ -1,4 +1,4 @@
-// HINCRBYFLOAT key field increment: the arithmetic is that of long-double.ts.
+// HINCRBYFLOAT key field increment. The arithmetic is in long-double.ts.
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { type Command, CommandError, ONE_FIELD, ONE_KEY } from "../command.ts";

@@ -1,4 +1,4 @@
-// HyperLogLogs at keys.
+// Reads and writes the HyperLogLogs that are stored at keys.
 
 import type { CommandKeys } from "../long-look.ts";
 import { shareString } from "../shares.ts";
@@ -6,8 +6,8 @@ import { findString } from "../string-value.ts";
 import { Sketch } from "./sketch.ts";
 
 /**
- * The one at the key that an argument is, empty where there is none; `isThere`: whether there was
- * one.
+ * Reads the HyperLogLog at an argument's key. If the key is missing, the sketch is empty and
+ * `isThere` is false.
  */
 export function readSketch(call: CommandKeys, index: number): { sketch: Sketch; isThere: boolean } {
   const entry = findString(call, index);
@@ -15,7 +15,7 @@ export function readSketch(call: CommandKeys, index: number): { sketch: Sketch; 
   return { sketch: new Sketch(bytes, call.store.sparseSketchBytes), isThere: entry !== 0 };
 }
 
-/** Writes it to the key that an argument is, which keeps its expiry. */
+/** Writes a HyperLogLog to an argument's key, which keeps its expiry. */
 export function writeSketch(call: CommandKeys, { bytes }: Sketch, index = 1): void {
   if (shareString(call, index, bytes, "sketch")) return;
   const { database } = call;

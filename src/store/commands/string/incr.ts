@@ -27,8 +27,8 @@ export const incr: Command = {
 };
 
 /**
- * Adds to the 64-bit integer at the first argument's key, which keeps its expiry, and replies the
- * sum.
+ * Adds to the 64-bit integer at the key of argument 1, and replies with the sum. The key keeps its
+ * expiry.
  */
 export function increaseBy(call: Call, by: bigint): void {
   const { database } = call;

@@ -1,4 +1,4 @@
-// INCRBYFLOAT key increment: the arithmetic is that of long-double.ts.
+// INCRBYFLOAT key increment. The arithmetic is in long-double.ts.
 
 import { type Command, CommandError, ONE_KEY } from "../command.ts";
 import { addLongDoubles, formatLongDouble, isInfinite, parseLongDouble } from "../long-double.ts";
