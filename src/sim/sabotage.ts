@@ -21,7 +21,9 @@ import {
   dropFieldExpiry,
   dropKeyExpiry,
   keepFirstStrings,
+  loseShares,
   replaceWholeValues,
+  skipLateEntries,
   stampOnArrival,
 } from "./broken-merges.ts";
 import type { NodeSabotage } from "./cluster.ts";
@@ -279,6 +281,11 @@ export const SABOTAGES = {
   },
   "elements replaced as a whole": mergeRule("elements", replaceWholeValues),
   "list replaced as a whole": mergeRule("lists", replaceWholeValues),
+  "stream replaced as a whole": mergeRule("streams", replaceWholeValues),
+  "late entries skipped by a group": mergeRule("groups", skipLateEntries),
+  "shares of a counter lost": mergeRule("counters", loseShares),
+  "reset of a counter lost": mergeRule("resets", loseShares),
+  "shares of a HyperLogLog lost": mergeRule("hyperloglogs", loseShares),
   "late add wins against a removal": mergeRule("elements", stampOnArrival),
   "late add wins against DEL": mergeRule("floors", stampOnArrival),
   "late add wins against another type": mergeRule("types", stampOnArrival),
