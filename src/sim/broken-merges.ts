@@ -98,23 +98,19 @@ export const loseShares = rewriting(({ data, state }) =>
   data.setUint8(state - 1, "x".charCodeAt(0)),
 );
 
-/** Makes a consumer group start at its last delivered ID, so that it skips entries that arrive late. */
-export const skipLateEntries = rewriting((frame) => {
+/** Files each pending entry under another consumer group, so that only one member knows of it. */
+export const losePendingEntries = rewriting((frame) => {
+  const { data } = frame;
   for (const { at } of frame.elements()) {
+    if (data.getUint32(at + ELEMENT.nameLength, true) <= PENDING.group) continue;
     const name = at + ELEMENT.name;
-    const nameLength = frame.data.getUint32(at + ELEMENT.nameLength, true);
-    const isLive = frame.data.getUint8(at + ELEMENT.isLive) === 1;
-    if (!isLive || nameLength <= ID_BYTES || frame.data.getUint8(name + ID_BYTES) !== PROGRESS.type)
-      continue;
-    const value = name + nameLength;
-    const bytes = new Uint8Array(frame.data.buffer, frame.data.byteOffset + value);
-    bytes.copyWithin(PROGRESS.start, PROGRESS.last, PROGRESS.last + ID_BYTES);
+    if (data.getUint8(name + PENDING.typeAt) === PENDING.type)
+      data.setUint8(name + PENDING.group, 0xff);
   }
 });
 
-const ID_BYTES = 16;
-/** The type and the offsets of a progress element (src/store/commands/stream/progress.ts). */
-const PROGRESS = { type: 4, start: 16, last: 32 } as const;
+/** The name of a pending entry. See src/store/commands/stream/group-elements.ts. */
+const PENDING = { type: 3, typeAt: 16, group: 17 } as const;
 
 /** Drops the expiry of a key. */
 export const dropKeyExpiry = rewriting(({ data }) => {

@@ -128,7 +128,7 @@ class Run {
   constructor(options: RunOptions) {
     const { seed, settle, record, platform, sabotage } = options;
     this.#options = options;
-    this.#plan = planOf({ focus: sabotage?.focus, ...options });
+    this.#plan = planOf({ ...options, focus: options.focus ?? sabotage?.focus });
     const { near, far, client } = this.#plan.paths;
     this.#calm = { near: calmed(near), far: calmed(far), client };
     this.#world = new World({ seed, settle, record });

@@ -21,9 +21,9 @@ import {
   dropFieldExpiry,
   dropKeyExpiry,
   keepFirstStrings,
+  losePendingEntries,
   loseShares,
   replaceWholeValues,
-  skipLateEntries,
   stampOnArrival,
 } from "./broken-merges.ts";
 import type { NodeSabotage } from "./cluster.ts";
@@ -282,7 +282,7 @@ export const SABOTAGES = {
   "elements replaced as a whole": mergeRule("elements", replaceWholeValues),
   "list replaced as a whole": mergeRule("lists", replaceWholeValues),
   "stream replaced as a whole": mergeRule("streams", replaceWholeValues),
-  "late entries skipped by a group": mergeRule("groups", skipLateEntries),
+  "pending entries not replicated": mergeRule("groups", losePendingEntries),
   "shares of a counter lost": mergeRule("counters", loseShares),
   "reset of a counter lost": mergeRule("resets", loseShares),
   "shares of a HyperLogLog lost": mergeRule("hyperloglogs", loseShares),
