@@ -1,4 +1,4 @@
-// The ring as a whole: turning it on, forgetting it, and its figures.
+// Resets the ring's state, installs its routing tables, and reports its counters.
 
 import { freePages, PAGE_BYTES } from "../memory/pages";
 import { takePagesForHost } from "../table/room";
@@ -18,11 +18,11 @@ import { targetsInit } from "./links/targets";
 import { servedKeysInit } from "./coordinate/served-keys";
 import { dnodeInit } from "./dynomite/dnode-links";
 
-/** Pages for the next tables, 0 for none, and how many. */
+/** The address and number of the pages reserved for the next routing tables, or 0 if none. */
 let reserved: u32 = 0;
 let reservedPages: u32 = 0;
 
-/** Forgets all of it; the pages must have been given back by pagesInit(). */
+/** Resets all ring state. pagesInit() must already have freed the pages. */
 export function ringInit(): void {
   reserved = 0;
   reservedPages = 0;
@@ -42,7 +42,10 @@ export function ringInit(): void {
   hintsInit();
 }
 
-/** A region for tables of so many bytes, for the host to fill and to install; 0 at the ceiling. */
+/**
+ * Reserves `bytes` for routing tables, which the host then fills and installs. Returns the address,
+ * or 0 at the memory ceiling.
+ */
 export function ringReserve(bytes: u32): u32 {
   if (reserved != 0) freePages(reserved, reservedPages);
   reservedPages = (bytes + PAGE_BYTES - 1) >> 16;
@@ -51,8 +54,8 @@ export function ringReserve(bytes: u32): u32 {
 }
 
 /**
- * Turns the ring on with the tables that were written to what ringReserve() returned, or replaces
- * them; gives those before back. False, with nothing changed, when there is no memory.
+ * Enables the ring with the tables at `address`, which ringReserve() returned. Replaces and frees
+ * any previous tables. Returns false, and changes nothing, if there is no memory.
  */
 export function ringInstall(address: u32): bool {
   if (!slotsReady()) return false;
@@ -64,10 +67,10 @@ export function ringInstall(address: u32): bool {
   return true;
 }
 
-/** First of the figures that are states, not counts. */
+/** The index of the first counter that is a gauge rather than a cumulative count. */
 const FIRST_STATE: u32 = 64;
 
-/** A figure by its number (RING_COUNTER in src/store/kernel/kernel-ring.ts). */
+/** Returns a counter by its index (RING_COUNTER in src/store/kernel/kernel-ring.ts). */
 export function ringCounter(index: u32): f64 {
   switch (index) {
     case FIRST_STATE:

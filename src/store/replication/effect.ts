@@ -22,7 +22,10 @@ export interface Effect {
   readonly node: number;
   /** In ms since the epoch, or 0 for never. */
   readonly expiry: number;
-  /** The string, followed by its tag if it is tagged. For an object, the value of a state frame. */
+  /**
+   * The string, followed by its tag if it is tagged. For the kind "object", the value of a state
+   * frame.
+   */
   readonly bytes: Uint8Array;
 }
 

@@ -10,7 +10,7 @@ import { encodeHashState, splitState } from "./hash-state.ts";
 import { nodeOf, timeOf } from "./stamp.ts";
 import { stateFrames } from "./state-frames.ts";
 
-/** What a store holds for a key, for comparison with another replica. */
+/** The version of a key's record, for comparison with another replica. */
 export interface HeldRecord {
   readonly stamp: bigint;
   readonly node: number;

@@ -21,8 +21,8 @@ export function runHere(command: u32, argv: u32, argc: u32, hash: u32): i32 {
 }
 
 /**
- * Whether there is an object at a key, a hidden one too: replicas compare it by its digest, which
- * the host knows.
+ * Returns true if the key holds a collection, including a hidden one. Replicas compare collections
+ * by digest rather than by stamp, so callers leave such reads to the executor.
  */
 // @ts-ignore: decorator
 @inline
