@@ -1,23 +1,24 @@
-// Digests of what this node holds, for comparing it with other replicas: once counted they are kept
-// up to date with every write, so that equal replicas find that out without looking at an entry.
+// Digests of this node's data, for comparison with other replicas. Every write updates them, so
+// equal replicas can confirm their equality without reading any entry.
 //
-// Every record has an *element*: a word that says what it holds (of a string or a tombstone: stamp
-// and node, since one stamp has one value; of a host object: the digest of its state) times a
-// factor that says which key that is. What expires becomes a tombstone with the same stamp, and
-// counts as before. An element is counted in the leaf that the lower bits of the key's hash name:
+// Each record has an *element*: a word for its contents, multiplied by a factor for its key. The
+// word of a string or a tombstone comes from its stamp and node, because a stamp identifies one
+// value. The word of a record that merges is the digest of its state. An expired string becomes a
+// tombstone with the same stamp, so its element does not change. Each element is added to the leaf
+// that the lower bits of the key's hash select:
 //
 //   per database   ranges × 2^`leafBits` leaves × u64: the sum of the elements modulo 2^64
 //
-// A *range* is all that the same members are replicas of; which one a key belongs to, the tables of
-// the ring say.
+// A *range* consists of all keys that have the same replicas. The ring's routing tables map keys to
+// ranges.
 //
-// The leaves of a database are there from the first look on (digestsBuild()), and what was in it
-// before is counted bit by bit, in the order of hashes: an entry counts when its hash is below
+// The leaves of a database are allocated by the first digestsBuild(). Existing entries are then
+// counted in slices, in the order of their hashes. An entry is included once its hash is below
 // `counted`.
 //
-// A write that is counted costs more than one that is not. So when as many have come since the last
-// look as it takes to count the whole table, the digests rest: writes cost nothing more, and the
-// next look counts anew. Whatever the load is, the work is at most twice the least.
+// Counting makes writes slower. Once there have been as many writes since the last comparison as
+// the table has entries, counting therefore stops, and the next comparison rebuilds the digests.
+// Under any load, this costs at most twice as much as the better of the two strategies.
 
 import { RING } from "../features";
 import { keyDigest } from "../records/key-digest";
@@ -39,36 +40,34 @@ import { NO_RANGE, rangeOf } from "../ring/coordinate/route";
 import { DATABASES, tableEntries } from "./table";
 import { tableWalk, walkArea, walkCount, walkLeaves } from "./table-walk";
 
-/** `counted` of a database of which all is counted. */
+/** The value of `counted` for a database that is completely counted. */
 const ALL: u64 = 1 << 32;
-/** Home slots that one step of a walk covers, and most entries that it notes. */
+/** The number of home slots in one step of a walk, and the most entries that a step can find. */
 const STEP_HOMES: u32 = 16;
 const MAX_NOTED: u32 = 8192;
-/**
- * Steps that one digestsList() takes at most: 16 segments of the index, well under a millisecond.
- */
+/** The maximum number of steps in one digestsList(): 16 segments, well under a millisecond. */
 const LIST_STEPS: u32 = 8192;
 
-/** Fewest writes that are counted after a look before the digests rest. */
+/** The minimum number of writes that are counted after a comparison. */
 const LEAST_ALLOWANCE: u32 = 65536;
 
-/** Whether writes are counted. */
+/** True while writes are counted. */
 export let digestsOn: bool = false;
-/** Writes that are counted still before the digests rest. */
+/** The number of writes that remain until counting stops. */
 let allowance: u32 = 0;
 let ranges: u32 = 0;
-/** Bits of a hash that say in which of a range's leaves it counts, and the mask of them. */
+/** The number of hash bits that select a leaf within a range, and their mask. */
 let leafBits: u32 = LEAF_BITS;
 let leafMask: u32 = 0;
 
-// Per database, 16 bytes: u64 hash up to which its entries are counted, u32 address of its leaves.
+// 16 bytes per database: u64 hash below which entries are counted, u32 address of the leaves.
 const databases: usize = memory.data(16 * 16, 16);
 
-/** Entries that digestsList() wrote last, and all that it has ever looked at. */
+/** The number of entries that the last digestsList() wrote, and that all calls have examined. */
 let listed: u32 = 0;
 let visited: u64 = 0;
 
-/** Forgets them; the pages must have been given back by pagesInit(). */
+/** Resets the digests. pagesInit() must have freed their pages. */
 export function digestsInit(): void {
   digestsOn = false;
   visited = 0;
@@ -91,8 +90,8 @@ function setCounted(database: u32, hash: u64): void {
 }
 
 /**
- * Prepares digests of so many ranges, 0: none, with 2^`bits` leaves each, 14 bits at most.
- * digestsBuild() begins to count.
+ * Prepares digests for `count` ranges with 2^`bits` leaves each. `bits` is capped at 14. Counting
+ * starts with digestsBuild().
  */
 export function digestsOpen(count: u32, bits: u32): void {
   for (let database: u32 = 0; database < DATABASES; database++) {
@@ -105,15 +104,14 @@ export function digestsOpen(count: u32, bits: u32): void {
   leafMask = (1 << leafBits) - 1;
 }
 
-/** Pages that the leaves of a database take. */
+/** Returns the number of pages that the leaves of a database take. */
 function leafPages(): u32 {
   return ((ranges << leafBits << 3) + PAGE_BYTES - 1) >> 16;
 }
 
-// ---- Counting
-// -------------------------------------------------------------------------------------------------------
+// ---- Counting writes
 
-/** What a stamp counts for; 0 for none. */
+/** Returns the word of a stamp. It is 0 if there is no stamp. */
 // @ts-ignore: decorator
 @inline
 function stampWord(stamp: u64, node: u32): u64 {
@@ -129,8 +127,8 @@ export function recordWord(record: u32): u64 {
 }
 
 /**
- * Tells the keys of all databases apart; odd, so that two words that differ never count for the
- * same.
+ * Returns a factor that distinguishes the keys of all databases. It is odd, so different words
+ * always give different products.
  */
 // @ts-ignore: decorator
 @inline
@@ -139,7 +137,7 @@ function factorOf(record: u32): u64 {
   return (digest + <u64>recordDatabase(record) * 0xe7037ed1a0b428db) | 1;
 }
 
-/** The element of a record: 64 bits that are the same for the same record on every node. */
+/** Returns the element of a record: 64 bits that are the same for that record on every node. */
 export function elementOf(record: u32): u64 {
   const factor = factorOf(record);
   const element = recordWord(record) * factor;
@@ -190,9 +188,8 @@ function count(record: u32, difference: u64): void {
 }
 
 /**
- * Gives a record the stamp of the write that has made it: with this the write is done. Before, the
- * record has the stamp and node of the one that was there (also in a new place), or 0 and 0 where
- * there was none.
+ * Completes a write by setting the record's stamp. The record must still have the stamp and node of
+ * the key's previous record, even if it has moved, or zeros if the key is new.
  */
 // @ts-ignore: decorator
 @inline
@@ -206,59 +203,51 @@ export function recordStampWith(record: u32, stamp: u64, expiryAndNode: u64): vo
   store<u64>(record, expiryAndNode, 16);
 }
 
-/** Counts a record with the stamp that it is about to get instead of the one that it has. */
+/** Updates the digests for a record that is about to get a new stamp. */
 export function noteStamp(record: u32, stamp: u64, node: u32): void {
 
   count(record, stampWord(stamp, node) - stampWord(recordStamp(record), recordNode(record)));
 }
 
-/**
- * Gives the record of an object the digest of its state; 0: what it holds is not known yet, and
- * does not count.
- */
+/** Stores the digest of a record's merge state, and updates the digests of its range. */
 export function recordDigestWith(record: u32, digest: u64): void {
   const state = stateOf(record);
   if (digestsOn) count(record, digest - load<u64>(state, DIGEST_AT));
   store<u64>(state, digest, DIGEST_AT);
 }
 
-/** Counts a record no more that is about to go. */
+/** Subtracts a record that is about to be removed. */
 export function countGone(record: u32): void {
   if (RING && digestsOn) count(record, 0 - recordWord(record));
 }
 
-/**
- * Counts a record that was in a table that was taken away, and has come into the one that took its
- * place.
- */
+/** Adds a record that is not counted yet, such as one that has survived a flush. */
 export function countCome(record: u32): void {
   if (RING && digestsOn) count(record, recordWord(record));
 }
 
-/** A database is empty now. */
+/** Records that a database is now empty. */
 export function noteEmpty(database: u32): void {
   const leaves = leavesOf(database);
   if (leaves != 0) memory.fill(leaves, 0, leafPages() << 16);
   if (leaves != 0) setCounted(database, ALL);
 }
 
-/** What is in a database has changed in ways that were not counted: all of it is counted anew. */
+/** Records that a database has changed without being counted, so it must be counted again. */
 export function noteUnknown(database: u32): void {
   noteEmpty(database);
   setCounted(database, 0);
 }
 
-// ---- Counting what is there
-// -----------------------------------------------------------------------------------------
+// ---- Counting existing entries
 
-/** What digestsBuild() answers. */
+/** The results of digestsBuild(). */
 const NOT_ALL: i32 = 0;
 const ALL_COUNTED: i32 = 1;
 const NO_MEMORY: i32 = -1;
 
 /**
- * Brings the digests up to date for a look at them: counts entries that are not counted, of about
- * `slots` slots.
+ * Brings the digests closer to being up to date, by counting the entries in about `slots` slots.
  */
 export function digestsBuild(slots: u32): i32 {
   if (!digestsOn) {
@@ -301,18 +290,17 @@ function openDatabase(database: u32): bool {
 function countStep(database: u32): void {
   const noted = walkArea();
   const next = tableWalk(database, <u32>countedOf(database), noted);
-  // In the order of hashes all that this step has met is below the next one.
+  // The walk is ordered by hash, so all entries of this step are below the next cursor.
   setCounted(database, next == 0 ? ALL : <u64>next);
   for (let i: u32 = 0; i < walkCount; i++) countCome(load<u32>(noted + (i << 2)));
 }
 
-// ---- What the digests say
-// -------------------------------------------------------------------------------------------
+// ---- Reading the digests
 
 /**
- * Writes the sums of a range over all databases to `out`: 2^`bits` × u64, of leaves whose lower
- * `bits` bits are the same together; `bits`: at most those of the leaves. Returns the sum of them
- * all.
+ * Writes the leaves of a range, summed over all databases, as 2^`bits` u64 to `out`. Leaves with
+ * the same lower `bits` bits are added up, and `bits` must not exceed `leafBits`. Returns the
+ * total.
  */
 export function digestsRead(range: u32, bits: u32, out: u32): u64 {
   let root: u64 = 0;
@@ -334,10 +322,10 @@ export function digestsRead(range: u32, bits: u32, out: u32): u64 {
 }
 
 /**
- * Writes the element and the stamp, both u64, of entries of a range to `out`, until less than 8,192
- * of `room` entries are left or a bounded part of the index was passed: of those in the leaves at
- * `leaves` (see walkLeaves()). Returns the cursor to go on from, 0 at the end; the first is 0.
- * digestsListed() says how many.
+ * Writes the element and the stamp, both u64, of a range's entries in the leaves at `leaves` (see
+ * walkLeaves()) to `out`. It stops when fewer than 8,192 of `room` entries are free, or after a
+ * bounded part of the index. The first cursor is 0. Returns the next cursor, or 0 at the end.
+ * digestsListed() returns the number of entries written.
  */
 export function digestsList(
   database: u32,

@@ -1,15 +1,15 @@
-// Tombstones that have done their work. Per range of keys (digests.ts) the host says up to which
-// stamp all replicas have been proven to hold the same (src/ring/anti-entropy/): what was deleted
-// or has expired up to there may go. Replicas come to the same: what counts is stamp and expiry,
-// not when somebody looked.
+// Garbage collection of tombstones. For each range (digests.ts), the host sets a *horizon*: the
+// stamp up to which all replicas are proven to hold the same data (src/ring/anti-entropy/). Keys
+// and elements that were deleted or expired up to the horizon are freed. This depends only on
+// stamps and expiry times, so all replicas free the same tombstones.
 //
-// A record that was long on its way could bring a key back whose tombstone is gone. So the newest
-// stamp among those that went, the range's *grave*, stays: a record at or below it, of a key that
-// is not there, is refused as older than what was held. Records that another replica holds are
-// exempt (trustRecords()): they were there when everything was proven equal.
+// A delayed write could resurrect data whose tombstone has been freed. Each range therefore keeps
+// its *grave*, the newest stamp among the freed tombstones. A write at or below the grave is
+// refused as stale if its key or element does not exist. Records that another replica holds are
+// exempt (trustRecords()), because they existed when the replicas were proven equal.
 //
-//   per range, 24 bytes   0 u64 horizon: up to which stamp tombstones may go   8 u64 grave
-//                        16 u64 when the last deletion came here late, in ms since the epoch
+//   per range, 24 bytes   0 u64 horizon   8 u64 grave
+//                        16 u64 when the last late deletion arrived, in ms since the epoch
 
 import { now } from "../clock";
 import { RING } from "../features";
@@ -34,16 +34,16 @@ const LATE: u32 = 16;
 
 let table: u32 = 0;
 let ranges: u32 = 0;
-/** Older deletions than this are late when they come, in ms. */
+/** The age in ms above which an arriving deletion counts as late. */
 let lateMs: u64 = 0;
-/** The newest of all graves; 0: nothing is refused. */
+/** The newest of all graves. While it is 0, nothing is refused. */
 export let newestGrave: u64 = 0;
 /** The newest of all horizons. */
 let newestHorizon: u64 = 0;
 /** The oldest stamp that merges have brought since takeOldestMerged() was called. */
 let oldestMerged: u64 = u64.MAX_VALUE;
 let isTrusting: bool = false;
-/** Tombstones that have gone. */
+/** The number of tombstones that have been freed. */
 let collected: u64 = 0;
 
 export function gravesInit(): void {
@@ -62,8 +62,8 @@ function tablePages(): u32 {
 }
 
 /**
- * Keeps track of so many ranges, about which nothing is known yet. False at the ceiling: nothing is
- * collected then.
+ * Starts to track `count` ranges, without horizons or graves. Returns false if there is no memory,
+ * in which case no tombstone is freed.
  */
 export function gravesOpen(count: u32, late: u32): bool {
   if (table != 0) freePages(table, tablePages());
@@ -79,7 +79,7 @@ export function gravesOpen(count: u32, late: u32): bool {
   return table != 0;
 }
 
-/** Up to this stamp what is dead in a range may go; it never goes back. */
+/** Raises the horizon of a range. */
 export function settleRange(range: u32, stamp: u64): void {
   if (range >= ranges) return;
   const at = table + range * RANGE_BYTES;
@@ -87,7 +87,7 @@ export function settleRange(range: u32, stamp: u64): void {
   if (stamp > newestHorizon) newestHorizon = stamp;
 }
 
-/** Another replica's grave of a range: this node's is at least that. */
+/** Raises the grave of a range. */
 export function noteGrave(range: u32, stamp: u64): void {
   if (range >= ranges) return;
   const at = table + range * RANGE_BYTES;
@@ -108,7 +108,7 @@ export function isSettled(key: u32, length: u32, stamp: u64): bool {
 export function graveOf(range: u32): u64 {
   return range < ranges ? load<u64>(table + range * RANGE_BYTES, GRAVE) : 0;
 }
-/** When a deletion came late to a range, in ms since the epoch; 0: never. */
+/** Returns when the last late deletion arrived in a range, in ms since the epoch, or 0. */
 export function lateAt(range: u32): f64 {
   return range < ranges ? <f64>load<u64>(table + range * RANGE_BYTES, LATE) : 0;
 }
@@ -119,12 +119,12 @@ export function collectedTombstones(): f64 {
   return <f64>collected;
 }
 
-/** From `on` = 1 to 0, records that are applied come from replicas that hold them. */
+/** With 1, exempts the following records from graves, because a replica holds them. 0 ends that. */
 export function trustRecords(on: u32): void {
   isTrusting = on != 0;
 }
 
-/** The grave that refuses a record of a key that is not there; 0: none does. */
+/** Returns the grave that refuses a write to a missing key or element, or 0 if none does. */
 export function refusedBy(key: u32, length: u32, stamp: u64): u64 {
   if (!RING || stamp > newestGrave || isTrusting) return 0;
   const range = rangeOf(key, length);
@@ -132,7 +132,7 @@ export function refusedBy(key: u32, length: u32, stamp: u64): u64 {
   return stamp <= grave ? grave : 0;
 }
 
-/** Notes that a key is dead by a write with this stamp, which another node has told. */
+/** Records that a deletion with this stamp has arrived from another node, if it is late. */
 export function noteDeath(key: u32, length: u32, stamp: u64): void {
   if (!RING || ranges == 0 || (stamp >> 16) + lateMs >= now) return;
   const range = rangeOf(key, length);
@@ -156,8 +156,8 @@ export function takeOldestMerged(): u64 {
 }
 
 /**
- * Drops what is dead up to the horizon of its range, in `slots` slots of a database from `hash` on;
- * returns the hash to go on from, 0 at the end.
+ * Frees the tombstones of keys up to the horizon of their range, in `slots` slots of a database
+ * from `hash` on. Returns the hash at which to continue, or 0 at the end.
  */
 export function collectTombstones(database: u32, hash: u32, slots: u32): u32 {
   if (tableTombstones(database) == 0 && tableVolatile(database) == 0) return 0;
@@ -167,7 +167,7 @@ export function collectTombstones(database: u32, hash: u32, slots: u32): u32 {
     if (first == 0) return 0;
     let slot = first;
     while (slot < first + (SWEEP_SLOTS << 3)) {
-      // Dropping moves another entry into this slot: look again.
+      // Dropping an entry may move another one into its slot, so the slot is examined again.
       if (mayGo(database, slot)) bringAway(database, slot);
       else slot += 8;
     }

@@ -1,13 +1,13 @@
 /**
- * Keeps the replicas of this node's ranges equal: compares each range with every other replica once
- * in a while, and when it is asked to. Of two members the one with the lower index asks.
+ * Anti-entropy repair: compares each of this node's ranges with every other replica, periodically
+ * and on request. Of two members, the one with the lower index starts the periodic comparisons.
  *
- * The member that asks all others of a range also finds out when tombstones have done their work.
- * What is older than `settleMs` has come wherever it was sent; so when a comparison that began at
- * some time finds nothing old that differs, both held the same up to `settleMs` before that. Up to
- * where that is so of all replicas, by node and store epoch, is the range's *horizon*: nobody holds
- * anything that a tombstone below it would have to keep down, and everybody lets go of it. The
- * others follow when they are compared.
+ * The comparisons also decide when tombstones can be freed. A write that is older than `settleMs`
+ * is assumed to have arrived wherever it was sent. If a comparison finds no difference of that age,
+ * both replicas held the same data up to `settleMs` before it began. The stamp up to which this is
+ * proven for all replicas, each with its current store epoch, is the range's *horizon*. No replica
+ * holds data that a tombstone below the horizon would have to suppress. The first member of the
+ * range computes the horizon, and the others adopt it when they are compared.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -35,36 +35,36 @@ export interface AntiEntropyParts {
   readonly settings: Settings;
   readonly log: Logger;
   readonly peers: Peers;
-  /** Those that this node is a replica of. */
+  /** The ranges that this node replicates. */
   readonly ranges: readonly Range[];
   readonly records: TableRecords;
   readonly reconciler: Reconciler;
-  /** Whether what this node has missed is on its way to it. */
+  /** Returns true while writes that this node has missed are being delivered to it. */
   isBehind(): boolean;
 }
 
-/** What comparing with one other member has done. */
+/** The result of a comparison with one other member. */
 export interface RepairOutcome {
   readonly member: Member;
-  /** Ranges that were compared. */
+  /** The number of ranges that were compared. */
   readonly ranges: number;
   readonly repairedHere: number;
   readonly repairedThere: number;
-  /** Why it could not be done, or not to its end; undefined: it was. */
+  /** The reason why the comparison failed or was incomplete. Undefined if it succeeded. */
   readonly failure: string | undefined;
 }
 
-/** What is known of a range. */
+/** The repair status of a range. */
 export interface RangeReport {
   readonly range: Range;
   /**
-   * When it was last proven equal on all replicas, in ms since the epoch; undefined: since this
-   * node began, never.
+   * When all replicas were last proven equal, in ms since the epoch. Undefined if that has not
+   * happened since this node started.
    */
   readonly equalAt: number | undefined;
 }
 
-/** What this node has done as the one that asks, and answered. */
+/** Statistics of the comparisons that this node has started. */
 export interface AntiEntropyCounters {
   rounds: number;
   failedRounds: number;
@@ -73,31 +73,25 @@ export interface AntiEntropyCounters {
   repairedThere: number;
 }
 
-/** When two members hold the same of a range, as far as this node knows. */
+/** Evidence that another member held the same data in a range as this node. */
 interface Proof {
-  /** The store epoch of the other one. */
+  /** The other member's store epoch. */
   readonly epoch: string;
   /** When the comparison began, in ms since the epoch. */
   readonly at: number;
 }
 
-/**
- * How long one request of a comparison may take, in ms: as long as the link lives, the answer
- * comes.
- */
+/** The timeout of a request, in ms. As long as the link is open, the answer will come. */
 const PATIENT_MS = 600_000;
-/** After a link has opened, or something was repaired, a comparison comes so soon, in ms. */
+/** The delay of the next comparison after a link has opened or data was repaired, in ms. */
 const SOON_MS = 1000;
 /**
- * How long a comparison waits at most for what a member has missed, and how often it looks, in ms:
- * it would find what is on its way.
+ * How long a comparison waits for missed writes to be delivered, and how often it checks, in ms. It
+ * would otherwise repair data that is already on its way.
  */
 const BEHIND_MS = 10_000;
 const LOOK_MS = 100;
-/**
- * After counting what the table holds, no comparison is begun for so many times as long as that
- * took.
- */
+/** After the digests were rebuilt, comparisons pause for this multiple of the time that took. */
 const COUNTING_REST = 20;
 /**
  * How much each slice of a large collection delays an early comparison, in ms. A busy collection
@@ -105,7 +99,8 @@ const COUNTING_REST = 20;
  */
 const SLICE_REST_MS = 50;
 /**
- * Times that repair() goes through all members at most: what one lacks may come from a later one.
+ * The maximum number of passes over all members in repair(). One member may lack what a later one
+ * provides.
  */
 const MAX_PASSES = 4;
 
@@ -120,13 +115,15 @@ export class AntiEntropy {
     repairedHere: 0,
     repairedThere: 0,
   };
-  /** By the other member's index, and the range's number. */
+  /** The proofs, by the other member's index and by range number. */
   readonly #proofs = new Map<number, Map<number, Proof>>();
-  /** Comparisons under way, by the other member's index. */
+  /** The comparisons in progress, by the other member's index. */
   readonly #running = new Map<number, Promise<RepairOutcome>>();
-  /** When each peer is next compared with, in ms of Runtime.monotonic(), and in which session. */
+  /**
+   * When each peer is compared next, in ms of Runtime.monotonic(), and the session this applies to.
+   */
   readonly #due = new Map<number, { session: Peer["session"]; at: number }>();
-  /** When comparisons are begun again, in ms of Runtime.monotonic(). */
+  /** When comparisons may start again, in ms of Runtime.monotonic(). */
   #restsUntil = 0;
   #stopped = false;
 
@@ -144,7 +141,7 @@ export class AntiEntropy {
     this.#proofs.clear();
   }
 
-  /** The work of every tick: begins the comparisons that are due. */
+  /** Starts the comparisons that are due. */
   tick(): void {
     const { settings, peers, ring, runtime, reconciler } = this.#parts;
     const intervalMs = settings.get("repairIntervalMs");
@@ -166,7 +163,7 @@ export class AntiEntropy {
     }
   }
 
-  /** When a peer is next compared with: `first`, where its session is new. */
+  /** Returns the schedule of a peer. In a new session, the first comparison is at `first`. */
   #dueOf({ member, session }: Peer, first: number): { at: number } {
     const known = this.#due.get(member.index);
     if (known !== undefined && known.session === session) return known;
@@ -180,8 +177,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Compares all ranges of this node with all other replicas, until nobody lacks anything; what
-   * became of each. Those that cannot be reached are told too.
+   * Compares all of this node's ranges with all other replicas until they are equal. Returns an
+   * outcome for each member, including those that cannot be reached.
    */
   async repair(): Promise<RepairOutcome[]> {
     const total = new Map<Member, RepairOutcome>();
@@ -198,14 +195,13 @@ export class AntiEntropy {
           repairedThere: outcome.repairedThere + (before?.repairedThere ?? 0),
         });
       }
-      // What has come from one, those that were asked before may lack; of a hash that both had
-      // changed, one may have a part.
+      // Members that were compared earlier may lack what a later one has provided.
       if (!hasRepaired) break;
     }
     return [...total.values()];
   }
 
-  /** What is known of each range of this node. */
+  /** The repair status of each of this node's ranges. */
   get report(): RangeReport[] {
     const { self } = this.#parts.ring.topology;
     return this.#ranges.map((range) => {
@@ -218,8 +214,7 @@ export class AntiEntropy {
   }
 
   /**
-   * The newest stamp of what has gone of each range, by its name: others must know of it before old
-   * records reach them.
+   * The grave of each range, by the range's name. Other members need it to refuse delayed writes.
    */
   get graves(): Record<string, string> {
     const { store } = this.#parts;
@@ -231,7 +226,7 @@ export class AntiEntropy {
     return graves;
   }
 
-  /** Takes note of the graves that another member has told. */
+  /** Adopts the graves that another member has reported. */
   hear(graves: Readonly<Record<string, string>>): void {
     const { store } = this.#parts;
     for (const { name, number } of this.#ranges) {
@@ -258,8 +253,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Where another member may hold something of the ranges that move which this node lacks;
-   * undefined: that cannot be told.
+   * Returns the leaves of the moving ranges in which another member may hold data that this node
+   * lacks. Returns undefined if they cannot be determined.
    */
   leavesApart(member: Member): Promise<LeafSet | undefined> {
     if (!comparesRanges(this.#parts.peers.of(member.index)?.session)) {
@@ -362,12 +357,12 @@ export class AntiEntropy {
   async #pace(bytes: number): Promise<void> {
     const { runtime, settings } = this.#parts;
     this.counters.bytes += bytes;
-    // Short ones need no wait: there are few of them.
+    // Small requests are rare enough to need no delay.
     const waitMs = (bytes / settings.get("repairBytesPerSecond")) * 1000;
     if (waitMs >= 1) await new Promise<void>((resolve) => runtime.after(waitMs, resolve));
   }
 
-  /** Resolves when this node has got what it missed, or has waited for that for long enough. */
+  /** Resolves when this node has received the writes that it missed, or after BEHIND_MS. */
   async #caughtUp(): Promise<void> {
     const { runtime, isBehind } = this.#parts;
     const until = runtime.monotonic() + BEHIND_MS;
@@ -389,7 +384,7 @@ export class AntiEntropy {
     if (beginsComparison(body)) await this.#caughtUp();
     const peer = peers.of(link)!;
     const records = this.#records;
-    // Those that move, too: who is to have them asks what it lacks.
+    // Moving ranges are included, because their new owners ask which leaves they lack.
     const ranges = [false, true].flatMap((moving) => this.#rangesWith(peer.member, moving));
     return answerCompare(records, ranges, body, (range, agoMs) => {
       const epoch = peer.state?.epoch;
@@ -405,15 +400,16 @@ export class AntiEntropy {
   }
 
   /**
-   * The last proof that a member holds the same of a range, while it has the store that it had
-   * then.
+   * Returns the last proof for a member and a range, unless the member's store epoch has changed.
    */
   #proofOf({ number }: Range, { index }: Member): Proof | undefined {
     const proof = this.#proofs.get(index)?.get(number);
     return proof?.epoch === this.#parts.peers.of(index)?.state?.epoch ? proof : undefined;
   }
 
-  /** Lets go of what is dead in ranges that all replicas have been proven to hold alike. */
+  /**
+   * Raises the horizons of the ranges for which all replicas have a proof, and frees tombstones.
+   */
   async #collect(ranges: readonly Range[]): Promise<void> {
     const { ring, settings, peers } = this.#parts;
     const records = this.#records;
@@ -421,12 +417,12 @@ export class AntiEntropy {
     const settleMs = settings.get("repairSettleMs");
     const horizons = new Map<number, bigint>();
     for (const range of ranges) {
-      // One of them decides, and the others follow.
+      // One member computes the horizon, and the others adopt it.
       if (range.members.find((member) => peers.isUp(member)) !== self) continue;
       const others = range.members.filter((member) => member !== self);
       const proofs = others.map((member) => this.#proofOf(range, member)?.at);
       if (proofs.includes(undefined)) continue;
-      // Who waits for another time would take late deletions for early ones.
+      // A member with another settle time would misjudge which deletions are late.
       if (others.some(({ index }) => peers.of(index)?.state?.repairSettleMs !== settleMs)) continue;
       const settledAt = Math.min(...(proofs as number[])) - settleMs;
       const ahead = settledAt - Number(records.horizon(range.number) >> 16n);

@@ -1,12 +1,13 @@
 /**
- * Comparing what this node holds with another replica, and making both equal: one side of it asks
- * (Comparison), the other answers (answerCompare()). Neither knows a socket or a clock.
+ * Compares ranges with another replica and makes both equal. One replica asks (Comparison), and the
+ * other answers (answerCompare()). Neither uses a socket or a clock.
  *
- *   1  the sums of all ranges; of those that differ the answer has a sketch of the leaves, which tells the leaves that differ
- *   2  a sketch of the entries in those leaves, which tells the entries that only one side has
- *   3  their records, both ways, applied by stamp: the newer one wins, tombstones too
+ * 1. They compare the sums of all ranges. For a range that differs, a sketch identifies the leaves.
+ * 2. A sketch of the entries in those leaves identifies the entries that only one side has.
+ * 3. They exchange those records, including tombstones, and merge them. Large collections are
+ *    reconciled element by element instead (reconciliation.ts).
  *
- * Equal ranges end with the first. Where much differs, leaves are gone through a batch at a time.
+ * Equal ranges need only the first step. If many leaves differ, they are processed in batches.
  */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -38,39 +39,36 @@ import { type Difference, type Element, Sketch, SYMBOL_BYTES, wordsOf } from "./
 
 export interface ComparisonParts {
   readonly records: ReplicaRecords;
-  /** Sends a request to the other replica; its answer. */
+  /** Sends a request to the other replica and returns the answer. */
   ask(request: Uint8Array): Promise<Uint8Array>;
   /** Required by run(). */
   readonly reconcile?: Reconcile;
-  /** Bits that tell leaves apart; left out: as many as this side has. */
+  /** The number of bits that select a leaf. By default, as many as this replica uses. */
   readonly bits?: number;
-  /** What is older than this stamp should have come everywhere by itself. */
+  /** Writes with an older stamp should have reached all replicas without repair. */
   readonly settledBefore: bigint;
 }
 
-/** What has become of a range. */
+/** The result of comparing one range. */
 export interface RangeOutcome {
   readonly range: Range;
-  /**
-   * Both held the same when the comparison began, but for what had a stamp of `settledBefore` or
-   * later.
-   */
+  /** True if the replicas differed only in writes with a stamp of `settledBefore` or later. */
   readonly wasEqual: boolean;
-  /** The other side has said so, and needs not be told. */
+  /** True if the other replica found the range equal itself, and need not be notified. */
   readonly isKnown: boolean;
-  /** Records that were new here, and there. */
+  /** The number of records that changed on this replica, and on the other one. */
   readonly repairedHere: number;
   readonly repairedThere: number;
 }
 
 const NOTHING_DIFFERS = { wasEqual: true, isKnown: true, repairedHere: 0, repairedThere: 0 };
 /**
- * Symbols of the sketch of leaves that comes with the first answer, for all ranges together: enough
- * for about 130 leaves.
+ * The number of symbols in the first answer's sketches of leaves, for all ranges together. It is
+ * enough for about 130 differing leaves.
  */
 const FIRST_SYMBOLS = 384;
 const LEAST_SYMBOLS = 32;
-/** Leaves whose entries are compared at a time, at most. */
+/** The maximum number of leaves whose entries are compared at a time. */
 const MAX_BATCH = 256;
 /** The number of large collections that are reconciled at a time. */
 const PARALLEL_KEYS = 8;
@@ -88,24 +86,21 @@ export class Comparison {
   }
 
   /**
-   * Compares ranges and makes them equal; without those that the other side does not know. Rejects
-   * with the RingletError of what went wrong: what has been repaired before stays so.
+   * Compares ranges and makes them equal, skipping those that the other replica does not know.
+   * Rejects with RingletError. Repairs that were made before the failure remain.
    */
   async run(ranges: readonly Range[]): Promise<RangeOutcome[]> {
     const later = new Map<Range, bigint>();
     const outcomes = await this.#run(ranges, false, later);
     if (later.size === 0) return outcomes;
-    // What differs may only be what has been collected there.
+    // The difference may consist only of tombstones that the other replica has freed.
     await this.#parts.records.follow(
       new Map([...later].map(([{ number }, horizon]) => [number, horizon])),
     );
     return [...outcomes, ...(await this.#run([...later.keys()], true, later))];
   }
 
-  /**
-   * `later` gets the ranges that are to be compared once more, when this side has followed the
-   * other to a horizon.
-   */
+  /** Adds to `later` the ranges that must be compared again after adopting the other's horizon. */
   async #run(
     ranges: readonly Range[],
     asItIs: boolean,
@@ -150,8 +145,8 @@ export class Comparison {
   }
 
   /**
-   * The leaves of a range that differ, by number; nothing is made equal. Rejects as run() does, and
-   * where the other side does not know the range.
+   * Returns the numbers of the leaves that differ in a range, without repairing anything. Rejects
+   * like run(), and also if the other replica does not know the range.
    */
   async differing({ name, number }: Range): Promise<number[]> {
     const { records } = this.#parts;
@@ -166,8 +161,8 @@ export class Comparison {
   async #repair(range: Range, sums: RangeSums, first: Uint8Array): Promise<RangeOutcome> {
     const waiting = await this.#differingLeaves(range, sums, first);
     const total = { ...NOTHING_DIFFERS, isKnown: false };
-    // How many symbols a leaf is thought to need: what the last ones needed, and more where that
-    // was too little.
+    // The estimated number of symbols per leaf. It follows the last batch, and grows after a
+    // failure.
     let perLeaf = 4;
     while (waiting.length > 0) {
       const size = Math.max(1, Math.min(MAX_BATCH, Math.floor(MAX_SYMBOLS / perLeaf)));
@@ -192,7 +187,7 @@ export class Comparison {
     return { range, ...total };
   }
 
-  /** The leaves that differ; all of them where they are too many to be told from a sketch. */
+  /** Returns the leaves that differ, or all leaves if there are too many for a sketch. */
   async #differingLeaves(
     { name, number }: Pick<Range, "name" | "number">,
     sums: RangeSums,
@@ -200,7 +195,7 @@ export class Comparison {
   ): Promise<number[]> {
     const { records } = this.#parts;
     const bits = this.#bits;
-    // Above this, a sketch would be longer than what it tells apart.
+    // A longer sketch would be larger than the leaves that it describes.
     const most = Math.min(MAX_SYMBOLS, 2 ** (bits - 1));
     let own = sums;
     for (let symbols = first; ; ) {
@@ -219,7 +214,7 @@ export class Comparison {
     }
   }
 
-  /** The entries that only one side holds; undefined: too many to be told from so many symbols. */
+  /** Returns the entries that only one side holds, or undefined if `symbols` are too few. */
   async #differingEntries(
     { name }: Range,
     leaves: LeafSet,
@@ -232,8 +227,7 @@ export class Comparison {
   }
 
   /**
-   * Gives each side the records that it lacks. `difference` undefined: all in the leaves may be
-   * lacking.
+   * Exchanges the records of a difference. If it is undefined, exchanges all records in the leaves.
    */
   async #exchange(
     { name }: Range,
@@ -282,13 +276,13 @@ export class Comparison {
         repairedThere += Number(outcome.changedThere);
       }
     }
-    // What one side had not heard of yet was on its way.
+    // Recent differences were writes in flight, which do not prevent the proof.
     return { wasEqual: oldest >= settledBefore, repairedHere, repairedThere };
   }
 
   /**
-   * `agoMs`: since run() was called. Tells the other side in which ranges nothing differed but what
-   * was on its way.
+   * Notifies the other replica of the ranges that differed only in recent writes. `agoMs` is the
+   * time since run() was called.
    */
   async tellProven(ranges: readonly Range[], agoMs: number): Promise<void> {
     if (ranges.length === 0) return;
@@ -301,9 +295,9 @@ export class Comparison {
 }
 
 /**
- * Answers a request of another replica's Comparison; `proven` hears of ranges in which both held
- * the same, and how many ms ago. Throws RingletError: BAD_REQUEST, UNKNOWN_RANGE, and those of
- * ReplicaRecords.
+ * Answers a request from another replica's Comparison. `proven` is called for each range that was
+ * equal, with the age of that finding in ms. Throws RingletError: BAD_REQUEST, UNKNOWN_RANGE, and
+ * the errors of ReplicaRecords.
  */
 export async function answerCompare(
   records: ReplicaRecords,
@@ -356,7 +350,7 @@ async function answerSums(
     const held = records.horizon(range.number);
     if (held > horizon && !asItIs) return held;
     const sums = records.sums(range.number, bits);
-    // While this side has counted, the other one has gone on.
+    // If counting took a while, the asker's sums are out of date, so it must ask again.
     if (sums.all !== sum) return wasCounted || asItIs ? sums : held;
     proven(range, 0);
     return "equal" as const;
@@ -385,8 +379,7 @@ async function answerRecords(
   request: RecordsRequest,
 ): Promise<Uint8Array> {
   const { from, leaves, elements, frames } = request;
-  // Before a hash that both have changed is merged: it is another element then, which nobody has
-  // asked for.
+  // Reading comes first, so that the answer does not repeat what the request has brought.
   const page = from === undefined ? NO_PAGE : await records.read(leaves, elements, from);
   const applied = records.apply(frames);
   return encodeRecordsAnswer({ ...page, applied });
@@ -396,17 +389,16 @@ function bitsOf(request: Exclude<CompareRequest, { kind: "sums" | "proven" }>): 
   return request.kind === "records" ? request.leaves.bits : request.bits;
 }
 
-/** Whether the digests have so many leaves. */
+/** Returns true if the digests have at least 2^`bits` leaves. */
 function knowsLeaves({ leafBits }: ReplicaRecords, bits: number): boolean {
   return bits > 0 && bits <= leafBits;
 }
 
 // ---- Sketches
-// -------------------------------------------------------------------------------------------------------
 
 /**
- * Bits of an element's upper half that say the leaf; the others are of its sum, as the lower half
- * is.
+ * The position of the leaf number in the upper half of an element. All other bits come from the
+ * leaf's sum.
  */
 const LEAF_SHIFT = 18;
 
@@ -424,7 +416,7 @@ function leafOf({ high }: Element): number {
   return high >>> LEAF_SHIFT;
 }
 
-/** `entries`: as ReplicaRecords.list() tells them. */
+/** `entries` has the format of ReplicaRecords.list(). */
 function sketchOfEntries(entries: Int32Array, symbols: number): Sketch {
   const sketch = new Sketch(symbols);
   for (let i = 0; i < entries.length; i += 4) sketch.add(entries[i]!, entries[i + 1]!);
@@ -432,7 +424,6 @@ function sketchOfEntries(entries: Int32Array, symbols: number): Sketch {
 }
 
 // ---- Pages
-// ----------------------------------------------------------------------------------------------------------
 
 const BEGINNING: Place = { database: 0, cursor: 0 };
 const NO_PAGE = { frames: new Uint8Array(0), next: undefined };

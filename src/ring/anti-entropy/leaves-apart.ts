@@ -1,7 +1,6 @@
 /**
- * Where two members hold different things of some ranges. Whoever has copied a range from one
- * replica needs no more than that of the next one: in the leaves that are equal, it holds all that
- * the other one does.
+ * Finds the leaves in which two members differ. A member that has copied a range from one replica
+ * needs only those leaves from the next replica.
  */
 import { RingletError } from "../../base/errors.ts";
 import { type LeafSet, leafSet } from "../placement/leaf-set.ts";
@@ -9,13 +8,13 @@ import { MIN_LEAF_BITS, type Range } from "../placement/ranges.ts";
 import { Comparison } from "./comparison.ts";
 import { NEVER, type ReplicaRecords } from "./replica-records.ts";
 
-/** `ask`: sends a request to the other member. Undefined: it cannot tell. */
+/** `ask` sends a request to the other member. Returns undefined if that member cannot compare. */
 export async function leavesApart(
   records: ReplicaRecords,
   ranges: readonly Range[],
   ask: (request: Uint8Array) => Promise<Uint8Array>,
 ): Promise<LeafSet | undefined> {
-  // The other side may have more ranges, and so fewer leaves in each.
+  // The other member may have more ranges, and therefore fewer leaves in each.
   for (const bits of [records.leafBits, MIN_LEAF_BITS]) {
     const comparison = new Comparison({ records, bits, ask, settledBefore: NEVER });
     try {

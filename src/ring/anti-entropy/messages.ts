@@ -1,20 +1,22 @@
 /**
- * What replicas say to each other when they compare ranges: bodies of REQUEST_KIND.compare and
- * their answers. Little-endian; a range is named as ranges.ts says.
+ * The requests with which replicas compare ranges (REQUEST_KIND.compare), and their answers.
+ * Numbers are little-endian. A range is identified by its name (placement/ranges.ts).
  *
- *   SUMS      0 u8 1   1 u8 bits   2 u16 ranges   4 u32 1: "again" is no answer, else 0
- *             then of each 0 u32 name   4 u32 0   8 u64 sum of all leaves   16 u64 horizon (replica-records.ts)
- *   answer    of each  0 u8 VERDICT   behind "differs" 1 u16 symbols and a sketch of the leaves, behind "again" 1 u64 horizon
+ *   SUMS      0 u8 1   1 u8 bits   2 u16 ranges   4 u32 1 if the answer must not be "again", else 0
+ *             per range: 0 u32 name   4 u32 0   8 u64 sum of all leaves   16 u64 horizon
+ *   answer    per range: 0 u8 VERDICT. After "differs": 1 u16 symbols, and a sketch of the leaves.
+ *             After "again": 1 u64 horizon
  *   LEAVES    0 u8 2   1 u8 bits   2 u16 0   4 u32 name   8 u32 symbols
  *   answer    a sketch of the leaves
  *   ENTRIES   0 u8 3   1 u8 bits   2 u16 0   4 u32 name   8 u32 symbols   12 leaves (leaf-set.ts)
- *   answer    a sketch of the elements of the entries in them
- *   RECORDS   0 u8 4   1 u8 bits   2 u8 database to go on in (16: nothing is wanted)   3 u8 0   4 u32 name   8 u32 cursor
- *             12 u32 elements that are wanted (2^32 - 1: all)   16 leaves, the elements (u64, ascending), frames of records to be applied
- *   answer    0 u8 database to go on in (16: all is sent)   1 u8[3] 0   4 u32 cursor   8 u32 records that were new
- *             12 u32 0   16 u64 the oldest stamp among those (2^64 - 1: none)   24 frames
+ *   answer    a sketch of the elements of the entries in those leaves
+ *   RECORDS   0 u8 4   1 u8 bits   2 u8 next database (16: no records wanted)   3 u8 0   4 u32 name
+ *             8 u32 cursor   12 u32 number of wanted elements (2^32 - 1: all)
+ *             16 leaves, the elements (u64, ascending), frames to apply
+ *   answer    0 u8 next database (16: complete)   1 u8[3] 0   4 u32 cursor   8 u32 records changed
+ *             12 u32 0   16 u64 oldest stamp that was new (2^64 - 1: none)   24 frames
  *   PROVEN    0 u8 5   1 u8[3] 0   4 u32 ms since the comparison began
- *             8 u32 names of ranges in which nothing differed but what was on its way
+ *             8 u32 names of the ranges that differed only in recent writes
  *   answer    empty
  */
 import { RingletError } from "../../base/errors.ts";
@@ -26,11 +28,11 @@ import type { AppliedRecords, Place } from "./replica-records.ts";
 export const VERDICT = {
   equal: 0,
   differs: 1,
-  /** The one that is asked is no replica of it. */
+  /** The answering member is not a replica of the range. */
   unknown: 2,
   /**
-   * To be asked again: the one that is asked has collected tombstones up to a later horizon, or had
-   * to count first what it holds.
+   * The request must be repeated, because the answering member has a later horizon or had to
+   * rebuild its digests first.
    */
   again: 3,
 } as const;
@@ -58,7 +60,7 @@ export type CompareRequest =
     }
   | ({ readonly kind: "records"; readonly name: number } & RecordsRequest);
 
-/** What the digests of a range say. */
+/** The digest and the horizon of a range. */
 export interface RangeSum {
   readonly name: number;
   readonly sum: bigint;
@@ -66,19 +68,19 @@ export interface RangeSum {
 }
 
 export interface RecordsRequest {
-  /** Where the wanted records go on; undefined: none is wanted. */
+  /** Where to continue reading the wanted records. Undefined if none are wanted. */
   readonly from: Place | undefined;
   readonly leaves: LeafSet;
-  /** The elements whose records are wanted, ascending; undefined: all in the leaves. */
+  /** The elements of the wanted records, ascending. Undefined for all records in the leaves. */
   readonly elements: BigUint64Array | undefined;
-  /** Frames of records that the one that is asked lacks. */
+  /** The frames of records that the answering member lacks. */
   readonly frames: Uint8Array;
 }
 
 export interface RecordsAnswer {
-  /** Where to go on; undefined: all is sent. */
+  /** Where to continue. Undefined if all records have been sent. */
   readonly next: Place | undefined;
-  /** Of what came with the request. */
+  /** The result of applying the frames of the request. */
   readonly applied: AppliedRecords;
   readonly frames: Uint8Array;
 }
@@ -90,16 +92,16 @@ const RECORDS = 4;
 const PROVEN = 5;
 const RANGE_BYTES = 24;
 const SUMS_BYTES = 8;
-/** Bytes in front of the frames of an answer. */
+/** The size of an answer's header. */
 const ANSWER_BYTES = 24;
 const NO_DATABASE = 16;
 const ALL_ELEMENTS = 0xffff_ffff;
-/** Most symbols that can be asked for. */
+/** The maximum number of symbols in a request. */
 export const MAX_SYMBOLS = 16_384;
-/** Most ranges that are compared at a time. */
+/** The maximum number of ranges in a request. */
 export const MAX_RANGES = 4096;
 
-/** Whether a request is the first of a comparison. */
+/** Returns true if a request is the first of a comparison. */
 export const beginsComparison = ([kind]: Uint8Array): boolean => kind === SUMS;
 
 export function encodeCompare(request: CompareRequest): Uint8Array {
@@ -141,7 +143,7 @@ export function encodeCompare(request: CompareRequest): Uint8Array {
   }
 }
 
-/** Reads a request. Throws RingletError BAD_REQUEST. */
+/** Decodes a request. Throws RingletError BAD_REQUEST. */
 export function decodeCompare(bytes: Uint8Array): CompareRequest {
   const request = read(bytes);
   if (request !== undefined) return request;
@@ -218,7 +220,7 @@ export function encodeRecordsAnswer({ next, applied, frames }: RecordsAnswer): U
   return concat([first, frames]);
 }
 
-/** Reads the answer to RECORDS. Throws RingletError BAD_ANSWER. */
+/** Decodes the answer to RECORDS. Throws RingletError BAD_ANSWER. */
 export function decodeRecordsAnswer(bytes: Uint8Array): RecordsAnswer {
   if (bytes.length < ANSWER_BYTES || bytes[0]! > NO_DATABASE) throw badAnswer();
   const data = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -228,7 +230,7 @@ export function decodeRecordsAnswer(bytes: Uint8Array): RecordsAnswer {
   return { next, applied, frames: bytes.subarray(ANSWER_BYTES) };
 }
 
-/** A member has answered what is no answer to a comparison. */
+/** Returns the error for a malformed answer. */
 export function badAnswer(): RingletError {
   return new RingletError("BAD_ANSWER", "the answer to a comparison of ranges is malformed");
 }
@@ -242,7 +244,7 @@ function head(kind: number, bits: number, name: number, word: number): Uint8Arra
   return bytes;
 }
 
-/** Everything that this runs on is little-endian, as the kernel's memory is. */
+/** Returns the bytes of the elements. All supported platforms are little-endian. */
 function bytesOf(elements: BigUint64Array | undefined): Uint8Array {
   if (elements === undefined) return new Uint8Array(0);
   return new Uint8Array(elements.buffer, elements.byteOffset, elements.byteLength);

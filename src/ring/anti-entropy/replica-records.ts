@@ -1,18 +1,15 @@
-/**
- * What the comparison of ranges needs of a replica: what its digests say, which entries it holds,
- * and their records.
- */
+/** The interface through which a comparison reads a replica's digests, entries and records. */
 import { encodeWrite, FRAME, frameHead } from "../../link/frame.ts";
 import { AUX_LEFT_OUT } from "../../store/kernel/kernel-ring.ts";
 import type { LeafSet } from "../placement/leaf-set.ts";
 
-/** Sums of the leaves of a range, the lower and the upper half of each, and of all of them. */
+/** The sums of a range's leaves, each as its lower and upper half, and their total. */
 export interface RangeSums {
   readonly leaves: Int32Array;
   readonly all: bigint;
 }
 
-/** Where a walk through the records goes on. */
+/** A position in a walk through the records. */
 export interface Place {
   readonly database: number;
   readonly cursor: number;
@@ -21,17 +18,17 @@ export interface Place {
 export interface RecordsPage {
   /** The frames of the records. A large collection has only a key frame: see largeKeyFrame(). */
   readonly frames: Uint8Array;
-  /** Where to go on; undefined: there is nothing more. */
+  /** Where to continue. Undefined at the end. */
   readonly next: Place | undefined;
 }
 
 export interface AppliedRecords {
   readonly count: number;
-  /** The oldest stamp among them; NEVER for none. */
+  /** The oldest stamp that was new, which may be that of an element. NEVER if nothing was new. */
   readonly oldest: bigint;
 }
 
-/** Later than every stamp. */
+/** A value above every stamp. */
 export const NEVER = 0xffff_ffff_ffff_ffffn;
 
 /** Returns the frame that stands for a collection which is too large to be sent whole. */
@@ -50,35 +47,38 @@ export function isLargeKeyFrame(frame: Uint8Array): boolean {
 const AUX_AT = 6;
 
 export interface ReplicaRecords {
-  /** Bits that say in which leaf a key counts. */
+  /** The number of hash bits that select a key's leaf. */
   readonly leafBits: number;
   /**
-   * Brings the digests up to date. Resolves to whether they were: false when others had their turns
-   * meanwhile. Rejects with RingletError where there is no memory.
+   * Brings the digests up to date. Resolves to true if that needed no pause for other tasks.
+   * Rejects with RingletError if there is no memory.
    */
   count(): Promise<boolean>;
-  /** What the digests of a range say, in 2^`bits` leaves, right after count(). */
+  /**
+   * Returns the digests of a range as 2^`bits` leaves. It must be called directly after count().
+   */
   sums(range: number, bits: number): RangeSums;
-  /** Up to which stamp what is dead in a range has gone, or may go (anti-entropy.ts). */
+  /** Returns the stamp up to which a range's tombstones may be freed (anti-entropy.ts). */
   horizon(range: number): bigint;
   /**
-   * Another replica has let go of what is dead up to these horizons: this one does the same, where
-   * that is not lower than its own, and where no deletion has come so late that others may lack it.
+   * Adopts horizons and frees the tombstones below them. A horizon is ignored if it is not higher
+   * than the current one, or if a deletion has arrived so late that other replicas may lack it.
+   * Resolves when no freeing is in progress.
    */
   follow(horizons: ReadonlyMap<number, bigint>): Promise<void>;
   /**
-   * Of each entry of a range in some leaves four words: its element, the lower half first, and its
-   * stamp.
+   * Returns four words for each entry of a range in some leaves: its element and its stamp, each
+   * with the lower half first.
    */
   list(range: number, leaves: LeafSet): Promise<Int32Array>;
   /**
-   * A page of the records in some leaves, as WRITE frames, tombstones too: those with one of
-   * `elements`, ascending, or all.
+   * Returns a page of the records and tombstones in some leaves, as WRITE frames. `elements`
+   * selects records, and must be ascending. If it is undefined, all are returned.
    */
   read(leaves: LeafSet, elements: BigUint64Array | undefined, from: Place): Promise<RecordsPage>;
   /**
-   * Applies frames by stamp; what was new here. Throws RingletError where there is no room, or a
-   * frame is none.
+   * Merges frames and reports what was new. Throws RingletError if there is no memory, or if a
+   * frame is malformed.
    */
   apply(frames: Uint8Array): AppliedRecords;
 }

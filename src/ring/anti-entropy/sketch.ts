@@ -1,25 +1,24 @@
 /**
- * A sketch of a set of 64-bit numbers: who has two of them, of sets that are nearly the same, can
- * tell which numbers are in one set alone, and a sketch needs about 1.4 symbols for each of those,
- * however large the sets are. It is a rateless invertible Bloom lookup table (Yang, Gilad,
- * Alizadeh: Practical Rateless Set Reconciliation, SIGCOMM 2024): the symbols of a shorter sketch
- * are the first ones of a longer, so that more can be asked for when they were too few.
+ * A sketch of a set of 64-bit numbers. From the sketches of two similar sets, one can compute the
+ * numbers that are in only one of them. That takes about 1.4 symbols per difference, however large
+ * the sets are. It is a rateless invertible Bloom lookup table (Yang, Gilad, Alizadeh: Practical
+ * Rateless Set Reconciliation, SIGCOMM 2024). A shorter sketch is a prefix of a longer one, so more
+ * symbols can be requested if the first were too few.
  *
- *   symbol, 14 bytes   0 u64 the numbers in it, xored   8 u32 their checks, xored   12 u16 how many, modulo 2^16
+ *   symbol, 14 bytes   0 u64 XOR of its numbers   8 u32 XOR of their checksums   12 u16 their count
  *
- * A number is in the symbol 0, and in later ones ever more rarely: in the i-th with a chance of
- * about 1 / (1 + i / 2).
+ * Every number is in symbol 0, and in symbol i with a probability of about 1 / (1 + i / 2).
  */
 
 export const SYMBOL_BYTES = 14;
 
-/** A number of 64 bits: its lower and its upper half, each an int32. */
+/** A 64-bit number as its lower and upper half, each an int32. */
 export interface Element {
   readonly low: number;
   readonly high: number;
 }
 
-/** What two sets differ in. */
+/** The symmetric difference of two sets. */
 export interface Difference {
   readonly onlyHere: readonly Element[];
   readonly onlyThere: readonly Element[];
@@ -31,7 +30,7 @@ export class Sketch {
   readonly #check: Int32Array;
   readonly #count: Int32Array;
 
-  /** The first `length` symbols of the sketch of an empty set. */
+  /** Creates the first `length` symbols of an empty set's sketch. */
   constructor(length: number) {
     this.#low = new Int32Array(length);
     this.#high = new Int32Array(length);
@@ -43,7 +42,7 @@ export class Sketch {
     return this.#low.length;
   }
 
-  /** Adds a number that is not in the set. */
+  /** Adds a number, which must not be in the set yet. */
   add(low: number, high: number): void {
     this.#apply(low, high, checkOf(low, high), 1);
   }
@@ -62,8 +61,8 @@ export class Sketch {
   }
 
   /**
-   * What this set and another one differ in, from the first symbols of the other's sketch, at most
-   * as many as this one has. undefined: those are too few to tell. This sketch can be used no more.
+   * Returns the difference from another set, given the first symbols of that set's sketch. They
+   * must not be more than this sketch has. Returns undefined if they are too few.
    */
   difference(symbols: Uint8Array): Difference | undefined {
     const length = Math.floor(symbols.length / SYMBOL_BYTES);
@@ -78,20 +77,20 @@ export class Sketch {
     return rest.#peel();
   }
 
-  /** Takes numbers out that are alone in a symbol, until there is none left. */
+  /** Removes numbers that are alone in a symbol, until there are no more. */
   #peel(): Difference | undefined {
     const onlyHere: Element[] = [];
     const onlyThere: Element[] = [];
     const waiting = Array.from({ length: this.length }, (_, i) => this.length - 1 - i);
     while (waiting.length > 0) {
       const i = waiting.pop()!;
-      // Counts are known modulo 2^16.
+      // Counts are transmitted modulo 2^16.
       const count = (this.#count[i]! << 16) >> 16;
       if (count !== 1 && count !== -1) continue;
       const [low, high] = [this.#low[i]!, this.#high[i]!];
       if (checkOf(low, high) !== this.#check[i]!) continue;
       (count === 1 ? onlyHere : onlyThere).push({ low, high });
-      // A set of that many numbers has no sketch that this could be of.
+      // A valid sketch cannot yield more numbers than it has symbols.
       if (onlyHere.length + onlyThere.length > this.length) return undefined;
       this.#apply(low, high, this.#check[i]!, -count, waiting);
     }
@@ -127,7 +126,7 @@ function checkOf(low: number, high: number): number {
   return mix(mix(low ^ 0x2545f491) ^ high);
 }
 
-/** Spreads every bit over all 32 (the finalizer of MurmurHash3). */
+/** Mixes all 32 bits of a word (the finalizer of MurmurHash3). */
 function mix(word: number): number {
   let h = word ^ (word >>> 16);
   h = Math.imul(h, 0x85ebca6b);

@@ -1,4 +1,4 @@
-/** The records of this node's own table, as the comparison of ranges needs them. */
+/** Implements ReplicaRecords for this node's embedded table, and frees its tombstones. */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
@@ -25,42 +25,39 @@ import {
 export interface TableRecordsParts {
   readonly store: EmbeddedStore;
   readonly runtime: Pick<Runtime, "after">;
-  /** How many ranges there are. */
+  /** The number of ranges. */
   readonly ranges: number;
-  /** How old a write must be to have come everywhere by itself, in ms. */
+  /** The age in ms at which a write is assumed to have reached all replicas. */
   readonly settleMs: number;
   /**
    * True if keys may be evicted. The tombstones of keys are then left to eviction, and no graves are
    * recorded, because they would refuse the repair of an evicted key.
    */
   readonly isCache?: boolean;
-  /** Bytes of frames in one page, about. */
+  /** Returns the approximate size of a page of frames. */
   readonly pageBytes: () => number;
-  /** Whether this node is a replica of a key. */
+  /** Returns true if this node is a replica of a key. */
   holds(key: Uint8Array): boolean;
-  /** A record was not applied because its stamp is too far ahead. */
+  /** Reports that a record was not applied because its stamp is too far ahead. */
   refused(stamp: bigint): void;
   readonly pages: Pick<RecordPages, "apply">;
 }
 
 const PAGE_BYTES = 65_536;
-/** Entries that are listed at a time: the kernel wants room for those of a segment. */
+/** The number of entries that are listed at a time. The kernel needs space for a whole segment. */
 const LIST_ENTRIES = 16_384;
 const ENTRY_BYTES = 16;
-/** Slots of the index that are counted at a time: about a millisecond. */
+/** The number of index slots that are counted at a time. It takes about a millisecond. */
 const BUILD_SLOTS = 32_768;
-/** Slots that are looked through for tombstones at a time. */
+/** The number of slots that are searched for the tombstones of keys at a time. */
 const COLLECT_SLOTS = 65_536;
 /** The same for element tombstones, for which each record is loaded. */
 const FREE_SLOTS = 16_384;
 /** The number of element tombstones from which they are freed more often. */
 const MANY_ELEMENTS = 50_000;
-/**
- * Of the time that a write has to come everywhere: a deletion that takes longer than this part of
- * it is late.
- */
+/** A deletion is late if it takes longer than this share of `settleMs` to arrive. */
 const LATE_SHARE = 0.5;
-/** The part of it by which clocks may differ. */
+/** The share of `settleMs` by which clocks may differ. */
 const CLOCK_SHARE = 0.25;
 
 export class TableRecords implements ReplicaRecords {
@@ -78,7 +75,9 @@ export class TableRecords implements ReplicaRecords {
     parts.store.kernel.gravesOpen(parts.ranges, parts.settleMs * LATE_SHARE);
   }
 
-  /** The ranges are others now: what is under way with these fails. */
+  /**
+   * Makes all operations in progress fail, because the ranges have changed or the node is closing.
+   */
   end(): void {
     this.#isOver = true;
   }
@@ -107,7 +106,7 @@ export class TableRecords implements ReplicaRecords {
     return false;
   }
 
-  /** Whether all is counted. Throws OutOfMemory. */
+  /** Counts a slice of the table, and returns true if all of it is counted. Throws OutOfMemory. */
   #countSome(): boolean {
     const { store } = this.#parts;
     const done = store.kernel.digestsBuild(BUILD_SLOTS);
@@ -115,12 +114,12 @@ export class TableRecords implements ReplicaRecords {
     return done !== 0;
   }
 
-  /** Entries that have been looked at to compare them. */
+  /** The number of entries that comparisons have examined. */
   get visited(): number {
     return this.#parts.store.kernel.digestsVisited();
   }
 
-  /** Whether there is something that is dead, or may be one day. */
+  /** True if there are tombstones to free, or keys that will expire. */
   get hasDead(): boolean {
     const { store, isCache } = this.#parts;
     const { kernel, databases } = store;
@@ -142,7 +141,7 @@ export class TableRecords implements ReplicaRecords {
     return store.counter("removedElements") < MANY_ELEMENTS ? settleMs : Math.ceil(settleMs / 4);
   }
 
-  /** Tombstones that were collected. */
+  /** The number of tombstones that have been freed. */
   get collected(): number {
     return this.#parts.store.kernel.collectedTombstones();
   }
@@ -158,8 +157,8 @@ export class TableRecords implements ReplicaRecords {
     let isBehind = false;
     for (const [range, horizon] of horizons) {
       if (horizon <= this.horizon(range)) continue;
-      // What came so late that replicas which were compared before may lack it must be there in the
-      // next comparisons.
+      // Replicas that were compared before a late deletion arrived may lack it, so it must remain
+      // for the next comparisons.
       const comparedMs = Number(horizon >> 16n) + settleMs;
       if (kernel.lateAt(range) >= comparedMs - settleMs * CLOCK_SHARE) continue;
       kernel.settleRange(range, horizon);
@@ -339,7 +338,7 @@ export class TableRecords implements ReplicaRecords {
     });
   }
 
-  /** Lends `use` so many bytes of the kernel's memory. Throws OutOfMemory. */
+  /** Calls `use` with a temporary area of the kernel's memory. Throws OutOfMemory. */
   #inKernel<T>(bytes: number, use: (area: number) => T): T {
     const { store } = this.#parts;
     const pages = Math.ceil(bytes / PAGE_BYTES);
@@ -352,7 +351,7 @@ export class TableRecords implements ReplicaRecords {
     }
   }
 
-  /** Lets others have their turn. */
+  /** Yields to the event loop. */
   #pause(): Promise<void> {
     return new Promise((resolve) => this.#parts.runtime.after(0, resolve));
   }

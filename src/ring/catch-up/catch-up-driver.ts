@@ -1,6 +1,7 @@
 /**
- * Does what CatchUp says, and tells it what happens: peers that come and go, what they say that
- * this node lacks, stamps that it had to refuse, copies that are complete.
+ * Drives the CatchUp state machine. It reports events to it (peers that connect and disconnect,
+ * missed writes that they announce, refused stamps, completed copies) and runs the copies that it
+ * asks for.
  */
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -25,33 +26,33 @@ export interface CatchingUpParts {
   readonly settings: Settings;
   readonly log: Logger;
   readonly peers: Peers;
-  /** The records of a server behind the node; those of the store where it is undefined. */
+  /** The records of the backend. If undefined, those of the embedded store are used. */
   readonly pages: RecordPages | undefined;
-  /** Nothing can be copied: this node serves with what it has. */
+  /** True if copying is impossible, so this node serves the data that it has. */
   readonly isOff: boolean;
-  /** Whether what is copied can be kept now; by default always. */
+  /** Returns true if copied records can be stored now. By default, they always can. */
   readonly takesRecords?: () => boolean;
   /**
-   * The oldest stamp that this node may lack of what it holds from its last process; undefined: it
-   * may lack anything.
+   * The oldest stamp that may be missing from the data of this node's previous process. Undefined
+   * if anything may be missing.
    */
   readonly hintsSince: bigint | undefined;
-  /** Records with at least this stamp were new here and came from another datacenter. */
+  /** Reports that new records with this stamp or later have come from another datacenter. */
   brought(oldest: bigint): void;
-  /** Whether this node is fenced has changed. */
+  /** Reports that this node has become fenced or unfenced. */
   changed(fenced: boolean): void;
 }
 
 /**
- * How long what catches a node up may take, a page of a range copy, in ms: as long as the link
- * lives it comes, however much waits before it, and asking again would only add to that.
+ * The timeout for a page of a range copy and similar requests, in ms. As long as the link is open,
+ * the answer will come, and a retry would only lengthen the queue.
  */
 export const PATIENT_MS = 600_000;
-/** How often what was refused for its stamp is asked for again, in ms. */
+/** The interval at which records whose stamps were refused are copied again, in ms. */
 export const REFUSED_RETRY_MS = 5000;
 /**
- * How much longer than a dial and the longest wait before it others may take to be back, when one
- * is, in ms.
+ * Once one peer has reconnected, the others get this long, in ms, on top of the reconnect delay and
+ * the dial timeout.
  */
 const REUNION_SLACK_MS = 1000;
 
@@ -59,30 +60,30 @@ export class CatchingUp {
   readonly #parts: CatchingUpParts;
   readonly #catchUp: CatchUp;
   readonly #copies: Copies;
-  /** The records that are copied, page by page. */
+  /** The source and destination of copied pages. */
   readonly pages: RecordPages;
   #startedWith: readonly string[] = [];
   /**
-   * The oldest stamp that was refused for being ahead and is not copied again yet, refusals of the
-   * kernel so far, and when to try.
+   * The oldest refused stamp that has not been copied again, the kernel's count of refusals, and
+   * the time of the next attempt.
    */
   #refused: bigint | undefined;
   #refusedCount = 0;
   #refusedRetryAt = 0;
-  /** The longest time that a request of this node could be under way since it began, in ms. */
+  /** The longest request timeout that has been configured since this node started, in ms. */
   #longestTimeoutMs: number;
-  /** When this node began, in ms of Runtime.monotonic(). */
+  /** When this node started, in ms of Runtime.monotonic(). */
   readonly #startedAt: number;
-  /** When a session opened last, in ms of Runtime.monotonic(). */
+  /** When the latest session opened, in ms of Runtime.monotonic(). */
   #openedAt = Number.NEGATIVE_INFINITY;
   /**
-   * Peers whose session has opened and that have not said yet what they have kept for this node,
-   * with a stamp before all that was under way when the session before was over.
+   * The connected peers that have not reported their hints for this node yet. The value is a stamp
+   * that precedes all writes that were in flight when the previous session closed.
    */
   readonly #greeted = new Map<number, bigint>();
   /**
-   * Peers whose last session was over before they had said that: in the next one they speak of that
-   * one alone.
+   * The peers whose last session closed before they reported their hints. Their next report does
+   * not cover the earlier gap.
    */
   readonly #unheard = new Set<number>();
   #lossSaid: Loss | undefined;
@@ -101,7 +102,7 @@ export class CatchingUp {
         parts.runtime.monotonic() - this.#openedAt <
         settings.get("reconnectMaxMs") + settings.get("dialTimeoutMs") + REUNION_SLACK_MS,
     });
-    // What the others have written since then they may have kept for this node.
+    // The other members may have stored hints for what they have written since.
     const { hintsSince } = parts;
     if (hintsSince !== undefined) {
       for (const { member } of parts.peers.all) this.#catchUp.peerLost(member.index, hintsSince);
@@ -132,30 +133,30 @@ export class CatchingUp {
     this.#considerForgotten();
   }
 
-  /** Whether this node lacks its last store epoch: it takes writes and answers no read. */
+  /**
+   * True if this node may lack data that it has acknowledged. It accepts writes but serves no
+   * reads.
+   */
   get isFenced(): boolean {
     return this.#catchUp.fenced;
   }
 
-  /** Whether this node lost its memory and has not got it back. */
+  /** True if this node has lost its data and has not recovered it yet. */
   get isForgetful(): boolean {
     return this.#catchUp.isForgetful;
   }
 
-  /** As RingPort.forgotten; the kernel knows it too. */
+  /** See RingPort.forgotten. The kernel has the same value. */
   get forgotten(): bigint {
     return this.#forgotten;
   }
 
-  /** Whether something is being copied, or waits to be. */
+  /** True if a copy is in progress or waiting to start. */
   get isBusy(): boolean {
     return this.#catchUp.busy;
   }
 
-  /**
-   * Whether what this node has missed is on its way to it: in copies, or because others keep it as
-   * hints.
-   */
+  /** True if missed writes are on their way to this node, as copies or as hints. */
   get isBehind(): boolean {
     return this.isBusy || this.#parts.peers.open.some(({ state }) => state?.missed !== undefined);
   }
@@ -170,14 +171,14 @@ export class CatchingUp {
   }
 
   /**
-   * Epochs of the members, this node's own among them, with which it began when most replicas held
-   * no state.
+   * The epochs of the members, including this node, with which it started when most replicas had no
+   * data.
    */
   get startedWith(): readonly string[] {
     return this.#startedWith;
   }
 
-  /** Records that were copied from other members, and pages of records that were served to them. */
+  /** The number of records copied from other members, and of pages served to them. */
   get copiedRecords(): number {
     return this.#copies.records;
   }
@@ -186,13 +187,13 @@ export class CatchingUp {
     return this.#copies.pagesServed;
   }
 
-  /** This node is a replica of other ranges from now on. */
+  /** Switches to the replica sets of a new topology. */
   setSets(sets: readonly ReplicaSet[]): void {
     this.#catchUp.setSets(sets);
     this.#considerFence();
   }
 
-  /** Begins the copies that are due. */
+  /** Starts the copies that are due. */
   begin(): void {
     if (this.#parts.takesRecords?.() === false) return;
     this.#copies.begin();
@@ -202,13 +203,13 @@ export class CatchingUp {
     this.#copies.stop();
   }
 
-  /** The other datacenters had time enough to be found. */
+  /** Stops waiting for members of other datacenters to connect. */
   stopWaiting(): void {
     this.#catchUp.stopWaiting();
     this.#considerFence();
   }
 
-  /** A peer says how it is. */
+  /** Handles a status report from a peer. */
   heard({ member }: Peer, state: NodeState): void {
     const { topology, epoch } = this.#parts.ring;
     const { self } = topology;
@@ -227,19 +228,19 @@ export class CatchingUp {
   }
 
   /**
-   * A session with a peer has opened, with what its hello says; `before`: what it said last in the
-   * session before, undefined for the first.
+   * Handles a new session. `state` is from the peer's hello. `before` is its last state in the
+   * previous session, or undefined if there was none.
    */
   opened({ member }: Peer, state: NodeState, before: NodeState | undefined): void {
     const { self } = this.#parts.ring.topology;
-    // What another datacenter drops this node never acknowledged there, and its own may lack it
-    // too: a copy is all it needs.
+    // Writes that another datacenter has dropped never counted on this node's acknowledgement, so
+    // they need a copy but no fence.
     if (state.dropped.includes(self.index) && member.datacenter === self.datacenter) {
       this.#fence(`${memberName(member)} had to drop writes for this node`);
     }
     this.#openedAt = this.#parts.runtime.monotonic();
-    // What it wrote before it was linked with this node, others may have got after they had served
-    // a copy to this node.
+    // The peer's writes from before this session may have reached other replicas after those served
+    // their copy to this node.
     const since = before === undefined ? this.#sinceStart(state) : this.#upTo(before);
     this.#catchUp.peerLost(member.index, since);
     const wasUnheard = this.#unheard.delete(member.index);
@@ -249,8 +250,8 @@ export class CatchingUp {
   }
 
   /**
-   * A peer says for the first time in a session what it has kept for this node: the rest is copied,
-   * from all replicas.
+   * Handles a peer's first report of its hints in a session. Whatever the hints do not cover is
+   * copied from all replicas.
    */
   #found(link: number, { kept }: NodeState): void {
     const unsent = this.#greeted.get(link)!;
@@ -259,38 +260,36 @@ export class CatchingUp {
       this.#lacksAll(link);
       return;
     }
-    // What it had kept before is with it still.
+    // The peer still has the hints that it stored earlier.
     this.#catchUp.peerFound(link);
     this.#catchUp.mayLack(unsent, undefined, kept.stamp);
   }
 
-  /** This node may lack anything that a peer, which is back, has written since it was lost. */
+  /** Schedules a copy of everything that a reconnected peer has written since it was lost. */
   #lacksAll(link: number): void {
     const since = this.#catchUp.peerFound(link);
     if (since !== undefined) this.#catchUp.mayLackOf(link, since);
   }
 
-  /** A peer is a Dynomite node: there is nothing to copy from it. */
+  /** Records that a peer is a Dynomite node, from which nothing can be copied. */
   isDynomite({ member }: Peer): void {
     this.#catchUp.peerIsOfC(member.index);
     this.#considerFence();
   }
 
-  /** The session with a peer is over. */
+  /** Handles the end of a session. */
   closed({ member, state }: Peer): void {
     this.#catchUp.peerDown(member.index);
     if (this.#greeted.delete(member.index)) this.#unheard.add(member.index);
     if (state !== undefined) this.#catchUp.peerLost(member.index, this.#upTo(state));
   }
 
-  /** This node may lack what it refused for its stamp. */
+  /** Records that this node has refused a write because its stamp is too far ahead. */
   noteRefusedStamp(stamp: bigint): void {
     this.#refused = oldestOf(this.#refused, stamp);
   }
 
-  /**
-   * What was refused because a clock is wrong is copied again and again until that is set right.
-   */
+  /** Copies refused writes again periodically, until the wrong clock has been corrected. */
   considerRefused(): void {
     const { store, runtime } = this.#parts;
     const count = store.kernel.ringCounter(RING_COUNTER.refusedAhead);
@@ -303,22 +302,22 @@ export class CatchingUp {
     this.#refused = undefined;
   }
 
-  /** A peer says that it could not send to this node what has at least a stamp. */
+  /** Handles a peer's notice that it could not send this node the writes in a range of stamps. */
   #missed(link: number, body: Uint8Array): Uint8Array {
     const { since, until } = decodeMissed(body);
-    // Where it was written it is held: by a quorum there, or by who could be reached.
+    // The writes are stored in the peer's datacenter, on a quorum or on the members it could reach.
     this.#catchUp.mayLack(since, this.#parts.ring.topology.memberAt(link)?.datacenter, until);
     this.begin();
     return new Uint8Array(0);
   }
 
-  /** A stamp that is surely older than all of what this node has sent in the last so many ms. */
+  /** Returns a stamp that precedes everything that this node has sent in the last `ageMs` ms. */
   stampBefore(ageMs: number): bigint {
     const { store } = this.#parts;
     return this.#before(store.newestStamp - (BigInt(Math.ceil(ageMs)) << 16n));
   }
 
-  /** What this node held may be gone. */
+  /** Handles the possible loss of this node's data. */
   lose(reason: string): void {
     this.#catchUp.lose();
     this.#fence(reason);
@@ -332,7 +331,7 @@ export class CatchingUp {
     this.#considerFence();
   }
 
-  /** Makes known whether this node is fenced, when that has changed. */
+  /** Reports a change in whether this node is fenced. */
   #considerFence(): void {
     this.#considerForgotten();
     this.#considerLoss();
@@ -343,7 +342,7 @@ export class CatchingUp {
     this.#parts.changed(fenced);
   }
 
-  /** Says, once, that a range began without its state, and what is known of that. */
+  /** Logs once that a range has started without its data, and how much may be lost. */
   #considerLoss(): void {
     const { loss } = this.#catchUp;
     if (loss === this.#lossSaid) return;
@@ -360,7 +359,7 @@ export class CatchingUp {
     }
   }
 
-  /** Tells the kernel up to which stamp this node acknowledges no writes, when that has changed. */
+  /** Updates the stamp up to which the kernel acknowledges no writes. */
   #considerForgotten(): void {
     const forgotten = this.#catchUp.forgotten ?? NOT_TOLD;
     if (forgotten === this.#forgotten) return;
@@ -377,23 +376,23 @@ export class CatchingUp {
   }
 
   /**
-   * Up to which stamp this node surely has all that a peer, which said this last, has sent to it or
-   * was to send.
+   * Returns the stamp up to which this node certainly has a peer's writes, given its last state.
    */
   #upTo({ stamp, missed }: NodeState): bigint {
     return oldestOf(this.#before(stamp), missed)!;
   }
 
-  /**
-   * A stamp that is surely older than all of what a peer wrote for this node since this node began.
-   */
+  /** Returns a stamp that precedes all of a peer's writes since this node started. */
   #sinceStart({ stamp }: NodeState): bigint {
     const age = this.#parts.runtime.monotonic() - this.#startedAt;
     const theirs = this.#before(stamp - (BigInt(Math.ceil(age)) << 16n));
     return oldestOf(theirs, this.stampBefore(age))!;
   }
 
-  /** A stamp so far before another that what was sent later has surely got a later one. */
+  /**
+   * Subtracts the clock skew and the request timeout from a stamp. Every write that was sent later
+   * has a stamp above the result.
+   */
   #before(stamp: bigint): bigint {
     const slackMs = this.#parts.settings.get("maxStampAheadMs") + this.#longestTimeoutMs;
     const earlier = stamp - (BigInt(slackMs) << 16n);

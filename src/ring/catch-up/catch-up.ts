@@ -1,20 +1,20 @@
 /**
- * Decides what a node copies from the other replicas of its ranges, and when it may answer reads. A
- * pure machine: it is told what happens, and says what to copy; the ring's driver does it.
+ * Decides what a node copies from the other replicas of its ranges, and when it may serve reads.
+ * This is a pure state machine: catch-up-driver.ts reports events to it and runs its copies.
  *
- * Two things are caught up with. A node that lacks its last store epoch is *fenced* and copies
- * everything: from a quorum of the other replicas of each range, or, where most replicas of a range
- * hold no state either, from those that can be reached. A node that may have missed writes of a
- * peer, because their link was cut, is *behind*: it copies what is newer than the last that it
- * surely received from that peer, from every other replica, of each as soon as that can be reached,
- * and answers reads all the while: what it missed it never acknowledged. Where the peer comes back
- * and has kept what it could not send (hints), only what was under way when the link was lost is
- * copied. In the same way one that answers reads again copies the rest from those that the quorum
- * did not need.
+ * A node that has lost the data of its last store epoch is *fenced* and copies everything. It
+ * copies from a majority of the other replicas of each range. If most replicas of a range have no
+ * data either, it copies from those that it can reach. Once it serves reads again, it copies from
+ * the remaining replicas too.
  *
- * A node that has lost its memory may have acknowledged writes that it does not know any more. Up
- * to which stamp, the others tell when they are reached: those that a quorum acknowledged with it,
- * one of any such majority has seen.
+ * A node that may have missed a peer's writes because their link was down is *behind*. From every
+ * other replica, as soon as that is reachable, it copies what is newer than the last write that it
+ * certainly received from the peer. It keeps serving reads, because it never acknowledged what it
+ * missed. If the peer returns with hints, only the writes that were in flight are copied.
+ *
+ * A node that has lost its data may have acknowledged writes that it no longer knows. The other
+ * replicas report their newest stamps, which bound those writes: any majority of them includes a
+ * member of every quorum that this node was part of.
  */
 import { LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
 import { type Member, type ReplicaSet, takersOf } from "../placement/topology.ts";
@@ -26,43 +26,44 @@ export type { PeerState } from "./peer-state.ts";
 import { type StampRange, spanOf } from "../stamps/stamp-range.ts";
 
 /**
- * What is known where a range began when most of its replicas had no state, though another node
- * remembers that they had: "kept": one holds all that it has acknowledged, so only what never
- * reached it can be missing; "gone": none that has been reached does.
+ * The extent of the loss if a range started while most replicas had no data, although a member
+ * remembers that they once had. "kept" means that one replica holds all that it has acknowledged,
+ * so only writes that never reached it are missing. "gone" means that no reachable replica does.
  */
 export type Loss = "kept" | "gone";
 
 /**
- * One copy to make: every record with these stamps that this node is a replica of, and of hashes
- * any that has such a field.
+ * A copy of all records that this node replicates and that were written in a range of stamps. Of a
+ * collection, it includes the elements with such stamps.
  */
 export interface Copy extends StampRange {
   readonly from: Member;
 }
 
-/** What a peer may have written for this node since it was lost. */
+/** The writes that a peer may have made for this node since it was lost. */
 interface Missed extends StampRange {
-  /** Partners from which it has been copied. */
+  /** The partners from which these writes have been copied. */
   readonly copiedFrom: Set<number>;
 }
 
-/** A copy under way: what is owed for it, and the losses that it makes good as well. */
+/**
+ * A copy in progress: the stamps that were owed, and the lost peers whose writes it also covers.
+ */
 interface Running {
   readonly owed: StampRange | undefined;
   readonly losses: readonly Missed[];
 }
 
 export interface CatchUpOptions {
-  /** Whether the node lacks its last store epoch. */
+  /** True if the node has lost the data of its last store epoch. */
   readonly fenced: boolean;
   /**
-   * Copies at a time from the own datacenter, and as many from others, as it is when one could
-   * begin.
+   * Returns the limit on concurrent copies. It applies separately to this datacenter and to all
+   * others together.
    */
   readonly parallel: () => number;
   /**
-   * Whether peers that are lost may be back in a moment, with what they have kept for this node: it
-   * waits for them before it copies.
+   * Returns true if lost peers may be about to reconnect with hints. Copies for them are delayed.
    */
   readonly awaitsPeers?: () => boolean;
 }
@@ -72,38 +73,36 @@ export class CatchUp {
   readonly #self: Member;
   readonly #parallel: () => number;
   readonly #awaitsPeers: () => boolean;
-  /** Members that share a range with this node. */
+  /** The members that share a range with this node. */
   #partners: readonly Member[] = [];
   readonly #up = new Map<number, PeerState>();
-  /** Nodes of Dynomite: they have nothing that could be copied. */
+  /** The Dynomite nodes, from which nothing can be copied. */
   readonly #ofC = new Set<number>();
   readonly #running = new Map<number, Running>();
   /**
-   * Those from which everything has been copied, by whether they held then what they have
-   * acknowledged.
+   * The members from which everything has been copied. The value is true if the member then held
+   * all that it had acknowledged.
    */
   readonly #copied = new Map<number, boolean>();
-  /**
-   * The stamps of each partner's records that have still to be copied, also of those that are down.
-   */
+  /** The stamps that remain to be copied from each partner, including partners that are down. */
   readonly #owed = new Map<number, StampRange>();
-  /** Peers that are gone, replicas or not, since they were here last. */
+  /** The writes that may be missing from each disconnected peer, whether or not it is a replica. */
   readonly #losses = new Map<number, Missed>();
-  /** What those that have been reached told first, when they had their memory if they ever did. */
+  /** The first state that each peer reported while it had its data, or else its latest state. */
   readonly #told = new Map<number, PeerState>();
   /**
-   * Those that knew this node with a store epoch that it has lost: each says so once, since it
-   * knows the present one from then on.
+   * The peers that knew this node under a store epoch that it has lost. Each reports that only
+   * once, because it then learns the current epoch.
    */
   readonly #rememberLoss = new Set<number>();
-  /** Whether it lost its memory, and has not got it back. */
+  /** True if this node has lost its data and has not recovered it yet. */
   #hasForgotten: boolean;
   #isPatient: boolean;
   #fenced: boolean;
   #loss: Loss | undefined;
   #startedFromReachable = false;
 
-  /** `sets`: all replica sets. */
+  /** `sets` are all replica sets of the ring. */
   constructor(self: Member, sets: readonly ReplicaSet[], options: CatchUpOptions) {
     this.#self = self;
     this.#parallel = options.parallel;
@@ -116,10 +115,7 @@ export class CatchUp {
     this.#unfenceIfComplete();
   }
 
-  /**
-   * This node is a replica of other ranges from now on. What it copies for its fence, it copies
-   * again.
-   */
+  /** Switches to the replica sets of a new topology. A fenced node restarts its copies. */
   setSets(sets: readonly ReplicaSet[]): void {
     this.#share(sets);
     if (!this.#fenced) return;
@@ -129,8 +125,8 @@ export class CatchUp {
   }
 
   /**
-   * It catches up with all that takes the same writes, and is fenced for the ranges that it is read
-   * for.
+   * Determines the partners, which receive the same writes as this node, and the sets for which it
+   * serves reads. Only those sets matter for the fence.
    */
   #share(sets: readonly ReplicaSet[]): void {
     const self = this.#self;
@@ -145,24 +141,21 @@ export class CatchUp {
   }
 
   /**
-   * Whether it lost its memory and has not got it back: not where it is fenced for what others had
-   * to drop.
+   * True if this node has lost its data and has not recovered it yet. False if it is fenced only
+   * because others had to drop writes for it.
    */
   get isForgetful(): boolean {
     return this.#hasForgotten;
   }
 
-  /**
-   * Whether this node lacks its last store epoch: it takes writes, answers no read and counts in no
-   * R.
-   */
+  /** True if this node accepts writes, but serves no reads and counts in no read quorum. */
   get fenced(): boolean {
     return this.#fenced;
   }
 
   /**
-   * The newest stamp that this node may have acknowledged and forgotten: 0n where it has forgotten
-   * nothing, undefined while too few of the others have told what they have seen.
+   * The newest stamp that this node may have acknowledged and lost. It is 0n if nothing was lost,
+   * and undefined until enough replicas have reported their stamps.
    */
   get forgotten(): bigint | undefined {
     if (!this.#hasForgotten) return 0n;
@@ -170,7 +163,7 @@ export class CatchUp {
     return [...this.#told.values()].reduce((most, { stamp }) => (stamp > most ? stamp : most), 0n);
   }
 
-  /** Whether something is being copied, or waits to be. */
+  /** True if a copy is in progress or waiting to start. */
   get busy(): boolean {
     if (this.#fenced || this.#running.size > 0) return true;
     return this.#partners.some(
@@ -179,7 +172,7 @@ export class CatchUp {
     );
   }
 
-  /** The oldest stamp that is copied, or has still to be; undefined: there is none. */
+  /** The oldest stamp that is being copied or remains to be copied. Undefined if there is none. */
   get lacksSince(): bigint | undefined {
     let oldest: bigint | undefined;
     const running = [...this.#running.values()];
@@ -193,30 +186,30 @@ export class CatchUp {
     return oldest;
   }
 
-  /** Undefined: no range began without its state, as far as anybody remembers. */
+  /** Undefined unless a range is known to have started without its data. */
   get loss(): Loss | undefined {
     return this.#loss;
   }
 
-  /** Whether it began to answer reads when most replicas of a range held no state. */
+  /** True if this node began to serve reads while most replicas of a range had no data. */
   get startedFromReachable(): boolean {
     return this.#startedFromReachable;
   }
 
-  /** A peer can be reached, or says something new of itself. */
+  /** Records that a peer is reachable, or has reported a new state. */
   peerUp(link: number, state: PeerState): void {
     this.#ofC.delete(link);
     this.#up.set(link, state);
     const remembersMore = state.remembersLoss && state.stamp > 0n;
     if (remembersMore && this.#hasForgotten) this.#rememberLoss.add(link);
-    // Its range has begun without this peer, which remembers that there was more.
+    // The range has started without this peer, which remembers earlier data.
     else if (remembersMore && this.#startedFromReachable) this.#loss = lossWhere(isKeeper(state));
     if (this.#hasForgotten && this.#told.get(link)?.forgetful !== false)
       this.#told.set(link, state);
     this.#unfenceIfComplete();
   }
 
-  /** A peer is a Dynomite node, until peerUp() says otherwise. */
+  /** Records that a peer is a Dynomite node, until peerUp() is called for it. */
   peerIsOfC(link: number): void {
     this.#up.delete(link);
     this.#ofC.add(link);
@@ -227,7 +220,7 @@ export class CatchUp {
     this.#up.delete(link);
   }
 
-  /** A peer is lost: what it writes with at least this stamp may not come here until it is back. */
+  /** Records that a peer is disconnected, so its writes from `since` on may not arrive. */
   peerLost(link: number, since: bigint): void {
     const before = this.#losses.get(link)?.since;
     const oldest = before !== undefined && before < since ? before : since;
@@ -235,8 +228,8 @@ export class CatchUp {
   }
 
   /**
-   * A peer that was lost is back; mayLack() says what it has not kept for this node. Since which
-   * stamp what it has written may not have come here.
+   * Records that a lost peer has returned, and returns the stamp from which its writes may be
+   * missing. The caller passes whatever the peer's hints do not cover to mayLack().
    */
   peerFound(link: number): bigint | undefined {
     const since = this.#losses.get(link)?.since;
@@ -245,8 +238,8 @@ export class CatchUp {
   }
 
   /**
-   * The other datacenters had time enough to be found: a range that most replicas hold nothing of
-   * starts without them.
+   * Stops waiting for other datacenters. A range whose replicas mostly have no data then starts
+   * without them.
    */
   stopWaiting(): void {
     this.#isPatient = false;
@@ -254,15 +247,15 @@ export class CatchUp {
   }
 
   /**
-   * This node has lost its memory, while it goes on: what copies under way have brought may be lost
-   * with it.
+   * Records that this node has lost its data while running. That may include what the copies in
+   * progress have brought.
    */
   lose(): void {
     this.#hasForgotten = true;
     this.#loss = undefined;
     this.#told.clear();
     for (const link of this.#running.keys()) this.#running.set(link, { owed: SOME, losses: [] });
-    // What the others began with was lost here.
+    // The data with which the others started together with this node is lost too.
     for (const [link, state] of this.#up) {
       this.#up.set(link, { ...state, startedWithUs: false });
       if (state.stamp > 0n) this.#rememberLoss.add(link);
@@ -270,7 +263,7 @@ export class CatchUp {
     this.fence();
   }
 
-  /** What this node holds is not to be trusted: everything is copied again. */
+  /** Fences this node, which then copies everything again. */
   fence(): void {
     this.#fenced = true;
     this.#copied.clear();
@@ -279,8 +272,8 @@ export class CatchUp {
   }
 
   /**
-   * This node may lack writes with stamps from `since` to `until`; with `datacenter`: members of it
-   * hold them.
+   * Records that writes with stamps from `since` to `until` may be missing. With `datacenter`, they
+   * are copied only from that datacenter.
    */
   mayLack(since: bigint, datacenter?: string, until: bigint = LATEST_STAMP): void {
     if (until < since) return;
@@ -292,14 +285,13 @@ export class CatchUp {
   }
 
   /**
-   * This node may lack what a peer has written with at least this stamp: the other replicas may
-   * have it.
+   * Records that a peer's writes from `since` on may be missing. They are copied from all replicas.
    */
   mayLackOf(link: number, since: bigint): void {
     for (const { index } of this.#partners) this.#owe(index, this.#writtenBy(link, since));
   }
 
-  /** The copies to begin now; each ends with copied() or failed(). */
+  /** Returns the copies to start now. Each must be ended with copied() or failed(). */
   begin(): Copy[] {
     const copies: Copy[] = [];
     const parallel = this.#parallel();
@@ -318,14 +310,12 @@ export class CatchUp {
     return copies;
   }
 
-  /** Whether a peer that can be reached holds what it has acknowledged. */
+  /** Returns true if a peer is reachable and holds all that it has acknowledged. */
   remembers(link: number): boolean {
     return this.#up.get(link)?.forgetful === false;
   }
 
-  /**
-   * A copy is complete. `isWhole`: whether the peer held what it has acknowledged when it began.
-   */
+  /** Records a completed copy. `isWhole` is the result of remembers() when the copy started. */
   copied(link: number, isWhole: boolean): void {
     const { owed, losses = [] } = this.#running.get(link) ?? {};
     this.#running.delete(link);
@@ -335,7 +325,7 @@ export class CatchUp {
     this.#unfenceIfComplete();
   }
 
-  /** A copy could not be completed; it is begun again when the peer is there. */
+  /** Records a failed copy, which is retried when the peer is reachable. */
   failed(link: number): void {
     const owed = this.#running.get(link)?.owed;
     this.#running.delete(link);
@@ -343,8 +333,8 @@ export class CatchUp {
   }
 
   /**
-   * Copies under way from the own datacenter, or from all others: the far ones must not hold up
-   * those that end the fence.
+   * Counts the running copies from this datacenter or from the others, depending on where a member
+   * is. Slow remote copies must not delay the local ones, which end the fence.
    */
   #runningLike({ datacenter }: Member): number {
     const isOwn = (member: Member): boolean => member.datacenter === this.#self.datacenter;
@@ -355,8 +345,8 @@ export class CatchUp {
   }
 
   /**
-   * What a peer sends to this node from a stamp on. Where there are other datacenters, it passes on
-   * what comes from there, too.
+   * Describes a peer's writes from a stamp on. With several datacenters, those may have any
+   * member's stamp, because the peer forwards remote writes.
    */
   #writtenBy(link: number, since: bigint): StampRange {
     const isAlone = this.#partners.every(({ datacenter }) => datacenter === this.#self.datacenter);
@@ -372,15 +362,15 @@ export class CatchUp {
     return this.#owed.get(from.index);
   }
 
-  /** The losses that are to be made good from a partner now. */
+  /** Returns the missed writes of lost peers that should be copied from a partner now. */
   #lossesOf(link: number): Missed[] {
     if (this.#losses.size === 0 || this.#awaitsPeers()) return [];
     return [...this.#losses.values()].filter(({ copiedFrom }) => !copiedFrom.has(link));
   }
 
   /**
-   * Whether everything was copied from a peer; one that has got its memory back since may hold more
-   * now.
+   * Returns true if everything has been copied from a peer. A peer that has recovered its data
+   * since must be copied again.
    */
   #copiedAsItIs({ index }: Member): boolean {
     const wasWhole = this.#copied.get(index);
@@ -409,8 +399,8 @@ export class CatchUp {
   }
 
   /**
-   * Whether all was copied from a replica that held what it had acknowledged before this node
-   * began.
+   * Returns true if everything was copied from a replica that still had its data from before this
+   * node started.
    */
   #hasKept({ index }: Member): boolean {
     return this.#copied.get(index) === true && this.#up.get(index)?.startedWithUs !== true;
@@ -421,8 +411,8 @@ export class CatchUp {
   }
 
   /**
-   * Whether those have told that any quorum of a range met, or the range starts from what can be
-   * reached, and they have told.
+   * Returns true if the replicas that have reported their stamps overlap every quorum of a range,
+   * or if the range may start from the reachable replicas.
    */
   #isTold(set: ReplicaSet): boolean {
     const others = this.#othersOf(set);
@@ -432,8 +422,8 @@ export class CatchUp {
   }
 
   /**
-   * Whether most replicas of a range hold no state, or began with this node, and what can be
-   * reached has been copied.
+   * Returns true if a range may start from the reachable replicas, and all of those have been
+   * copied.
    */
   #startsFromReachable(set: ReplicaSet, others: readonly Member[]): boolean {
     if (!this.#mayStart(set, others)) return false;
@@ -441,7 +431,7 @@ export class CatchUp {
     return reachable.every((member) => this.#copiedAsItIs(member));
   }
 
-  /** Whether most replicas of a range hold no state, or began with this node. */
+  /** Returns true if most replicas of a range have no data, or started together with this node. */
   #mayStart(set: ReplicaSet, others: readonly Member[]): boolean {
     const beginners = others.filter(({ index }) => {
       if (this.#ofC.has(index)) return true;
@@ -451,7 +441,7 @@ export class CatchUp {
     if (!isMajority(beginners.length + 1, set.local.length)) return false;
     const elsewhere = set.remote.flat();
     const isAlone = !elsewhere.some(({ index }) => this.#up.has(index));
-    // From Dynomite nodes there is nothing to wait for.
+    // Dynomite nodes have nothing to copy, so they are not awaited.
     const mayCome = elsewhere.some(({ index }) => !this.#ofC.has(index));
     return !(this.#isPatient && mayCome && isAlone);
   }
@@ -460,5 +450,5 @@ export class CatchUp {
 const lossWhere = (isKept: boolean): Loss => (isKept ? "kept" : "gone");
 
 const ALL: StampRange = { since: 0n, until: LATEST_STAMP };
-/** In the place of what a copy brings: it is not a copy of everything. */
+/** Replaces the stamps of a running copy so that it no longer counts as a full copy. */
 const SOME: StampRange = { since: 1n, until: LATEST_STAMP };

@@ -1,11 +1,12 @@
 /**
- * Range copy: asks other replicas for the records that CatchUp wants, page by page, and serves such
- * pages. A page is a row of WRITE and FLOOR frames, applied by stamp, so that it does no harm to
- * copy twice or while clients write.
+ * Range copies: requests the records that CatchUp wants from other replicas, page by page, and
+ * serves such pages. A page consists of WRITE and FLOOR frames. They are merged by stamp, so it is
+ * safe to copy twice, or while clients write.
  *
- *   request    0 u8 database   1 u8 1: only what the asker takes beside the replicas   2 u16 1 + index of the member whose stamps are wanted, 0: of all   4 u32 cursor
- *              8 u64 oldest stamp that is wanted   16 u64 latest one
- *   response   0 u8 database to go on in, 16: all is sent   1 u8[3] 0   4 u32 cursor   8 frames
+ *   request    0 u8 database   1 u8 1 for only the keys that are moving to the requester
+ *              2 u16 1 + index of the member whose stamps are wanted, or 0 for all   4 u32 cursor
+ *              8 u64 oldest wanted stamp   16 u64 newest wanted stamp
+ *   response   0 u8 next database (16: complete)   1 u8[3] 0   4 u32 cursor   8 frames
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -16,19 +17,17 @@ import { takersOf } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { CatchUp, Copy } from "./catch-up.ts";
 
-/** Whose records are copied: those of a store in this process, or of a server behind the node. */
+/** The source and destination of copied records: the embedded store, or a backend. */
 export interface RecordPages {
-  /** A page for the member `link`; `body` has the length of a request. */
+  /** Returns a page for the member `link`. The length of `body` has been checked. */
   serve(link: number, body: Uint8Array): Uint8Array | Promise<Uint8Array>;
   /**
-   * Applies frames by stamp, in the order in which they come; what became of each. Throws, or
-   * rejects, where there is no room.
+   * Merges frames in order and returns the result of each. Throws or rejects if there is no memory.
    */
   apply(frames: readonly Uint8Array[]): readonly Applied[] | Promise<readonly Applied[]>;
   /**
-   * Applies a row of frames from a replica of this datacenter, where nobody asks what became of
-   * each; how many there are. Throws, too, RingletError BAD_PAGE. Left out where they are applied
-   * one by one.
+   * Merges consecutive frames from a replica in this datacenter, and returns only their number. It
+   * also throws RingletError BAD_PAGE. If it is undefined, apply() is used.
    */
   applyRow?(row: Uint8Array): number;
   /**
@@ -43,26 +42,26 @@ export interface CopiesParts {
   readonly pages: RecordPages;
   readonly catchUp: CatchUp;
   readonly log: Logger;
-  /** How long one page may take. */
+  /** The timeout for one page. */
   readonly timeoutMs: number;
-  /** Records with at least this stamp were new here and came from another datacenter. */
+  /** Reports that new records with this stamp or later have come from another datacenter. */
   brought(oldest: bigint): void;
-  /** A record was not applied because its stamp is too far ahead. */
+  /** Reports that a record was not applied because its stamp is too far ahead. */
   refused(stamp: bigint): void;
-  /** A copy is complete: what CatchUp says may have changed. */
+  /** Reports that a copy is complete, so the state of CatchUp may have changed. */
   changed(): void;
 }
 
 /**
- * Bytes of a request, and of what is in front of the frames of a page. Of ranges that move, a set
- * of leaves may follow a request.
+ * The sizes of a request and of a page's header. A request for moving ranges may be followed by a
+ * set of leaves.
  */
 export const PAGE_FORMAT = { request: 24, header: 8 } as const;
 
 export class Copies {
   readonly #parts: CopiesParts;
   #stopped = false;
-  /** Records that were applied, and pages that were served. */
+  /** The number of records applied, and of pages served. */
   records = 0;
   pagesServed = 0;
 
@@ -71,7 +70,7 @@ export class Copies {
     parts.ring.onRequest(REQUEST_KIND.copy, ({ link, body }) => this.#serve(link, body));
   }
 
-  /** Begins the copies that are due. */
+  /** Starts the copies that are due. */
   begin(): void {
     if (this.#stopped) return;
     for (const copy of this.#parts.catchUp.begin()) this.#run(copy);
@@ -127,7 +126,7 @@ export class Copies {
     }
   }
 
-  /** Applies the frames of a page; the oldest stamp of those that were new here. */
+  /** Applies the frames of a page, and returns the oldest stamp that was new. */
   async #apply(page: Uint8Array): Promise<bigint | undefined> {
     const { pages } = this.#parts;
     const frames = framesOf(page).filter((frame) => this.#isOurs(frame));
@@ -163,7 +162,7 @@ export class Copies {
   }
 }
 
-/** The frames in a page from `first` on. Throws RingletError BAD_PAGE. */
+/** Splits a page into frames, starting at the offset `first`. Throws RingletError BAD_PAGE. */
 export function framesOf(page: Uint8Array, first: number = PAGE_FORMAT.header): Uint8Array[] {
   const data = new DataView(page.buffer, page.byteOffset, page.length);
   const frames: Uint8Array[] = [];
@@ -183,6 +182,6 @@ function stampOf(frame: Uint8Array): bigint {
   return new DataView(frame.buffer, frame.byteOffset, frame.length).getBigUint64(8, true);
 }
 
-/** Shortest frame of a page: a FLOOR. */
+/** The size of a FLOOR frame, which is the shortest in a page. */
 const MIN_FRAME_BYTES = 24;
 const NO_STAMP = 2n ** 64n - 1n;

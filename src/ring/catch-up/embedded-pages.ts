@@ -1,4 +1,4 @@
-// The records of this node's own table, page by page, for range copies.
+// Serves and applies the pages of range copies for this node's embedded table.
 
 import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
@@ -16,17 +16,15 @@ import { leavesIn, PAGE_FLAG } from "./moving-request.ts";
 export interface EmbeddedPagesParts {
   readonly ring: Pick<RingPort, "topology">;
   readonly store: EmbeddedStore;
-  /** Bytes of frames in one page, about, as it is when a page is served. */
+  /** Returns the approximate size of a page. */
   readonly pageBytes: () => number;
-  /** A record was refused for its stamp, which the kernel has not counted. */
+  /** Reports a refused stamp that the kernel has not counted. */
   refused(stamp: bigint): void;
 }
 
-/**
- * Bytes of a page for a member that takes over keys, while there are clients: half a millisecond.
- */
+/** The size of a page of moving ranges while clients are active. It takes half a millisecond. */
 const BUSY_PAGE_BYTES = 64 * 1024;
-/** What moves when clients use the cluster, at this node or at another one. */
+/** The counters that change when clients use this node, directly or through another member. */
 const TRAFFIC = [
   RING_COUNTER.acksSent,
   RING_COUNTER.framesIn + FRAME.read - 0x10,
@@ -54,7 +52,7 @@ export class EmbeddedPages implements RecordPages {
   readonly #open = new Map<string, OpenCopy>();
   #openCount = 0;
   #traffic = 0;
-  /** Where the kernel reads which leaves are wanted; 0: nowhere yet. */
+  /** The kernel's copy of the wanted leaves, or 0 before the first use. */
   #leaves = 0;
 
   constructor(parts: EmbeddedPagesParts) {
@@ -65,7 +63,7 @@ export class EmbeddedPages implements RecordPages {
 
   apply(frames: readonly Uint8Array[]): readonly Applied[] {
     const { store } = this.#parts;
-    // They are held by a replica.
+    // A replica holds these records, so graves do not apply.
     store.kernel.trustRecords(1);
     try {
       return frames.map((frame) => {
@@ -133,7 +131,7 @@ export class EmbeddedPages implements RecordPages {
     const data = new DataView(body.buffer, body.byteOffset, body.length);
     const isMoving = body[1] === 1;
     const pageBytes = this.#parts.pageBytes();
-    // Clients that wait meanwhile must not wait for long.
+    // Small pages keep the latency of clients low.
     const isBusy = isMoving && this.#isUsed();
     const by = data.getUint16(2, true);
     const asker = topology.memberAt(link);
@@ -166,10 +164,7 @@ export class EmbeddedPages implements RecordPages {
     return concat([header, ...parts]);
   }
 
-  /**
-   * Whether clients have used the cluster since the last call, as far as this node has a part in
-   * it.
-   */
+  /** Returns true if this node has handled client traffic since the last call. */
   #isUsed(): boolean {
     const { kernel } = this.#parts.store;
     const before = this.#traffic;
@@ -179,7 +174,7 @@ export class EmbeddedPages implements RecordPages {
 
   #choose({ bitmap, bits }: LeafSet): void {
     const { kernel, memory } = this.#parts.store;
-    // 2^14 leaves take 2 KiB.
+    // The bitmap of 2^14 leaves takes 2 KiB.
     if (this.#leaves === 0) this.#leaves = kernel.takePages(1, 1) >>> 0;
     if (this.#leaves === 0) throw this.#parts.store.outOfMemory();
     memory.bytes.set(bitmap, this.#leaves);

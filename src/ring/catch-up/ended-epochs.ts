@@ -1,11 +1,11 @@
 /**
- * Finds out which members have lost their memory, from what they say and from what others know of
- * them. What such a member has acknowledged counts no more where a request still waits for others:
- * it may have copied from those before they got it.
+ * Detects members that have lost their data, from their own reports and from those of other
+ * members. If a request is still waiting for other replicas, such a member's acknowledgement no
+ * longer counts: the member may have copied from those replicas before they received the write.
  *
- * Whoever serves a copy to a member has a session with it first, and tells everybody of its new
- * epoch before it acknowledges anything else. So a coordinator hears of that epoch, over the same
- * link, before any acknowledgement of a write that the copy has missed.
+ * A member that serves a copy has a session with the requester first, and announces the requester's
+ * new epoch to all members before it acknowledges anything else. A coordinator therefore learns of
+ * the epoch, over the same link, before any acknowledgement of a write that the copy has missed.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -19,33 +19,33 @@ export interface EndedEpochsParts {
   readonly ring: Pick<RingPort, "topology">;
 }
 
-/** Epochs of a member that are remembered: others may know none that is newer. */
+/** The number of epochs that are remembered per member. Other members may still report old ones. */
 const REMEMBERED = 16;
 
 export class EndedEpochs {
   readonly #parts: EndedEpochsParts;
-  /** By member. */
+  /** The known epochs, by member index. */
   readonly #epochs = new Map<number, Set<string>>();
-  /** When the session with a member ended that has none, in ms of Runtime.monotonic(). */
+  /** When each disconnected member's session closed, in ms of Runtime.monotonic(). */
   readonly #lostAt = new Map<number, number>();
 
   constructor(parts: EndedEpochsParts) {
     this.#parts = parts;
   }
 
-  /** A session has opened, and what its hello says was heard. */
+  /** Handles a new session, after its hello has been passed to heard(). */
   opened({ member }: Peer): void {
     this.#lostAt.delete(member.index);
   }
 
-  /** The session with a member is over. */
+  /** Handles the end of a session. */
   closed({ member }: Peer): void {
     this.#lostAt.set(member.index, this.#parts.runtime.monotonic());
   }
 
   /**
-   * A peer says how it is. Returns whether its epoch is news, which others must hear before they
-   * hear anything else.
+   * Handles a status report from a peer. Returns true if the peer's epoch is new, in which case it
+   * must be announced to the other members before anything else.
    */
   heard({ member }: Peer, { epoch, known }: NodeState): boolean {
     const { self, members } = this.#parts.ring.topology;
@@ -62,7 +62,7 @@ export class EndedEpochs {
     const epochs = this.#epochs.get(link) ?? new Set();
     if (epochs.has(epoch)) return false;
     this.#epochs.set(link, epochs.add(epoch));
-    // Who was unknown so far has acknowledged nothing.
+    // A member that was unknown until now has acknowledged nothing.
     if (epochs.size > 1) this.#doubt(link);
     const [oldest] = epochs;
     if (epochs.size > REMEMBERED) epochs.delete(oldest!);

@@ -1,8 +1,8 @@
 /**
- * The body of a request REQUEST_KIND.missed, by which a node tells a peer what it could not send to
- * it:
+ * The body of a REQUEST_KIND.missed request, which notifies a peer of writes that could not be sent
+ * to it. It holds the range of their stamps, in little-endian:
  *
- *   0   u64 oldest and 8 u64 latest stamp of records that the peer may lack (little-endian)
+ *   0 u64 oldest stamp   8 u64 newest stamp
  */
 import { RingletError } from "../../base/errors.ts";
 import type { StampRange } from "../stamps/stamp-range.ts";
@@ -17,7 +17,7 @@ export function encodeMissed({ since, until }: StampRange): Uint8Array {
   return body;
 }
 
-/** Throws RingletError BAD_REQUEST for a body that is none. */
+/** Throws RingletError BAD_REQUEST if the body is malformed. */
 export function decodeMissed(body: Uint8Array): StampRange {
   if (body.length !== BODY_BYTES) {
     throw new RingletError("BAD_REQUEST", "a message about missed writes has no valid stamp");

@@ -1,9 +1,9 @@
 /**
- * The request for a page of ranges that move to the node that asks (REQUEST_KIND.copy), and what is
- * in front of the page:
+ * The request (REQUEST_KIND.copy) for a page of the ranges that are moving to the requester, and
+ * the header of that page:
  *
- *   request   as copies.ts has it, with 1 u8 1   then, where only some leaves are wanted, 24 u8 bits   25 the leaves (leaf-set.ts)
- *   page      0 u8 database to go on in   1 u8 PAGE_FLAG   2 u16 0   4 u32 cursor to go on from
+ *   request   as in copies.ts, with 1 u8 1. Optionally 24 u8 bits   25 wanted leaves (leaf-set.ts)
+ *   page      0 u8 next database   1 u8 PAGE_FLAG   2 u16 0   4 u32 next cursor
  */
 import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
@@ -12,12 +12,12 @@ import { decodeLeaves, encodeLeaves, type LeafSet } from "../placement/leaf-set.
 import { MAX_LEAF_BITS } from "../placement/ranges.ts";
 import { PAGE_FORMAT } from "./copies.ts";
 
-/** busy: clients use the cluster. */
+/** `busy` means that clients are using the cluster. */
 export const PAGE_FLAG = { busy: 1 } as const;
 
 /**
- * Asks for the page that follows on `page`; undefined: for the first. `leaves` undefined: all of
- * them are wanted.
+ * Returns the request for the page after `page`, or for the first page if that is undefined. If
+ * `leaves` is undefined, all leaves are wanted.
  */
 export function movingRequest(
   page: Uint8Array | undefined,
@@ -33,7 +33,9 @@ export function movingRequest(
     : concat([body, Uint8Array.of(leaves.bits), encodeLeaves(leaves)]);
 }
 
-/** The leaves that a request wants; undefined: all. Throws RingletError BAD_REQUEST. */
+/**
+ * Returns the leaves that a request wants, or undefined for all. Throws RingletError BAD_REQUEST.
+ */
 export function leavesIn(body: Uint8Array): LeafSet | undefined {
   const first = PAGE_FORMAT.request;
   if (body.length === first) return undefined;

@@ -1,6 +1,6 @@
-// The oldest of some stamps.
+// Finds the oldest of several optional stamps.
 
-/** The smallest of the stamps that are there; undefined when none is. */
+/** Returns the smallest stamp that is defined, or undefined if none is. */
 export function oldestOf(...stamps: readonly (bigint | undefined)[]): bigint | undefined {
   let oldest: bigint | undefined;
   for (const stamp of stamps) {

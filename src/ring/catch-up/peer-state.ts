@@ -1,20 +1,24 @@
-/** What a peer says of itself. */
+// The part of a peer's status report that catching up depends on.
+
 export interface PeerState {
   /**
-   * It lost its memory and has not got it back. Any other holds what it has acknowledged, also
-   * while it is fenced.
+   * True if the peer has lost its data and has not recovered it yet. Otherwise it holds all that it
+   * has acknowledged, even while it is fenced.
    */
   readonly forgetful: boolean;
-  /** It knew this node with another store epoch than the present one. */
+  /** True if the peer knew this node under an earlier store epoch. */
   readonly remembersLoss: boolean;
   /**
-   * It began to answer reads when most replicas held no state, this node, as it is now, among them.
+   * True if the peer began to serve reads while most replicas had no data, including this node in
+   * its current epoch.
    */
   readonly startedWithUs: boolean;
-  /** The newest stamp that it has minted or seen. */
+  /** The newest stamp that the peer has generated or seen. */
   readonly stamp: bigint;
 }
 
-/** Whether a peer holds all that it has acknowledged, from before this node began, too. */
+/**
+ * Returns true if a peer holds all that it has acknowledged, also from before this node started.
+ */
 export const isKeeper = ({ forgetful, startedWithUs }: PeerState): boolean =>
   !forgetful && !startedWithUs;

@@ -1,5 +1,5 @@
-// The records of a store's own table, tombstones too, page by page as WRITE and FLOOR frames: for
-// range copies and snapshots.
+// Reads the records and tombstones of a store page by page, as WRITE and FLOOR frames, for range
+// copies, repairs, snapshots and the table file. A large collection of a ring spans several pages.
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { decodeWrite, encodeFloor, frameHead } from "../../link/frame.ts";
@@ -10,8 +10,8 @@ import { recordFrames } from "./record-frames.ts";
 import { FIRST_SLICE, scanState } from "./state-scan.ts";
 
 /**
- * Where a page begins: a database, and a cursor of its walk, 0 for its beginning. From `database`
- * 16 on there is nothing more.
+ * The position at which a page starts: a database, and a cursor that is 0 at its beginning.
+ * Database 16 marks the end.
  */
 export interface PagePlace {
   readonly database: number;
@@ -37,33 +37,33 @@ interface Scan {
 
 export interface PageOptions {
   /**
-   * The oldest stamp that is wanted, and the latest: of a hash the fields with stamps between them.
+   * The oldest and the newest stamp that are wanted. In a ring's collection, they select elements.
    */
   readonly since: bigint;
   readonly until: bigint;
   /**
-   * The node whose stamps are wanted, by its number in them; undefined: all. Hashes are wanted
-   * whoever has written to them.
+   * The index of the node whose stamps are wanted. By default, all are. Collections are included
+   * regardless.
    */
   readonly by?: number | undefined;
-  /** The member of the own datacenter whose records are wanted; ANY_LINK: all. */
+  /** The member of this datacenter whose records are wanted, or ANY_LINK for all records. */
   readonly link: number;
-  /** Only what that member takes beside the replicas, while ranges move. */
+  /** True if only the keys that are moving to that member are wanted. */
   readonly isMoving?: boolean | undefined;
-  /** Bytes of frames, about: a page ends behind the first record that reaches it. */
+  /** The approximate size of a page. It ends after the record or slice that reaches this size. */
   readonly pageBytes: number;
   /**
-   * Whether it is for a disk of this release: collections are told by element then, else hashes as
-   * other nodes know them.
+   * True if a standalone node's collections should use the format of its disk. Otherwise, hashes
+   * use the format that ring members read.
    */
   readonly isForDisk?: boolean;
-  /** The parts are needed only until the next page is read. */
+  /** True if the parts are needed only until the next page is read. */
   readonly isBrief?: boolean;
   /** Receives the keys of the collections above WHOLE_STATE_BYTES, which are then left out. */
   readonly onLarge?: (database: number, key: Uint8Array) => void;
 }
 
-/** Frames of records, whole ones in each part, and where the next page begins. */
+/** A page. Each part consists of complete frames. */
 export interface TablePage {
   readonly parts: readonly Uint8Array[];
   readonly next: PagePlace;
@@ -76,11 +76,11 @@ export const WHOLE_STATE_BYTES = 16 * 1024;
 export class TablePages {
   readonly #store: EmbeddedStore;
   readonly #brief = new GrowingBytes();
-  /** Where the kernel writes what it copies. */
+  /** The area into which the kernel encodes records. */
   #area: number;
   #areaBytes: number;
 
-  /** `bytes`: of a page, about. Throws OutOfMemory. */
+  /** `bytes` is the approximate size of a page. Throws OutOfMemory. */
   constructor(store: EmbeddedStore, bytes: number) {
     this.#store = store;
     const pages = Math.ceil(bytes / PAGE_BYTES);
@@ -89,12 +89,12 @@ export class TablePages {
     if (this.#area === 0) throw store.outOfMemory();
   }
 
-  /** Gives back the memory of the kernel; no page can be read any more. */
+  /** Frees the kernel's memory. No page can be read afterwards. */
   release(): void {
     this.#store.kernel.freePages(this.#area, this.#areaBytes / PAGE_BYTES);
   }
 
-  /** One page. Throws OutOfMemory. */
+  /** Reads one page. Throws OutOfMemory. */
   read(place: PagePlace, pageOptions: PageOptions): TablePage {
     const { kernel } = this.#store;
     kernel.copyOnlyBy(pageOptions.by ?? ANY_NODE);
@@ -109,7 +109,10 @@ export class TablePages {
     }
   }
 
-  /** V8 collects all garbage for each few MB of fresh buffers, and clients wait meanwhile. */
+  /**
+   * Copies frames into a reused buffer. V8 would run a full collection for every few MB of new
+   * buffers.
+   */
   #briefCopy(frames: Uint8Array): Uint8Array {
     const at = this.#brief.length;
     this.#brief.add(frames);
@@ -177,8 +180,8 @@ export class TablePages {
   }
 
   /**
-   * One step of the kernel's walk; keys of one hash go together, so it may need more room than a
-   * page has.
+   * Runs one step of the kernel's walk. Keys with the same hash are encoded together, which may
+   * need more space than a page has.
    */
   #walk(database: number, cursor: number, { since, until, link, pageBytes }: PageOptions): number {
     const { kernel } = this.#store;
@@ -187,7 +190,7 @@ export class TablePages {
       const next = kernel.copyWalk(database, cursor, since, until, link, this.#area, room) >>> 0;
       const needed = kernel.copyNeeds() >>> 0;
       if (needed === 0) return next;
-      // It could not be had what it needs for itself.
+      // The kernel could not allocate its own working memory.
       if (needed <= room) throw this.#store.outOfMemory();
       room = needed;
       this.#enlarge(room);
@@ -253,7 +256,7 @@ export class TablePages {
 }
 
 /**
- * Steps through the table for one page at most: a page of few records must not hold the others up.
+ * The maximum number of steps per page, so that a page with few records does not block the loop.
  */
 const MAX_STEPS = 64;
 /** The number of steps that a slice of a large collection counts as. */

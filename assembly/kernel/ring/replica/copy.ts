@@ -1,6 +1,6 @@
-// Range copy: a walk through a database that writes records as WRITE frames, for a node that
-// catches up. It goes in the order of hashes, so its cursor stays right whatever is written in
-// between: every key that is there all the time is written once.
+// Walks a database and encodes its records as WRITE frames, for range copies, repairs and
+// snapshots. The walk follows the order of key hashes, so its cursor stays valid under writes:
+// every key that exists throughout is encoded once.
 
 import {
   FLAG_OBJECT,
@@ -20,21 +20,23 @@ import { NOTED_HASHES, tableWalk, touchRecords, walkArea, walkCount, walkLeaves 
 import { frameBytes, putWrite } from "../links/record-frames";
 import { ringOn, routeMembers, setLocal, setLocals, setTakers } from "../coordinate/route";
 
-/** For any node: see copyOnlyBy(). */
+/** Selects the stamps of all nodes in copyOnlyBy(). */
 const ANY_NODE: u32 = 0x10000;
 
-/** Records of a step of the walk. */
+/** The address of the records that the current step of the walk has found. */
 let noted: u32 = 0;
-/** The elements that are wanted, u64 in ascending order, and how many; 0: all. */
+/** The ascending u64 elements (digests.ts) of the wanted records. Address 0 selects all records. */
 let wanted: u32 = 0;
 let wantedCount: u32 = 0;
 /** The node whose stamps are wanted. */
 let writer: u32 = ANY_NODE;
-/** Only what the asking peer takes beside the replicas is wanted. */
+/** True if only the keys that are moving to the peer are wanted. */
 let isMoving: bool = false;
-/** Steps of 16 home slots that one call takes at most: about the records of a segment. */
+/**
+ * The maximum number of steps per call. A step covers 16 home slots, so this is about one segment.
+ */
 const MAX_STEPS: u32 = 512;
-/** For any peer: see copyWalk(). */
+/** Selects the keys of all peers in copyWalk(). */
 export const ANY_LINK: u32 = 0xffff;
 
 export function copyInit(): void {
@@ -43,23 +45,22 @@ export function copyInit(): void {
   isMoving = false;
 }
 
-/** Has copyWalk() write only what its peer takes beside the replicas, until it is called with 0. */
+/** With 1, restricts copyWalk() to the keys that are moving to its peer. 0 ends the restriction. */
 export function copyMoving(only: u32): void {
   isMoving = only != 0;
 }
 
 /**
- * Has copyWalk() write only records with stamps of one node, until it is called with ANY_NODE.
- * Objects of the host come all the same: the stamp is that of one field.
+ * Restricts copyWalk() to records with the stamps of one node, until it is called with ANY_NODE.
+ * Records that merge are always included, because their stamp is only that of the newest write.
  */
 export function copyOnlyBy(node: u32): void {
   writer = node;
 }
 
 /**
- * Has copyWalk() write only records with one of `count` elements (digests.ts) at `elements`, u64 in
- * ascending order, that are in the leaves at `leaves` (see walkLeaves()), until it is called with
- * zeros.
+ * Restricts copyWalk() to the leaves at `leaves` (see walkLeaves()), and to the records that have
+ * one of `count` ascending u64 elements (digests.ts). A call with zeros ends the restriction.
  */
 export function copyChoose(leaves: u32, bits: u32, elements: u32, count: u32): void {
   walkLeaves(leaves, bits);
@@ -67,10 +68,10 @@ export function copyChoose(leaves: u32, bits: u32, elements: u32, count: u32): v
   wantedCount = count;
 }
 
-/** Whether collections of a node that is alone are written with all their elements. */
+/** True if the collections of a standalone node are encoded with all their elements. */
 let isWhole: bool = false;
 
-/** Has them be written so until it is called with 0; else the host puts them in. */
+/** With 1, makes copyWalk() encode a standalone node's collections. With 0, the host adds them. */
 export function copyCollections(whole: u32): void {
   isWhole = whole != 0;
 }
@@ -90,27 +91,28 @@ function put(at: u32, record: u32, bytes: u32, database: u32): void {
 let copied: u32 = 0;
 let needed: u32 = 0;
 
-/** Bytes that the last copyWalk() wrote. */
+/** Returns the number of bytes that the last copyWalk() wrote. */
 export function copiedBytes(): u32 {
   return copied;
 }
 
 /**
- * Not 0: the last copyWalk() wrote nothing because what comes next takes so many bytes: it must be
- * called with more room.
+ * Returns 0, or the space that the last copyWalk() would have needed to write anything. The caller
+ * must then repeat the call with at least that much.
  */
 export function copyNeeds(): u32 {
   return needed;
 }
 
 /**
- * Writes records and tombstones of a database with a stamp of at least `minStamp` and at most
- * `maxStamp`, from `cursor` on, as WRITE frames to `out`, objects of the host with later ones too,
- * since they may have older elements; until `room` bytes are used or a bounded number of slots was
- * passed. `link`: only those that this peer in the own datacenter is a replica of; 0xffff: all. Of
- * an object of the host, and of a record that would take more than all of `room`, the frame has no
- * value and `aux` 1: the host puts its own in the place. Returns the cursor to go on from, 0 at the
- * end unless copyNeeds() is not 0; the first is 0.
+ * Encodes records and tombstones with stamps from `minStamp` to `maxStamp` as WRITE frames at
+ * `out`. Records that merge are included even if they are newer, because they may have older
+ * elements. The walk stops when `room` bytes are used, or after a bounded number of slots.
+ *
+ * `link` restricts it to the keys of one peer in this datacenter, unless it is ANY_LINK. The frame
+ * of a collection, or of a record that is larger than `room`, has no value and `aux` 1, and the
+ * host replaces it. The first cursor is 0. Returns the next cursor, which is 0 at the end unless
+ * copyNeeds() is not 0.
  */
 export function copyWalk(
   database: u32,
@@ -135,7 +137,7 @@ export function copyWalk(
     touchRecords(noted, walkCount, 4);
     const count = chosen(walkCount, at, minStamp, maxStamp, filtered ? link : ANY_LINK);
     for (let left = count; left != 0; ) {
-      // Keys of one hash go together: the cursor cannot stop between them.
+      // The cursor cannot stop between keys with the same hash, so they are written together.
       const hash = smallest(count, at);
       const bytes = groupBytes(count, hash, room);
       if (bytes > room - copied) {
@@ -158,7 +160,7 @@ function notedHash(i: u32): u32 {
   return RING ? recordHash(load<u32>(at)) : load<u32>(at, NOTED_HASHES);
 }
 
-/** Keeps those of the records noted that are asked for; how many. */
+/** Filters the records of a step down to the wanted ones, and returns their number. */
 function chosen(count: u32, hash: u32, minStamp: u64, maxStamp: u64, link: u32): u32 {
   let kept: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
@@ -177,7 +179,7 @@ function chosen(count: u32, hash: u32, minStamp: u64, maxStamp: u64, link: u32):
   return kept;
 }
 
-/** The smallest hash, from `hash` on, of the records noted. */
+/** Returns the smallest hash among the records of the step that is not below `hash`. */
 function smallest(count: u32, hash: u32): u32 {
   let best: u32 = 0xffffffff;
   for (let i: u32 = 0; i < count; i++) {
@@ -187,7 +189,7 @@ function smallest(count: u32, hash: u32): u32 {
   return best;
 }
 
-/** Bytes of the frames of all records noted that have this hash. */
+/** Returns the size of the frames of the step's records that have this hash. */
 function groupBytes(count: u32, hash: u32, room: u32): u32 {
   let bytes: u64 = 0;
   for (let i: u32 = 0; i < count; i++) {
@@ -196,7 +198,7 @@ function groupBytes(count: u32, hash: u32, room: u32): u32 {
   return bytes > 0xffffffff ? 0xffffffff : <u32>bytes;
 }
 
-/** Writes them; how many. */
+/** Encodes the step's records that have this hash, and returns their number. */
 function putGroup(count: u32, hash: u32, out: u32, room: u32, database: u32): u32 {
   let written: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
