@@ -331,7 +331,14 @@ export class TableRecords implements ReplicaRecords {
       }
       kernel.copyChoose(area, bits, elements === undefined ? 0 : wanted, count);
       try {
-        return pages.read(from, { since: 0n, until: NEVER, link: ANY_LINK, pageBytes, onLarge });
+        return pages.read(from, {
+          since: 0n,
+          until: NEVER,
+          link: ANY_LINK,
+          pageBytes,
+          onLarge,
+          isForReplica: true,
+        });
       } finally {
         kernel.copyChoose(0, 0, 0, 0);
       }

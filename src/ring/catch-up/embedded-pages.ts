@@ -148,6 +148,7 @@ export class EmbeddedPages implements RecordPages {
         until: data.getBigUint64(16, true),
         by: by === 0 ? undefined : by - 1,
         isMoving,
+        isForReplica: true,
         link: asker?.datacenter === topology.self.datacenter ? link : ANY_LINK,
         pageBytes: isBusy ? Math.min(pageBytes, BUSY_PAGE_BYTES) : pageBytes,
       },

@@ -39,6 +39,8 @@ export interface MergeKernelExports {
   scanState(cursor: number, length: number, maxBytes: number, asWords: number): number;
   /** Appends the tombstones up to `horizon` of the elements that are live in a received state. */
   encodeBuried(value: number, length: number, horizon: bigint): void;
+  /** With 1, makes copyWalk() skip the keys that this node no longer replicates. */
+  copySkipForeign(skips: number): void;
   /** Returns the stamp up to which the tombstones of a key may be freed. */
   horizonAt(key: number, length: number): bigint;
   /** Returns the oldest stamp that merges have brought since the last call, or 2^64 - 1. */

@@ -50,6 +50,11 @@ export interface PageOptions {
   readonly link: number;
   /** True if only the keys that are moving to that member are wanted. */
   readonly isMoving?: boolean | undefined;
+  /**
+   * True if the page is for another replica, which will trust it. Keys that this node no longer
+   * replicates are then left out, because they may have been deleted since.
+   */
+  readonly isForReplica?: boolean;
   /** The approximate size of a page. It ends after the record or slice that reaches this size. */
   readonly pageBytes: number;
   /**
@@ -101,11 +106,13 @@ export class TablePages {
     if (!this.#store.hasRingKernel)
       this.#store.types.copyCollections(pageOptions.isForDisk ? 1 : 0);
     if (pageOptions.isMoving) kernel.copyMoving(1);
+    if (pageOptions.isForReplica) kernel.copySkipForeign(1);
     try {
       return this.#read(place, pageOptions);
     } finally {
       kernel.copyOnlyBy(ANY_NODE);
       if (pageOptions.isMoving) kernel.copyMoving(0);
+      if (pageOptions.isForReplica) kernel.copySkipForeign(0);
     }
   }
 

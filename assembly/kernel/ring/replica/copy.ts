@@ -18,7 +18,7 @@ import { elementOf, hasWord } from "../../table/digests";
 import { PAGE_BYTES } from "../../memory/pages";
 import { NOTED_HASHES, tableWalk, touchRecords, walkArea, walkCount, walkLeaves } from "../../table/table-walk";
 import { frameBytes, putWrite } from "../links/record-frames";
-import { ringOn, routeMembers, setLocal, setLocals, setTakers } from "../coordinate/route";
+import { NO_RANGE, rangeOf, ringOn, routeMembers, setLocal, setLocals, setTakers } from "../coordinate/route";
 
 /** Selects the stamps of all nodes in copyOnlyBy(). */
 const ANY_NODE: u32 = 0x10000;
@@ -32,6 +32,7 @@ let wantedCount: u32 = 0;
 let writer: u32 = ANY_NODE;
 /** True if only the keys that are moving to the peer are wanted. */
 let isMoving: bool = false;
+let skipsForeign: bool = false;
 /**
  * The maximum number of steps per call. A step covers 16 home slots, so this is about one segment.
  */
@@ -43,6 +44,12 @@ export function copyInit(): void {
   wanted = 0;
   writer = ANY_NODE;
   isMoving = false;
+  skipsForeign = false;
+}
+
+/** With 1, makes copyWalk() skip the keys that this node no longer replicates. 0 ends that. */
+export function copySkipForeign(skips: u32): void {
+  skipsForeign = skips != 0;
 }
 
 /** With 1, restricts copyWalk() to the keys that are moving to its peer. 0 ends the restriction. */
@@ -171,6 +178,7 @@ function chosen(count: u32, hash: u32, minStamp: u64, maxStamp: u64, link: u32):
       if (writer != ANY_NODE && recordNode(record) != writer) continue;
     }
     if (RING && link != ANY_LINK && !isReplica(link, record)) continue;
+    if (RING && skipsForeign && rangeOf(recordKey(record), recordKeyLength(record)) == NO_RANGE) continue;
     if (RING && wanted != 0 && !hasWord(wanted, wantedCount, elementOf(record), isMerged(record))) continue;
     if (!RING) store<u32>(noted + (kept << 2), notedHash(i), NOTED_HASHES);
     store<u32>(noted + (kept << 2), record);
