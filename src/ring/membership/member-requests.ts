@@ -18,7 +18,7 @@ import type {
   TopologyAnswers,
   WantedChange,
 } from "./messages.ts";
-import { type MemberPlan, planned } from "./plans.ts";
+import { type MemberPlan, planned, rackOf } from "./plans.ts";
 
 /** The time within which members that an operator has announced must start, in milliseconds. */
 const ANNOUNCED_MS = 600_000;
@@ -133,7 +133,8 @@ export class MemberRequests {
     await this.#checks.tidied();
     this.#checks.requireAll(going);
     const { writes = [] } = wanted.accepts ?? {};
-    const givenUp = this.#checks.requireWrites(going, writes).map(({ index }) => index);
+    const lost = this.#checks.requireWrites(going, writes);
+    const givenUp = (this.#dropsDeadRack(plan, going) ? going : lost).map(({ index }) => index);
     // Report an invalid plan before contacting other members.
     const next = planned(this.#present, plan, { id: "", since: 0 });
     await this.#checks.requireNoLoss(next);
@@ -142,6 +143,19 @@ export class MemberRequests {
     return waits === ""
       ? changeText(change!)
       : `${changeText(change!)}. Start ${waits} with --join within ${ANNOUNCED_MS / 60_000} minutes`;
+  }
+
+  /**
+   * Returns true if a change only removes the last member of a rack, which is down. Quorums must not
+   * wait for that member, or a ring of three could never complete the change. No write is lost,
+   * because every majority of the remaining racks overlaps every former majority.
+   */
+  #dropsDeadRack({ comes }: MemberPlan, going: readonly Member[]): boolean {
+    const { peers, ring } = this.#parts;
+    const [member] = going;
+    if (member === undefined || going.length > 1 || comes.length > 0) return false;
+    const inRack = ring.topology.members.filter((other) => rackOf(other) === rackOf(member));
+    return inRack.length === 1 && !peers.isUp(member);
   }
 
   /**
