@@ -37,6 +37,7 @@ export function statusText(ring: RingDescription, now: number, paint: Paint = PL
     formatText(ring),
     rangesText(ring, now, paint),
     pausedRepairText(ring),
+    tombstonesText(ring),
     strictText(ring.strict, now, paint),
   ].join("");
 }
@@ -178,6 +179,20 @@ function pausedRepairText({ repairPausedWith = [], members }: RingDescription): 
   const whom = repairPausedWith.map((index) => addressOf({ members }, index)).join(", ");
   const text = `Repair with ${whom} is paused until all members run the same release. Writes are still replicated, and members that return still catch up. Tombstones are retained meanwhile.`;
   return `\n${wrap(text)}\n`;
+}
+
+/** Shows how many tombstones of removed elements the node holds, and why they are not freed. */
+function tombstonesText({ tombstones, members }: RingDescription): string {
+  if (tombstones === undefined) return "";
+  const { elements, overdueMs, waitingFor } = tombstones;
+  const whom = waitingFor.map((index) => addressOf({ members }, index)).join(", ");
+  const sentences = [
+    `Tombstones of removed elements: ${elements}.`,
+    overdueMs > 0 && `Freeing them is overdue by ${age(overdueMs)}.`,
+    whom !== "" &&
+      `They are retained until these members are back or have been removed with \`ringlet member remove\`: ${whom}.`,
+  ];
+  return `\n${wrap(sentences.filter(Boolean).join(" "))}\n`;
 }
 
 /** Shows the ring format, and what prevents the switch to the newest one. */

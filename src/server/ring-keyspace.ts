@@ -14,6 +14,7 @@ import type {
   WatchedKey,
 } from "../engine/transaction.ts";
 import type { AntiEntropy } from "../ring/anti-entropy/anti-entropy.ts";
+import type { TombstoneReport } from "../ring/anti-entropy/retention.ts";
 import { runInBatch } from "../ring/blocking/batched-attempt.ts";
 import { runBlocking } from "../ring/blocking/blocked-client.ts";
 import { type BlockingCommand, readBlocking } from "../ring/blocking/blocking-command.ts";
@@ -59,6 +60,8 @@ export interface ClientsRing extends RingPort, Pick<RingLinks, "onMembers" | "te
   readonly replies: Pick<ReplyGates, "isGated" | "settled">;
   /** Compares and repairs replicas. A string gives the reason why repair is unavailable. */
   readonly antiEntropy?: Pick<AntiEntropy, "repair"> | string;
+  /** The tombstones of removed elements. */
+  readonly tombstones?: TombstoneReport;
   /** Manages membership changes. */
   readonly keeper?: ManagedMembers & { onChange(listener: () => void): unknown };
 }

@@ -21,7 +21,7 @@ const COUNTERS: readonly [name: string, count: Count, help: string][] = [
   [
     "collected_tombstones",
     "collectedTombstones",
-    "Tombstones that were removed because all replicas held them.",
+    "Tombstones of keys and elements that were removed because all replicas held them.",
   ],
 ];
 
@@ -38,6 +38,18 @@ export function addRepairMetrics(metrics: MetricRegistry, ring: RingView): void 
       read: () => read((repairs) => repairs[count], 0),
     });
   }
+  metrics.add({
+    name: "ringlet_repair_element_tombstones",
+    type: "gauge",
+    help: "Tombstones of removed hash fields, set members, list elements and stream entries. They accumulate while a replica is away.",
+    read: () => ring.tombstones?.elements ?? 0,
+  });
+  metrics.add({
+    name: "ringlet_repair_element_tombstones_overdue_seconds",
+    type: "gauge",
+    help: "Time by which freeing element tombstones is overdue. Above 0, they are accumulating.",
+    read: () => (ring.tombstones?.overdueMs ?? 0) / 1000,
+  });
   metrics.add({
     name: "ringlet_repair_records",
     type: "counter",

@@ -11,6 +11,7 @@ import type { ServerTrouble } from "../../store/backend/server-health.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LINK, RING_COUNTER, type RingCounter } from "../../store/kernel/kernel-ring.ts";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.ts";
+import type { TombstoneReport } from "../anti-entropy/retention.ts";
 import type { Gossip } from "../dynomite/gossip.ts";
 import type { HintCounts, HintsView } from "../hints/hints-view.ts";
 import type { ChangeUnderWay } from "../membership/keeper-parts.ts";
@@ -63,6 +64,7 @@ export interface ReportedRing {
   readonly catchUpOff: string | undefined;
   /** The anti-entropy statistics, or a string that explains why repair is disabled. */
   readonly antiEntropy: ReportedRepairs | string;
+  readonly tombstones?: TombstoneReport;
 }
 
 type ReportedRepairs = Pick<
@@ -192,6 +194,10 @@ export class RingReport implements RingView {
         return { level, operation, counts: { cells, sumSeconds } };
       }),
     );
+  }
+
+  get tombstones(): TombstoneReport | undefined {
+    return this.#ring.tombstones;
   }
 
   repairs(): RepairView | string {

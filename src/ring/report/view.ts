@@ -12,6 +12,7 @@ import type { Health } from "../../members/failure-detector.ts";
 import type { MemberLifeState } from "../../members/member-record.ts";
 import type { ServerTrouble } from "../../store/backend/server-health.ts";
 import type { RingCounter } from "../../store/kernel/kernel-ring.ts";
+import type { TombstoneReport } from "../anti-entropy/retention.ts";
 import type { HintCounts, WaitingHints } from "../hints/hints-view.ts";
 import type { ChangeUnderWay } from "../membership/keeper-parts.ts";
 import type { MemberCounts, MemberKnowledge } from "../peers/member-links.ts";
@@ -159,6 +160,7 @@ export interface RingView {
   latencies(): readonly LatencyView[];
   /** Returns the repair statistics, or a string that explains why repair is disabled. */
   repairs(): RepairView | string;
+  readonly tombstones?: TombstoneReport | undefined;
 }
 
 /** The JSON response of the /ring endpoint, which `ringlet ring` and `ringlet status` read. */
@@ -194,6 +196,8 @@ export interface RingDescription {
    */
   readonly repairPausedWith?: readonly number[] | undefined;
   readonly ranges: readonly RangeDescription[];
+  /** The tombstones of removed elements on this node. Omitted if there are none. */
+  readonly tombstones?: TombstoneDescription | undefined;
   /** The ring format. Omitted by older releases, and if the data is stored in backends. */
   readonly format?: FormatDescription | undefined;
   /** The Raft group of the strict databases. Omitted if there are no strict databases. */
@@ -266,10 +270,16 @@ export interface MemberDescription {
   readonly hintsFull: boolean | null;
 }
 
+export interface TombstoneDescription extends Omit<TombstoneReport, "waitingFor"> {
+  /** The indexes of the replicas that prevent freeing, because they are down or fenced. */
+  readonly waitingFor: readonly number[];
+}
+
 export function describeRing(view: RingView): RingDescription {
   const { topology } = view.placement;
   const shares = sharesOf(view.placement);
   const repairs = view.repairs();
+  const { tombstones } = view;
   const members = view.members();
   const isOff = typeof repairs === "string";
   const paused = isOff ? [] : (repairs.pausedWith ?? []);
@@ -321,6 +331,10 @@ export function describeRing(view: RingView): RingDescription {
     ),
     ...(view.change && { change: view.change }),
     ...(view.format && { format: describeFormat(view.format) }),
+    ...(tombstones !== undefined &&
+      tombstones.elements > 0 && {
+        tombstones: { ...tombstones, waitingFor: tombstones.waitingFor.map(({ index }) => index) },
+      }),
     repairOff: isOff ? repairs : "",
     ...(paused.length > 0 && { repairPausedWith: paused.map(({ index }) => index) }),
     ranges: (isOff ? [] : repairs.ranges).map(({ members, share, equalAt }) => ({

@@ -36,6 +36,7 @@ export function ringLines(driver: ClientsRing): readonly Line[] {
     ["epoch", driver.epoch],
     ...formatLines(driver),
     ...hintLines(driver),
+    ...tombstoneLines(driver),
     ...capabilityLines(driver),
   ];
 }
@@ -52,6 +53,15 @@ function formatLines({ format }: ClientsRing): Line[] {
         `member=${formatHostPort(member.address)},reason=${reason}`,
       ],
     ),
+  ];
+}
+
+/** Returns the number of element tombstones, and for how long freeing them has been overdue. */
+function tombstoneLines({ tombstones }: ClientsRing): Line[] {
+  if (tombstones === undefined) return [];
+  return [
+    ["element_tombstones", tombstones.elements],
+    ["element_tombstones_overdue_seconds", Math.floor(tombstones.overdueMs / 1000)],
   ];
 }
 
