@@ -2,12 +2,24 @@
 
 import { accessClock } from "../clock";
 import { DECIMAL } from "../counters/amounts";
-import { writeCounterString } from "../counters/strings";
 import { RING } from "../features";
 import { copyCalled } from "../memory/bytes";
 import { integerLength, parsedInteger, parseInteger, putInteger, writeInteger } from "../number";
-import { FLAG_RAW, FLAG_TAGGED, recordBytes, recordExpiry, recordFlags, recordRoom, recordSetAccess, recordSetFlags, recordSetValueLength, recordValue, recordValueLength } from "../records/record";
+import {
+  FLAG_RAW,
+  FLAG_TAGGED,
+  recordBytes,
+  recordExpiry,
+  recordFlags,
+  recordRoom,
+  recordSetAccess,
+  recordSetFlags,
+  recordSetValueLength,
+  recordValue,
+  recordValueLength,
+} from "../records/record";
 import { noRoom, NOT_AN_INTEGER, outEnd, outNext, replyInteger, setOutput, STRING_TOO_LONG, WRONG_TYPE } from "../reply";
+import { writeCounterString } from "../table/counter-strings";
 import { entryChanged, entryWrite } from "../table/entries";
 import { makeRoom } from "../table/room";
 import {

@@ -2,14 +2,30 @@
 
 import { bytesInLeaf, expiryOf, setNewExpiry, valueAt, valueLength } from "../collections/element";
 import { HASH } from "../collections/kinds";
-import { prepareIncrement } from "../counters/elements";
 import { RING } from "../features";
 import { integerLength, parsedInteger, parseInteger, writeInteger } from "../number";
 import { NOT_AN_INTEGER, outNext, replyArray, replyInteger, replyMap, replyNull, replyOk } from "../reply";
 import { create, settle, size } from "../types/collection";
+import { prepareIncrement } from "../types/counter-elements";
 import { noteAdded } from "../types/encoding";
 import { find, put, PUT_NEW, PUT_NOTHING } from "../types/named";
-import { createFor, hasRoomFor, NOTHING, openKey, openToRead, OTHER, outOfMemory, refuseArity, removeNames, replyIsThere, replyItem, replySize, replyValue, roomToAdd, tooLong } from "./collection";
+import {
+  createFor,
+  hasRoomFor,
+  NOTHING,
+  openKey,
+  openToRead,
+  OTHER,
+  outOfMemory,
+  refuseArity,
+  removeNames,
+  replyIsThere,
+  replyItem,
+  replySize,
+  replyValue,
+  roomToAdd,
+  tooLong,
+} from "./collection";
 import { answer, argument, argumentLength, DONE, readInteger, refuse } from "./command";
 import { NAMES, replyElements, VALUES } from "./elements";
 

@@ -2,14 +2,26 @@
 
 import { bytesInLeaf, extraLength, newExtraLength } from "../collections/element";
 import { SORTED_SET } from "../collections/kinds";
-import { prepareIncrement } from "../counters/elements";
 import { NO_DECIMAL, parsedDecimal, parseDecimal, READ_AS_VALUE, UNREAD } from "../decimal";
 import { RING } from "../features";
 import { noRoom, outNext, replyArray, replyDouble, replyInteger, replyNull, replyNullArray, SYNTAX_ERROR } from "../reply";
 import { create, flags, restamp, setFlags, settle, size } from "../types/collection";
+import { prepareIncrement } from "../types/counter-elements";
 import { longestPacked, mostPacked, PACKED, SPREAD } from "../types/encoding";
 import { addMember, findMember, foundScore, moveMember, openMember, rankOf, removeMember } from "../types/sorted";
-import { hasRoomFor, NOTHING, openKey, openToRead, OTHER, outOfMemory, refuseArity, replySize, roomToAdd, THERE, tooLong } from "./collection";
+import {
+  hasRoomFor,
+  NOTHING,
+  openKey,
+  openToRead,
+  OTHER,
+  outOfMemory,
+  refuseArity,
+  replySize,
+  roomToAdd,
+  THERE,
+  tooLong,
+} from "./collection";
 import { answer, argument, argumentLength, DONE, HOST, refuse, word, WORD_NX, WORD_XX, wordAt } from "./command";
 
 const OPTION_NX: u32 = 1;

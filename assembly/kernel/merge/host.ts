@@ -2,7 +2,7 @@
 
 import { STREAM } from "../collections/kinds";
 import { removedCount } from "../collections/removed";
-import { isCounterRecord } from "../records/counter";
+import { isCounterRecord } from "../counters/record";
 import { keyHash } from "../records/key-hash";
 import { FLAG_OBJECT, FLAG_TOMBSTONE, isMerged, recordFlags, recordNode, recordStamp } from "../records/record";
 import { stateExpiryStamp, stateLiveVersion, stateOf } from "../records/state";

@@ -24,13 +24,12 @@ import { HASH, LIST, SORTED_SET, STREAM } from "../collections/kinds";
 import { addRemoved, clearRemoved, dropRemoved, findRemoved, openRemoved, removedCount } from "../collections/removed";
 import { kindOf, sizeAt } from "../collections/shape";
 import { hasLostNewest, oldestNews, result } from "../counters/combine";
-import { isCounterBlock, mergeCounterItem } from "../counters/elements";
-import { mergeCounterDeletion, mergeCounterString } from "../counters/strings";
+import { COUNTER, COUNTER_STATE_BYTES, isCounterRecord } from "../counters/record";
 import { changesOn } from "../disk/changes";
 import { mergeAs, mergeName, mergeNameLength, setMerging } from "../disk/tracking";
-import { COUNTER, COUNTER_STATE_BYTES, isCounterRecord } from "../records/counter";
 import { floorNode, floorStamp } from "../records/floors";
 import { ENTRY_NAME, journalElement, journalKey, KEY_VISIBLE } from "../records/journal";
+import { MERGE_CHANGED, MERGE_EQUAL, MERGE_NO_MEMORY, MERGE_STALE } from "../records/merge-results";
 import {
   FLAG_OBJECT,
   FLAG_TOMBSTONE,
@@ -65,9 +64,12 @@ import { makeRoom, makeRoomInPlace } from "../table/room";
 import { completeWrite, raiseToDatabaseFloor, stateChanged, stateEmpty } from "../table/states";
 import { slotRecord, tableFind } from "../table/table";
 import { create, fit, kind, openRecord, record, shrink, size } from "../types/collection";
+import { isCounterBlock } from "../types/counter-elements";
 import { ensureFacts } from "../types/streams";
 import { walkFrom, walkOn } from "../types/walk";
 import { findByName, openByAddress, putItem, removeFound } from "./by-name";
+import { mergeCounterItem } from "./counter-elements";
+import { mergeCounterDeletion, mergeCounterString } from "./counter-strings";
 import { flushJournal } from "./effects";
 import { encodedClear, encodedLength, encodedStart, encodedTake, encodedTruncate } from "./frame-writer";
 import { noteRevived } from "./revived";
@@ -90,12 +92,6 @@ import {
   setItem,
   STATE_HEADER_BYTES,
 } from "./state-format";
-
-export const MERGE_CHANGED: i32 = 0;
-export const MERGE_EQUAL: i32 = 1;
-/** The newest write in the frame has lost against a newer one. The rest has been merged. */
-export const MERGE_STALE: i32 = 2;
-export const MERGE_NO_MEMORY: i32 = 3;
 
 /** After MERGE_STALE: the stamp of what this node holds. */
 export let winnerStamp: u64 = 0;

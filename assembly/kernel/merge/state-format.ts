@@ -11,14 +11,14 @@
 //             then, with HAS_EXPIRY: u64 ms since the epoch; with HAS_EXTRA: u32 length, bytes
 //
 // In a list, the name is the element's place. In a sorted set, the value is the score as an f64.
-// Extra bytes are the block of a counter (counters/block.ts). For counter strings, see records/counter.ts.
+// Extra bytes are the block of a counter (counters/block.ts). For counter strings, see counters/record.ts.
 // Before the ring has switched to all types, there are only hashes, and no element has flags.
 
 import { HASH, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
 import { DECIMAL, DOUBLE, SKETCH } from "../counters/amounts";
 import { formOf, isValidBlock } from "../counters/block";
+import { COUNTER, counterBlock, HAS_EXTRA } from "../counters/record";
 import { copyCalled } from "../memory/bytes";
-import { COUNTER, counterBlock, HAS_EXTRA } from "../records/counter";
 import { stateExpiryNode, stateExpiryStamp, stateFloor, stateFloorNode } from "../records/state";
 import { isNewer } from "../ring/links/frames";
 import { isPlaceLength } from "../types/list-places";

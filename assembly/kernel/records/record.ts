@@ -8,7 +8,7 @@
 //   24 u32 key length
 //   28 u32 value length
 //   32 u32 access          seconds (24 bits) of the last access in the upper bits, flags in the lower 8
-//   36 key, then value, then the tag (FLAG_TAGGED) or merge data (MERGED, see state.ts and counter.ts)
+//   36 key, then value, then the tag (FLAG_TAGGED) or merge data (MERGED, see state.ts and counters/record.ts)
 //
 // lone-record.ts has the layout for a standalone node. The accessors in this file work for both.
 

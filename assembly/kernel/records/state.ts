@@ -1,6 +1,6 @@
 // The merge state of a collection in a ring. It follows the value in the record, and holds what
 // replicas need to merge concurrent writes to the key. A counter string has only the digest in common
-// with it (counter.ts).
+// with it (counters/record.ts).
 //
 //    0 u64 digest         what the record contributes to the digests of its range
 //    8 u64 expiry stamp   of the write that set or cleared the expiry; 0 if there was none

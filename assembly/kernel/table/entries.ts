@@ -6,17 +6,15 @@
 
 import { expiredUpTo, mintStamp, nodeIndex, noteChange } from "../clock";
 import { hasExpiringFields } from "../collections/shape";
-import { hideCounter, writeCounterExpiry } from "../counters/strings";
+import { isCounterRecord } from "../counters/record";
 import { noteFreed, noteGone } from "../disk/changes";
 import { RING } from "../features";
 import { copyBytes } from "../memory/bytes";
 import { arenaFree, arenaTake } from "../records/arena";
-import { isCounterRecord } from "../records/counter";
 import { KEY_VISIBLE } from "../records/journal";
 import { loneWaste } from "../records/lone-record";
 import {
   FLAG_OBJECT,
-  FLAG_TAGGED,
   FLAG_TOMBSTONE,
   isMerged,
   recordBytes,
@@ -29,24 +27,22 @@ import {
   recordKeyLength,
   recordRoom,
   recordSetExpiry,
-  recordSetMerged,
   recordSetStamp,
   recordSize,
   recordStamp,
-  TAG_BYTES,
 } from "../records/record";
 import { stateHasPassed, stateOf } from "../records/state";
 import { keepsTombstones } from "../records/tombstones";
 import { noteReady } from "./awaited";
+import { hideCounter, writeCounterExpiry } from "./counter-strings";
 import { countGone, digestsOn, noteStamp, recordStampWith } from "./digests";
 import { expireFields } from "./expired-fields";
-
 import { GONE, listingChanges } from "./listing";
+import { expiryPlace } from "./lone-entries";
 import { lookupsInit } from "./lookups";
-import { stateChanged, stateEmpty, stateExpire, stateWriteExpiry } from "./states";
-import { discard, fill, freeValue, MAX_WASTE_BYTES, written } from "./written";
-import { entryPutAlone, expiryPlace } from "./lone-entries";
 import { LISTS, observers, WAITS } from "./observers";
+import { entryPut, entryPutCalled, makePlain } from "./put";
+import { stateChanged, stateEmpty, stateExpire, stateWriteExpiry } from "./states";
 import {
   DATABASES,
   isKey,
@@ -62,7 +58,8 @@ import {
   tableRemove,
   tableTombstones,
 } from "./table";
-import { tableInsert, tableReserve } from "./table-grow";
+import { discard, fill, MAX_WASTE_BYTES, written } from "./written";
+
 
 /** The number of entries that have expired. */
 export let expiredEntries: u64 = 0;
@@ -127,71 +124,6 @@ export function entryWrite(
 }
 
 /**
- * Gives a key a record for `valueLength` bytes with `flags`, and sets the slot's `marks`. `slot` is
- * 0 if the key has no entry. The caller fills in the value, and calls recordStampWith(). `expires`
- * is true if the expiry or the node will not be 0. Returns the record, or 0 at the memory ceiling,
- * with nothing changed. See entryWrite().
- */
-// @ts-ignore: decorator
-@inline
-export function entryPut(
-  database: u32,
-  slot: u32,
-  hash: u32,
-  key: u32,
-  keyLength: u32,
-  valueLength: u32,
-  flags: u32,
-  marks: u32,
-  slack: u32,
-  expires: bool,
-): u32 {
-  if (!RING) return entryPutAlone(database, slot, hash, key, keyLength, valueLength, flags, marks, slack, expires);
-  const bodyLength = valueLength + (flags & FLAG_TAGGED ? TAG_BYTES : 0);
-  const needed = recordBytes(keyLength, bodyLength);
-  const old = slot == 0 ? 0 : slotRecord(slot);
-  if (observers & LISTS && old != 0) listingChanges(database, slot, marks);
-  if (old != 0 && fitsInPlace(old, needed, slack)) {
-    fill(old, database, valueLength, flags);
-    if (slotMarks(slot) != marks) slotSet(database, slot, old, marks);
-    return old;
-  }
-  if (old == 0 && !tableReserve(database, hash)) return 0;
-  const record = arenaTake((needed + slack + 7) & ~7);
-  if (record == 0) return 0;
-  store<u32>(record, hash);
-  store<u32>(record, keyLength, 24);
-  copyBytes(recordKey(record), key, keyLength);
-  fill(record, database, valueLength, flags);
-  if (old == 0) {
-    store<u64>(record, 0, 8);
-    store<u64>(record, 0, 16);
-    tableInsert(database, hash, record, marks);
-  } else {
-    if (isMerged(old)) forgetStamp(old);
-    store<u64>(record, load<u64>(old, 8), 8);
-    store<u64>(record, load<u64>(old, 16), 16);
-    slotSet(database, slot, record, marks);
-    discard(old);
-  }
-  return record;
-}
-
-/** A version of entryPut() that is not inlined, for callers outside the hot path of SET. */
-export function entryPutCalled(
-  database: u32,
-  slot: u32,
-  hash: u32,
-  key: u32,
-  keyLength: u32,
-  valueLength: u32,
-  flags: u32,
-  marks: u32,
-): u32 {
-  return entryPut(database, slot, hash, key, keyLength, valueLength, flags, marks, 0, true);
-}
-
-/**
  * The fast path of entryPut(). It overwrites a plain string without an expiry in place, if the
  * key's record is in `slot` and the new value fits. The caller has checked the memory limit, and
  * sets the stamp, the node and an expiry of 0. Returns the record, or 0, with nothing changed, if
@@ -215,30 +147,6 @@ export function entryOverwrite(
   fill(record, database, valueLength, 0);
   copyBytes(recordKey(record) + keyLength, value, valueLength);
   return record;
-}
-
-/** Returns true if a record can be reused for `needed` bytes in total without wasting too many. */
-// @ts-ignore: decorator
-@inline
-function fitsInPlace(record: u32, needed: u32, slack: u32): bool {
-  const size = recordSize(record);
-  if (size < needed || isMerged(record)) return false;
-  return slack != 0 || size - needed <= MAX_WASTE_BYTES;
-}
-
-/**
- * Removes a record from the digests and clears its stamp, so that its replacement counts as new.
- */
-function forgetStamp(record: u32): void {
-  countGone(record);
-  recordSetStamp(record, 0, 0);
-}
-
-/** Turns a record with a merge state into a plain one, which the caller stamps next. */
-export function makePlain(record: u32): void {
-  forgetStamp(record);
-  if (recordFlags(record) & FLAG_OBJECT) freeValue(record);
-  recordSetMerged(record, false);
 }
 
 /**

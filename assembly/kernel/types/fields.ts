@@ -1,9 +1,9 @@
 // Reads and sets the expiry of the open hash's fields, for the host's commands.
 
 import { expiryOf, setNewExpiry, valueAt, valueLength } from "../collections/element";
-import { prepareExpiry } from "../counters/elements";
 import { RING } from "../features";
 import { enlarge, isLarge, setFlags } from "./collection";
+import { prepareExpiry } from "./counter-elements";
 import { SPREAD } from "./encoding";
 import { find, put, PUT_NOTHING } from "./named";
 

@@ -1,8 +1,8 @@
 // Encodes the table's records as frames, for links, disks and change streams.
 
+import { COUNTER_STATE_BYTES, putCounterState, recordBlock, recordBlockLength } from "../../counters/record";
 import { RING } from "../../features";
 import { copyCalled } from "../../memory/bytes";
-import { COUNTER_STATE_BYTES, putCounterState, recordBlock, recordBlockLength } from "../../records/counter";
 import {
   FLAG_OBJECT,
   FLAG_TOMBSTONE,

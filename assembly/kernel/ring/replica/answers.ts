@@ -2,27 +2,15 @@
 // or triggers a repair, and then counts for the waiting slot, if there still is one.
 // stale-writes.ts handles writes that a replica refuses because it has a newer record.
 
-import { isCounterFrame, isCounterRecord } from "../../records/counter";
+import { isCounterFrame, isCounterRecord } from "../../counters/record";
+import { sameBytes } from "../../memory/bytes";
 import { keyHash } from "../../records/key-hash";
 import { recordStamp } from "../../records/record";
 import { hasRoom } from "../../table/room";
-import { sameBytes } from "../../memory/bytes";
 import { slotRecord, tableFind } from "../../table/table";
-import { APPLY_APPLIED, APPLY_NO_MEMORY, entryApply } from "./apply";
-import {
-  ATTACHMENT_PRIOR,
-  ATTACHMENT_RECORD,
-  attachmentBody,
-  attachmentFind,
-  attachmentFree,
-  attachmentKind,
-  attachmentLink,
-  attachmentNext,
-  attachmentSetLink,
-  attachmentTake,
-  isAttachment,
-} from "../waiting/attachments";
+import { routeMembers, setHasSelf, setLocal, setLocals, setReplicas, setTakers } from "../coordinate/route";
 import { incrementCounter, REPAIRS_SENT } from "../counters";
+import { NO_SLOT } from "../limits";
 import {
   FAIL_BEHIND,
   FRAME_OBJECT,
@@ -40,7 +28,6 @@ import {
   isNewer,
   isUntold,
 } from "../links/frames";
-import { NO_SLOT } from "../limits";
 import { linkExpect, linkIsShut, linkIsUp, linkTakesAwaited } from "../links/links";
 import {
   frameCopy,
@@ -52,7 +39,20 @@ import {
   REPAIR_SENT,
   repairTo,
 } from "../links/outbox";
-import { routeMembers, setHasSelf, setLocal, setLocals, setReplicas, setTakers } from "../coordinate/route";
+import {
+  ATTACHMENT_PRIOR,
+  ATTACHMENT_RECORD,
+  attachmentBody,
+  attachmentFind,
+  attachmentFree,
+  attachmentKind,
+  attachmentLink,
+  attachmentNext,
+  attachmentSetLink,
+  attachmentTake,
+  isAttachment,
+} from "../waiting/attachments";
+import { isWrittenSince } from "../waiting/earlier-reads";
 import {
   KIND_CHILD,
   KIND_CLIENT,
@@ -69,8 +69,8 @@ import {
   slotKind,
   slotParent,
 } from "../waiting/slot";
-import { isWrittenSince } from "../waiting/earlier-reads";
-import { slotFail, slotAnswered, slotFailed, slotExpects, slotOpenChild, slotRetry, slotSeal } from "../waiting/slots";
+import { slotAnswered, slotExpects, slotFail, slotFailed, slotOpenChild, slotRetry, slotSeal } from "../waiting/slots";
+import { APPLY_APPLIED, APPLY_NO_MEMORY, entryApply } from "./apply";
 import { keepOwnRecord, mergedRecord, newerCounter } from "./counter-reads";
 
 /**

@@ -2,18 +2,16 @@
 // have seen the same records hold the same data. Tombstones and floors count as records.
 // Collections and counters are merged (merge/merge.ts).
 
-import { mergeCounterString } from "../../counters/strings";
-import { MERGE_STALE, mergeFloor, mergeState, winnerNode, winnerStamp } from "../../merge/merge";
+import { noteChange, now } from "../../clock";
+import { isCounterRecord } from "../../counters/record";
+import { RING } from "../../features";
+import { copyBytes } from "../../memory/bytes";
+import { mergeCounterString } from "../../merge/counter-strings";
+import { mergeFloor, mergeState, winnerNode, winnerStamp } from "../../merge/merge";
 import { isValidState } from "../../merge/state-format";
 import { arenaHasRoom } from "../../records/arena";
-import { noteChange, now } from "../../clock";
-import { RING } from "../../features";
-import { isCounterRecord } from "../../records/counter";
-import { recordStampWith } from "../../table/digests";
-import { copyBytes } from "../../memory/bytes";
-import { entryBury, entryOverwrite, entryPut, entryPutCalled } from "../../table/entries";
-import { newestGrave, noteDeath, refusedBy } from "../../table/graves";
 import { floorNode, floorStamp } from "../../records/floors";
+import { MERGE_STALE } from "../../records/merge-results";
 import {
   FLAG_OBJECT,
   FLAG_TAGGED,
@@ -32,6 +30,10 @@ import {
   recordValue,
   TAG_BYTES,
 } from "../../records/record";
+import { recordStampWith } from "../../table/digests";
+import { entryBury, entryOverwrite } from "../../table/entries";
+import { newestGrave, noteDeath, refusedBy } from "../../table/graves";
+import { entryPut, entryPutCalled } from "../../table/put";
 import { hasRoom, makeRoom, makeRoomInPlace } from "../../table/room";
 import { MARK_TOMBSTONE, MARK_VOLATILE, slotMarks, slotRecord, tableFind, tableFindAt } from "../../table/table";
 import { bytesOf } from "../../types/copy";

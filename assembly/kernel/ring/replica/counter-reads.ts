@@ -2,8 +2,8 @@
 // replica may hold a share or a base that the newest lacks. The coordinator therefore merges its own
 // record and all answers, and makes the reply from the result.
 
-import { mergeCounterFrames, putMergedFrame } from "../../counters/strings";
-import { isCounterFrame, isCounterRecord } from "../../records/counter";
+import { isCounterFrame, isCounterRecord } from "../../counters/record";
+import { mergeCounterFrames, putMergedFrame } from "../../merge/counter-strings";
 import { recordDatabase } from "../../records/record";
 import { recordWord } from "../../table/digests";
 import { frameNode, frameStamp, isNewer } from "../links/frames";

@@ -2,10 +2,10 @@
 // the link.
 
 import { observeStamp } from "../../clock";
+import { isCounterFrame } from "../../counters/record";
 import { isValidState } from "../../merge/state-format";
-import { isCounterFrame } from "../../records/counter";
-import { isTooFarAhead, NO_SLOT } from "../limits";
 import { ACKS_RECEIVED, incrementCounter, REFUSED_AHEAD } from "../counters";
+import { isTooFarAhead, NO_SLOT } from "../limits";
 import {
   FAIL_TOO_FAR_AHEAD,
   FRAME_ACKS,
@@ -32,10 +32,10 @@ import {
   linkAnswered,
   linkAwaited,
 } from "../links/links";
-import { fullOutbox, RUN_BROKEN, RUN_DONE, RUN_HOST, RUN_HOST_FIRST } from "./run";
-import { SLOT_DONE, SLOT_HOST_REPAIRS, slotNewer, slotOlder, slotPrior } from "./answers";
-import { slotAcked, slotsAcked, slotFailed } from "../waiting/slots";
+import { slotAcked, slotFailed, slotsAcked } from "../waiting/slots";
 import { fullForNext, slotStale } from "../waiting/stale-writes";
+import { SLOT_DONE, SLOT_HOST_REPAIRS, slotNewer, slotOlder, slotPrior } from "./answers";
+import { fullOutbox, RUN_BROKEN, RUN_DONE, RUN_HOST, RUN_HOST_FIRST } from "./run";
 
 
 /** Handles an answer. `seen` is true if the host has already handled the frame. */

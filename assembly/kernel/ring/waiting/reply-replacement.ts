@@ -2,11 +2,12 @@
 // replicas have answered, the corrected count of a DEL, or an error. The reply is attached to the
 // slot when the slot is decided.
 
-import { connectionFlags, CONNECTION_RESP3 } from "../../connection";
 import { now } from "../../clock";
+import { CONNECTION_RESP3, connectionFlags } from "../../connection";
+import { counterHasValue, counterLength, counterValue, isCounterFrame } from "../../counters/record";
 import { GET, MGET, PTTL, STRLEN, TTL } from "../../generated/commands";
+import { sameBytes } from "../../memory/bytes";
 import { writeInteger } from "../../number";
-import { counterHasValue, counterLength, counterValue, isCounterFrame } from "../../records/counter";
 import {
   BULK_OVERHEAD,
   outEnd,
@@ -21,7 +22,18 @@ import {
   setProtocol,
   WRONG_TYPE,
 } from "../../reply";
-import { sameBytes } from "../../memory/bytes";
+import { incrementCounter, REPLIES_CHANGED } from "../counters";
+import {
+  FRAME_OBJECT,
+  FRAME_TOMBSTONE,
+  frameExpiryAndNode,
+  frameFlags,
+  frameKey,
+  frameKeyLength,
+  frameStringLength,
+  frameValue,
+  frameValueLength,
+} from "../links/frames";
 import { OWN_RECORD } from "../replica/counter-reads";
 import {
   ATTACHMENT_KEYS,
@@ -39,18 +51,6 @@ import {
   isAttachment,
 } from "./attachments";
 import { blockFree, blockTake } from "./blocks";
-import { incrementCounter, REPLIES_CHANGED } from "../counters";
-import {
-  FRAME_OBJECT,
-  FRAME_TOMBSTONE,
-  frameExpiryAndNode,
-  frameFlags,
-  frameKey,
-  frameKeyLength,
-  frameStringLength,
-  frameValue,
-  frameValueLength,
-} from "../links/frames";
 import {
   SLOT_SELF,
   SLOT_WRITE,

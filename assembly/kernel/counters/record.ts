@@ -8,9 +8,9 @@
 // a name, which holds the value and, as its extra bytes, the block.
 
 import { copyCalled } from "../memory/bytes";
+import { FLAG_OBJECT, isMerged, recordFlags } from "../records/record";
+import { stateOf } from "../records/state";
 import { FRAME_OBJECT, frameFlags, frameValue, frameValueLength } from "../ring/links/frames";
-import { FLAG_OBJECT, isMerged, recordFlags } from "./record";
-import { stateOf } from "./state";
 
 export const COUNTER: u32 = 6;
 export const COUNTER_TAIL_BYTES: u32 = 12;

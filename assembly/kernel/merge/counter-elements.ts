@@ -1,0 +1,56 @@
+// Merges hash fields and scores that are counters (types/counter-elements.ts).
+
+import { Counter } from "../counters/block";
+import {
+  hasValue,
+  held,
+  loadDeleted,
+  mergeCounters,
+  other,
+  result,
+  resultBlock,
+  resultBlockLength,
+} from "../counters/combine";
+import { sameBytes } from "../memory/bytes";
+import { MERGE_CHANGED, MERGE_EQUAL, MERGE_NO_MEMORY } from "../records/merge-results";
+import { beginElement, loadElement } from "../types/counter-elements";
+import { takeLiveItem, takeRemovedItem } from "./by-name";
+import {
+  itemExpiry,
+  itemExtra,
+  itemExtraLength,
+  itemIsLive,
+  itemName,
+  itemNameLength,
+  itemNode,
+  itemStamp,
+  itemValue,
+  itemValueLength,
+  setItem,
+  setItemValue,
+} from "./state-format";
+
+function loadItem(counter: Counter): void {
+  loadDeleted(counter, itemStamp, itemNode, itemExpiry);
+  loadElement(counter, itemIsLive, itemValue, itemValueLength, itemExtra, itemExtraLength);
+}
+
+/**
+ * Merges the current item with the element or the tombstone that is open, if there is one, and
+ * applies the floor. Returns a MERGE_ result. After MERGE_CHANGED, the caller stores the current item.
+ */
+export function mergeCounterItem(isLive: bool, isRemoved: bool): i32 {
+  const name = itemName;
+  const length = itemNameLength;
+  beginElement();
+  loadItem(other);
+  if (isLive) takeLiveItem();
+  else if (isRemoved) takeRemovedItem();
+  if (isLive || isRemoved) loadItem(held);
+  if (!mergeCounters()) return MERGE_NO_MEMORY;
+  const isSameBlock = itemExtraLength == resultBlockLength && sameBytes(itemExtra, resultBlock, resultBlockLength);
+  const isKnown = isSameBlock && result.stamp == held.stamp && result.node == held.node;
+  setItem(result.stamp, result.node, hasValue(result), name, length, result.expiry);
+  setItemValue(result.value, result.length, resultBlock, resultBlockLength);
+  return isKnown ? MERGE_EQUAL : MERGE_CHANGED;
+}
