@@ -22,6 +22,7 @@ export const KERNEL_ORDER: FolderOrder = {
     // Records, and their formats on links and on disk.
     "records",
     "ring/links/frames.ts",
+    "counters",
     "ring/links/record-frames.ts",
     // Collection elements and their storage.
     "collections",
@@ -54,6 +55,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "disk",
     "host.ts",
     "feed.ts",
+    "counters/exports.ts",
     "type-exports.ts",
   ],
 };
