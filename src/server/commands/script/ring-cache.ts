@@ -41,11 +41,14 @@ export const withRingLoad =
   (call) => {
     const { host, session, args, reply, inTransaction } = call;
     if (host.keyspaces.of(session.database) !== host.ring) return run(call);
+    const hasLog = scriptLogOf(call) !== undefined;
+    // A transaction in a ring database cannot reach the cache of the strict databases, and is refused.
+    if (inTransaction && hasLog) return run(call);
     const digest = knownScripts(call).load(args, 2);
     const body = new FieldWriter().text(digest).bytes(args.view(2)).done();
     const sent = sendToAll(host, REQUEST_KIND.loadScript, body);
     // Strict databases have their own script cache, which gets the script too.
-    const later = inTransaction || scriptLogOf(call) === undefined ? undefined : run(call);
+    const later = hasLog ? run(call) : undefined;
     if (!inTransaction) {
       return Promise.all([later, sent]).then(([write]) => write ?? ((to) => to.latin1(digest)));
     }
