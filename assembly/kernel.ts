@@ -122,7 +122,7 @@ export { expireSlots } from "./kernel/ring/waiting/expire";
 export { connectionClose, nextReady, streamAppend } from "./kernel/ring/waiting/release";
 export { slotFulfil, slotOpen, slotSeal } from "./kernel/ring/waiting/slots";
 export { connectionGated, streamBytes, streamTake, turnFlushed } from "./kernel/ring/waiting/streams";
-export { copiedBytes, copyChoose, copyMoving, copyNeeds, copyOnlyBy, copyWalk } from "./kernel/ring/replica/copy";
+export { copiedBytes, copyChoose, copyMoving, copyNeeds, copyOnlyBy, copySkipForeign, copyWalk } from "./kernel/ring/replica/copy";
 export { digest } from "./kernel/ring/replica/digest";
 export {
   isTooFarAhead,

@@ -1,6 +1,5 @@
 // The exports with which the host repairs merge states and frees their tombstones.
 
-export { copySkipForeign } from "../ring/replica/copy";
 export { horizonAt, takeOldestMerged } from "../table/graves";
 export { freeRemoved, freeRemovedAt } from "./freeing";
 export { revivedStart, revivedTake } from "./revived";
