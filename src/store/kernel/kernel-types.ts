@@ -1,3 +1,5 @@
+// The TypeScript view of the kernel's data types: exports, constants and encoding names.
+
 import type { StreamKernelExports } from "./kernel-streams.ts";
 
 /**
