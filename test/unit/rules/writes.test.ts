@@ -174,7 +174,7 @@ describe("Granularity of counters", () => {
     }
   });
 
-  it("of any other the last writer wins: what one side of a partition has added is lost", async () => {
+  it("one that is not declared keeps what both sides of a partition have added", async () => {
     const ring = await RuleRing.whole(DECLARED);
     expect(await ring.ask(0, "INCRBY", "n", "10")).toBe(10);
     await ring.agreed("n");
@@ -187,7 +187,7 @@ describe("Granularity of counters", () => {
     rejoin();
     await ring.isWhole();
     await ring.agreed("n");
-    expect(await ring.askEach("GET", "n")).toEqual(["110", "110", "110"]);
+    expect(await ring.askEach("GET", "n")).toEqual(["111", "111", "111"]);
   });
 });
 
