@@ -158,6 +158,7 @@ ringlet: # the pool name, which can be any word
   # peer_tls_auth_clients: yes
   # copy_page: 256kb
   # copy_parallel: 1
+  # format_upgrade: auto # postpone delays the permanent switch to new data formats
   # hint_window_ms: 10800000 # how long hints are stored for an unreachable member
   # hint_bytes: 256mb
   # hint_bytes_per_member: 64mb
