@@ -188,13 +188,14 @@ export class SlowReplica {
       return;
     }
     const { stamp, node, expiry, kind, value } = record;
-    if (asked.stamp === stamp && asked.node === node) this.#acks++;
+    const text = kind === "tombstone" ? "-" : `${kind === "tagged" ? "~" : "="}${value}`;
+    const whole = `newer ${keyOf(frame)} ${stamp}/${node} ${expiry} ${text}`;
+    // A digest after the node says that the asker holds a counter, and needs any record to merge it.
+    if (frame.bytes.subarray(18, 24).some((byte) => byte !== 0)) this.#answer(whole);
+    else if (asked.stamp === stamp && asked.node === node) this.#acks++;
     else if (isNewer(asked, record)) this.#answer(`older ${keyOf(frame)} ${stamp}/${node}`);
     else if (kind === "tombstone") this.#answer(`newer ${keyOf(frame)} ${stamp}/${node} 0 -`);
-    else {
-      const text = `${kind === "tagged" ? "~" : "="}${value}`;
-      this.#answer(`newer ${keyOf(frame)} ${stamp}/${node} ${expiry} ${text}`);
-    }
+    else this.#answer(whole);
   }
 
   // ---- Answers ----
