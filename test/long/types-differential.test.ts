@@ -1,10 +1,13 @@
 /**
- * Sends the same random commands on all types (a million in breadth runs) to a standalone node and
- * to redis-server or valkey-server. Replies must be identical, except where they depend on order or
- * randomness. The commands are fixed: RINGLET_SEED selects others, and RINGLET_ROUNDS sends more.
+ * Sends the same random commands on all types (a million in breadth runs) to a standalone node, to
+ * rings, and to redis-server or valkey-server. Replies must be identical, except where they depend
+ * on order or randomness. The commands are fixed: RINGLET_SEED selects others, and RINGLET_ROUNDS
+ * sends more.RINGLET_ROUNDS sends more.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { breadth } from "../breadth.ts";
+import { InProcessRing } from "../system/cluster/in-process-ring.ts";
+import { places } from "../system/cluster-harness.ts";
 import { bitmapCommand } from "../system/differential/bitmap-commands.ts";
 import {
   listCommand,
@@ -18,6 +21,7 @@ import { hyperLogLogCommand, placeCommand } from "../system/differential/estimat
 import { fieldCommand } from "../system/differential/field-commands.ts";
 import { genericCommand } from "../system/differential/generic-commands.ts";
 import { hashCommand } from "../system/differential/hash-commands.ts";
+import { RawClient } from "../system/differential/raw-client.ts";
 import {
   REDIS_IS_MISSING,
   RedisServer,
@@ -117,7 +121,58 @@ for (const { name, path, advice, families, isLeftOut, ...usual } of SERVERS) {
       },
       MOST_MS,
     );
+
+    if (name !== "valkey-server") return;
+
+    describe.each([
+      { shape: "a ring of three", racks: 3, perRack: 1 },
+      { shape: "a ring with two members per rack", racks: 2, perRack: 2 },
+    ])("$shape", ({ racks, perRack }) => {
+      let ring: InProcessRing;
+      let clients: RawClient[];
+
+      beforeAll(async () => {
+        ring = await InProcessRing.start(places(racks, perRack), () => ({
+          readConsistency: "dc_quorum",
+          writeConsistency: "dc_quorum",
+          maxBulkBytes: MAX_BULK_BYTES,
+        }));
+        clients = await Promise.all(
+          ring.indexes.map((i) => RawClient.connect({ ...ring.node(i).address, noDelay: true })),
+        );
+      });
+      afterAll(async () => {
+        for (const client of clients) client.close();
+        await ring.close();
+      });
+
+      test.each(Object.entries(families))(
+        "the %s family",
+        async (_, source) => {
+          const theirs = new SocketTarget(name, server.client);
+          const commands = without(
+            source,
+            (command) => isLeftOut(command) || differsInRing(command, perRack > 1),
+          );
+          for (let round = 0; round < Math.ceil(rounds / 15); round++) {
+            const ours = new SocketTarget("ring", clients[(round + 1) % clients.length]!);
+            await compare(theirs, ours, commands, seed + round);
+          }
+          await ring.converged();
+        },
+        MOST_MS,
+      );
+    });
   });
+}
+
+/**
+ * Returns true for commands in which a ring differs by design: encodings are local to a member,
+ * SWAPDB is refused, and so are writes to keys with different owners (several-keys.test.ts).
+ */
+function differsInRing(command: readonly Argument[], isSharded: boolean): boolean {
+  const keys = [...KEYS, "missing"].filter((key) => command.includes(key));
+  return /^(object|swapdb)$/i.test(String(command[0])) || (isSharded && keys.length > 1);
 }
 
 /** The same commands without some. */
@@ -149,6 +204,7 @@ async function compare(theirs: Target, ours: Target, source: CommandSource, seed
     // Since 7.2, ZRANK and ZREVRANK take a third argument.
     const isOfOlder = /^z(?:rev)?rank$/i.test(String(commands[i]![0])) && commands[i]!.length === 4;
     if (isOfOlder || saysTheSame(commands[i]!, reply, actual[i]!)) continue;
+    if (ours.name === "ring" && withoutEstimate(reply) === withoutEstimate(actual[i]!)) continue;
     const history = commands
       .slice(0, i + 1)
       .filter((command, at) => at === i || command.includes(keyOf(commands[i]!)))
@@ -159,6 +215,9 @@ async function compare(theirs: Target, ours: Target, source: CommandSource, seed
     );
   }
 }
+
+/** Removes the cached estimate from a HyperLogLog. In a ring, PFCOUNT does not store it. */
+const withoutEstimate = (reply: string): string => reply.replace(/(HYLL.{4}).{8}/s, "$1");
 
 /** The first argument that can be a key: behind a subcommand it is the second one. */
 function keyOf(command: readonly Argument[]): Argument {
