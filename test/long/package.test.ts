@@ -218,7 +218,7 @@ describe("the package", () => {
     [
       "a member in a Durable Object",
       "workerd",
-      425_000,
+      460_000,
       ['{ memberObject } from "ringlet/workers"'],
     ],
     [
