@@ -1,5 +1,5 @@
-// Tests declared counters in a cluster of processes. Partitioned members keep counting, and the
-// total includes every increment.
+// Tests declared and undeclared counters in a cluster of processes. Partitioned members keep
+// counting, and the total includes every increment.
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
 
@@ -31,7 +31,7 @@ it("--counters: what members add while they do not hear of each other comes to t
   for (const member of cluster.members) {
     expect(await member.sendAtOne(["GET", "visits:1"], ["GET", "other"])).toEqual([
       "$3\r\n111\r\n",
-      "$3\r\n110\r\n",
+      "$3\r\n111\r\n",
     ]);
   }
 });
