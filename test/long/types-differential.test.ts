@@ -171,8 +171,12 @@ for (const { name, path, advice, families, isLeftOut, ...usual } of SERVERS) {
  * SWAPDB is refused, and so are writes to keys with different owners (several-keys.test.ts).
  */
 function differsInRing(command: readonly Argument[], isSharded: boolean): boolean {
-  const keys = [...KEYS, "missing"].filter((key) => command.includes(key));
-  return /^(object|swapdb)$/i.test(String(command[0])) || (isSharded && keys.length > 1);
+  const name = String(command[0]).toLowerCase();
+  const keys =
+    name === "pfmerge"
+      ? [...new Set(command.slice(1))]
+      : [...KEYS, "missing"].filter((key) => command.includes(key));
+  return name === "object" || name === "swapdb" || (isSharded && keys.length > 1);
 }
 
 /** The same commands without some. */
