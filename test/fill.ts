@@ -60,12 +60,17 @@ export interface Load {
   readonly pipeline: number;
 }
 
-/** Writes until a pipeline is refused. Returns a proof for each acknowledged write. */
+/**
+ * Writes until a pipeline is refused with OOM. Returns a proof for each acknowledged write. Up to
+ * `mostUnknown` writes may end with an unknown outcome before that.
+ */
 export async function fill(
   send: Send,
   { shape, valueBytes, keys, pipeline }: Load,
+  mostUnknown = 0,
 ): Promise<Proof[]> {
   const proofs: Proof[] = [];
+  let unknown = 0;
   for (let next = 1; ; next += pipeline) {
     const writes = Array.from({ length: pipeline }, (_, index) => {
       const n = next + index;
@@ -74,9 +79,11 @@ export async function fill(
     const replies = await send(writes.map(({ command }) => command));
     for (const [index, reply] of replies.entries()) {
       if (!reply.startsWith("-")) proofs.push(writes[index]!.proof(reply));
+      else if (reply.endsWith("the outcome of the write is unknown") && unknown < mostUnknown)
+        unknown++;
       else if (!reply.startsWith("-OOM")) throw new Error(`write ${next + index}: ${reply}`);
     }
-    if (replies.some((reply) => reply.startsWith("-"))) return proofs;
+    if (replies.some((reply) => reply.startsWith("-OOM"))) return proofs;
   }
 }
 

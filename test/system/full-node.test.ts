@@ -43,7 +43,7 @@ describe.each([
 describe.each([
   { mode: "ring", more: ["--read-consistency", "DC_QUORUM", "--write-consistency", "DC_QUORUM"] },
   { mode: "strict cluster", more: ["--strict", "all"] },
-])("a full $mode", ({ more }) => {
+])("a full $mode", ({ mode, more }) => {
   it.each(breadth([load("string", 100_000)], everySize(["string"])))(
     "has every acknowledged write after all members are killed: $shape of $valueBytes bytes",
     async (load) => {
@@ -54,7 +54,10 @@ describe.each([
         flagsOf: (index) => ["--data", folders[index]!],
       });
       await cluster.ready();
-      const proofs = await fill(await senderTo(cluster.members[1]!), load);
+      // The members of a ring have different buffers, so one can have up to 1 MiB free when the
+      // others are full. Only that member stores such a write, whose outcome is therefore unknown.
+      const mostUnknown = mode === "ring" ? Math.ceil(2 ** 20 / load.valueBytes) : 0;
+      const proofs = await fill(await senderTo(cluster.members[1]!), load, mostUnknown);
       expect(proofs.length * load.valueBytes).toBeGreaterThan(4_000_000);
       await Promise.all(cluster.members.map((member) => member.kill()));
       await Promise.all(cluster.members.map((member) => member.start()));
