@@ -310,6 +310,28 @@ describe("applying", () => {
     expect(other.content("h")).toBe("new=2");
   });
 
+  test("accepts a deletion that removes every field, although a removed field is newer", () => {
+    const scene = new Scene();
+    const [one, other] = scene.replicas as [Replica, Replica];
+    other.run(["hset", "h", "f", "1", "g", "2"]);
+    scene.setNow(START_MS + 1);
+    const [deletion] = one.run(["del", "h"]);
+    scene.setNow(START_MS + 2);
+    other.run(["hdel", "h", "g"]);
+    expect([other.apply(deletion!), other.content("h")]).toEqual(["applied", "missing"]);
+  });
+
+  test("accepts a deletion that removes every share of a counter", () => {
+    const scene = new Scene();
+    const [one, other] = scene.replicas as [Replica, Replica];
+    other.run(["incr", "n"]);
+    scene.setNow(START_MS + 1);
+    const [deletion] = one.run(["del", "n"]);
+    scene.setNow(START_MS + 2);
+    other.run(["incr", "n"]);
+    expect([other.apply(deletion!), other.content("n")]).toEqual(["applied", "missing"]);
+  });
+
   test("changes nothing for a hash with the stamp of a string, or for a malformed frame", () => {
     const one = new Replica(3);
     const [frame] = one.run(["set", "h", "string"]);

@@ -112,8 +112,15 @@ export function entryApplyAt(
     beforeNode = recordNode(record);
     if (!isNewer(stamp, node, beforeStamp, beforeNode)) {
       if (stamp == beforeStamp && node == beforeNode) return APPLY_EQUAL;
+      const wasAlive = (recordFlags(record) & FLAG_TOMBSTONE) == 0 && recordExpiry(record) - 1 >= now;
+      const deletesMerged = RING && (flags & FRAME_TOMBSTONE) != 0 && isMerged(record) && wasAlive;
       if (isMerged(record) && !mergeOlder(record, value, valueLength, stamp, expiryAndNode, flags)) return APPLY_NO_MEMORY;
-      return stale(beforeStamp, beforeNode);
+      stale(beforeStamp, beforeNode);
+      // A deletion that has removed every element or share has succeeded, despite the newer stamp. If
+      // it were refused, its next attempt would find nothing, and DEL would reply 0.
+      if (!deletesMerged || !(slotMarks(tableFind(database, hash, key, keyLength)) & MARK_TOMBSTONE)) return APPLY_STALE;
+      heldAlive = true;
+      return APPLY_APPLIED;
     }
   } else if (RING && stamp <= newestGrave) {
     const grave = refusedBy(key, keyLength, stamp);
