@@ -33,7 +33,7 @@ import { Walker } from "./walker.ts";
 export interface EmbeddedStoreOptions {
   /** The memory limit for data, in bytes. With 0, only the ceiling applies. */
   readonly maxMemoryBytes?: number;
-  /** What to do at maxMemoryBytes. "noeviction" refuses writes. */
+  /** The eviction policy at maxMemoryBytes. "noeviction" refuses writes. */
   readonly maxMemoryPolicy?: MaxMemoryPolicy;
   /** The limit for all linear memory, in bytes. At most 4,293,918,720 (wasm32). */
   readonly ceilingBytes?: number;

@@ -77,7 +77,7 @@ export class Sketch {
     return rest.#peel();
   }
 
-  /** Removes numbers that are alone in a symbol, until there are no more. */
+  /** Repeatedly decodes and removes a number that is the only one left in a symbol. */
   #peel(): Difference | undefined {
     const onlyHere: Element[] = [];
     const onlyThere: Element[] = [];

@@ -40,7 +40,7 @@ export function checkListOrder(
   return undefined;
 }
 
-/** What a consumer group still had to offer after the run. */
+/** The entries that a consumer group could still deliver after the run. */
 export interface Drained {
   /** The IDs of the pending entries that had a consumer. */
   readonly pending: readonly string[];
