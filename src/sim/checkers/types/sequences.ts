@@ -40,7 +40,7 @@ export function checkListOrder(
   return undefined;
 }
 
-/** The entries that a consumer group could still deliver after the run. */
+/** The pending and undelivered entries of a consumer group after the run. */
 export interface Drained {
   /** The IDs of the pending entries that had a consumer. */
   readonly pending: readonly string[];

@@ -16,7 +16,7 @@ import { checkWinners } from "./winners.ts";
 export interface TypeFacts extends TimingFacts {
   /** The final contents of the keys. Empty if they could not be read. */
   readonly contents: Contents;
-  /** For each stream, the entries that its consumer group could still deliver at the end. */
+  /** For each stream, the pending and undelivered entries of its group at the end. */
   readonly drained: ReadonlyMap<string, Drained>;
 }
 
