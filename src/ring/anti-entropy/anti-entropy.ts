@@ -141,17 +141,22 @@ export class AntiEntropy {
     this.#proofs.clear();
   }
 
-  /** Starts the comparisons that are due. */
+  /**
+   * Starts the comparisons that are due, beginning with the most overdue. In a fixed order, the first
+   * `repairParallel` peers could be due again at every tick, and the others would never be compared.
+   */
   tick(): void {
     const { settings, peers, ring, runtime, reconciler } = this.#parts;
     const intervalMs = settings.get("repairIntervalMs");
     const now = runtime.monotonic();
     if (intervalMs === 0 || ring.isFenced || now < this.#restsUntil) return;
-    for (const peer of peers.open) {
-      const { index } = peer.member;
-      if (index < ring.topology.self.index || !this.#isComparable(peer)) continue;
-      const due = this.#dueOf(peer, now + Math.min(SOON_MS, intervalMs));
-      if (due.at > now || this.#running.has(index)) continue;
+    const first = now + Math.min(SOON_MS, intervalMs);
+    const waiting = peers.open
+      .filter((peer) => peer.member.index > ring.topology.self.index && this.#isComparable(peer))
+      .map((peer) => ({ peer, due: this.#dueOf(peer, first) }))
+      .filter(({ peer, due }) => due.at <= now && !this.#running.has(peer.member.index))
+      .sort((a, b) => a.due.at - b.due.at);
+    for (const { peer, due } of waiting) {
       if (this.#running.size >= settings.get("repairParallel")) return;
       due.at = now + intervalMs;
       const { slices } = reconciler;
