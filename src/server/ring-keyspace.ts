@@ -9,6 +9,7 @@ import type { LaterReply } from "../engine/kernel-driver.ts";
 import { laterBytes } from "../engine/kernel-driver.ts";
 import type {
   EndedTransaction,
+  KeyOwner,
   QueuedCommand,
   RunQueued,
   WatchedKey,
@@ -151,7 +152,7 @@ export class RingKeyspace extends LocalKeyspace {
     return manageMembers(call, this.ring.keeper);
   }
 
-  /** Memory is not checked here, but by the member that runs the command. */
+  /** The memory for a command on keys is checked by the member that runs the command. */
   override admit(client: ClientState, row: CommandRow, args: Arguments): void {
     // The member that runs a script does not know the client's permissions.
     if (client.isRestricted && this.store.replicated && runsScripts(row.facts)) {
@@ -161,6 +162,7 @@ export class RingKeyspace extends LocalKeyspace {
     }
     this.requireDisk(client, row);
     const { transaction, watched } = client;
+    if (row.denyOom && row.keyspace === undefined) super.admit(client, row, args);
     if (transaction === undefined || row.facts.isRunInMulti) return;
     try {
       const before = (transaction.owner ?? watched.owner) as ReplicaSet | undefined;
@@ -169,6 +171,14 @@ export class RingKeyspace extends LocalKeyspace {
       if (error instanceof RingletError) throw new CommandError(ringErrorText(error));
       throw error;
     }
+    if (row.denyOom && !this.#hasBackend && this.#isExecutorOf(transaction.owner)) {
+      super.admit(client, row, args);
+    }
+  }
+
+  #isExecutorOf(owner: KeyOwner | undefined): boolean {
+    const executor = owner && this.commands.executorOf(owner as ReplicaSet);
+    return executor === this.ring.topology.self;
   }
 
   override run(
