@@ -134,9 +134,10 @@ export class MemberRequests {
     this.#checks.requireAll(going);
     const { writes = [] } = wanted.accepts ?? {};
     const lost = this.#checks.requireWrites(going, writes);
-    const givenUp = (this.#dropsDeadRack(plan, going) ? going : lost).map(({ index }) => index);
     // Report an invalid plan before contacting other members.
     const next = planned(this.#present, plan, { id: "", since: 0 });
+    const dead = new Set([...lost, ...this.#deadWithoutHeir(next, going)]);
+    const givenUp = [...dead].map(({ index }) => index);
     await this.#checks.requireNoLoss(next);
     const { change } = await this.#begin({ ...plan, givenUp });
     const waits = plan.comes.map(({ address }) => formatHostPort(address)).join(", ");
@@ -146,16 +147,13 @@ export class MemberRequests {
   }
 
   /**
-   * Returns true if a change only removes the last member of a rack, which is down. Quorums must not
-   * wait for that member, or a ring of three could never complete the change. No write is lost,
-   * because every majority of the remaining racks overlaps every former majority.
+   * Returns the leaving members that are down and whose rack the change removes. Quorums must not
+   * wait for them, or a ring of three racks could never complete the change. No write is lost: a
+   * datacenter that stays loses at most one rack, so each new majority overlaps each former one.
    */
-  #dropsDeadRack({ comes }: MemberPlan, going: readonly Member[]): boolean {
-    const { peers, ring } = this.#parts;
-    const [member] = going;
-    if (member === undefined || going.length > 1 || comes.length > 0) return false;
-    const inRack = ring.topology.members.filter((other) => rackOf(other) === rackOf(member));
-    return inRack.length === 1 && !peers.isUp(member);
+  #deadWithoutHeir({ members, change }: TopologyDocument, going: readonly Member[]): Member[] {
+    const racks = new Set(members.filter(({ index }) => !change!.goes.includes(index)).map(rackOf));
+    return going.filter((member) => !this.#parts.peers.isUp(member) && !racks.has(rackOf(member)));
   }
 
   /**
