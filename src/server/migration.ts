@@ -46,6 +46,9 @@ const MAX_ATTEMPTS = 10;
 /** Thrown when the target rejects AUTH or SELECT. */
 class Refusal extends Error {}
 
+/** Thrown when this node cannot read or delete a key, for example in a ring without a quorum. */
+class OwnFailure extends Error {}
+
 export async function migrate(parts: MigrationParts, migration: Migration): Promise<string> {
   const { to, timeoutMs, toDatabase, password, keys } = migration;
   const own = new Requester(
@@ -63,7 +66,7 @@ export async function migrate(parts: MigrationParts, migration: Migration): Prom
   );
   const target = new Requester(parts.runtime, new StreamClient(parts.codec, stream), timeoutMs);
   try {
-    const there = await Promise.all(keys.map((key) => own.ask("EXISTS", key)));
+    const there = await Promise.all(keys.map((key) => askOwn(own, "EXISTS", key)));
     const found = keys.filter((_, at) => numberOf(there[at]!) > 0);
     if (found.length === 0) return "NOKEY";
     if (password.length > 0) required(await target.ask("AUTH", ...password));
@@ -75,6 +78,7 @@ export async function migrate(parts: MigrationParts, migration: Migration): Prom
     }
     return refusal === undefined ? "OK" : targetError(refusal);
   } catch (error) {
+    if (error instanceof OwnFailure) return error.message;
     if (error instanceof Refusal) return targetError(error.message);
     return isDialled
       ? "IOERR error or timeout reading to target instance"
@@ -117,8 +121,8 @@ async function moveKey(
   replaces: boolean,
 ): Promise<string | undefined> {
   for (let round = 0; round < MAX_ATTEMPTS; round++) {
-    if (!copies) await own.ask("WATCH", key);
-    const [value, ttl] = await Promise.all([own.ask("DUMP", key), own.ask("PTTL", key)]);
+    if (!copies) await askOwn(own, "WATCH", key);
+    const [value, ttl] = await Promise.all([askOwn(own, "DUMP", key), askOwn(own, "PTTL", key)]);
     // The key was deleted in the meantime.
     if (value.type !== "bulk") {
       await own.ask("UNWATCH");
@@ -131,10 +135,8 @@ async function moveKey(
       if (!copies) await own.ask("UNWATCH");
       return error;
     }
-    const replies = await Promise.all([own.ask("MULTI"), own.ask("DEL", key), own.ask("EXEC")]);
-    const outcome = replies.at(-1)!;
-    if (errorOf(outcome) !== undefined) return errorOf(outcome);
-    if (outcome.type === "array") return undefined;
+    const replies = await Promise.all([own.ask("MULTI"), own.ask("DEL", key), askOwn(own, "EXEC")]);
+    if (replies.at(-1)!.type === "array") return undefined;
   }
   return `${JSON.stringify(new TextDecoder().decode(key))} kept changing during the transfer: it now exists on both the target and this node`;
 }
@@ -198,6 +200,14 @@ class Requester {
   close(): void {
     this.#connection.hangUp();
   }
+}
+
+/** Runs a command on this node. Throws OwnFailure if the reply is an error. */
+async function askOwn(own: Requester, ...command: readonly RequestArgument[]): Promise<RespValue> {
+  const reply = await own.ask(...command);
+  const error = errorOf(reply);
+  if (error !== undefined) throw new OwnFailure(error);
+  return reply;
 }
 
 function required(reply: RespValue): void {

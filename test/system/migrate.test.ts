@@ -2,6 +2,8 @@
 import { expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../src/runtime/node/node-options.ts";
+import { InProcessRing } from "./cluster/in-process-ring.ts";
+import { places } from "./cluster-harness.ts";
 import { plain } from "./entropy/channel-nodes.ts";
 import { freePort } from "./other-servers.ts";
 import { clientOf } from "./redis-ring.ts";
@@ -116,4 +118,17 @@ it("no write is lost that comes while a key is moved, also in strict databases",
     }
     expect(found).toBe(sent);
   }
+});
+
+it("a ring without a quorum reports that, and does not report the key as missing", async () => {
+  const ring = await InProcessRing.start(places(2), () => ({ readConsistency: "dc_quorum" }));
+  onTestFinished(() => ring.close());
+  const target = await start();
+  const migrate = (key: string) =>
+    ask(ring.node(0), "MIGRATE", HOST, target.address.port, key, 0, 5000);
+  await ring.send(0, ["SADD", "empty", "a"], ["SREM", "empty", "a"], ["SADD", "kept", "a"]);
+  expect(await migrate("empty")).toBe("NOKEY");
+  await ring.stopMember(1);
+  expect(await migrate("kept")).toMatch(/Failed to achieve Quorum/);
+  expect(await ask(target, "DBSIZE")).toBe(0);
 });
