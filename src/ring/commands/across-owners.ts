@@ -12,6 +12,7 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { HALF_WRITTEN } from "../../base/outcome-texts.ts";
 import { concat } from "../../codec/concat.ts";
+import { syntaxError } from "../../store/commands/command.ts";
 import type { RingPort } from "../ring-api.ts";
 import { keyIndexes, type Merge, type Part } from "./command-keys.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
@@ -62,6 +63,8 @@ export class AcrossOwners {
     // The keys of LMPOP and its relatives follow their count.
     if (found.command.findKeys !== undefined) before[before.length - 1] = fromLatin1("1");
     const after = args.slice(indexes.at(-1)! + 1);
+    // Without its direction, a pop of one key would have too few arguments to be forwarded.
+    if (after.length === 0) throw syntaxError();
     let reply!: Uint8Array;
     for (const index of indexes) {
       reply = await this.#runOn(args[index]!, command, [...before, args[index]!, ...after]);

@@ -121,6 +121,7 @@ describe.each([
           .join(";")}; LMPOP 8 ${all("s")} LEFT`,
       ),
     );
+    await same(words(`LMPOP 8 ${all("l")}; ZMPOP 8 ${all("z")}; BLMPOP 1 8 ${all("l")}`));
     await sameEverywhere([...names("l"), ...names("z"), ...names("x")]);
   });
 
