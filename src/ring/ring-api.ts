@@ -80,8 +80,7 @@ export const REQUEST_KIND = {
   changes: 18,
   /** Compares a large hash. Only members of earlier releases send it. */
   hash: 19,
-  /** Copies a large hash on the receiver. Only members of earlier releases send it. */
-  copyHash: 20,
+  // 20 is reserved: members of earlier releases use it to copy a large hash.
   /** Carries Pub/Sub messages and subscriptions (messages/records.ts). One-way. */
   messages: 21,
   /** Exchanges the membership, and votes on changes to it (membership/messages.ts). */
@@ -193,6 +192,8 @@ export interface RingPort {
    * Such a member is asked last, but still counts towards quorums. Absent without backends.
    */
   troubleOf?(member: Member): string | undefined;
+  /** Returns true if the member is known to have no Lua. Such a member is the last executor. */
+  lacksLua?(member: Member): boolean;
   /**
    * Returns true if the failure detector suspects the member. Such a member is asked last, but
    * still counts towards quorums.

@@ -306,6 +306,11 @@ export class Ring implements RingDriver {
     return this.#states.troubleOf(member);
   }
 
+  lacksLua(member: Member): boolean {
+    if (member === this.topology.self) return this.#parts.store.scripts === undefined;
+    return this.#own.peers.of(member.index)?.state?.lacksLua === true;
+  }
+
   isDoubted(member: Member): boolean {
     return this.#own.members.isDoubted(member) || this.heartbeats.isDoubted(member);
   }

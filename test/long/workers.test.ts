@@ -35,7 +35,9 @@ afterAll(() => installed?.remove());
 
 it("examples/worker-durable-object is a member of a ring with Node.js, and comes back after SIGKILL", async (context) => {
   const secret = "a secret that all members of this ring have";
-  const { third, seeds, ask } = await startTwoMembers(["--peer-transport", "websocket"], secret);
+  // The object's rack sorts first, which would make it the executor if it had Lua.
+  const flags = ["--peer-transport", "websocket"];
+  const { third, seeds, ask } = await startTwoMembers(flags, secret, ["rack4", "rack5"]);
   const examples = join(installed.folder, "node_modules/ringlet/examples");
   const start = await workerStarter(
     context,
@@ -61,6 +63,7 @@ it("examples/worker-durable-object is a member of a ring with Node.js, and comes
   onTestFinished(() => client.close());
   for (const [write] of ALL_TYPES) await client.execute(write);
   for (const [, read, count] of ALL_TYPES) expect(await ask(0, read)).toBe(count);
+  expect(await ask(1, ["EVAL", "return redis.call('LLEN', KEYS[1])", "1", "list"])).toBe(4);
 
   first.process.kill("SIGKILL");
   await first.ended;

@@ -263,7 +263,7 @@ export class Claims implements ExecutorClaims {
     return answers.find(({ verdict, holder }) => {
       const member = verdict === VERDICT.held ? topology.memberAt(holder) : undefined;
       if (member === undefined || answers.some(({ from }) => from === member)) return false;
-      return precedes(set, member, topology.self);
+      return precedes(set, member, topology.self, this.#parts.ring);
     })?.from;
   }
 
@@ -335,7 +335,10 @@ export class Claims implements ExecutorClaims {
     const set = ring.sets[group]!;
     const { holder, highest } = this.promises.of(group);
     const isExecutor = this.#isExecutor(set, holder);
-    if (question === QUESTION.probe || (isExecutor && precedes(set, ring.topology.self, asker))) {
+    if (
+      question === QUESTION.probe ||
+      (isExecutor && precedes(set, ring.topology.self, asker, ring))
+    ) {
       return encodeAnswer(isExecutor ? VERDICT.mine : VERDICT.free, 0, highest);
     }
     await this.#handOver(set, asker);

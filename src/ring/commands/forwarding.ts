@@ -215,7 +215,7 @@ export class Forwarding {
    */
   executorOf({ local }: ReplicaSet, refused?: ReadonlySet<Member>): Member | undefined {
     const { port } = this.#context;
-    const order = port.claims?.isOn ? executorOrder(local) : local;
+    const order = port.claims?.isOn ? executorOrder(local, port) : local;
     const left = order.filter((member) => !refused?.has(member) && mayBeRead(port, member));
     const readable = left.filter((member) => port.isReadable(member));
     const isFit = (member: Member) =>
@@ -287,7 +287,7 @@ export class Forwarding {
       (port.isDoubted(member) ? 4 : 0) +
       (port.troubleOf?.(member) === undefined ? 0 : 2) +
       (byExecutor || member.rack === self.rack ? 0 : 1);
-    return (byExecutor ? executorOrder(local) : local)
+    return (byExecutor ? executorOrder(local, port) : local)
       .filter((member) => member !== self || (withSelf && mayBeRead(port, self)))
       .sort((one, other) => distance(one) - distance(other));
   }

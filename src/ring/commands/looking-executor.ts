@@ -117,7 +117,7 @@ export class LookingExecutor {
     if (!countsEveryDatacenter(level)) {
       for (const members of receiversOf(set)) {
         // The executor of that datacenter sees the write first, so its looks find nothing newer.
-        const order = executorOrder(members);
+        const order = executorOrder(members, port);
         const receiver = order.find((member) => port.isUp(member)) ?? order[0];
         if (receiver === undefined) continue;
         for (const frame of executedFrames(frames, {

@@ -72,6 +72,8 @@ export interface NodeState {
   readonly format: number;
   /** True if the node postpones the switch to a newer ring format. */
   readonly postponesFormat: boolean;
+  /** True if the node's runtime cannot run scripts. */
+  readonly lacksLua: boolean;
 }
 
 /**
@@ -124,6 +126,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     trouble,
     format = RING_FORMAT.initial,
     postponesFormat,
+    lacksLua,
   } = json as Record<string, unknown>;
   if (typeof epoch !== "string" || epoch.length > MAX_EPOCH_LENGTH) return undefined;
   if (typeof runId !== "string" || runId.length > MAX_EPOCH_LENGTH) return undefined;
@@ -156,6 +159,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     trouble: readTrouble(trouble),
     format: format as number,
     postponesFormat: postponesFormat === true,
+    lacksLua: lacksLua === true,
   };
 }
 

@@ -5,21 +5,36 @@
 import type { Member } from "./member.ts";
 import type { ReplicaSet } from "./topology.ts";
 
+/** What is known about the members beyond the topology. */
+export interface Abilities {
+  /** Returns true if the member's runtime has no Lua, as in a Durable Object. */
+  lacksLua?(member: Member): boolean;
+}
+
 /**
  * Returns the replicas of one datacenter in the order in which they become the executor. The sum of
- * their indexes decides which is first, which spreads the load if racks have several members.
+ * their indexes decides which is first, which spreads the load if racks have several members. Members
+ * without Lua come last, because the executor also runs the scripts on its keys.
  */
-export function executorOrder(replicas: readonly Member[]): Member[] {
+export function executorOrder(replicas: readonly Member[], known: Abilities = {}): Member[] {
   const sorted = [...replicas].sort((a, b) => a.index - b.index);
   const turns = sorted.reduce((sum, { index }, i) => sum + index - i, 0);
-  return sorted.map((_, i) => sorted[(i + turns) % sorted.length]!);
+  const rank = (member: Member) => (known.lacksLua?.(member) ? 1 : 0);
+  return sorted
+    .map((_, i) => sorted[(i + turns) % sorted.length]!)
+    .sort((a, b) => rank(a) - rank(b));
 }
 
 /** Returns true if `member` comes before `other` in executorOrder(). Non-replicas come last. */
-export function precedes({ local }: ReplicaSet, member: Member, other: Member): boolean {
+export function precedes(
+  { local }: ReplicaSet,
+  member: Member,
+  other: Member,
+  known: Abilities,
+): boolean {
   return (
     member !== other &&
-    executorOrder(local).find((one) => one === member || one === other) === member
+    executorOrder(local, known).find((one) => one === member || one === other) === member
   );
 }
 

@@ -150,6 +150,7 @@ export class Status {
       trouble: this.#parts.trouble(),
       format: this.#parts.format.current,
       postponesFormat: this.#parts.format.isPostponed,
+      lacksLua: store.scripts === undefined,
     };
   }
 }

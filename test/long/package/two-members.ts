@@ -12,17 +12,21 @@ export interface TwoMembers {
 
 const HOST = "127.0.0.1";
 
-/** `flags` are additional flags for both members, and `secret` is the cluster secret. */
+/**
+ * `flags` are additional flags for both members, `secret` is the cluster secret, and `racks` are
+ * their racks.
+ */
 export async function startTwoMembers(
   flags: readonly string[] = [],
   secret?: string,
+  racks: readonly [string, string] = ["rack1", "rack2"],
 ): Promise<TwoMembers> {
   const ports = await freePorts(3);
-  const seeds = ports.map((port, i) => `${HOST}:${port}:rack${i + 1}:localdc:0`).join();
+  const seeds = ports.map((port, i) => `${HOST}:${port}:${racks[i] ?? "rack3"}:localdc:0`).join();
   const env: Record<string, string> =
     secret === undefined ? {} : { RINGLET_CLUSTER_SECRET: secret };
   const start = async (index: number) => {
-    const place = ["--tokens", "0", "--rack", `rack${index + 1}`, "--dyn-seeds", seeds];
+    const place = ["--tokens", "0", "--rack", racks[index]!, "--dyn-seeds", seeds];
     const levels = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
     const listen = ["--dyn-listen", `${HOST}:${ports[index]}`, "--web-listen", `${HOST}:0`];
     const { stdout } = await startNode({ env, flags: [...place, ...levels, ...listen, ...flags] });

@@ -24,6 +24,7 @@ const STATE: NodeState = {
   repairSettleMs: 60_000,
   format: 2,
   postponesFormat: true,
+  lacksLua: true,
 };
 
 const asSent = (state: Record<string, unknown>): unknown => JSON.parse(JSON.stringify(state));
