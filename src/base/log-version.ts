@@ -9,6 +9,7 @@ export const LOG_VERSION = {
   /**
    * Scripts are deterministic and their work is bounded, small integer sets are sorted, and
    * cursors fit into Lua's numbers. Reads and the sizes of replies do not affect what pops do.
+   * STORE commands always stage their result. Range bounds and geo options are checked strictly.
    */
   deterministicScripts: 2,
 } as const;

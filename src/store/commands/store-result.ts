@@ -2,6 +2,7 @@
 // it.
 
 import { latin1 } from "../../base/latin1.ts";
+import { LOG_VERSION } from "../../base/log-version.ts";
 import { Arguments } from "../arguments.ts";
 import type { Database, Key } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -17,7 +18,7 @@ const PAGE_BYTES = 65536;
 const PLACE_BYTES = 8;
 /** The size of a number that the host passes to the kernel: a zero byte, then 8 bytes of double. */
 const NUMBER_BYTES = 9;
-/** A result with at most this many elements is written directly, without a staging key. */
+/** Elements are written to the staging key once more than this many have been added. */
 const STEP_ELEMENTS = 500;
 
 /** Elements of a collection, in order. Names have one character per byte. */
@@ -39,7 +40,7 @@ export class Made {
   readonly #adding: Adding;
   readonly #names: string[] = [];
   readonly #scores: number[] = [];
-  /** The temporary key of a large collection. */
+  /** The temporary key that holds the elements until the collection is complete. */
   #staging: StagingKey | undefined;
   /** The number of elements written to the kernel so far, without duplicates in a set. */
   size = 0;
@@ -61,13 +62,13 @@ export class Made {
    * collection is empty. Throws OutOfMemory, with nothing changed.
    */
   putAt(database: Database, key: Uint8Array): void {
-    if (this.#staging !== undefined) {
-      if (this.#names.length > 0) this.#putAside();
-      this.#staging.moveTo(database, key);
-    } else if (this.#names.length === 0) {
+    if (this.#staging === undefined && this.#names.length === 0) {
       database.remove(this.#store.place(key));
+    } else if (this.#staging === undefined && this.#store.logVersion === LOG_VERSION.initial) {
+      this.#putDirectly(database, key);
     } else {
-      this.#putAnew(database, key);
+      if (this.#names.length > 0) this.#putAside();
+      this.#staging!.moveTo(database, key);
     }
   }
 
@@ -82,7 +83,11 @@ export class Made {
     this.#scores.length = 0;
   }
 
-  #putAnew(database: Database, key: Uint8Array): void {
+  /**
+   * Writes a small result without a staging key, as log version 1 requires: staging takes more
+   * stamps, which the members compare. The old value is lost if memory runs out midway.
+   */
+  #putDirectly(database: Database, key: Uint8Array): void {
     const store = this.#store;
     const before = stampOf(database, store.place(key));
     try {
