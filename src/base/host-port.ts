@@ -1,5 +1,7 @@
 // Parses and formats addresses such as 127.0.0.1:8102, localhost:8102 and [::1]:8102.
 
+import { ownValue } from "./own-value.ts";
+
 export interface HostPort {
   /** A host name or IP address. IPv6 addresses have no brackets. */
   readonly host: string;
@@ -55,5 +57,5 @@ export function isAnywhere(host: string): boolean {
  * Returns the host at which a local client reaches a listener. Wildcard addresses map to loopback.
  */
 export function reachableHost(host: string): string {
-  return { "0.0.0.0": LOCAL_HOST, "::": "::1" }[host] ?? host;
+  return ownValue({ "0.0.0.0": LOCAL_HOST, "::": "::1" }, host) ?? host;
 }

@@ -1,5 +1,6 @@
 /** Counters for a node's links, reported as metrics. */
 
+import { ownValue } from "../base/own-value.ts";
 import { type DnodeCounters, newDnodeCounters } from "./dnode/counters.ts";
 
 /** The counters only increase during the lifetime of the hub. */
@@ -51,5 +52,5 @@ export function newLinkCounters(): LinkCounters {
 }
 
 export function countOne(counts: Record<string, number>, key: string): void {
-  counts[key] = (counts[key] ?? 0) + 1;
+  counts[key] = (ownValue(counts, key) ?? 0) + 1;
 }

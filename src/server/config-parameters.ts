@@ -2,6 +2,7 @@
 // Redis has no equivalent. Redis parameters that tools query but that Ringlet does not implement
 // are constants.
 
+import { ownValue } from "../base/own-value.ts";
 import { formatSetting, parseBytes } from "../base/settings/setting.ts";
 import {
   SETTINGS,
@@ -157,7 +158,7 @@ function parseLimit([name, hardText, softText, secondsText]: string[]): Partial<
   if (hard === undefined || soft === undefined || !/^\d+$/.test(secondsText!)) {
     throw limitError("Error in hard, soft or soft_seconds setting in buffer limit configuration.");
   }
-  const setting = LIMITED[name!.toLowerCase()];
+  const setting = ownValue(LIMITED, name!.toLowerCase());
   if (setting === undefined) {
     throw limitError("Invalid client class specified in buffer limit configuration.");
   }

@@ -2,7 +2,9 @@
  * Describes a setting (type, default, range and names), and converts its values to and from
  * strings.
  */
+
 import { nearestOf } from "../nearest.ts";
+import { ownValue } from "../own-value.ts";
 
 export const KIB = 1024;
 export const MIB = 1024 * KIB;
@@ -100,7 +102,7 @@ export function formatSetting(value: string | number | boolean): string {
 export function parseBytes(text: string): number | undefined {
   const match = /^(\d{1,16}) ?([a-z]*)$/i.exec(text.trim());
   if (match === null) return undefined;
-  const unit = BYTE_UNITS[match[2]!.toLowerCase()];
+  const unit = ownValue(BYTE_UNITS, match[2]!.toLowerCase());
   if (unit === undefined) return undefined;
   const bytes = Number(match[1]) * unit;
   return bytes <= MOST ? bytes : undefined;

@@ -1,6 +1,7 @@
 // Runs a kernel command from the host, with a reply buffer that grows as needed.
 
 import { latin1 } from "../../base/latin1.ts";
+import { LOG_VERSION } from "../../base/log-version.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Arguments } from "../arguments.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -102,7 +103,8 @@ function copyArguments(store: EmbeddedStore, { address, length }: Arguments): nu
 }
 
 /** Parses a number that the kernel could not parse, and substitutes it for its argument. */
-function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number): void {
+function readNumber(store: EmbeddedStore, argv: number, argc: number): void {
+  const { memory, types } = store;
   const { bytes, data, words } = memory;
   const at = types.unreadNumber() >>> 0;
   for (let index = 0; index < argc; index++) {
@@ -115,7 +117,8 @@ function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number
     const isAtEnd = at === end && (start === end || (end - start === 1 && bytes[start] === OPEN));
     if (at < start || (at >= end && !isAtEnd)) continue;
     const text = end - at > MAX_NUMBER_BYTES ? "?" : latin1(bytes, at, end - at);
-    const value = readDouble(text, types.unreadKind() === UNREAD.bound);
+    const isBound = types.unreadKind() === UNREAD.bound;
+    const value = isBound ? readBound(text, store.logVersion) : readDouble(text, false);
     const given = argv + argc * 8 + index * GIVEN_BYTES;
     bytes.copyWithin(given, start, at);
     bytes[given + at - start] = 0;
@@ -125,6 +128,12 @@ function readNumber({ memory, types }: EmbeddedStore, argv: number, argc: number
     return;
   }
   throw new Error("the kernel has left a number that is no argument");
+}
+
+function readBound(text: string, logVersion: number): number {
+  // In log version 1, a bound of only spaces or a sign counts as 0.
+  const isZero = logVersion === LOG_VERSION.initial && /^[ \t-\r]*[+-]?$/.test(text);
+  return isZero ? 0 : readDouble(text, true);
 }
 
 /** The "(" that marks an exclusive bound. */

@@ -5,7 +5,8 @@
  * range, which may also be empty, start with spaces, or be out of range for a double.
  */
 export function readDouble(text: string, isBound: boolean): number {
-  if (!isBound && (text === "" || /^\s/.test(text))) return Number.NaN;
+  if (text === "") return isBound ? 0 : Number.NaN;
+  if (!isBound && /^\s/.test(text)) return Number.NaN;
   const trimmed = text.replace(/^[ \t-\r]+/, "");
   const [, sign = "", rest = ""] = /^([+-]?)(.*)$/s.exec(trimmed)!;
   const size = readUnsigned(rest, isBound);
@@ -13,7 +14,6 @@ export function readDouble(text: string, isBound: boolean): number {
 }
 
 function readUnsigned(text: string, isBound: boolean): number {
-  if (text === "" && isBound) return 0;
   if (/^inf(?:inity)?$/i.test(text)) return Number.POSITIVE_INFINITY;
   const hexadecimal = /^0x([0-9a-f]*)\.?([0-9a-f]*)(?:p([+-]?\d+))?$/i.exec(text);
   if (hexadecimal !== null) {

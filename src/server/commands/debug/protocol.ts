@@ -1,5 +1,6 @@
 // DEBUG PROTOCOL: returns the same sample reply of each RESP type as Redis, for testing clients.
 
+import { ownValue } from "../../../base/own-value.ts";
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import { type SessionCommand, subcommand } from "../../session-command.ts";
@@ -15,7 +16,7 @@ export const protocol: SessionCommand = subcommand(
       "Returns a sample reply of one type: string, integer, double, bignum, null, array, set, map, verbatim, true, false.",
   },
   ({ args, reply }) => {
-    const write = REPLIES[args.word(2)];
+    const write = ownValue(REPLIES, args.word(2));
     if (write === undefined) {
       throw new CommandError(
         `ERR Wrong protocol type name. Please use one of the following: ${Object.keys(REPLIES).join("|")}`,

@@ -1,5 +1,7 @@
 // Parses the arguments of GEOSEARCH and related commands.
 
+import { LOG_VERSION } from "../../../base/log-version.ts";
+import { ownValue } from "../../../base/own-value.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, CommandError, syntaxError } from "../command.ts";
 import { openElements } from "../hash-value.ts";
@@ -81,7 +83,10 @@ export function readSearch(call: Call, form: SearchForm, isThere: boolean): Sear
   const { length } = call.args;
   while (next < length) {
     const word = call.args.word(next);
-    const option = OPTIONS[word] ?? (form.begins === "options" ? SHAPES[word] : undefined);
+    // In log version 1, this word ends the options instead of being an error.
+    if (word === "constructor" && call.store.logVersion === LOG_VERSION.initial) break;
+    const option =
+      ownValue(OPTIONS, word) ?? (form.begins === "options" ? ownValue(SHAPES, word) : undefined);
     const taken = option?.(reading, next, length - next - 1);
     if (taken === undefined) throw syntaxError();
     next += 1 + taken;
@@ -114,7 +119,7 @@ const flag =
     return 0;
   };
 
-const OPTIONS: Readonly<Record<string, Option | undefined>> = {
+const OPTIONS: Readonly<Record<string, Option>> = {
   withdist: flag({ withDistance: true }),
   withhash: flag({ withHash: true }),
   withcoord: flag({ withPlace: true }),
@@ -143,7 +148,7 @@ function readTarget({ form, search }: Reading, index: number, left: number, dist
 }
 
 /** Options of GEOSEARCH and GEOSEARCHSTORE. */
-const SHAPES: Readonly<Record<string, Option | undefined>> = {
+const SHAPES: Readonly<Record<string, Option>> = {
   frommember(reading, index, left) {
     const { isThere, shape } = reading;
     if (left < 1 || shape.from === "place") return undefined;

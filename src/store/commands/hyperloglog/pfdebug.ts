@@ -1,5 +1,6 @@
 // PFDEBUG GETREG | DECODE | ENCODING | TODENSE key: inspects the internals of a HyperLogLog.
 
+import { ownValue } from "../../../base/own-value.ts";
 import { type Call, type Command, CommandError } from "../command.ts";
 import { OF_SERVERS } from "../other-engines.ts";
 import { HEADER_BYTES } from "./format.ts";
@@ -24,14 +25,13 @@ export const pfdebug: Command = {
   complexity: "O(1)",
   summary: "Inspects the internal state of a HyperLogLog. Intended for tests.",
   run(call) {
-    const what = call.args.word(1);
-    const tell = TELLERS[what];
+    const subcommand = ownValue(SUBCOMMANDS, call.args.word(1));
     const { sketch, isThere } = readSketch(call, 2);
     if (!isThere) throw new CommandError("ERR The specified key does not exist");
-    if (tell === undefined) {
+    if (subcommand === undefined) {
       throw new CommandError(`ERR Unknown PFDEBUG subcommand '${call.args.text(1)}'`);
     }
-    tell(call, sketch);
+    subcommand(call, sketch);
   },
 };
 
@@ -42,7 +42,7 @@ function makeDense(call: Call, sketch: Sketch): boolean {
   return true;
 }
 
-const TELLERS: Readonly<Record<string, ((call: Call, sketch: Sketch) => void) | undefined>> = {
+const SUBCOMMANDS: Readonly<Record<string, (call: Call, sketch: Sketch) => void>> = {
   getreg(call, sketch) {
     makeDense(call, sketch);
     const registers = sketch.registers();
