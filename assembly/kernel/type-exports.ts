@@ -35,4 +35,4 @@ export { awaitHash, readyKeys, takeReady } from "./table/awaited";
 export { hashOfKey, hostNode, hostObserve, hostPeek } from "./host";
 export { floorNodeOf, floorOf } from "./records/floors";
 export { setFloor } from "./merge/flush";
-export { tableWithFields as withFieldsCount } from "./table/table";
+export { tableFieldsOnly as fieldsOnlyCount, tableWithFields as withFieldsCount } from "./table/table";

@@ -32,7 +32,8 @@ export class Database extends EntryReader {
 
   /** The number of entries with an expiry. */
   get volatileSize(): number {
-    return this.#store.kernel.volatileCount(this.index) >>> 0;
+    const { kernel, types } = this.#store;
+    return (kernel.volatileCount(this.index) - types.fieldsOnlyCount(this.index)) >>> 0;
   }
 
   /**

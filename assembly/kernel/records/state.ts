@@ -8,6 +8,7 @@
 //   24 u64 floor          everything with an older stamp is deleted
 //   32 u16 node of the floor
 //   34 u8  1 if the expiry has passed, and the elements that it covers have been dropped
+//   35 u8  the counts of the index that include this hash (countFields() in table/table.ts)
 //   36 the tree of element tombstones (collections/removed.ts)
 //   48 u64 sum of the words of the live elements (collections/tracking.ts)
 //   56 u64 sum of the words of the tombstones
@@ -25,6 +26,7 @@ const EXPIRY: u32 = 16;
 const FLOOR: u32 = 24;
 const FLOOR_NODE: u32 = 32;
 const PASSED: u32 = 34;
+export const COUNTED_AT: u32 = 35;
 export const REMOVED_AT: u32 = 36;
 export const LIVE_SUM_AT: u32 = 48;
 export const REMOVED_SUM_AT: u32 = 56;

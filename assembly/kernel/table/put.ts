@@ -9,6 +9,7 @@ import {
   FLAG_TAGGED,
   isMerged,
   recordBytes,
+  recordDatabase,
   recordFlags,
   recordKey,
   recordSetMerged,
@@ -20,7 +21,7 @@ import { countGone } from "./digests";
 import { listingChanges } from "./listing";
 import { entryPutAlone } from "./lone-entries";
 import { LISTS, observers } from "./observers";
-import { slotMarks, slotRecord, slotSet } from "./table";
+import { recountFields, slotMarks, slotRecord, slotSet } from "./table";
 import { tableInsert, tableReserve } from "./table-grow";
 import { discard, fill, freeValue, MAX_WASTE_BYTES } from "./written";
 
@@ -99,10 +100,12 @@ function fitsInPlace(record: u32, needed: u32, slack: u32): bool {
 }
 
 /**
- * Removes a record from the digests and clears its stamp, so that its replacement counts as new.
+ * Removes a record from the digests and the counts of expiring fields, and clears its stamp, so that
+ * its replacement counts as new.
  */
 function forgetStamp(record: u32): void {
   countGone(record);
+  if (RING && recordFlags(record) & FLAG_OBJECT) recountFields(recordDatabase(record), record, 0);
   recordSetStamp(record, 0, 0);
 }
 

@@ -24,7 +24,7 @@ import { entryRemove, entryWrite } from "./entries";
 import { markFields } from "./expired-fields";
 import { observers, WAITS } from "./observers";
 import { stateAdopt, stateWrite } from "./states";
-import { slotRecord, tableFind } from "./table";
+import { recountFields, slotRecord, tableFind } from "./table";
 
 /**
  * Moves the live entry in a slot to another key, possibly in another database, and replaces that
@@ -46,6 +46,7 @@ export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32
     if (isCollection) {
       stateAdopt(toDatabase, to, recordExpiry(from));
       clearRemoved(stateOf(from));
+      recountFields(database, from, 0);
     }
   } else if (isLargeAt(to)) {
     noteWhole(to);

@@ -6,8 +6,9 @@
 
 import { accessClock, nodeIndex, now } from "../clock";
 import { setNoted } from "../collections/element";
+import { TREE_COUNT } from "../collections/nodes";
 import { addRemoved, clearRemoved, dropRemoved, findRemoved, removedCount } from "../collections/removed";
-import { freeCollection, hasExpiringFields, kindOf, sizeAt } from "../collections/shape";
+import { freeCollection, hasExpiringFields, kindOf, SCORES_AT, sizeAt } from "../collections/shape";
 import { combineInit } from "../counters/combine";
 import { beginWrite, endWrite, isRecording, pendingFrom, pendingKey, pendingStamp, restampAll } from "../disk/tracking";
 import { copyCalled } from "../memory/bytes";
@@ -70,7 +71,18 @@ import { noteReady } from "./awaited";
 import { countGone, recordDigestWith } from "./digests";
 import { listingChanges } from "./listing";
 import { LISTS, observers, WAITS } from "./observers";
-import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotMarks, slotRecord, slotSet, tableFind } from "./table";
+import {
+  COUNTED_FIELDS_ONLY,
+  COUNTED_WITH_FIELDS,
+  DATABASES,
+  MARK_TOMBSTONE,
+  MARK_VOLATILE,
+  recountFields,
+  slotMarks,
+  slotRecord,
+  slotSet,
+  tableFind,
+} from "./table";
 import { tableInsert, tableReserve } from "./table-grow";
 import { discard, MAX_WASTE_BYTES } from "./written";
 
@@ -169,14 +181,19 @@ export function statePublish(database: u32, record: u32, isVisible: bool): void 
   const state = stateOf(record);
   const slot = slotOfRecord(database, record);
   const expiry = isVisible && stateHasPassed(state) ? 0 : stateExpiry(state);
+  const hasFields = isVisible && hasExpiringFields(record);
   let marks = MARK_TOMBSTONE;
   // A slot has no spare bit for fields that expire, so such a hash is marked like a volatile key.
-  if (isVisible) marks = expiry != 0 || hasExpiringFields(record) ? MARK_VOLATILE : 0;
+  if (isVisible) marks = expiry != 0 || hasFields ? MARK_VOLATILE : 0;
   if (observers & LISTS) listingChanges(database, slot, marks);
   if (observers & WAITS) noteReady(database, recordHash(record));
   recordSetExpiry(record, expiry);
   slotSet(database, slot, record, marks);
   if (database >= DATABASES) return;
+  let counted: u8 = hasFields && expiry == 0 ? COUNTED_FIELDS_ONLY : 0;
+  // An index of field expiries that has become empty remains until the next lookup.
+  if (hasFields && load<u32>(recordValue(record) + SCORES_AT, TREE_COUNT) != 0) counted |= COUNTED_WITH_FIELDS;
+  recountFields(database, record, counted);
   recordSetFlags(record, (recordFlags(record) & ~FLAG_TOMBSTONE) | (isVisible ? 0 : FLAG_TOMBSTONE));
   recordDigestWith(record, stateDigest(state));
 }

@@ -67,7 +67,7 @@ export function tableInsert(database: u32, hash: u32, record: u32, marks: u32): 
   const entry = segmentEntry(database, hash);
   const added = observers == 0 ? 0 : noteInserted(database, hash, record);
   insertInto(entry & ~(PAGE_BYTES - 1), entry & DEPTH_MASK, hash, record | marks | added);
-  countEntry(database, marks, 1);
+  countEntry(database, record, marks, 1);
 }
 
 /** Notifies the observers of an inserted record. Returns additional marks for its slot. */

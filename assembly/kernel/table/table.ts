@@ -18,7 +18,8 @@ import { sameBytes } from "../memory/bytes";
 import { RING } from "../features";
 import { freePages, PAGE_BYTES, takePages } from "../memory/pages";
 import { isLoneKey } from "../records/lone-record";
-import { recordDatabase, recordHash, recordKey, recordKeyLength } from "../records/record";
+import { FLAG_OBJECT, recordDatabase, recordFlags, recordHash, recordKey, recordKeyLength } from "../records/record";
+import { COUNTED_AT, stateOf } from "../records/state";
 
 export const DATABASES: u32 = 16;
 /**
@@ -56,8 +57,10 @@ export const MARKS: u32 = 7;
 const KIND_MARKS: u32 = MARK_VOLATILE | MARK_OTHER;
 
 // 32 bytes per database: directory, depth, entries, entries with MARK_OTHER, volatile entries,
-// segments.
+// segments. In a ring also: hashes with expiring fields, and those of them without a key expiry.
 export const DATABASE_BYTES: u32 = 32;
+const WITH_FIELDS_AT: u32 = 24;
+const FIELDS_ONLY_AT: u32 = 28;
 const databases: usize = memory.data((16 + 64 + 16 + 2) * 32, 16);
 
 /** Number of used slots in each segment, indexed by page. */
@@ -111,7 +114,11 @@ export function tableTombstones(database: u32): u32 {
 // @ts-ignore: decorator
 @inline
 export function tableWithFields(database: u32): u32 {
-  return RING ? 0 : load<u32>(indexAt(database), 12);
+  return load<u32>(indexAt(database) + (RING ? WITH_FIELDS_AT : 12));
+}
+/** Returns the number of hashes that have MARK_VOLATILE only because of their fields. */
+export function tableFieldsOnly(database: u32): u32 {
+  return RING ? load<u32>(indexAt(database), FIELDS_ONLY_AT) : 0;
 }
 // @ts-ignore: decorator
 @inline
@@ -294,11 +301,34 @@ export function slotSet(database: u32, slot: u32, record: u32, marks: u32): void
 /** Adds (`by` 1) or subtracts (-1) an entry with `marks` in the counts. */
 // @ts-ignore: decorator
 @inline
-export function countEntry(database: u32, marks: u32, by: i32): void {
+export function countEntry(database: u32, record: u32, marks: u32, by: i32): void {
   count(database, 8, by);
   allEntries += by;
   if (marks & MARK_OTHER) count(database, 12, by);
-  if (marks & MARK_VOLATILE) count(database, 16, by);
+  if (marks & MARK_VOLATILE) {
+    count(database, 16, by);
+    if (RING) countFields(database, record, by);
+  }
+}
+
+// A ring's slots have no mark for hashes with expiring fields, so the merge state of such a hash
+// records which counts include it.
+export const COUNTED_WITH_FIELDS: u8 = 1;
+export const COUNTED_FIELDS_ONLY: u8 = 2;
+
+function countFields(database: u32, record: u32, by: i32): void {
+  if (!(recordFlags(record) & FLAG_OBJECT)) return;
+  const counted = load<u8>(stateOf(record), COUNTED_AT);
+  if (counted & COUNTED_WITH_FIELDS) count(database, WITH_FIELDS_AT, by);
+  if (counted & COUNTED_FIELDS_ONLY) count(database, FIELDS_ONLY_AT, by);
+}
+
+/** Sets which counts include a ring's collection: COUNTED_ flags, or 0 before it is replaced. */
+export function recountFields(database: u32, record: u32, counted: u8): void {
+  if (load<u8>(stateOf(record), COUNTED_AT) == counted) return;
+  countFields(database, record, -1);
+  store<u8>(stateOf(record), counted, COUNTED_AT);
+  countFields(database, record, 1);
 }
 
 /** Clears the index header of a database, and subtracts its entries from the total. */
@@ -331,7 +361,7 @@ export function freeTablePages(address: u32, pages: u32): void {
 export function tableRemove(database: u32, slot: u32): void {
   noteMoved();
   const marks = slotMarks(slot);
-  countEntry(database, marks, -1);
+  countEntry(database, slotRecord(slot), marks, -1);
   const segment = slot & ~(PAGE_BYTES - 1);
   const depth = segmentEntry(database, load<u32>(slot)) & DEPTH_MASK;
   const taken = takenSlots + (segment >> 16 << 1);

@@ -122,6 +122,8 @@ export interface TypesKernelExports extends StreamKernelExports {
   fieldEventsTake(): number;
   /** Returns the number of hashes in a database that have fields with an expiry. */
   withFieldsCount(database: number): number;
+  /** Returns the number of hashes that volatileCount() includes although only fields expire. */
+  fieldsOnlyCount(database: number): number;
   /**
    * Searches up to `most` elements of the open list for a value, forwards or backwards from a rank.
    * Returns the rank of the match, or -1.
