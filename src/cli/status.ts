@@ -181,13 +181,13 @@ function pausedRepairText({ repairPausedWith = [], members }: RingDescription): 
   return `\n${wrap(text)}\n`;
 }
 
-/** Shows how many tombstones of removed elements the node holds, and why they are not freed. */
+/** Shows how many tombstones the node holds, and why they are not freed. */
 function tombstonesText({ tombstones, members }: RingDescription): string {
   if (tombstones === undefined) return "";
-  const { elements, overdueMs, waitingFor } = tombstones;
+  const { keys, elements, overdueMs, waitingFor } = tombstones;
   const whom = waitingFor.map((index) => addressOf({ members }, index)).join(", ");
   const sentences = [
-    `Tombstones of removed elements: ${elements}.`,
+    `Tombstones of deleted keys: ${keys}. Tombstones of removed elements: ${elements}.`,
     overdueMs > 0 && `Freeing them is overdue by ${age(overdueMs)}.`,
     whom !== "" &&
       `They are retained until these members are back or have been removed with \`ringlet member remove\`: ${whom}.`,

@@ -39,15 +39,21 @@ export function addRepairMetrics(metrics: MetricRegistry, ring: RingView): void 
     });
   }
   metrics.add({
+    name: "ringlet_repair_key_tombstones",
+    type: "gauge",
+    help: "Tombstones of deleted and expired keys. They accumulate while a replica is away.",
+    read: () => ring.tombstones?.keys ?? 0,
+  });
+  metrics.add({
     name: "ringlet_repair_element_tombstones",
     type: "gauge",
     help: "Tombstones of removed hash fields, set members, list elements and stream entries. They accumulate while a replica is away.",
     read: () => ring.tombstones?.elements ?? 0,
   });
   metrics.add({
-    name: "ringlet_repair_element_tombstones_overdue_seconds",
+    name: "ringlet_repair_tombstones_overdue_seconds",
     type: "gauge",
-    help: "Time by which freeing element tombstones is overdue. Above 0, they are accumulating.",
+    help: "Time by which freeing tombstones is overdue. Above 0, they are accumulating.",
     read: () => (ring.tombstones?.overdueMs ?? 0) / 1000,
   });
   metrics.add({

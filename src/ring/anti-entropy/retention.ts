@@ -1,5 +1,5 @@
 /**
- * Frees tombstones in the ranges that are never compared, and warns when element tombstones pile up.
+ * Frees tombstones in the ranges that are never compared, and warns when tombstones pile up.
  *
  * A range with a single replica needs no proof, so its tombstones are freed once they are older than
  * `repairSettleMs`. A cache cannot have a proof. Its element tombstones are freed at the same age if
@@ -29,8 +29,9 @@ export interface RetentionParts {
   isOwed(member: Member): boolean;
 }
 
-/** The element tombstones of this node. */
+/** The tombstones of this node. */
 export interface TombstoneReport {
+  readonly keys: number;
   readonly elements: number;
   /** How long freeing has been overdue in the slowest range, in ms. 0 if it is on schedule. */
   readonly overdueMs: number;
@@ -40,7 +41,7 @@ export interface TombstoneReport {
 
 /** The interval between two checks, as a share of `repairSettleMs`. */
 const CHECK_SHARE = 1 / 60;
-/** The number of element tombstones at which the first warning is logged: about 4 MB. */
+/** The number of tombstones at which the first warning is logged: about 5 MB. */
 const FIRST_WARNING = 100_000;
 
 export class Retention {
@@ -73,7 +74,16 @@ export class Retention {
       const peer = peers.of(member.index);
       return member !== ring.topology.self && (peer?.session === undefined || peer.state?.fenced);
     });
-    return { elements: store.counter("removedElements"), overdueMs, waitingFor };
+    return { ...this.#counts(), overdueMs, waitingFor };
+  }
+
+  #counts(): Pick<TombstoneReport, "keys" | "elements"> {
+    const { store } = this.#parts;
+    const keys = store.databases.reduce(
+      (sum, { index }) => sum + store.kernel.tombstoneCount(index),
+      0,
+    );
+    return { keys, elements: store.counter("removedElements") };
   }
 
   #free(ranges: readonly Range[], records: TableRecords): void {
@@ -102,10 +112,12 @@ export class Retention {
   }
 
   #watch(ranges: readonly Range[], records: TableRecords): void {
-    const { store, log } = this.#parts;
+    const { store, settings, log } = this.#parts;
     const horizons = ranges.map(({ number }) => records.horizon(number));
     const lowest = horizons.reduce((one, other) => oldestOf(one, other)!, horizons[0] ?? 0n);
-    const count = store.counter("removedElements");
+    const { keys, elements } = this.#counts();
+    // A cache leaves the tombstones of keys to eviction, so they are never overdue.
+    const count = elements + (settings.get("cache") ? 0 : keys);
     if (count === 0 || lowest !== this.#lowest) {
       this.#stalledAt = undefined;
       this.#warnsAt = FIRST_WARNING;
@@ -117,7 +129,7 @@ export class Retention {
     if (overdueMs === 0) return;
     this.#warnsAt = 2 * count;
     log.warn(
-      "Tombstones of removed elements are piling up, because not all replicas are known to have them. They count toward the memory limit, at which writes that add data are refused. Bring the missing members back, or remove them with `ringlet member remove`. If none is missing, run `ringlet repair`.",
+      "Tombstones of deleted keys or elements are piling up, because not all replicas are known to have them. They count toward the memory limit, at which writes that add data are refused. Bring the missing members back, or remove them with `ringlet member remove`. If none is missing, run `ringlet repair`.",
       { tombstones: count, waitingFor: waitingFor.map(memberName).join(", ") },
     );
   }

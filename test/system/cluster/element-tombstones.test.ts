@@ -31,11 +31,14 @@ test("element tombstones are reported while a member is down, and freed when it 
   await one.send(
     ["RPUSH", "queue", "kept"],
     ["SADD", "set", "a", "b"],
+    ["SET", "deleted", "value"],
+    ["DEL", "deleted"],
     ...Array.from({ length: 10 }, () => batch).flat(),
   );
-  await one.logs("Tombstones of removed elements are piling up");
+  await one.logs("Tombstones of deleted keys or elements are piling up");
   expect(await tombstonesOf(one)).toBe(COUNT);
   expect((await one.send(["INFO", "ring"]))[0]).toContain(`element_tombstones:${COUNT}\r\n`);
+  expect(await one.page("/metrics")).toMatch(/^ringlet_repair_key_tombstones 1$/m);
   const { stdout } = await runRinglet(["status", "--stats", new URL(one.statsUrl).host]);
   expect(stdout.replace(/\s+/g, " ")).toMatch(
     new RegExp(`elements: ${COUNT}\\. Freeing them is overdue .*:${gone.peerPort}\\.`),

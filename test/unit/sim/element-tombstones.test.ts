@@ -102,6 +102,22 @@ describe("the tombstones of a busy queue", () => {
     for (const node of cluster.nodes) expect(await ask([["SCARD", "set"]], node)).toEqual([100]);
     cluster.end();
   });
+
+  it("of keys are reported as overdue only while a replica is away", async () => {
+    const { world, cluster, ask, setCut } = await start(3);
+    const report = () => cluster.nodes[0]!.served!.node.ring!.tombstones;
+    await ask(items(50).map((key) => ["SET", key, "value"]));
+    setCut(true);
+    await world.advance(2000);
+    await ask([["DEL", ...items(50)]]);
+    await world.advance(5 * SETTLE_MS);
+    expect(report()).toMatchObject({ keys: 50, elements: 0 });
+    expect(report().overdueMs).toBeGreaterThan(SETTLE_MS);
+    setCut(false);
+    const isFreed = () => report().keys === 0 && report().overdueMs === 0;
+    expect(await world.until(isFreed, WAIT_MS)).toBe(true);
+    cluster.end();
+  });
 });
 
 describe("a replica that hears of a longer expiry after the old one has passed", () => {

@@ -60,8 +60,9 @@ function formatLines({ format }: ClientsRing): Line[] {
 function tombstoneLines({ tombstones }: ClientsRing): Line[] {
   if (tombstones === undefined) return [];
   return [
+    ["key_tombstones", tombstones.keys],
     ["element_tombstones", tombstones.elements],
-    ["element_tombstones_overdue_seconds", Math.floor(tombstones.overdueMs / 1000)],
+    ["tombstones_overdue_seconds", Math.floor(tombstones.overdueMs / 1000)],
   ];
 }
 

@@ -21,6 +21,7 @@ export const ringlet: Section = {
       ["arena_segments", store.counter("segments")],
       ["index_pages", store.counter("tablePages")],
       ["records_moved", statistics.counterSinceReset("moved")],
+      // The kernel stores every value. The field remains for monitoring tools that read it.
       ["host_objects", 0],
     ];
   },
