@@ -21,9 +21,9 @@ import { Audience, type SubscriptionKind } from "./audience.ts";
 import {
   AROUND_MESSAGE_BYTES,
   readRecords,
-  writeAnew,
   writeFollows,
   writeMessage,
+  writeReset,
   writeSubscribers,
 } from "./records.ts";
 
@@ -252,7 +252,7 @@ export class MessageLinks {
     this.#flush();
     let records = new FieldWriter();
     let bytes = 0;
-    writeAnew(records);
+    writeReset(records);
     this.#clients?.tellAll((kind, name, count) => {
       writeSubscribers(records, kind, name, count);
       bytes += name.length + AROUND_MESSAGE_BYTES;
@@ -273,7 +273,7 @@ export class MessageLinks {
     readRecords(body, {
       message: (kind, channel, text) => this.#clients?.told(kind, channel, text),
       subscribers: (kind, name, count) => this.audience.set(member, kind, latin1(name), count),
-      anew: () => this.audience.forget(member),
+      reset: () => this.audience.forget(member),
       follows: (place) => this.#hold(member, this.#own?.reach(place)),
     });
   }

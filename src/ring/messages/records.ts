@@ -4,7 +4,7 @@
  *
  *   message       u8 subscription kind (channel or shard)   bytes channel   bytes message
  *   subscribers   u8 subscription kind   bytes name   u32 current number of subscribers
- *   anew          no fields; the receiver discards the sender's subscriber counts
+ *   reset         no fields; the receiver discards the sender's subscriber counts
  *   follows       u64 position; later records are delivered after all messages that scripts in
  *                 strict databases have published up to this position
  */
@@ -12,7 +12,7 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldReader, type FieldWriter } from "../../base/fields.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "./audience.ts";
 
-const RECORD = { message: 1, subscribers: 2, anew: 3, follows: 4 } as const;
+const RECORD = { message: 1, subscribers: 2, reset: 3, follows: 4 } as const;
 
 /** An upper bound for the overhead of a message and its frame, in bytes. */
 export const AROUND_MESSAGE_BYTES = 64;
@@ -21,7 +21,7 @@ export const AROUND_MESSAGE_BYTES = 64;
 export interface RecordTaker {
   message(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): void;
   subscribers(kind: SubscriptionKind, name: Uint8Array, count: number): void;
-  anew(): void;
+  reset(): void;
   /** This record is always the last one in its body. */
   follows(place: number): void;
 }
@@ -44,8 +44,8 @@ export function writeSubscribers(
   to.u8(RECORD.subscribers).u8(SUBSCRIPTION_KINDS.indexOf(kind)).bytes(name).u32(count);
 }
 
-export function writeAnew(to: FieldWriter): void {
-  to.u8(RECORD.anew);
+export function writeReset(to: FieldWriter): void {
+  to.u8(RECORD.reset);
 }
 
 export function writeFollows(to: FieldWriter, place: number): void {
@@ -60,7 +60,7 @@ export function readRecords(body: Uint8Array, taker: RecordTaker): void {
   const reader = new FieldReader(body);
   while (!reader.isAtEnd) {
     const type = reader.u8();
-    if (type === RECORD.anew) taker.anew();
+    if (type === RECORD.reset) taker.reset();
     else if (type === RECORD.follows) taker.follows(reader.integer());
     else if (type === RECORD.message)
       taker.message(readKind(reader), reader.bytes(), reader.bytes());

@@ -29,7 +29,7 @@ class FakeLink {
     readRecords(decodeRequest(frame).body, {
       message: (_, channel, text) => this.heard.push(`${latin1(channel)} ${text.length}`),
       subscribers: (_, name, count) => this.heard.push(`${latin1(name)} has ${count}`),
-      anew: () => this.heard.push("anew"),
+      reset: () => this.heard.push("reset"),
       follows: (place) => this.heard.push(`follows ${place}`),
     });
   }
@@ -83,7 +83,7 @@ it("a member of a release that does not know messages is sent none", () => {
   messages.note("channel", ROOM, 4);
   endTurn();
   expect(old.heard).toEqual([]);
-  expect(present.heard).toEqual(["anew", "room has 3", "room 5", "room has 4"]);
+  expect(present.heard).toEqual(["reset", "room has 3", "room 5", "room has 4"]);
 });
 
 it("what a link does not take waits in its order, and is dropped where it is too much", () => {
@@ -99,7 +99,7 @@ it("what a link does not take waits in its order, and is dropped where it is too
   link.drain!();
   expect(link.heard).toEqual([
     ...["room 1000000", "room 30000000", "room 30000000", "room 2000000"],
-    ...["anew", "room has 3"],
+    ...["reset", "room has 3"],
   ]);
   expect(messages.dropped).toBe(1);
   expect(() => messages.publish("channel", ROOM, new Uint8Array(50_000_000))).toThrow(
