@@ -10,23 +10,21 @@ export type Admission = { readonly link: number } | { readonly refusal: string }
  */
 export type StorageKind = "node" | "server" | "memcached";
 
+interface OwnState {
+  readonly now: number;
+  readonly maxAheadMs: number;
+  readonly keptBy: StorageKind;
+  readonly strict?: string;
+  /** The current membership. Undefined if it has not changed since it was configured. */
+  readonly members?: AgreedMembers | undefined;
+}
+
 /**
  * Checks a peer's hello against this node's configuration. A refusal describes the difference, and
  * both nodes log it. `own` gives this node's time, the permitted clock skew, the storage kind and
  * the strict databases.
  */
-export function admitPeer(
-  topology: Topology,
-  facts: HelloFacts,
-  own: {
-    readonly now: number;
-    readonly maxAheadMs: number;
-    readonly keptBy: StorageKind;
-    readonly strict?: string;
-    /** The current membership. Undefined if it has not changed since it was configured. */
-    readonly members?: AgreedMembers | undefined;
-  },
-): Admission {
+export function admitPeer(topology: Topology, facts: HelloFacts, own: OwnState): Admission {
   const where = `${facts.datacenter}/${facts.rack} with the tokens ${facts.tokens.join(",")}`;
   if (facts.cluster !== topology.cluster) {
     return {
@@ -92,15 +90,7 @@ function admitAgreed(
  * Returns a refusal if a peer differs from this node in its storage kind, its strict databases or
  * its clock.
  */
-function sameWay(
-  facts: HelloFacts,
-  own: {
-    readonly now: number;
-    readonly maxAheadMs: number;
-    readonly keptBy: StorageKind;
-    readonly strict?: string;
-  },
-): Admission | undefined {
+function sameWay(facts: HelloFacts, own: OwnState): Admission | undefined {
   if ((facts.state.keptBy ?? "node") !== own.keptBy) {
     return {
       refusal: `it keeps its data in another way (data_store): all members need the same kind of backend, or none`,
