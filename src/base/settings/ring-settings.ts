@@ -74,7 +74,7 @@ export const RING_SETTINGS = {
     flag: "remembered-writes",
     atRunTime: true,
     description:
-      "Number of replies that the node caches for writes forwarded by other members. If such a write is retried, the node returns the cached reply instead of running it again.",
+      "Number of write requests from other members whose replies the node caches. A request is one command, one transaction or one batch of commands. If it is retried, the node returns the cached replies instead of running it again.",
   },
   maxStampAheadMs: {
     type: "integer",
@@ -205,7 +205,7 @@ export const RING_SETTINGS = {
     flag: "repair-interval-ms",
     atRunTime: true,
     description:
-      "Interval between anti-entropy repairs, in which replicas compare their data and exchange the differences. With 0, repairs run only on `ringlet repair`, and tombstones are retained until then.",
+      "Interval between anti-entropy repairs, in which replicas compare their data and exchange the keys and elements that differ. With 0, repairs run only on `ringlet repair`, and the tombstones of keys and elements are retained until then.",
   },
   repairBytesPerSecond: {
     type: "bytes",
@@ -236,6 +236,6 @@ export const RING_SETTINGS = {
     flag: "repair-settle-ms",
     atRunTime: false,
     description:
-      "Minimum time for which the tombstone of a deleted key is retained. It is purged once all replicas are known to have it. Must be at least four times --max-stamp-ahead-ms. If members have different values, tombstones are not purged.",
+      "Minimum time for which the tombstone of a deleted key or a removed element is retained. It is purged once all replicas are known to have it. Must be at least four times --max-stamp-ahead-ms. If members have different values, tombstones are not purged.",
   },
 } as const satisfies Readonly<Record<string, Setting>>;
