@@ -49,7 +49,7 @@ export function followStamp(stamp: u64): void {
   lastStamp = stamp;
 }
 
-/** Whether all writes currently share one stamp, and that stamp (0 until it has been issued). */
+/** True if all writes currently share one stamp. The shared stamp is 0 until it has been issued. */
 let isHeld: bool = false;
 let heldStamp: u64 = 0;
 

@@ -14,7 +14,7 @@ export const READ_AS_VALUE: u32 = 1;
 /** A range bound accepts more forms than a value. */
 export const READ_AS_BOUND: u32 = 2;
 
-/** Whether an argument may be a number that the host has parsed: a 0 byte and an 8-byte double. */
+/** True if an argument may be a number that the host has parsed: a 0 byte and an 8-byte double. */
 let isGiven: bool = false;
 
 export function decimalsBegin(given: bool): void {

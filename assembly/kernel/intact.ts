@@ -1,5 +1,5 @@
-// Detects a trap in a command that scripts.wasm has called directly, where the host cannot tell it
-// from a trap in Lua.
+// Detects a trap in a command that scripts.wasm has called directly. The host cannot otherwise
+// distinguish such a trap from a trap in Lua.
 
 let isRunningNested: bool = false;
 

@@ -13,7 +13,7 @@ const index: usize = memory.data(1024, 8);
  *   16 u32 name length    20 u8 minimum and 21 u8 maximum number of arguments, as in `names`
  */
 const entries: usize = memory.data(256 * 32, 8);
-/** As the maximum number of arguments: any odd number is allowed. */
+/** A value for the maximum number of arguments, which means that any odd number is allowed. */
 const ODD: u32 = 255;
 
 // @ts-ignore: decorator

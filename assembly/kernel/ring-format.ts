@@ -1,5 +1,5 @@
-// Whether the ring has switched to the format that has all types. Before the switch, some members
-// may understand only strings, and hashes without field expiry.
+// Records whether the ring has switched to the format that has all types. Before the switch, some
+// members may understand only strings, and hashes without field expiry.
 
 export let hasAllTypes: bool = false;
 

@@ -19,7 +19,7 @@ export function setUpKernel(store: EmbeddedStore, settings: Settings, placement:
   settings.onChange("speculativeRetryMs", () => setKernelLimits(store, settings));
 }
 
-/** Tells the kernel which keys are counters. `names` is the value of the `counters` setting. */
+/** Passes the declared counters to the kernel. `names` is the value of the `counters` setting. */
 function declareCounters(store: EmbeddedStore, names: string, { topology }: Placement): void {
   if (names === "") return;
   const counters = new CounterKeys(names, placeName(topology.self));

@@ -90,7 +90,7 @@ export class OpenElements {
   valueBytes(args: Arguments, first: number): number {
     let bytes = 0;
     for (let i = first; i < args.length && this.size !== 0; i++) {
-      // Without room for the element, the kernel reports its size instead of copying it.
+      // Given no output space, the kernel reports the size of the element instead of copying it.
       this.#kernel.collectionFind(args.pointer(i), args.size(i), 0, 0);
       bytes += Math.max(0, (this.#kernel.collectionNeeds() >>> 0) - args.size(i) - AROUND_BYTES);
     }

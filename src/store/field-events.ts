@@ -4,7 +4,7 @@ import type { Table } from "./table.ts";
 export interface FieldEvent {
   readonly database: number;
   readonly key: Uint8Array;
-  /** Whether the last field has expired, so that the key no longer exists. */
+  /** True if the last field has expired, so that the key no longer exists. */
   readonly isDeleted: boolean;
 }
 

@@ -26,7 +26,7 @@ const MIN_RUNS = 100;
 export class Walker {
   readonly #shortName: number;
   readonly #longName: number;
-  /** Whether new cursors have the long name, as log version 1 of strict databases requires. */
+  /** True if new cursors have the long name, as log version 1 of strict databases requires. */
   usesLongName = false;
   readonly #isNameless: () => boolean;
 

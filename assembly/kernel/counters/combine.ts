@@ -27,7 +27,7 @@ import {
 } from "./block";
 import { DENSE_BYTES, NO_SKETCH, NONE_RAISED, raiseRegisters, REGISTERS, writeDense } from "./sketches";
 
-/** A slot has room for a Counter, and for the one share that it may need besides its block. */
+/** A slot has space for a Counter, and for one share in addition to those in its block. */
 const SLOT_BYTES: u32 = 136;
 const OWN_SHARE_AT: u32 = 96;
 

@@ -119,7 +119,10 @@ export function collectedTombstones(): f64 {
   return <f64>collected;
 }
 
-/** With 1, exempts the following records from graves, because a replica holds them. 0 ends that. */
+/**
+ * Starts (1) or stops (0) exempting incoming records from graves. The exemption is for records that
+ * another replica still holds.
+ */
 export function trustRecords(on: u32): void {
   isTrusting = on != 0;
 }

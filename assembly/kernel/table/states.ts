@@ -86,7 +86,7 @@ import {
 import { tableInsert, tableReserve } from "./table-grow";
 import { discard, MAX_WASTE_BYTES } from "./written";
 
-/** True once any record has had a merge state. Until then, nobody needs to check for one. */
+/** True once any record has had a merge state. Until then, checks for a state can be skipped. */
 export let hasStates: bool = false;
 
 export function statesInit(): void {

@@ -58,7 +58,7 @@ import { entryChanged, entryFind, entryRefresh, entryRemove, entryWrite, foundSl
 import { completeWrite, stateEmpty, statePublish, stateReset, stateWrite, stateWrittenAt } from "../table/states";
 import { DATABASES, slotRecord, tableFind } from "../table/table";
 
-/** The number of the first element when a list becomes large. It leaves room on both sides. */
+/** The number of the first element when a list becomes large, so that both ends can grow. */
 const MIDDLE: u64 = 1 << 63;
 /**
  * Small collections above this size in bytes use WIDE leaves. Below it, comparing a name with every
@@ -151,7 +151,7 @@ export function create(ofKind: u32, count: u32, bytes: u32): bool {
   return true;
 }
 
-/** The room that a new list reserves for the place of each element. */
+/** The number of bytes that a new list reserves for the place of each element. */
 const PLACE_BYTES: u32 = 16;
 
 /** Returns the record that create() will replace in a ring, or 0. It may be hidden. */

@@ -30,7 +30,7 @@ const END: u32 = u32.MAX_VALUE;
 const KEY_WORK: i64 = 192;
 const ELEMENT_WORK: i64 = 64;
 
-/** Whether the walk only counts work, to find the end of a slice. */
+/** True if the walk only counts work, to find the end of a slice. */
 let isPlanning: bool = false;
 let workLeft: i64 = 0;
 /** The sum of the hashes of all keys and elements, so that their order does not matter. */

@@ -18,7 +18,7 @@ const values: u32 = <u32>memory.data(MAX_SORTED * 8, 8);
 const elements: u32 = <u32>memory.data(MAX_SORTED * 4, 4);
 /** Two arrays of u16 stored ranks, between which the sort alternates. */
 const ranks: u32 = <u32>memory.data(MAX_SORTED * 4, 4);
-/** The one of these arrays that holds the result. */
+/** The array that holds the sorted result. */
 let order: u32 = 0;
 
 const MAX_DIGIT_BITS: u32 = 8;

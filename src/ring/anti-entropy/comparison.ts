@@ -350,7 +350,7 @@ async function answerSums(
     const held = records.horizon(range.number);
     if (held > horizon && !asItIs) return held;
     const sums = records.sums(range.number, bits);
-    // If counting took a while, the asker's sums are out of date, so it must ask again.
+    // If counting took a while, the requester's sums are out of date, so it must ask again.
     if (sums.all !== sum) return wasCounted || asItIs ? sums : held;
     proven(range, 0);
     return "equal" as const;

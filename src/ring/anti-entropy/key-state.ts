@@ -22,7 +22,7 @@ import { Sketch } from "./sketch.ts";
 
 export interface KeyStateParts {
   readonly store: EmbeddedStore;
-  /** The size of a page of frames, about. */
+  /** The approximate size of a page of frames. */
   pageBytes(): number;
   /** Applies the frames of another replica, regardless of graves. */
   apply(frames: Uint8Array): AppliedRecords;

@@ -68,7 +68,7 @@ export interface RangeSum {
 }
 
 export interface RecordsRequest {
-  /** Where to continue reading the wanted records. Undefined if none are wanted. */
+  /** The position from which the wanted records are read. Undefined if none are wanted. */
   readonly from: Place | undefined;
   readonly leaves: LeafSet;
   /** The elements of the wanted records, ascending. Undefined for all records in the leaves. */
@@ -78,7 +78,7 @@ export interface RecordsRequest {
 }
 
 export interface RecordsAnswer {
-  /** Where to continue. Undefined if all records have been sent. */
+  /** The position of the next page. Undefined if all records have been sent. */
   readonly next: Place | undefined;
   /** The result of applying the frames of the request. */
   readonly applied: AppliedRecords;

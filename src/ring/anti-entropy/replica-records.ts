@@ -18,7 +18,7 @@ export interface Place {
 export interface RecordsPage {
   /** The frames of the records. A large collection has only a key frame: see largeKeyFrame(). */
   readonly frames: Uint8Array;
-  /** Where to continue. Undefined at the end. */
+  /** The position of the next page. Undefined after the last page. */
   readonly next: Place | undefined;
 }
 

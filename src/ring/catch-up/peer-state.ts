@@ -18,7 +18,8 @@ export interface PeerState {
 }
 
 /**
- * Returns true if a peer holds all that it has acknowledged, also from before this node started.
+ * Returns true if a peer still holds every write that it has acknowledged, including those from
+ * before this node started.
  */
 export const isKeeper = ({ forgetful, startedWithUs }: PeerState): boolean =>
   !forgetful && !startedWithUs;

@@ -158,7 +158,7 @@ export class Hints implements HintsView {
 
   /**
    * Stores a WRITE or BATCH frame from the host as a hint. Returns false if the frame was not
-   * stored and the caller must tell the member to copy the write.
+   * stored. The caller must then notify the member, which copies the write.
    */
   keep(link: number, frame: Uint8Array): boolean {
     const { placement, peers } = this.#parts;

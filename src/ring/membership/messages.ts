@@ -61,7 +61,7 @@ export interface WantedChange {
 
 /** The request of a node that was started with --join. */
 export interface JoinRequest extends JoinOptions {
-  /** Whether its clients must authenticate. Releases that do not check this leave it out. */
+  /** True if the node's clients must authenticate. Older releases omit this field. */
   readonly requiresAuth?: boolean | undefined;
 }
 

@@ -90,7 +90,7 @@ export class MessageLinks {
   #isScheduled = false;
   #clients: OwnClients | undefined;
   #own: OwnMessages | undefined;
-  /** The Raft log position that the other members were last told to wait for. */
+  /** The last Raft log position that this node has asked the other members to wait for. */
   #follows = 0;
   /** The frames of each member that wait for earlier messages from the Raft log. */
   readonly #held = new Map<number, Uint8Array[]>();

@@ -24,8 +24,8 @@ export interface HeldBackParts {
   /** Returns a stamp that is older than everything sent within the last `ageMs` ms. */
   stampBefore(ageMs: number): bigint;
   /**
-   * Stores an unsent frame as a hint. Returns false if the member must be told to copy the records
-   * instead.
+   * Stores an unsent frame as a hint. Returns false if the member must be notified to copy the
+   * records instead.
    */
   keep(link: number, frame: Uint8Array): boolean;
   /**

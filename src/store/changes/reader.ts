@@ -8,7 +8,7 @@ import { type FollowedKeys, Followers } from "./followers.ts";
 import type { ChangeCursor, ChangePlace } from "./log.ts";
 import type { ChangeFollower, ChangeStreams } from "./streams.ts";
 
-/** Where a reader starts. */
+/** The position at which a reader starts. */
 export interface ReadingStart {
   /** The position to resume from. Undefined starts at the end of the log. */
   readonly from: string | undefined;

@@ -5,7 +5,7 @@
 export interface DiskKernelExports {
   /** Reserves part of the memory below the ceiling for persistence. */
   reserveForDisk(): void;
-  /** With 1, ignores the ceiling until the next call with 0. Returns the previous value. */
+  /** Suspends (1) or restores (0) the memory ceiling. Returns the previous value. */
   liftCeiling(lifted: number): number;
   /**
    * Ensures that working memory remains, however large the data is. Call after loading data with

@@ -1,6 +1,6 @@
 /** The exports of kernel.wasm for merge states. See assembly/kernel/merge/. */
 export interface MergeKernelExports {
-  /** With 1, tells the kernel that the ring has switched to all types. */
+  /** Sets whether the ring has switched to all types (1) or not (0). */
   setAllTypes(enabled: number): void;
   /** Starts to journal all writes. */
   effectsBegin(): void;
@@ -39,7 +39,7 @@ export interface MergeKernelExports {
   scanState(cursor: number, length: number, maxBytes: number, asWords: number): number;
   /** Appends the tombstones up to `horizon` of the elements that are live in a received state. */
   encodeBuried(value: number, length: number, horizon: bigint): void;
-  /** With 1, makes copyWalk() skip the keys that this node no longer replicates. */
+  /** Sets whether copyWalk() skips the keys that this node no longer replicates (1) or not (0). */
   copySkipForeign(skips: number): void;
   /** Returns the stamp up to which the tombstones of a key may be freed. */
   horizonAt(key: number, length: number): bigint;

@@ -305,7 +305,8 @@ export const SELF_FLAG = {
   coordinating: 1,
   fenced: 2,
   /**
-   * Without `coordinating`, the node coordinates only requests that concern Dynomite nodes alone.
+   * If `coordinating` is not set, the node coordinates only those requests that involve no other
+   * members than Dynomite nodes.
    */
   withDnode: 4,
 } as const;

@@ -7,7 +7,7 @@ import type { StreamKernelExports } from "./kernel-streams.ts";
  * only standalone nodes and strict databases are missing from `kernel.wasm`.
  */
 export interface TypesKernelExports extends StreamKernelExports {
-  /** With 1, nothing expires until it is called with 0. */
+  /** Suspends (1) or resumes (0) expiry. */
   setLoading(loading: number): void;
   /** Selects the rules that commands follow, one of LOG_VERSION. */
   setLogVersion(version: number): void;
@@ -17,7 +17,7 @@ export interface TypesKernelExports extends StreamKernelExports {
   randomState(): bigint;
   /** Returns a number from 0 to `bound` - 1 from the replicated generator. */
   replicatedRandomBelow(bound: number): number;
-  /** With 1, removed keys are counted and reported as evicted, until it is called with 0. */
+  /** Starts (1) or stops (0) counting and reporting removed keys as evicted. */
   setEvicting(evicting: number): void;
   /**
    * Returns the record that a policy (POLICIES) would evict next, chosen by sampling, or 0 if it

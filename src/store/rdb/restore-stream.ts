@@ -87,7 +87,8 @@ function writeRest(stream: StreamValue, rest: StreamRest): void {
     const known = added === undefined ? entriesUpTo(extent, latin1(read)) : entriesRead;
     const group = new Group(stream, latin1(name), number, latin1(read), known);
     group.save();
-    // DUMP writes a ring's late entries as pending for nobody, and never delivered.
+    // DUMP writes a ring's late entries as pending entries of a consumer with an empty name, with a
+    // delivery count of 0.
     const late: string[] = [];
     const savePending = (consumer: string, entries: readonly PendingOfConsumer[]) => {
       const mayBeLate = consumer === NO_CONSUMER && stream.isReplicated;

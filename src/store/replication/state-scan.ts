@@ -12,7 +12,7 @@ const FRAME_BYTES = 1024 * 1024;
 export const FIRST_SLICE: Uint8Array = new Uint8Array(0);
 
 export interface ScanOptions {
-  /** The size at which a slice ends, about. */
+  /** The approximate size at which a slice ends. */
   readonly maxBytes: number;
   /** The oldest and the newest stamp of the elements. */
   readonly since?: bigint;

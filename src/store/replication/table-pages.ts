@@ -26,7 +26,7 @@ export interface PagePlace {
 /** The collections that have been read in part. There are several only if their hashes are equal. */
 interface Unfinished {
   readonly scans: readonly Scan[];
-  /** Where the walk continues afterwards. */
+  /** The position at which the walk continues after this page. */
   readonly after: PagePlace;
 }
 
@@ -271,7 +271,7 @@ const SLICE_STEPS = 16;
 const MIN_SLICE_BYTES = 4096;
 /**
  * The range of stamps in one frame of batched writes: a millisecond. A replica that has missed the
- * frame is told only its newest stamp.
+ * frame learns only its newest stamp.
  */
 const BATCH_SPAN = 1n << 16n;
 

@@ -223,7 +223,7 @@ export function sendRead(set: u32, handle: u32, database: u32, hash: u32, key: u
   if (slot == 0) return sendReadOfNothing(set, handle, database, key, keyLength);
   const record = slotRecord(slot);
   const mark = counterMark(record);
-  // Without memory for the counter, the reply is made from the answers alone.
+  // If there is no memory for the counter, the reply is built only from the answers.
   if (mark != 0 && slotKind(slotOf(handle)) == KIND_CLIENT) keepOwnRecord(slotOf(handle), record);
   return sendReadOf(set, handle, database, recordStamp(record), (mark << 16) | recordNode(record), key, keyLength);
 }

@@ -212,8 +212,8 @@ export function answerRecord(link: u32, database: u32, record: u32): void {
 
 /**
  * Answers a READ without a value. The type is FRAME_NEWER with FRAME_TOMBSTONE in `flags`, or
- * FRAME_OLDER if the asker's record is newer than `stamp` and `node`. Needs writeBytes() for the
- * key alone.
+ * FRAME_OLDER if the requester's record is newer than `stamp` and `node`. The outbox must have
+ * writeBytes() of space for the key without a value.
  */
 export function answerKey(link: u32, type: u32, flags: u32, stamp: u64, node: u32, key: u32, keyLength: u32): void {
   putAcks(link);

@@ -47,12 +47,12 @@ export function copyInit(): void {
   skipsForeign = false;
 }
 
-/** With 1, makes copyWalk() skip the keys that this node no longer replicates. 0 ends that. */
+/** Sets whether copyWalk() skips the keys that this node no longer replicates (1) or not (0). */
 export function copySkipForeign(skips: u32): void {
   skipsForeign = skips != 0;
 }
 
-/** With 1, restricts copyWalk() to the keys that are moving to its peer. 0 ends the restriction. */
+/** Sets whether copyWalk() returns only the keys that are moving to its peer (1) or not (0). */
 export function copyMoving(only: u32): void {
   isMoving = only != 0;
 }
@@ -78,7 +78,9 @@ export function copyChoose(leaves: u32, bits: u32, elements: u32, count: u32): v
 /** True if the collections of a standalone node are encoded with all their elements. */
 let isWhole: bool = false;
 
-/** With 1, makes copyWalk() encode a standalone node's collections. With 0, the host adds them. */
+/**
+ * Sets whether copyWalk() encodes a standalone node's collections (1) or the host adds them (0).
+ */
 export function copyCollections(whole: u32): void {
   isWhole = whole != 0;
 }

@@ -14,7 +14,10 @@ import { slotAttach } from "../waiting/slot";
 /** The link of a RECORD attachment that holds this node's own record. */
 export const OWN_RECORD: u32 = 0xffff;
 
-/** Returns the 48 bits that a READ carries above its node if the asker holds a counter, or else 0. */
+/**
+ * Returns the 48 bits that a READ carries above its node number if the requesting node holds a
+ * counter. Returns 0 otherwise.
+ */
 export function counterMark(record: u32): u64 {
   return isCounterRecord(record) ? (recordWord(record) >> 16) | 1 : 0;
 }

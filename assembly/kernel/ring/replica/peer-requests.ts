@@ -325,7 +325,7 @@ export function runRead(link: u32, frame: u32, hash: u32, hint: u32): i32 {
     answerAck(link);
     return RUN_DONE;
   }
-  // An asker that holds a counter needs even an older record, to merge it.
+  // A requester that holds a counter needs the record even if it is older, in order to merge it.
   if (askedMark == 0) {
     if (!isNewer(stamp, node, asked, askedNode)) return answer(link, FRAME_OLDER, database, stamp, node, key, keyLength);
     // An expired string counts as a tombstone, even if it has not been removed yet.
@@ -341,8 +341,8 @@ export function runRead(link: u32, frame: u32, hash: u32, hint: u32): i32 {
 }
 
 /**
- * Answers a READ of a missing key. The floor may show that the record of the asker or of another
- * replica is deleted.
+ * Answers a READ of a missing key. The floor may show that the record on the requesting node or on
+ * another replica has been deleted.
  */
 function readMissing(link: u32, database: u32, asked: u64, askedNode: u32, key: u32, keyLength: u32): i32 {
   const stamp = floorStamp(database);

@@ -193,7 +193,7 @@ function spoilReply(slot: u32): void {
   const length = slotEnd(slot) - first;
   for (let i: u32 = 0; i < length; i++) {
     const fromEnd = length - i;
-    // As much of "-OOM" as fits, then spaces, CR and LF.
+    // Write as much of "-OOM" as fits, followed by spaces, CR and LF.
     const byte = fromEnd == 2 ? 13 : fromEnd == 1 ? 10 : i == 0 ? MINUS : i < 4 ? (i < 3 ? 79 : 77) : 32;
     streamPoke(connection, first + i, byte);
   }
