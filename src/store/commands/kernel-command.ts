@@ -23,8 +23,8 @@ export const needsAllTypes =
 
 /** Throws CommandError if the store belongs to a ring that has not switched to all types. */
 export function requireAllTypes(store: EmbeddedStore, types: string): void {
-  if (store.tryAllTypes()) return;
-  const reason = store.switchToAllTypes?.();
+  const reason = store.hasAllTypes ? undefined : store.switchToAllTypes?.();
+  if (store.hasAllTypes) return;
   throw new CommandError(
     `ERR a ring has no ${types} until it has switched to ring format ${RING_FORMAT.allTypes}; nothing was changed${reason === undefined ? "" : `. ${reason}`}`,
   );
