@@ -7,6 +7,7 @@
 // expected situation never occurred.
 import { execFileSync } from "node:child_process";
 import { createWriteStream, readFileSync, writeFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { loadCodec } from "../dist/runtime/node/codec.js";
 import { loadKernel } from "../dist/runtime/node/kernel.js";
@@ -39,8 +40,10 @@ const PROGRESS_MS = 30_000;
  * change to the simulator or the ring, --verbose helps to find seeds for what is no longer met.
  */
 const SITUATION_RUNS = [
-  ...["5", "25", "38", "46", "52", "53", "55"].map(plainRun),
+  ...["5", "25", "38", "46", "52", "53", "55", "939"].map(plainRun),
   ...["29.1", "30.3", "35.2"].map(shortRun),
+  // Generated plans have a much higher bound on unanswered requests, and rarely reach it.
+  savedRun(fileURLToPath(new URL("../test/sim/plans/link-at-its-bound.json", import.meta.url))),
 ];
 
 const HELP = `npm run sim -- [options]
@@ -62,7 +65,7 @@ const HELP = `npm run sim -- [options]
   --save FILE       write the plan of the first failing run, with only the necessary faults, to FILE
   --plan FILE       run a saved plan; can be repeated
   --situations      fail if an expected situation never occurs. Without --runs, --ms, --types or
-                    --plan, runs a fixed list of seeds that covers all of them
+                    --plan, executes a fixed list of runs that covers all of them
   --verbose         print each run with the expected situations that it was the first to cover`;
 
 const { values } = parseArgs({
@@ -157,10 +160,7 @@ if (values.situations) {
 /** Yields the runs to execute: seeds, or saved plans with their seeds. */
 function* starts() {
   if (values.plan !== undefined) {
-    for (const file of values.plan) {
-      const { seed, plan } = JSON.parse(readFileSync(file, "utf8"));
-      yield { seed, plan, again: `--plan ${file}` };
-    }
+    yield* values.plan.map(savedRun);
     return;
   }
   if (values.situations && !values.types && values.runs === undefined && values.ms === undefined) {
@@ -188,6 +188,11 @@ function plainRun(seed) {
 
 function shortRun(seed) {
   return { seed, plan: drawShortPlan(seed), again: `--seed ${seed} --runs 1 --short` };
+}
+
+function savedRun(file) {
+  const { seed, plan } = JSON.parse(readFileSync(file, "utf8"));
+  return { seed, plan, again: `--plan ${file}` };
 }
 
 async function run({ seed, plan: saved, focus }, faults) {
