@@ -9,7 +9,6 @@ import type { LaterReply } from "../engine/kernel-driver.ts";
 import { laterBytes } from "../engine/kernel-driver.ts";
 import type {
   EndedTransaction,
-  KeyOwner,
   QueuedCommand,
   RunQueued,
   WatchedKey,
@@ -171,14 +170,6 @@ export class RingKeyspace extends LocalKeyspace {
       if (error instanceof RingletError) throw new CommandError(ringErrorText(error));
       throw error;
     }
-    if (row.denyOom && !this.#hasBackend && this.#isExecutorOf(transaction.owner)) {
-      super.admit(client, row, args);
-    }
-  }
-
-  #isExecutorOf(owner: KeyOwner | undefined): boolean {
-    const executor = owner && this.commands.executorOf(owner as ReplicaSet);
-    return executor === this.ring.topology.self;
   }
 
   override run(
