@@ -26,6 +26,7 @@ export const ONLY_GONE: ReadonlySet<string> = new Set([
   "getex",
   "pexpire",
   "pexpireat",
+  "restore",
   "sdiffstore",
   "sinterstore",
   "sort",
@@ -203,6 +204,8 @@ export function eventsOf(name: string): EventsOf | undefined {
   return (_, position) => rows[Math.min(position, rows.length - 1)]!;
 }
 
+/** Commands that send an event for each time that they name a key. */
+export const PER_ARGUMENT: ReadonlySet<string> = new Set(["mset", "msetnx"]);
 /** Commands that send "new" for the destination before any event for the source. */
 export const NEW_FIRST: ReadonlySet<string> = new Set(["move", "rename", "renamenx"]);
 /** Commands that send the event for their second key before that for the first key. */

@@ -3,12 +3,20 @@
  * are enabled, the host runs all commands and compares their keys before and after. An unchanged
  * key produces no event.
  */
+import { latin1 } from "../../base/latin1.ts";
 import type { Keyspace } from "../../engine/keyspace.ts";
 import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { CommandWatch, WatchedCommand } from "../../store/command-watch.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { wantsCommands } from "./event-classes.ts";
-import { eventsOf, LAST_FIRST, NEW_FIRST, ONLY_GONE, SAYS_GONE } from "./event-names.ts";
+import {
+  eventsOf,
+  LAST_FIRST,
+  NEW_FIRST,
+  ONLY_GONE,
+  PER_ARGUMENT,
+  SAYS_GONE,
+} from "./event-names.ts";
 import { hasConsumer, MAKE_CONSUMERS } from "./new-consumers.ts";
 import { type Notifier, publishKeyEvent } from "./notifier.ts";
 import { ObservedKey } from "./observed-key.ts";
@@ -50,7 +58,10 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     const name = words[0]!;
     if (LAST_FIRST.has(name)) perKey.reverse();
     if (NEW_FIRST.has(name)) for (const { one } of perKey) this.#publishNew(one);
-    for (const { one, names } of perKey) if (one.hasChanged) this.#publishChange(name, one, names);
+    const changed = perKey.filter(({ one, names }) => names.length > 0 && one.hasChanged);
+    for (const { one, names } of PER_ARGUMENT.has(name) ? changed : withoutRepeats(changed)) {
+      this.#publishChange(name, one, names);
+    }
     return result;
   }
 
@@ -94,6 +105,19 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     if (!this.#notifier.wanted.classes.has(event[0]!)) return;
     publishKeyEvent(this.#notifier, key, event.slice(1));
   }
+}
+
+/** The events of a command for one of its key arguments. */
+interface KeyEvents {
+  readonly one: ObservedKey;
+  readonly names: readonly string[];
+}
+
+/** Drops the repeated events of a key that a command names twice, as SUNIONSTORE a a b does. */
+function withoutRepeats(all: readonly KeyEvents[]): Iterable<KeyEvents> {
+  if (all.length < 2) return all;
+  const idOf = ({ one, names }: KeyEvents) => `${one.database} ${names.join()} ${latin1(one.key)}`;
+  return new Map(all.map((each) => [idOf(each), each])).values();
 }
 
 /** Returns the command's name, or "parent|subcommand" for a subcommand. */

@@ -52,6 +52,16 @@ describe.each([
       [["DEL k"], ["del k"]],
       [["XADD k * f v"], ["xadd k"]],
       [["UNLINK k"], ["del k"]],
+      [
+        ["SADD k 1", "SUNIONSTORE k k k"],
+        ["sadd k", "sunionstore k"],
+      ],
+      [["SORT k LIMIT 0 0 STORE k"], ["del k"]],
+      [
+        ["RPUSH k a b", "BLPOP k k 1"],
+        ["rpush k", "lpop k"],
+      ],
+      [["DEL k k"], ["del k"]],
     ];
     for (const node of ring.nodes) {
       const writer = await ring.connect(node);
