@@ -18,6 +18,7 @@ import {
   nameLength,
   setNewExtra,
   setNoted,
+  valueAt,
   valueLength,
 } from "../collections/element";
 import { HASH, LIST, SORTED_SET, STREAM } from "../collections/kinds";
@@ -65,6 +66,7 @@ import { completeWrite, raiseToDatabaseFloor, stateChanged, stateEmpty } from ".
 import { slotRecord, tableFind } from "../table/table";
 import { create, fit, kind, openRecord, record, shrink, size } from "../types/collection";
 import { isCounterBlock } from "../types/counter-elements";
+import { FACT_BYTES, ID_BYTES, isEntryName } from "../types/stream-elements";
 import { ensureFacts } from "../types/streams";
 import { walkFrom, walkOn } from "../types/walk";
 import { findByName, openByAddress, putItem, removeFound } from "./by-name";
@@ -87,6 +89,7 @@ import {
   itemNameLength,
   itemNode,
   itemStamp,
+  itemValue,
   itemValueLength,
   readItem,
   setItem,
@@ -193,8 +196,8 @@ function beginMerge(held: u32): void {
 
 /** Publishes the open collection, and returns true if the merge has changed it. */
 function endMerge(database: u32): bool {
-  if (kind == STREAM && size() != 0) {
-    // The floor may have covered the stream's first element but not its later entries.
+  if (kind == STREAM && size() + removedCount(stateOf(record)) != 0) {
+    // The floor may have covered the stream's first element but not the later writes.
     mergeAs(stateFloor(stateOf(record)), stateFloorNode(stateOf(record)));
     if (!ensureFacts()) dropElements(database);
   }
@@ -331,7 +334,7 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
     writtenAt = oldestNews;
   } else if (isOlder) {
     return MERGE_STALE;
-  } else if (isEqual && (isRemoved || itemIsLive)) {
+  } else if (isEqual && (isRemoved || (itemIsLive && !replacesEmptyFacts()))) {
     // The tombstone of an expired field has the same stamp as the field, and wins.
     return MERGE_EQUAL;
   }
@@ -339,6 +342,15 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
   if (!storeItem(isLive, isRemoved)) return MERGE_NO_MEMORY;
   if (!itemIsLive) noteDeath(key, keyLength, writtenAt);
   return hasLost ? MERGE_STALE : MERGE_CHANGED;
+}
+
+/**
+ * Returns true if the current item is a stream's metadata, and the open element is the empty
+ * substitute from endMerge(). They have the same stamp if the stream was imported or copied.
+ */
+function replacesEmptyFacts(): bool {
+  const isFacts = kind == STREAM && itemNameLength == ID_BYTES && !isEntryName(itemName);
+  return isFacts && memory.compare(itemValue, valueAt, FACT_BYTES) > 0;
 }
 
 /** Stores the current item, directly after its element has been looked up. Returns false if there is no memory. */
@@ -367,7 +379,8 @@ function growthBy(database: u32, hash: u32, key: u32, keyLength: u32, value: u32
   const end = value + length;
   for (let at = value + STATE_HEADER_BYTES; at < end; ) {
     at = readItem(at, end);
-    if (!itemIsLive) continue;
+    // Trimming a stream and reading it in a group write metadata, and both help to free memory.
+    if (!itemIsLive || (kind == STREAM && !isEntryName(itemName))) continue;
     if (!findByName(itemName, itemNameLength)) growth += itemNameLength + itemValueLength + 1;
     else if (kind != SORTED_SET && isNewer(itemStamp, itemNode, elementStamp(), elementNode())) {
       growth += <i64>itemValueLength - (kind == LIST ? nameLength : valueLength);
