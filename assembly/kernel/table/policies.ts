@@ -1,10 +1,10 @@
 // Eviction policies, which choose the entry to remove at the memory limit by sampling.
 
-import { accessClock } from "../clock";
+import { accessClock, now } from "../clock";
 import { RING } from "../features";
 import { random } from "../random";
 import { uneven } from "../records/key-hash";
-import { recordAccess, recordExpiry } from "../records/record";
+import { recordAccess, recordExpiry, recordStamp } from "../records/record";
 import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotRecord, tableEntries, tableTombstones, tableVolatile } from "./table";
 import { tableNext } from "./table-walk";
 
@@ -18,6 +18,10 @@ export const POLICY_VOLATILE_TTL: u32 = 5;
 
 /** Number of entries sampled for one eviction. */
 const SAMPLES: u32 = 10;
+/** Number of samples after which the search for a first candidate gives up. */
+const MAX_SAMPLES: u32 = 1000;
+/** The age in ms at which a deletion is assumed to have reached the other replicas of a cache. */
+const OLD_TOMBSTONE_MS: u64 = 60_000;
 
 /** Returns the slot of the best eviction candidate in a sample, or 0 if nothing can be evicted. */
 export function leastLiked(policy: u32): u32 {
@@ -28,7 +32,7 @@ export function leastLiked(policy: u32): u32 {
   let bestSlot: u32 = 0;
   let bestScore: u64 = 0;
   const samples: u32 = anyWillDo ? 1 : SAMPLES;
-  for (let sample: u32 = 0; sample < samples; sample++) {
+  for (let sample: u32 = 0; sample < (RING && bestSlot == 0 ? MAX_SAMPLES : samples); sample++) {
     const database = pickDatabase(onlyVolatile);
     if (database == DATABASES) return 0;
     const slot = tableNext(database, RING ? <u32>random() : uneven(<u32>random()), mask, marks);
@@ -41,6 +45,29 @@ export function leastLiked(policy: u32): u32 {
     }
   }
   return bestSlot;
+}
+
+/**
+ * Returns the slot of an old tombstone, or 0 if a sample has none. Nothing else frees the tombstones
+ * of keys in a cache. Databases with few tombstones are skipped, because finding one takes long.
+ */
+export function oldTombstone(): u32 {
+  for (let database: u32 = 0; database < DATABASES; database++) {
+    if (tableTombstones(database) <= tableEntries(database) >> 4) continue;
+    for (let sample: u32 = 0; sample < SAMPLES; sample++) {
+      const slot = tableNext(database, <u32>random(), MARK_TOMBSTONE, MARK_TOMBSTONE);
+      if ((recordStamp(slotRecord(slot)) >> 16) + OLD_TOMBSTONE_MS <= now) return slot;
+    }
+  }
+  return 0;
+}
+
+/** Returns the slot of a random tombstone, or 0 if there is none. */
+export function anyTombstone(): u32 {
+  for (let database: u32 = 0; database < DATABASES; database++) {
+    if (tableTombstones(database) != 0) return tableNext(database, <u32>random(), MARK_TOMBSTONE, MARK_TOMBSTONE);
+  }
+  return 0;
 }
 
 /** Like leastLiked(), but returns the record, for a host that removes the key itself. */

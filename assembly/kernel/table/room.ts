@@ -2,6 +2,7 @@
 // collection blocks and the index). The ceiling bounds the pages of linear memory. At a limit,
 // entries are evicted by sampling, or the write is rejected.
 
+import { RING } from "../features";
 import { arenaHasRoom, freeEmptyHead, largePages, liveBytes, SEGMENT_BYTES, segments } from "../records/arena";
 import { blockBytes, blockPages } from "../collections/blocks";
 import { freeKept } from "../collections/readers";
@@ -10,8 +11,8 @@ import { freeDetached, hasDetached } from "./detached";
 import { drop, expiryHeld, setEvicting } from "./entries";
 import { pagesLeft, pagesOverall, setLimitBytes, takenPages, takePages } from "../memory/pages";
 import { recordDatabase } from "../records/record";
-import { leastLiked, POLICY_REFUSE } from "./policies";
-import { CHARGED_SLOT_BYTES, chargedTableBytes, slotRecord, tablePages } from "./table";
+import { anyTombstone, leastLiked, oldTombstone, POLICY_REFUSE } from "./policies";
+import { CHARGED_SLOT_BYTES, chargedTableBytes, MARK_TOMBSTONE, slotMarks, slotRecord, tablePages } from "./table";
 
 /**
  * Pages that a write may need in addition to its record: an arena segment, two index segments, and
@@ -117,7 +118,8 @@ export function holdRoom(bytes: f64): void {
  */
 export function makeRoomInPlace(bytes: u32, growth: u32): bool {
   if (makeRoom(bytes)) return true;
-  if (isRefusing || policy != POLICY_REFUSE) return false;
+  // A replica must accept removals even if its policy finds nothing to evict.
+  if (isRefusing || (policy != POLICY_REFUSE && !(RING && growth == 0))) return false;
   return (growth == 0 || usedBytes() + growth <= heldLimit) && clear(bytes);
 }
 
@@ -196,11 +198,16 @@ export function evictSome(most: u32): bool {
   return true;
 }
 
-/** Evicts the best candidate in a sample. Returns false if nothing can be evicted. */
+/**
+ * Evicts the best candidate in a sample. In a ring, old tombstones go before live keys, and recent
+ * ones last. Returns false if nothing can be evicted.
+ */
 function evict(): bool {
-  const slot = leastLiked(policy);
+  let slot = RING ? oldTombstone() : 0;
+  if (slot == 0) slot = leastLiked(policy);
+  if (RING && slot == 0) slot = anyTombstone();
   if (slot == 0) return false;
-  setEvicting(1);
+  setEvicting(<u32>((slotMarks(slot) & MARK_TOMBSTONE) == 0));
   drop(recordDatabase(slotRecord(slot)), slot);
   setEvicting(0);
   return true;

@@ -11,8 +11,8 @@ export class Replica {
   readonly harness: Harness;
 
   /** `node` is the replica's index in stamps. */
-  constructor(node: number) {
-    this.harness = new Harness({ runBy: "host", tombstones: true });
+  constructor(node: number, harness = new Harness({ runBy: "host", tombstones: true })) {
+    this.harness = harness;
     this.store.kernel.setNodeIndex(node);
     this.store.enableAllTypes();
   }
