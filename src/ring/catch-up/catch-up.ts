@@ -276,7 +276,8 @@ export class CatchUp {
    * are copied only from that datacenter.
    */
   mayLack(since: bigint, datacenter?: string, until: bigint = LATEST_STAMP): void {
-    if (until < since) return;
+    // No write has the stamp 0.
+    if (until < since || until === 0n) return;
     for (const partner of this.#partners) {
       if (datacenter === undefined || partner.datacenter === datacenter) {
         this.#owe(partner.index, { since, until });
