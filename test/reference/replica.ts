@@ -52,6 +52,10 @@ const NOTHING: Version = { stamp: 0n, node: 0 };
 
 /** Thrown for an answer without a matching request. */
 const ANSWER_TO_NOTHING = "ANSWER_TO_NOTHING";
+/** Thrown for a counter. Counters are not modelled, and the fuzzer makes only malformed ones. */
+const MALFORMED_COUNTER = "MALFORMED_COUNTER";
+/** The first byte of the state of a counter. */
+const COUNTER_KIND = "\x06";
 
 export class SlowReplica {
   readonly records = new Map<string, SlowRecord>();
@@ -79,7 +83,7 @@ export class SlowReplica {
     try {
       for (const frame of frames) this.#run(frame);
     } catch (reason) {
-      if (reason !== ANSWER_TO_NOTHING) throw reason;
+      if (reason !== ANSWER_TO_NOTHING && reason !== MALFORMED_COUNTER) throw reason;
       broken = reason;
     }
     if (this.#acks > 0) this.#answer(`acks ${this.#acks}`);
@@ -203,10 +207,14 @@ export class SlowReplica {
   #answered(frame: PeerFrame): void {
     const count = frame.type === ACKS ? frame.number : 1;
     if (count > this.pending) throw ANSWER_TO_NOTHING;
+    const isState = frame.type === NEWER && (frame.flags & OBJECT) !== 0;
+    if (isState && frame.value[0] === COUNTER_KIND && !this.#isAhead(frame.stamp)) {
+      throw MALFORMED_COUNTER;
+    }
     this.pending -= count;
     if (frame.type === ACKS || frame.type === FAIL || this.#isAhead(frame.stamp)) return;
     // Without a state, the frame only reports that an object exists.
-    if (frame.type === NEWER && (frame.flags & OBJECT) !== 0 && frame.value !== "") {
+    if (isState && frame.value !== "") {
       this.hosted.push(frame);
       this.#install(frame);
     }

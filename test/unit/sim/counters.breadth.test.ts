@@ -2,6 +2,7 @@
 // despite partitions, pauses and kills.
 
 import { describe, expect, it } from "vitest";
+import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import { NodeClient } from "../../../src/client/node-client.ts";
 import { RuleRing, type Told } from "../rules/ring-under-rule.ts";
 
@@ -20,9 +21,9 @@ async function count(
   seed: string,
   level: "DC_ONE" | "DC_QUORUM",
   disturb: Disturb,
-  counters = "n",
+  rules: Partial<SettingValues> = { counters: "n" },
 ) {
-  const settings = { counters, requestTimeoutMs: 1000, linkTimeoutMs: 1000 };
+  const settings = { ...rules, requestTimeoutMs: 1000, linkTimeoutMs: 1000 };
   const ring = await RuleRing.whole({ settings }, seed);
   const random = ring.world.random.fork("counters");
   const told: Told[] = [];
@@ -91,11 +92,21 @@ describe("a declared counter", () => {
     expect(value).toBeLessThanOrEqual(counted + unknown);
   });
 
-  it("is what makes the difference: the same partitions cost increments of a key that is not declared", async () => {
+  it.each(SEEDS)("need not be declared to survive partitions (seed %s)", async (seed) => {
+    const isolate: Disturb = (ring, draw) => ring.isolate(draw(3));
+    const { value, counted, unknown } = await count(seed, "DC_ONE", isolate, {});
+    expect(counted).toBeGreaterThan(STEPS / 2);
+    expect(value).toBeGreaterThanOrEqual(counted);
+    expect(value).toBeLessThanOrEqual(counted + unknown);
+  });
+
+  it("negative control: before the format switch, an undeclared key loses increments", async () => {
     const lost: boolean[] = [];
     for (const seed of SEEDS) {
       const isolate: Disturb = (ring, draw) => ring.isolate(draw(3));
-      const { value, counted } = await count(seed, "DC_ONE", isolate, "another");
+      const { value, counted } = await count(seed, "DC_ONE", isolate, {
+        formatUpgrade: "postpone",
+      });
       lost.push(value < counted);
     }
     expect(lost).toContain(true);

@@ -110,7 +110,7 @@ describe.each(["in order", "killed"] as const)("a folder of a node that ended %s
 
 test("a folder of a later release is refused with its version, and stays as it is", async () => {
   const { disk } = await written("in order");
-  const text = JSON.stringify({ version: 4, anything: {} });
+  const text = JSON.stringify({ version: 99, anything: {} });
   const line = `${crc32(fromLatin1(text)).toString(16).padStart(8, "0")} ${text}\n`;
   disk.lose("manifest");
   disk.lend(new PersistedStore().runtime).create("manifest").append(fromLatin1(line));
@@ -119,7 +119,7 @@ test("a folder of a later release is refused with its version, and stays as it i
     expect.objectContaining({
       code: "DATA_NEWER",
       message: expect.stringMatching(
-        /a later release of Ringlet \(version 4 .*nothing was changed/,
+        /a later release of Ringlet \(version 99 .*nothing was changed/,
       ),
     }),
   );
