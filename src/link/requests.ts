@@ -99,7 +99,7 @@ export class LinkRequests {
    * peer's error code or one of these:
    * - LINK_DOWN: there is no link. The request was not sent.
    * - LINK_BUSY: too many requests are waiting. The request was not sent.
-   * - LINK_LOST: the link closed. The request may or may not have run.
+   * - LINK_LOST: the link closed or dropped the response. The request may or may not have run.
    * - DEADLINE: the request timed out. It may or may not have run.
    */
   request(
@@ -212,7 +212,7 @@ export class LinkRequests {
       if (timeoutMs === 0 || !session.isOpen) return;
       const response = encodeResponse({ id, status, body: bytes });
       const isWanted = () => this.#runtime.monotonic() < deadline;
-      if (!this.#send(session, exchange, { frame: response, isWanted })) fail(tooManyLong());
+      if (!this.#send(session, exchange, { frame: response, isWanted })) fail(responseDropped());
     };
     const fail = (error: unknown) => answer(RESPONSE_STATUS.error, errorBody(error));
     const handler = this.#handlers.get(kind);
@@ -322,6 +322,13 @@ const tooManyLong = (): RingletError =>
   new RingletError(
     "LINK_BUSY",
     `${MAX_HELD_BYTES} bytes of large values are already queued for the link; nothing was sent`,
+  );
+
+/** The request has run, so the requester must not get LINK_BUSY, which means that it has not. */
+const responseDropped = (): RingletError =>
+  new RingletError(
+    "LINK_LOST",
+    `the node ran the request, but dropped the response because ${MAX_HELD_BYTES} bytes of large values are already queued for the link`,
   );
 
 function errorBody(error: unknown): Uint8Array {

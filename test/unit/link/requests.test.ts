@@ -209,3 +209,25 @@ test("requests beyond the limit of a link are refused on either side", async () 
   expect(answers).toHaveLength(1);
   expect(text(answers[0]!.subarray(16))).toMatch(/^LINK_BUSY /);
 });
+
+test("a response that does not fit into the queue is not reported as a request that did not run", async () => {
+  const { other } = await exchanging();
+  const LONG = 5;
+  const megabytes = new Uint8Array(16 * 1024 * 1024);
+  other.onRequest(LONG, () => megabytes);
+  const answers: Uint8Array[] = [];
+  const congested = {
+    isOpen: true,
+    link: 0,
+    bufferedBytes: megabytes.length,
+    whenDrained: () => {},
+    send: (frame: Uint8Array) => answers.push(frame.slice()),
+  };
+  for (let id = 1; id <= 16; id++) {
+    const frame = encodeRequest({ id, timeoutMs: 50, kind: LONG, body: bytes("") });
+    other.handle(congested as unknown as LinkSession, frame);
+  }
+  expect(answers.map((frame) => text(frame.subarray(16)))).toEqual([
+    expect.stringMatching(/^LINK_LOST the node ran the request/),
+  ]);
+});
