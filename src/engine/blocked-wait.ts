@@ -65,8 +65,11 @@ export class BlockedWait {
         if (prepared !== undefined) await prepared;
         if (this.#end !== undefined) break;
         this.#isCalled = false;
+        // A connection that is finishing must stay open for the reply of this attempt.
+        clients.setWaiting(this.#id, this.cancel);
         const reply = await attempt();
         if (reply !== undefined) return reply;
+        if (this.#end === undefined) clients.setWaiting(this.#id, this.cancel, this.cancel);
       }
       return undefined;
     } finally {

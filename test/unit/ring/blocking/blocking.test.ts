@@ -220,6 +220,18 @@ describe("after a fault", () => {
     expect(await gone[0]!.read()).toEqual(["q", "b"]);
   });
 
+  it("a member that shuts down delivers the element that it is popping", async () => {
+    const ring = await SimulatedRing.start(THREE, QUORUM);
+    const [executor, one] = ring.executorFirst("q");
+    const blocked = await ring.block(one, "BLPOP q 0");
+    const attempts = countRuns("blpop");
+    (await ring.connect(executor)).send("RPUSH q a");
+    await ring.until(() => attempts() === 1);
+    for (const client of one.served!.dispatcher.clients) client.finish();
+    await ring.settle();
+    expect(blocked.replies).toEqual([["q", "a"]]);
+  });
+
   it("clients keep their order when the executor stops and returns", async () => {
     const ring = await SimulatedRing.start(THREE, QUORUM);
     const [executor, one, other] = ring.executorFirst("q");
