@@ -11,6 +11,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
+import { OutOfMemory } from "../../store/embedded-store.ts";
 import {
   decodeKeyMessage,
   encodeKeyMessage,
@@ -19,7 +20,7 @@ import {
   STEP,
 } from "./key-messages.ts";
 import type { Bounds, KeyState, Pager } from "./key-state.ts";
-import { type AppliedRecords, NEVER } from "./replica-records.ts";
+import { NEVER } from "./replica-records.ts";
 import { type Difference, type Sketch, SYMBOL_BYTES, wordsOf } from "./sketch.ts";
 
 export interface KeyOutcome {
@@ -37,20 +38,34 @@ const MAX_SYMBOLS = 131_072;
 /** The number of symbols that decoding needs per difference, with a margin. */
 const SYMBOLS_PER_DIFFERENCE = 1.5;
 
-/** Reconciles a key with the replica that `send` reaches. Rejects with RingletError. */
+/** This replica has received all the data of the other replica, which has no memory for the rest. */
+export class PartnerIsFull extends RingletError {
+  constructor() {
+    super("OUT_OF_MEMORY", "OOM the other replica has no memory for the data that it is missing");
+  }
+}
+
+/**
+ * Reconciles a key with the replica that `send` reaches. Rejects with OutOfMemory if this replica
+ * is full, with PartnerIsFull if only the other one is, and otherwise with RingletError.
+ */
 export async function reconcileKey(
   state: KeyState,
   send: (request: Uint8Array) => Promise<Uint8Array>,
 ): Promise<KeyOutcome> {
   const asker = new Asker(state, send);
   await asker.run();
+  if (asker.isPartnerFull) throw new PartnerIsFull();
   return asker.outcome;
 }
+
+const NO_PAGE = { frames: new Uint8Array(0), isComplete: true };
 
 class Asker {
   readonly #state: KeyState;
   readonly #send: (request: Uint8Array) => Promise<Uint8Array>;
   readonly outcome: KeyOutcome = { changedHere: false, changedThere: false, oldest: NEVER };
+  isPartnerFull = false;
 
   constructor(state: KeyState, send: (request: Uint8Array) => Promise<Uint8Array>) {
     this.#state = state;
@@ -107,7 +122,7 @@ class Asker {
     let request: Partial<KeyMessage> = { step: STEP.select, wantsAll: !difference, words };
     let buried: Uint8Array = new Uint8Array(0);
     for (let isComplete = false; !isComplete || buried.length > 0; ) {
-      const page = await nextPage();
+      const page = this.isPartnerFull ? NO_PAGE : await nextPage();
       const payload = concat([buried, page.frames]);
       const answer = await this.#ask({ ...request, ...bounds, payload });
       this.#apply(answer.payload);
@@ -121,6 +136,7 @@ class Asker {
     const { database, key } = this.#state;
     const body = await this.#send(encodeKeyMessage({ ...request, database, key }));
     const answer = decodeKeyMessage(body);
+    if (answer.isFull) this.isPartnerFull = true;
     if (answer.hasChanged) {
       this.outcome.changedThere = true;
       this.#note(answer.oldest);
@@ -220,19 +236,26 @@ export class KeyAnswers {
 
 function answerOpen(state: KeyState, request: KeyMessage): Partial<KeyMessage> {
   if (state.version === request.version) return { version: request.version };
-  const applied = changesOf(state.apply(request.payload));
+  const applied = applyRequest(state, request);
   const { version, stamp, horizon, size } = state;
   const summary = version === request.version ? {} : state.summary();
   return { ...applied, ...summary, version, stamp, horizon, size };
 }
 
 function applyPage(state: KeyState, request: KeyMessage) {
-  const applied = changesOf(state.apply(request.payload));
+  const applied = applyRequest(state, request);
   return { ...applied, payload: state.buried(request.payload, request) };
 }
 
-function changesOf({ count, oldest }: AppliedRecords) {
-  return { hasChanged: count > 0 || oldest !== NEVER, oldest };
+/** Merges the frames of a request. A full replica still answers, so that it can be read. */
+function applyRequest(state: KeyState, { payload }: KeyMessage): Partial<KeyMessage> {
+  try {
+    const { count, oldest } = state.apply(payload);
+    return { hasChanged: count > 0 || oldest !== NEVER, oldest };
+  } catch (error) {
+    if (error instanceof OutOfMemory) return { isFull: true };
+    throw error;
+  }
 }
 
 function newer(one: bigint, other: bigint): bigint {

@@ -5,6 +5,7 @@
  *
  * A queue is level-triggered. It looks at its key after every write or merge, and whenever a client
  * joins, leaves or reports an empty attempt. Data that arrived earlier is therefore never missed.
+ * The exception is a replica that has no memory for the writes. It wakes its clients periodically.
  */
 import { latin1 } from "../../base/latin1.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -12,6 +13,7 @@ import { type AwaitedData, availableAt } from "../../store/commands/available.ts
 import type { StreamId } from "../../store/commands/stream/ids.ts";
 import { StreamValue } from "../../store/commands/stream/stream-value.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import type { Wanted } from "./messages.ts";
 
 export interface WaitQueuesParts {
@@ -26,6 +28,9 @@ export interface WaitQueuesParts {
  * until it sends a message again.
  */
 export const TURN_MS = 250;
+
+/** How long all clients are woken periodically after a write was refused for memory, in ms. */
+const FULL_MS = 1000;
 
 /** The blocked clients of one member. */
 interface Origin {
@@ -66,6 +71,11 @@ export class WaitQueues {
   readonly #queues = new Map<string, Queue>();
   /** The queues to look at when the running command or transaction has finished. */
   readonly #due = new Set<Queue>();
+  /** The number of other members' writes that found no memory here, and when it last grew. */
+  #refusals = 0;
+  #refusedAt = Number.NEGATIVE_INFINITY;
+  /** Runs while there are queues. */
+  #refusalTimer: Timer | undefined;
 
   constructor(parts: WaitQueuesParts) {
     this.#parts = parts;
@@ -144,7 +154,24 @@ export class WaitQueues {
       isSorted: true,
     };
     this.#queues.set(name, queue);
+    this.#watchRefusals();
     return queue;
+  }
+
+  /** Wakes all clients while this replica refuses writes, because other replicas may have data. */
+  #watchRefusals(): void {
+    const { runtime, store } = this.#parts;
+    this.#refusalTimer ??= runtime.after(TURN_MS, () => {
+      this.#refusalTimer = undefined;
+      this.#watchRefusals();
+      const refusals = store.kernel.ringCounter(RING_COUNTER.refusedMemory);
+      if (refusals !== this.#refusals) this.#refusedAt = runtime.monotonic();
+      this.#refusals = refusals;
+      if (runtime.monotonic() - this.#refusedAt > FULL_MS) return;
+      for (const { waiters } of this.#origins.values()) {
+        for (const waiter of waiters.values()) this.#wake(waiter);
+      }
+    });
   }
 
   #remove(waiter: Waiter): void {
@@ -158,6 +185,9 @@ export class WaitQueues {
       this.#queues.delete(queue.name);
       this.#due.delete(queue);
     }
+    if (this.#queues.size !== 0) return;
+    this.#refusalTimer?.cancel();
+    this.#refusalTimer = undefined;
   }
 
   /** Handles a message about a client: its turn is over, and its member is responsive. */

@@ -38,9 +38,9 @@ import { elementsOf } from "./command-keys.ts";
 import type { DynomiteReplicas } from "./dynomite-replicas.ts";
 import { keyListOf } from "./key-lists.ts";
 import { LookingExecutor } from "./looking-executor.ts";
-import type { OwnCopy, PlacedKey, ReplicaCommand, Run } from "./own-copy.ts";
+import type { OwnCopy, PlacedKey, ReplicaCommand, Run, TransactionCommand } from "./own-copy.ts";
 import type { RingContext } from "./ring-context.ts";
-import { outcomeUnknown, refusedByServer, saidByServer } from "./ring-error.ts";
+import { outcomeUnknown, refusedByServer, refusedForMemory, saidByServer } from "./ring-error.ts";
 
 export type { Reach };
 
@@ -181,6 +181,19 @@ export class Executor {
     if (says === undefined) return run;
     this.looking?.claims.release(keyListOf(keys));
     throw refusedByServer(says);
+  }
+
+  /**
+   * Like #requireDone(), before a transaction runs. Otherwise a full node would run the commands
+   * that remove data and refuse those that add data.
+   */
+  requireRoom(commands: readonly TransactionCommand[], keys: readonly PlacedKey[]): void {
+    const { own, embedded, local, store } = this.#context;
+    if (own !== embedded) return;
+    const bytes = commands.reduce((sum, { found, args }) => sum + local.roomFor(found, args), 0);
+    if (bytes === 0 || store.makeRoom(bytes)) return;
+    this.looking?.claims.release(keyListOf(keys));
+    throw refusedForMemory(store.outOfMemory());
   }
 
   /**

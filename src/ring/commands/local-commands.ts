@@ -125,6 +125,12 @@ export class LocalCommands implements CommandTable {
     return this.#byName.get(name);
   }
 
+  /** Returns the free memory that a command needs in order to start, in bytes. */
+  roomFor({ name }: Pick<KeyspaceCommand, "name">, args: readonly Uint8Array[]): number {
+    if (!this.#byName.get(name)!.needsRoom) return 0;
+    return args.reduce((sum, argument) => sum + argument.length, RECORD_BYTES);
+  }
+
   /**
    * Runs a command whose arity has been checked. A failure becomes an error reply. The caller must
    * have set the store's clock. `reach` restricts the keys that a script may use.

@@ -18,6 +18,8 @@ import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { latin1 } from "../../base/latin1.ts";
+import { OutOfMemory } from "../../store/embedded-store.ts";
+import { PartnerIsFull } from "../anti-entropy/reconciliation.ts";
 import type { Member } from "../placement/member.ts";
 import { besideOf, type ReplicaSet } from "../placement/topology.ts";
 import { isSafe, majority, neededReplicas } from "../quorum/levels.ts";
@@ -35,6 +37,7 @@ import {
 import type { PlacedKey } from "./own-copy.ts";
 import { covers } from "./promises.ts";
 import type { RingContext } from "./ring-context.ts";
+import { refusedForMemory } from "./ring-error.ts";
 
 const ANSWER = { compared: 1, promised: 2 } as const;
 
@@ -53,6 +56,10 @@ interface Look {
   readonly list: Uint8Array;
   readonly deadline: number;
   readonly claim: Claim | undefined;
+  /** True if a replica counts only when it holds all of this node's data. */
+  readonly isSafe: boolean;
+  /** Set if this node had no memory for the newer data of a replica. */
+  outOfMemory: OutOfMemory | undefined;
   isRefused: boolean;
   hasReconciled: boolean;
   isDecided: boolean;
@@ -114,7 +121,10 @@ export class Looks {
     if (kernel.isTooFarAhead(stamp) === 0) kernel.observeStamp(stamp);
   }
 
-  /** Compares a list of keys with the replicas that the level requires. Throws QuorumFailure. */
+  /**
+   * Compares a list of keys with the replicas that the level requires. Throws QuorumFailure, or
+   * NOT_HERE if this node has no memory for their newer data, so that another replica is asked.
+   */
   async look(
     keys: Uint8Array,
     { set, level, deadline }: Reach,
@@ -130,6 +140,8 @@ export class Looks {
       list,
       deadline,
       claim,
+      isSafe: withRemoved,
+      outOfMemory: undefined,
       isRefused: false,
       hasReconciled: false,
       isDecided: false,
@@ -157,14 +169,16 @@ export class Looks {
     look.isDecided = true;
     if (failure !== undefined) {
       if (look.isRefused) return "refused";
-      throw failure;
+      if (look.outOfMemory === undefined) throw failure;
+      if (claim !== undefined) this.#claims.release(keys);
+      throw refusedForMemory(look.outOfMemory);
     }
     const isStable =
       !look.hasReconciled || areEqualBytes(list, withVersions(store, keys, withRemoved));
     return isStable ? "stable" : "updated";
   }
 
-  /** Resolves to "held" when this node and the member hold the same data for the keys. */
+  /** Resolves to "held" when this node holds all of the member's data for the keys. */
   async #ask(member: Member, body: Uint8Array, look: Look): Promise<Said> {
     const { port, runtime } = this.#context;
     try {
@@ -193,6 +207,7 @@ export class Looks {
       }
       return "held";
     } catch (error) {
+      if (error instanceof OutOfMemory) look.outOfMemory = error;
       if (error instanceof RingletError) return "failed";
       throw error;
     }
@@ -209,13 +224,14 @@ export class Looks {
     }
   }
 
-  async #reconcileAll(member: Member, keys: PlacedKey[], { deadline }: Look): Promise<void> {
+  async #reconcileAll(member: Member, keys: PlacedKey[], look: Look): Promise<void> {
     const { port } = this.#context;
+    const reconcile = ({ database, key }: PlacedKey) =>
+      port.reconcile(member, database, key, look.deadline).catch((error: unknown) => {
+        if (look.isSafe || !(error instanceof PartnerIsFull)) throw error;
+      });
     while (keys.length > 0) {
-      const some = keys.splice(0, PARALLEL_KEYS);
-      await Promise.all(
-        some.map(({ database, key }) => port.reconcile(member, database, key, deadline)),
-      );
+      await Promise.all(keys.splice(0, PARALLEL_KEYS).map(reconcile));
     }
   }
 

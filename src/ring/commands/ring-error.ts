@@ -4,6 +4,7 @@ import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import { UNKNOWN } from "../../base/outcome-texts.ts";
 import { errorText } from "../../engine/error-text.ts";
+import type { OutOfMemory } from "../../store/embedded-store.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
 
@@ -50,6 +51,10 @@ const SERVER_SAYS = "the node that was asked, or the server behind it, says: ";
 
 /** Like notHere(), with the error reply of the node's store or backend as the reason. */
 export const refusedByServer = (says: string): RingletError => notHere(`${SERVER_SAYS}${says}`);
+
+/** Like refusedByServer(), for a store whose memory or disk is full. */
+export const refusedForMemory = ({ code, message }: OutOfMemory): RingletError =>
+  refusedByServer(`${code} ${message}`);
 
 /**
  * Returns the reason of a refusedByServer() error, which may have come from another node. Returns

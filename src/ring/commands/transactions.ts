@@ -64,9 +64,10 @@ export async function runTransaction(
     }),
   ];
   requireTakers(set, options.level, port.topology.self, (member) => port.isUp(member));
-  return executor.runOnce(once(keys), { set, level: options.level, deadline }, () =>
-    own.transaction({ commands, watched, options, set }),
-  );
+  return executor.runOnce(once(keys), { set, level: options.level, deadline }, () => {
+    executor.requireRoom(commands, keys);
+    return own.transaction({ commands, watched, options, set });
+  });
 }
 
 /**
