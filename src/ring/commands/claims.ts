@@ -28,8 +28,12 @@ import { HeldElsewhere, notHere } from "./ring-error.ts";
  * - claim: the sender wants to become the executor.
  * - probe: the sender asks whether the receiver still holds the claim.
  * - resign: the sender is shutting down, and must not be sent further commands.
+ * - claimIfFree: like claim, from a full member. Members with free memory take precedence over it.
  */
-const QUESTION = { claim: 0, probe: 1, resign: 2 } as const;
+const QUESTION = { claim: 0, probe: 1, resign: 2, claimIfFree: 3 } as const;
+
+/** How long a member counts as full after it has refused a write, in ms. */
+const FULL_MS = 1000;
 
 /**
  * - free: the receiver knows of no executor that is still active.
@@ -92,6 +96,7 @@ export class Claims implements ExecutorClaims {
   readonly #resigned = new WeakMap<Member, string | undefined>();
   #highestBallot = 0;
   #wasAsked = false;
+  #releasedAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ClaimsParts) {
     this.#parts = parts;
@@ -174,9 +179,10 @@ export class Claims implements ExecutorClaims {
     return this.promises.covers(groupsOfKeys(this.#parts.store, writes), executor, ballot);
   }
 
-  /** Lets other members take the claim for a key list without precedence. */
+  /** Gives up the claim for a key list, because this node's memory or disk is full. */
   release(keys: Uint8Array): void {
-    const { ring, store } = this.#parts;
+    const { ring, runtime, store } = this.#parts;
+    this.#releasedAt = runtime.monotonic();
     for (const group of groupsOfKeys(store, keys)) this.#held.delete(ring.sets[group]!);
   }
 
@@ -203,6 +209,10 @@ export class Claims implements ExecutorClaims {
         runtime.after(0, resolve);
       });
     });
+  }
+
+  get #isFull(): boolean {
+    return this.#parts.runtime.monotonic() - this.#releasedAt < FULL_MS;
   }
 
   /** A replica that has restarted has forgotten its promise, and needs a new ballot. */
@@ -276,6 +286,7 @@ export class Claims implements ExecutorClaims {
     const waiting = new Set(
       takersOf(set).filter((member) => member !== ring.topology.self && ring.isUp(member)),
     );
+    const question = this.#isFull ? QUESTION.claimIfFree : QUESTION.claim;
     const answers: Answer[] = [];
     return new Promise((resolve) => {
       let isLate = false;
@@ -292,13 +303,11 @@ export class Claims implements ExecutorClaims {
         decide();
       });
       for (const member of waiting) {
-        void this.#ask(member, QUESTION.claim, key, deadline - runtime.monotonic()).then(
-          (answer) => {
-            waiting.delete(member);
-            if (answer !== undefined) answers.push(answer);
-            decide();
-          },
-        );
+        void this.#ask(member, question, key, deadline - runtime.monotonic()).then((answer) => {
+          waiting.delete(member);
+          if (answer !== undefined) answers.push(answer);
+          decide();
+        });
       }
       decide();
     });
@@ -335,10 +344,10 @@ export class Claims implements ExecutorClaims {
     const set = ring.sets[group]!;
     const { holder, highest } = this.promises.of(group);
     const isExecutor = this.#isExecutor(set, holder);
-    if (
-      question === QUESTION.probe ||
-      (isExecutor && precedes(set, ring.topology.self, asker, ring))
-    ) {
+    const isAskerFull = question === QUESTION.claimIfFree;
+    const comesFirst =
+      isAskerFull === this.#isFull ? precedes(set, ring.topology.self, asker, ring) : isAskerFull;
+    if (question === QUESTION.probe || (isExecutor && comesFirst)) {
       return encodeAnswer(isExecutor ? VERDICT.mine : VERDICT.free, 0, highest);
     }
     await this.#handOver(set, asker);
