@@ -17,6 +17,7 @@ import { type Claims, TRY_AGAIN } from "./claims.ts";
 import { groupsOfKeys } from "./key-lists.ts";
 import { Looks } from "./looks.ts";
 import type { RingContext } from "./ring-context.ts";
+import { notHere } from "./ring-error.ts";
 
 /** The result of work that may write, and the FLOOR and WRITE frames of what it wrote. */
 export interface Written<T> {
@@ -66,7 +67,7 @@ export class LookingExecutor {
   /**
    * Calls `work` once, and resolves when the replicas that the level requires have acknowledged its
    * frames. Above DC_ONE, the work runs under the claim and after a look at the key list. Throws
-   * HeldElsewhere before the work has run, and QuorumFailure before or after.
+   * NOT_HERE before the work has run, and QuorumFailure before or after.
    */
   async write<T>(
     keys: Uint8Array,
@@ -74,7 +75,8 @@ export class LookingExecutor {
     work: () => Written<T>,
     offer?: Uint8Array,
   ): Promise<T> {
-    const { port } = this.#context;
+    const { port, store } = this.#context;
+    const { sets } = port;
     const { level, deadline } = reach;
     requireTakers(reach.set, level, port.topology.self, (member) => port.isUp(member));
     if (level === "DC_ONE" || keys.length === 0) {
@@ -82,6 +84,10 @@ export class LookingExecutor {
       return this.claims.track(this.#commit({ set, level, deadline }, NO_BALLOT, work));
     }
     return this.claims.run(keys, deadline, async (claim) => {
+      // All writes go to one replica set, so the keys must be routed again if their range has split.
+      if (port.sets !== sets && groupsOfKeys(store, keys).length > 1) {
+        throw notHere("the keys have different owners now");
+      }
       const set = this.#currentSet(keys, reach.set);
       const lookReach = { set, level: readLevelOfWrite(level), deadline };
       const isOffered =
