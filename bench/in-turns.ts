@@ -2,7 +2,7 @@
 // speed of the machine affect all of them alike.
 
 import type { BenchOptions } from "./options.ts";
-import { cpuMicroseconds } from "./process-figures.ts";
+import { threadsCpuMicroseconds } from "./process-figures.ts";
 import type { Processes } from "./processes.ts";
 import { median } from "./quantile.ts";
 import { KEYS, type Load, redisBenchmark } from "./redis-benchmark.ts";
@@ -14,25 +14,33 @@ export interface Side {
   readonly servers: readonly Server[];
 }
 
-/** Medians of the commands per second, and of each server's processor time per command in µs. */
+/** The commands per second, and each server's processor time per command in µs. */
 export interface Result {
   readonly perSecond: number;
   readonly cpuUs: readonly number[];
 }
 
-/** Returns the result of each side by its name. */
+/** Sends `count` commands to the first of `servers`, and measures all of them. */
+export async function measureOnce(
+  processes: Processes,
+  servers: readonly Server[],
+  load: Load,
+  count: number,
+): Promise<Result> {
+  const cpu = () => servers.map(({ pid }) => threadsCpuMicroseconds(pid));
+  const before = cpu();
+  const { perSecond } = await redisBenchmark(processes, servers[0]!.port, load, count);
+  return { perSecond, cpuUs: cpu().map((after, i) => (after - before[i]!) / count) };
+}
+
+/** Returns the median result of each side by its name. */
 export async function inTurns(
   processes: Processes,
   sides: readonly Side[],
   load: Load,
   { repetitions, runMs }: BenchOptions,
 ): Promise<ReadonlyMap<string, Result>> {
-  const run = async ({ servers }: Side, count: number) => {
-    const cpu = () => servers.map(({ pid }) => cpuMicroseconds(pid));
-    const before = cpu();
-    const { perSecond } = await redisBenchmark(processes, servers[0]!.port, load, count);
-    return { perSecond, cpuUs: cpu().map((after, i) => (after - before[i]!) / count) };
-  };
+  const run = ({ servers }: Side, count: number) => measureOnce(processes, servers, load, count);
   const contenders: { side: Side; count: number; runs: Result[] }[] = [];
   for (const side of sides) {
     const { perSecond } = await run(side, WARM_UP[load.pipeline] ?? DEEP_WARM_UP);

@@ -30,6 +30,7 @@ import { programsBench } from "./programs.ts";
 import { proxyBench } from "./proxy-throughput.ts";
 import { publish } from "./published.ts";
 import { moment, resultsPage } from "./results.ts";
+import { ringCommandsBench } from "./ring-commands.ts";
 import { hopBench } from "./ring-hop.ts";
 import { ringKernelBench } from "./ring-kernel.ts";
 import { ringBench } from "./ring-throughput.ts";
@@ -57,6 +58,7 @@ const NEEDING_REDIS: ReadonlySet<SectionName> = new Set([
   "pause",
   "durable",
   "ring",
+  "ring-commands",
   "ring-version-1",
   "strict",
   "strict-away",
@@ -130,6 +132,8 @@ async function run(
       return durableBench(processes, options, say);
     case "ring":
       return ringBench(processes, options, say, 2);
+    case "ring-commands":
+      return ringCommandsBench(processes, options, say);
     case "ring-version-1":
       return ringBench(processes, options, say, 1);
     case "strict":

@@ -12,6 +12,7 @@ export const SECTIONS = [
   "pause",
   "durable",
   "ring",
+  "ring-commands",
   "ring-version-1",
   "strict",
   "strict-pause",
@@ -64,7 +65,7 @@ export const USAGE = `npm run bench -- [flags]
   --reps <number>         alternating repetitions (default 7)
   --sizes <bytes>         value sizes for a standalone node (default 3,100,1024,16384)
   --pipelines <numbers>   pipeline depths (default 1,16,128)
-  --publish               writes the results of overview, types, programs, moving and strict* to docs/performance.md
+  --publish               writes the results of overview, types, programs, ring-commands, moving and strict* to docs/performance.md
 The results are written to build/RESULTS.md.
 `;
 

@@ -1,13 +1,26 @@
 // Reads the resource usage of a process from /proc. On systems without /proc, most values are NaN
 // and the tables show a dash.
 
-import { readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 
 /** Linux reports CPU time in ticks of 10 ms on every architecture. */
 const TICK_US = 10_000;
 
 /** Returns the user plus system CPU time of a process, in microseconds. */
 export const cpuMicroseconds = (pid: number): number => timesAt(pid, 11);
+
+/**
+ * Returns the CPU time of the running threads of a process, in microseconds. It is not rounded to
+ * ticks, so it suits short runs, but it leaves out threads that have exited.
+ */
+export function threadsCpuMicroseconds(pid: number): number {
+  const folder = `/proc/${pid}/task`;
+  if (!existsSync(`${folder}/${pid}/schedstat`)) return cpuMicroseconds(pid);
+  return readdirSync(folder).reduce(
+    (sum, thread) => sum + Number(read(`${folder}/${thread}/schedstat`).split(" ")[0]) / 1000,
+    0,
+  );
+}
 
 /** Returns the total CPU time of this process's exited children, in microseconds. */
 export const childrenCpuMicroseconds = (): number => timesAt(process.pid, 13);

@@ -29,7 +29,8 @@ interface Row {
   add(n: number): readonly string[];
 }
 
-const digits = (n: number) => String(n).padStart(12, "0");
+/** Formats a number as redis-benchmark does for `__rand_int__`. */
+export const digits = (n: number) => String(n).padStart(12, "0");
 
 const COLLECTIONS: Readonly<Record<string, (key: string, n: number) => readonly string[]>> = {
   hash: (key, n) => ["HSET", key, `field:${digits(n)}`, "xxx"],
@@ -98,14 +99,19 @@ async function medianOf(fills: number, start: () => Promise<Server>, row: Row): 
 async function bytesFor(server: Server, row: Row): Promise<number> {
   try {
     const before = await settled(server.pid);
-    await fill(server, row);
+    await sendAll(server, COUNT, row.add);
     return ((await settled(server.pid)) - before) / COUNT;
   } finally {
     await server.stop();
   }
 }
 
-async function fill(server: Server, { add }: Row): Promise<void> {
+/** Sends commands 0 to `count` - 1 over one connection, and waits for their replies. */
+export async function sendAll(
+  server: Server,
+  count: number,
+  commandOf: (n: number) => readonly string[],
+): Promise<void> {
   const socket = await open(server.port);
   let end = "";
   const isDone = new Promise<void>((resolve, reject) => {
@@ -116,8 +122,9 @@ async function fill(server: Server, { add }: Row): Promise<void> {
       if (end === LAST) resolve();
     });
   });
-  for (let n = 0; n < COUNT; n += TOGETHER) {
-    const commands = Array.from({ length: TOGETHER }, (_, i) => requestOf(add(n + i)));
+  for (let n = 0; n < count; n += TOGETHER) {
+    const length = Math.min(TOGETHER, count - n);
+    const commands = Array.from({ length }, (_, i) => requestOf(commandOf(n + i)));
     if (!socket.write(commands.join(""))) await once(socket, "drain");
   }
   socket.write(requestOf(["ECHO", "done"]));
