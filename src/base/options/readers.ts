@@ -1,6 +1,7 @@
 /** Validators for common option types, for use with readOptions(). */
 import { type HostPort, LOCAL_HOST, parseAddress } from "../host-port.ts";
 import { nearestOf } from "../nearest.ts";
+import { parseBytes } from "../settings/setting.ts";
 import { SettingError } from "../settings/setting-error.ts";
 import {
   type OptionReader,
@@ -36,6 +37,27 @@ export function wholeNumber(min: number, max: number): OptionReader<number> {
     if (typeof value !== "number") throw wrongOption(at, wanted, value);
     if (Number.isInteger(value) && value >= min && value <= max) return value;
     throw new SettingError(at, `expected ${wanted}, not ${value}`);
+  };
+}
+
+/**
+ * A size: a number of bytes, or a string with a unit as in redis.conf, such as "100mb". The units
+ * k, m and g are powers of 1000, and kb, mb and gb are powers of 1024.
+ */
+export type SizeOption = number | string;
+
+/** Accepts a size from `min` to `max` bytes. */
+export function size(min: number, max: number): OptionReader<number> {
+  const read = wholeNumber(min, max);
+  return (value, at) => {
+    if (typeof value !== "string") return read(value, at);
+    const bytes = parseBytes(value);
+    if (bytes !== undefined && bytes >= min && bytes <= max) return bytes;
+    const wanted =
+      bytes === undefined
+        ? 'a whole number with an optional unit (b, k, kb, m, mb, g or gb), as in "100mb"'
+        : `a size from ${min} to ${max} bytes`;
+    throw new SettingError(at, `expected ${wanted}, not ${JSON.stringify(value)}`);
   };
 }
 
@@ -97,6 +119,10 @@ export const address: OptionReader<HostPort> = (value, at) => {
   return { host: host.replace(/^\[(.*)\]$/, "$1") || LOCAL_HOST, port };
 };
 
-/** Accepts an address or "off". */
+/** Accepts an address, or false for no listener. */
+export const addressOrFalse: OptionReader<HostPort | false> = (value, at) =>
+  value === false ? false : address(value, at);
+
+/** Accepts an address, or "off" or false for no listener. */
 export const addressOrOff: OptionReader<HostPort | undefined> = (value, at) =>
-  value === "off" ? undefined : address(value, at);
+  value === "off" || value === false ? undefined : address(value, at);

@@ -2,10 +2,10 @@
  * Settings as createNode() options. Each setting accepts two names: its flag in camel case
  * (`maxmemoryPolicy`) and its key in SettingValues (`maxMemoryPolicy`).
  */
-import type { OptionReader, OptionTable } from "../options/options.ts";
-import { choice, text, truth, wholeNumber } from "../options/readers.ts";
+import { type OptionReader, type OptionTable, wrongOption } from "../options/options.ts";
+import { choice, type SizeOption, size, text, truth, wholeNumber } from "../options/readers.ts";
 import { type OptionNameOf, optionOf } from "./flag.ts";
-import { parseBytes, type Setting } from "./setting.ts";
+import type { Setting } from "./setting.ts";
 import { SettingError } from "./setting-error.ts";
 import { SETTINGS, type SettingName, type SettingValues, settingNames } from "./setting-table.ts";
 
@@ -15,9 +15,16 @@ type FlagOf<Name extends SettingName> = (typeof SETTINGS)[Name] extends {
   ? OptionNameOf<Flag>
   : never;
 
+/** The values that the option of a setting accepts. */
+type ValueOf<Name extends SettingName> = Name extends "strictDatabases"
+  ? string | boolean
+  : (typeof SETTINGS)[Name]["type"] extends "bytes"
+    ? SizeOption
+    : SettingValues[Name];
+
 /** All settings, each under its flag name in camel case and under its key in SettingValues. */
 export type SettingOptions = {
-  readonly [Name in SettingName as FlagOf<Name> | Name]?: SettingValues[Name] | undefined;
+  readonly [Name in SettingName as FlagOf<Name> | Name]?: ValueOf<Name> | undefined;
 };
 
 /** Maps every accepted option name to its setting. The preferred names come first. */
@@ -34,7 +41,7 @@ function properName(name: SettingName): string {
 
 /** The validator for each accepted option name. */
 export const SETTING_READERS: OptionTable = Object.fromEntries(
-  [...SETTING_OF].map(([option, setting]) => [option, readerOf(SETTINGS[setting])]),
+  [...SETTING_OF].map(([option, setting]) => [option, readerOf(setting)]),
 );
 
 /** Maps Redis parameter names to option names, for suggestions. */
@@ -65,7 +72,9 @@ export function settingsAmong(options: Readonly<Record<string, unknown>>): Parti
   return settings as Partial<SettingValues>;
 }
 
-function readerOf(setting: Setting): OptionReader<unknown> {
+function readerOf(name: SettingName): OptionReader<unknown> {
+  if (name === "strictDatabases") return strictDatabases;
+  const setting: Setting = SETTINGS[name];
   switch (setting.type) {
     case "text":
       return text;
@@ -74,20 +83,15 @@ function readerOf(setting: Setting): OptionReader<unknown> {
     case "integer":
       return wholeNumber(setting.min, setting.max);
     case "bytes":
-      return bytes(setting.min, setting.max);
+      return size(setting.min, setting.max);
     case "boolean":
       return truth;
   }
 }
 
-function bytes(min: number, max: number): OptionReader<number> {
-  const read = wholeNumber(min, max);
-  return (value, at) => {
-    const meant = typeof value === "string" ? parseBytes(value) : undefined;
-    if (meant === undefined) return read(value, at);
-    throw new SettingError(
-      at,
-      `expected a number of bytes, not a string: use ${meant} for "${value}"`,
-    );
-  };
+/** Reads the `strict` option, for which true means all databases and false means none. */
+function strictDatabases(value: unknown, at: string): string {
+  if (typeof value === "boolean") return value ? "all" : "";
+  if (typeof value === "string") return value;
+  throw wrongOption(at, 'true, false or a list of databases such as "0,1"', value);
 }

@@ -71,8 +71,8 @@ describe("a node that a program makes", () => {
     expect(readNodeOptions(options).settings.maxMemoryPolicy).toBe("allkeys-lru");
     // @ts-expect-error: unknown option
     const unknown: CreateNodeOptions = { requirePass: "secret" };
-    // @ts-expect-error: it is a number of bytes
-    const mistyped: CreateNodeOptions = { maxmemory: "1gb" };
+    // @ts-expect-error: it is a size
+    const mistyped: CreateNodeOptions = { maxmemory: true };
     expect([refusal(unknown), refusal(mistyped)]).toHaveLength(2);
   });
 
@@ -224,12 +224,16 @@ describe("of options that cannot be is said:", () => {
     [{ maxClients: 0 }, "maxClients: expected a whole number from 1 to 1000000, not 0"],
     [{ maxClients: 1.5 }, "maxClients: expected a whole number from 1 to 1000000, not 1.5"],
     [
-      { maxmemory: "1gb" },
-      'maxmemory: expected a number of bytes, not a string: use 1073741824 for "1gb"',
+      { maxBulkBytes: "1gb" },
+      'maxBulkBytes: expected a size from 1048576 to 536870912 bytes, not "1gb"',
     ],
     [
       { maxmemory: "lots" },
-      "maxmemory: expected a whole number from 0 to 9007199254740991, not a string",
+      'maxmemory: expected a whole number with an optional unit (b, k, kb, m, mb, g or gb), as in "100mb", not "lots"',
+    ],
+    [
+      { strict: 0 },
+      'strict: expected true, false or a list of databases such as "0,1", not a number',
     ],
     [{ protectedMode: "no" }, "protectedMode: expected true or false, not a string"],
     [
