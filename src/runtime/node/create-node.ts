@@ -3,7 +3,6 @@
  * need, and opens the listeners.
  */
 import { RingletError } from "../../base/errors.ts";
-import { formatHostPort, reachableHost } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import { unlessAborted } from "../../base/unless-aborted.ts";
@@ -28,6 +27,7 @@ import type { Migrate } from "../../server/migration.ts";
 import type { BackendOptions } from "../../store/backend-options.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
+import { withClientAddress } from "./client-address.ts";
 import { loadClientCodec } from "./client-codec.ts";
 import { endOfTurn } from "./end-of-turn.ts";
 import { LateGroups } from "./late-groups.ts";
@@ -52,7 +52,10 @@ import { loadTypes } from "./types-kernel.ts";
  */
 export interface Node
   extends Pick<FollowingClient, "get" | "set" | "del" | "execute" | "changes" | "subscribe"> {
-  /** The address for Redis clients, or for memcached clients if the backend is memcached. */
+  /**
+   * The address for Redis clients, or for memcached clients if the backend is memcached. With
+   * `listen: false`, reading `address` or `url` throws RingletError NOT_LISTENING.
+   */
   readonly address: ListenAddress;
   /**
    * The URL for clients on this machine, such as "redis://127.0.0.1:8102". The scheme is "rediss:"
@@ -309,8 +312,8 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     await node.start();
     await strict?.group.start();
     await data?.begun();
-    const forMemcached = isMemcached ? listen : memcachedListen;
-    const redis = isMemcached ? undefined : await served.listen(listenFor(listen));
+    const forMemcached = isMemcached ? listen || undefined : memcachedListen;
+    const redis = isMemcached || !listen ? undefined : await served.listen(listenFor(listen));
     const memcached =
       forMemcached &&
       (await import("../../doors/memcached/listen.ts").then(async ({ listenMemcached }) =>
@@ -333,63 +336,64 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     if (traps.failure !== undefined) throw traps.failure;
     client = new FollowingClient(served.clientParts(codec));
     traps.onTrap(() => void close().catch(() => {}));
-    return {
-      get: client.get.bind(client),
-      set: client.set.bind(client),
-      del: client.del.bind(client),
-      execute: client.execute.bind(client),
-      changes: client.changes.bind(client),
-      subscribe: client.subscribe.bind(client),
-      ready: async (options) => {
-        const { signal } = readOptions(options, READY_OPTIONS);
-        const ready = async () => {
-          await node.ring?.whenReady();
-          await strict?.group.whenReady();
-        };
-        await unlessAborted(Promise.race([ready(), trapped]), signal);
-        if (traps.failure !== undefined) throw traps.failure;
+    const scheme = isMemcached ? "memcached" : clientTls === undefined ? "redis" : "rediss";
+    return withClientAddress<Omit<Node, "address" | "url">>(
+      scheme,
+      isMemcached ? memcached : redis,
+      {
+        get: client.get.bind(client),
+        set: client.set.bind(client),
+        del: client.del.bind(client),
+        execute: client.execute.bind(client),
+        changes: client.changes.bind(client),
+        subscribe: client.subscribe.bind(client),
+        ready: async (options) => {
+          const { signal } = readOptions(options, READY_OPTIONS);
+          const ready = async () => {
+            await node.ring?.whenReady();
+            await strict?.group.whenReady();
+          };
+          await unlessAborted(Promise.race([ready(), trapped]), signal);
+          if (traps.failure !== undefined) throw traps.failure;
+        },
+        members: () => served.ring?.members() ?? [],
+        onMember: (listener) => node.ring?.onMembers(listener) ?? (() => {}),
+        capability: (member, name) => {
+          if (node.ring !== undefined) return node.ring.capabilities.of(member, name);
+          throw new RingletError(
+            "BAD_ARGUMENT",
+            "this is a standalone node, so there are no other members",
+          );
+        },
+        onCapability: (listener) => node.ring?.capabilities.onChange(listener) ?? (() => {}),
+        memcachedAddress: memcached === undefined ? undefined : addressOf(memcached),
+        gossipJsonAddress: gossipJson === undefined ? undefined : addressOf(gossipJson),
+        webAddress: web === undefined ? undefined : addressOf(web),
+        map: node.map,
+        get group() {
+          return node.groups!.machinesOf();
+        },
+        groupOf: (choice) => node.groups!.machinesOf(choice),
+        statsAddress: stats === undefined ? undefined : addressOf(stats),
+        peerAddress: node.ring?.listener === undefined ? undefined : addressOf(node.ring.listener),
+        entropyAddress:
+          node.entropy?.listener === undefined ? undefined : addressOf(node.entropy.listener),
+        served,
+        reloadCertificates: () => {
+          // Load all certificates before switching to any of them.
+          const uses = [clientTls, member?.tls].map((tls) => tls?.identity.reload());
+          for (const use of uses) use?.();
+        },
+        reloadTicketKeys: async () => {
+          await ticketKeys?.reload();
+          await memberTickets?.reload();
+        },
+        drain: () => served.drain(),
+        closed,
+        close,
+        [Symbol.asyncDispose]: close,
       },
-      members: () => served.ring?.members() ?? [],
-      onMember: (listener) => node.ring?.onMembers(listener) ?? (() => {}),
-      capability: (member, name) => {
-        if (node.ring !== undefined) return node.ring.capabilities.of(member, name);
-        throw new RingletError(
-          "BAD_ARGUMENT",
-          "this is a standalone node, so there are no other members",
-        );
-      },
-      onCapability: (listener) => node.ring?.capabilities.onChange(listener) ?? (() => {}),
-      address: addressOf((redis ?? memcached)!),
-      url: redis
-        ? urlOf(clientTls === undefined ? "redis" : "rediss", redis)
-        : urlOf("memcached", memcached!),
-      memcachedAddress: memcached === undefined ? undefined : addressOf(memcached),
-      gossipJsonAddress: gossipJson === undefined ? undefined : addressOf(gossipJson),
-      webAddress: web === undefined ? undefined : addressOf(web),
-      map: node.map,
-      get group() {
-        return node.groups!.machinesOf();
-      },
-      groupOf: (choice) => node.groups!.machinesOf(choice),
-      statsAddress: stats === undefined ? undefined : addressOf(stats),
-      peerAddress: node.ring?.listener === undefined ? undefined : addressOf(node.ring.listener),
-      entropyAddress:
-        node.entropy?.listener === undefined ? undefined : addressOf(node.entropy.listener),
-      served,
-      reloadCertificates: () => {
-        // Load all certificates before switching to any of them.
-        const uses = [clientTls, member?.tls].map((tls) => tls?.identity.reload());
-        for (const use of uses) use?.();
-      },
-      reloadTicketKeys: async () => {
-        await ticketKeys?.reload();
-        await memberTickets?.reload();
-      },
-      drain: () => served.drain(),
-      closed,
-      close,
-      [Symbol.asyncDispose]: close,
-    };
+    );
   } catch (error) {
     await close();
     throw traps.failure ?? error;
@@ -458,8 +462,4 @@ function checkBackend({ kind }: BackendOptions, { memcachedListen }: NodeOptions
 
 function addressOf({ host, port }: Listener): ListenAddress {
   return { host, port };
-}
-
-function urlOf(scheme: string, { host, port }: Listener): string {
-  return `${scheme}://${formatHostPort({ host: reachableHost(host), port })}`;
 }

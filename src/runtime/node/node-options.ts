@@ -4,7 +4,7 @@ import { atLevel, LOG_LEVELS, type Logger, type LogLevel, SILENT } from "../../b
 import { type OptionTable, readOptions } from "../../base/options/options.ts";
 import {
   type AddressOption,
-  address,
+  addressOrFalse,
   addressOrOff,
   callable,
   choice,
@@ -56,9 +56,9 @@ const DEFAULT_PEER_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8101 };
 export interface CreateNodeOptions extends SettingOptions, ClusterFlagOptions {
   /**
    * The address for Redis clients, or for memcached clients if the backend is memcached. Default:
-   * 127.0.0.1:8102.
+   * 127.0.0.1:8102. With `false`, the node opens no client port, and serves only this process.
    */
-  readonly listen?: AddressOption | undefined;
+  readonly listen?: AddressOption | false | undefined;
   /** The address for memcached clients. Disabled by default. */
   readonly memcachedListen?: AddressOption | undefined;
   /**
@@ -109,7 +109,7 @@ type Listens = {
 
 /** Validated CreateNodeOptions. */
 export interface NodeOptions extends Omit<Listens, "listen"> {
-  readonly listen: ListenAddress;
+  readonly listen: ListenAddress | false;
   /** Undefined for a standalone node. */
   readonly cluster: IncompleteCluster | undefined;
   readonly backend: BackendOptions | undefined;
@@ -168,7 +168,7 @@ const READERS: OptionTable = {
   ...Object.fromEntries(
     LISTEN_FLAGS.map((flag) => [
       optionOf(flag.name),
-      flag.default === "off" ? addressOrOff : address,
+      flag.default === "off" ? addressOrOff : addressOrFalse,
     ]),
   ),
   logLevel: choice(LOG_LEVELS),
