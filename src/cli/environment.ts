@@ -13,6 +13,12 @@ import type { Environment } from "./given.ts";
 export const PASSWORD_VARIABLE = "RINGLET_PASSWORD";
 
 /**
+ * The variables that operator commands read the password from, in order of precedence. The second
+ * is the node's own, so that commands work wherever the node was started.
+ */
+export const PASSWORD_VARIABLES = [PASSWORD_VARIABLE, variableOf("requirepass")] as const;
+
+/**
  * Matches the variables that Kubernetes sets in every container for a service whose name starts
  * with "ringlet". Kubernetes also sets `RINGLET_PORT` to a URL; any other value of it is a user's
  * mistake.
@@ -35,8 +41,7 @@ export function unknownVariables(environment: Environment, command: CommandName)
     SECRET_VARIABLE,
     PASSWORD_VARIABLE,
   ]);
-  // The first is for connecting to a node, and the second for running one.
-  const passwords = [PASSWORD_VARIABLE, variableOf("requirepass")];
+  const passwords: readonly string[] = PASSWORD_VARIABLES;
   const fitting = passwords[RUN_NODES.has(command) ? 1 : 0];
   // If two flags have the same alias, the first flag wins.
   const alsoCalled = new Map(

@@ -66,6 +66,42 @@ export const DEV_FLAGS = [
   },
 ] as const satisfies readonly Flag[];
 
+/** The flag with which every operator command names its node. */
+export const NODE_FLAG = {
+  name: "node",
+  value: "address",
+  description:
+    "The node to connect to: host, host:port, the path of a Unix socket, or a redis:// or rediss:// URL. A URL also works without --node. The password comes from the URL, RINGLET_PASSWORD or RINGLET_REQUIREPASS.",
+  default: "127.0.0.1:8102",
+  flagOnly: true,
+  alsoCalled: ["host", "port", "url", "uri", "socket", "password", "pass", "user", "tls"],
+} as const satisfies Flag;
+
+/** The flags with which operator commands connect over TLS. */
+export const TLS_FLAGS = [
+  {
+    name: "cacert",
+    value: "path",
+    description: "CA certificates for verifying the node's certificate (PEM). Implies TLS.",
+    default: "the CAs that Node.js trusts",
+    flagOnly: true,
+  },
+  {
+    name: "cert",
+    value: "path",
+    description: "Client certificate (PEM), if the node requires one (--tls-auth-clients).",
+    default: "none",
+    flagOnly: true,
+  },
+  {
+    name: "key",
+    value: "path",
+    description: "Private key of the client certificate (PEM).",
+    default: "none",
+    flagOnly: true,
+  },
+] as const satisfies readonly Flag[];
+
 /** Flags of `ringlet ring` and `ringlet status`. */
 export const ASK_FLAGS = [
   {

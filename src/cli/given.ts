@@ -82,7 +82,11 @@ export function readNumber({ from, value }: Given, min: number, max: number): nu
   );
 }
 
-/** Quotes a user's value for a one-line message, truncated to 80 characters. */
+/**
+ * Quotes a user's value for a one-line message, truncated to 80 characters and without the
+ * credentials of a URL.
+ */
 export function quote(value: string): string {
-  return JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}…` : value);
+  const shown = value.replace(/:\/\/.*@/s, "://***@");
+  return JSON.stringify(shown.length > 80 ? `${shown.slice(0, 80)}…` : shown);
 }
