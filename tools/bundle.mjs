@@ -24,6 +24,8 @@ const EXPORTS = {
   web: "runtime/web/exports",
   "web-codec": "runtime/web/codec",
   collections: "collections/collections",
+  adapters: "adapters/adapters",
+  "node-adapters": "adapters/node-adapters",
   sim: "sim/sim",
 };
 
@@ -108,7 +110,7 @@ function importedBy(module) {
 const INSTEAD = [
   ["node-codec", "deno-codec", "bun-codec"],
   ["web-codec", "workers-codec"],
-  ["workers", "web"],
+  ["workers", "web", "adapters"],
   ...[["workers-alone"], ["workers-member"], ["collections"], ["machines"], ["msgpack"]],
 ];
 

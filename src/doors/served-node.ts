@@ -59,11 +59,19 @@ export interface ServedNodeParts {
   readonly shutdown?: (() => void) | undefined;
   /** Moves keys to other servers for the MIGRATE command. If undefined, MIGRATE is unavailable. */
   readonly migrate?: Migrate | undefined;
+  /**
+   * Loads the handler for the embedding application's HTTP requests. If undefined, the application
+   * cannot send any.
+   */
+  readonly loadEmbeddedWeb?: (() => Promise<EmbeddedWeb>) | undefined;
   /** Required for a ring member. Pass `memberDoors`. */
   readonly member?: MemberDoors | undefined;
   /** Required in proxy mode. Pass the function that proxy-mode.ts exports. */
   readonly proxy?: ((proxy: ProxyBackend, parts: ProxyParts) => RespDoorParts["serve"]) | undefined;
 }
+
+/** Answers a request of the HTTP API in this process. */
+export type EmbeddedWeb = (request: Request) => Promise<Response>;
 
 /** The dependencies for serving clients from a backend. */
 export interface ProxyParts {
@@ -119,6 +127,8 @@ export class ServedNode {
   readonly #doors: Door[];
   readonly #listeners: Listener[] = [];
   readonly #said: RepeatedLog;
+  readonly #loadEmbeddedWeb: ServedNodeParts["loadEmbeddedWeb"];
+  #embeddedWeb: Promise<EmbeddedWeb> | undefined;
   #isDraining = false;
   #closed: Promise<void> | undefined;
 
@@ -130,6 +140,7 @@ export class ServedNode {
     this.node = node;
     this.ring = report;
     this.#said = new RepeatedLog(log);
+    this.#loadEmbeddedWeb = parts.loadEmbeddedWeb;
     this.dispatcher = new Dispatcher({
       store,
       settings,
@@ -218,14 +229,39 @@ export class ServedNode {
     return listener;
   }
 
-  /** Accepts a Redis client on any byte stream. */
-  accept(stream: ByteStream): void {
+  /**
+   * Accepts a Redis client on any byte stream. `isTrusted` marks the embedding application, which
+   * needs no password and has no rate limit.
+   */
+  accept(stream: ByteStream, isTrusted = false): void {
     try {
-      this.#door.accept(this.held(stream));
+      this.#door.accept(this.held(stream), isTrusted);
     } catch (error) {
       stream.destroy();
       this.node.traps.absorb(error);
     }
+  }
+
+  /** Accepts a Redis client of the embedding application. Throws like #requireServing(). */
+  acceptEmbedded(stream: ByteStream): void {
+    this.#requireServing();
+    this.accept(stream, true);
+  }
+
+  /** Answers an HTTP request of the embedding application. Rejects like #requireServing(). */
+  async answerEmbedded(request: Request): Promise<Response> {
+    this.#embeddedWeb ??= needed(this.#loadEmbeddedWeb, "loadEmbeddedWeb")();
+    const answer = await this.#embeddedWeb;
+    this.#requireServing();
+    return answer(request);
+  }
+
+  /** Throws RingletError KERNEL_TRAP, CLOSED or MEMCACHED_BEHIND if Redis clients are refused. */
+  #requireServing(): void {
+    const { failure } = this.node.traps;
+    if (failure !== undefined) throw failure;
+    if (this.#isDraining) throw new RingletError("CLOSED", "the node is closed; nothing was sent");
+    this.requireRedis();
   }
 
   /** Registers a door to be drained and closed with the node. */

@@ -1,8 +1,9 @@
 // Opens a node's listener for HTTP and WebSocket clients.
 
 import type { ClientCodec } from "../../codec/client-codec.ts";
+import { EMBEDDED_ADDRESS } from "../../transport/embedded-address.ts";
 import type { Listener } from "../../transport/stream.ts";
-import type { ServedNode } from "../served-node.ts";
+import type { EmbeddedWeb, ServedNode } from "../served-node.ts";
 import { WebDoor } from "./door.ts";
 import { addWebMetrics } from "./metrics.ts";
 
@@ -19,19 +20,29 @@ export async function listenWeb(
   codec: ClientCodec,
 ): Promise<Listener> {
   served.requireRedis();
-  const { node, dispatcher, metrics, requestLimits: limits } = served;
+  const door = webDoor(served, codec, false);
+  addWebMetrics(served.metrics, door);
+  const listener = await listen(door);
+  served.addListener(listener);
+  return listener;
+}
+
+/** Serves the HTTP API to the embedding application, without a listener. */
+export function embeddedWeb(served: ServedNode, codec: ClientCodec): EmbeddedWeb {
+  const door = webDoor(served, codec, true);
+  return (request) => door.answer(request, { isLocal: true, remoteAddress: EMBEDDED_ADDRESS });
+}
+
+function webDoor(served: ServedNode, codec: ClientCodec, isTrusted: boolean): WebDoor {
+  const { node, dispatcher, requestLimits: limits } = served;
   const { settings, log, runtime } = node;
-  const door = new WebDoor({
+  return new WebDoor({
     settings,
     log,
     runtime,
     codec,
     limits,
-    accept: (stream) => served.accept(stream),
+    accept: (stream) => served.accept(stream, isTrusted),
     isOpen: () => dispatcher.access.isOpen,
   });
-  addWebMetrics(metrics, door);
-  const listener = await listen(door);
-  served.addListener(listener);
-  return listener;
 }

@@ -7,11 +7,11 @@ export { RingletError } from "../../base/errors.ts";
 export type { Logger } from "../../base/logger.ts";
 export { SettingError } from "../../base/settings/settings.ts";
 export { collections } from "../../node/groups.ts";
+export { CLIENT_PATH } from "./client-path.ts";
 export { type MemberObjectOptions, memberObject } from "./member.ts";
-export {
-  CLIENT_PATH,
-  type NodeObject,
-  type NodeObjectClass,
-  type NodeObjectOptions,
+export type {
+  NodeObject,
+  NodeObjectClass,
+  NodeObjectOptions,
 } from "./node-object.ts";
 export { nodeObject } from "./standalone-object.ts";

@@ -26,6 +26,7 @@ import type { KernelExports } from "../../store/kernel/kernel.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { loadClientCodec } from "./client-codec.ts";
+import { CLIENT_PATH } from "./client-path.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
 import type { ObjectState } from "./platform.ts";
 import { opened } from "./socket.ts";
@@ -62,9 +63,6 @@ export interface NodeObject extends Pick<NodeClient, "get" | "set" | "del" | "ex
    */
   fetch(request: Request): Promise<Response>;
 }
-
-/** The path at which clients open WebSockets. Members connect to "/". */
-export const CLIENT_PATH = "/client";
 
 /**
  * Defaults that differ from other runtimes, because an object has only 128 MB of memory and a
