@@ -28,11 +28,12 @@ export const LAYERS = [
   "conf",
   "sim",
   "runtime",
+  "adapters",
   "cli",
 ] as const;
 
 /** The platform-specific layers. All other layers run unchanged on every runtime. */
-const PLATFORM_LAYERS: ReadonlySet<string> = new Set(["runtime", "cli"]);
+const PLATFORM_LAYERS: ReadonlySet<string> = new Set(["runtime", "adapters", "cli"]);
 
 /** Layers that may import only from some of the earlier layers. */
 const NARROW_LAYERS: Readonly<Record<string, readonly string[]>> = { raft: ["raft", "base"] };

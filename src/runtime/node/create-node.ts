@@ -266,7 +266,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     const connect = (database: number) => clients.open({ database });
     return move({ runtime: nodeRuntime, codec, dial: dialPrograms(), connect }, migration);
   };
-  const served = new ServedNode({
+  const served: ServedNode = new ServedNode({
     node,
     facts: PROCESS_FACTS,
     commands,
@@ -276,6 +276,8 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     tickets: ticketKeys?.tickets,
     member: member?.doors,
     proxy: proxy?.serve,
+    loadEmbeddedWeb: async () =>
+      (await import("../../doors/web/listen.ts")).embeddedWeb(served, codec),
   });
   const keepAlive = () => node.settings.get("tcpKeepalive");
   const listenFor = ({ host, port }: ListenAddress): Listen =>
