@@ -12,6 +12,7 @@ import {
   settingNames,
 } from "../base/settings/setting-table.ts";
 import { parseSetting, SettingError } from "../base/settings/settings.ts";
+import type { ListenerChoice } from "../conf/client-listeners.ts";
 import { buildTopology } from "../ring/placement/topology.ts";
 import type { IncompleteCluster } from "../runtime/node/complete-cluster.ts";
 import type { BackendOptions } from "../store/backend-options.ts";
@@ -27,10 +28,11 @@ import {
   readHostPort,
   UsageError,
 } from "./given.ts";
+import { readListeners } from "./listener-flags.ts";
 
 export interface ServeOptions {
-  /** The listen address for Redis clients. */
-  readonly listen: HostPort;
+  /** The listeners for Redis clients. */
+  readonly listeners: ListenerChoice;
   /** The listen address for memcached clients, if enabled. */
   readonly memcached: HostPort | undefined;
   /** The listen address for gossip JSON peers, if enabled. */
@@ -68,7 +70,8 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
   const overridden = keysGiven(given);
   const file = path === undefined ? undefined : loadConfFile(path.value, readFile, overridden);
   const conf = file?.configuration;
-  const cluster = readCluster(given, conf);
+  const listeners = readListeners(given, { listen: conf?.listen });
+  const cluster = readCluster(given, conf, listeners.bind);
   if (file !== undefined && cluster !== undefined) checkCluster(cluster, file, overridden);
 
   /**
@@ -86,7 +89,7 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
   const stats = read("stats-listen", conf?.statsListen, readHostPortOrOff);
   const entropy = read("entropy-listen", conf?.entropyListen, readHostPortOrOff);
   return {
-    listen: read("listen", conf?.listen, readHostPort),
+    listeners,
     memcached: memcached === "off" ? undefined : memcached,
     gossipJson: gossipJson === "off" ? undefined : gossipJson,
     web: web === "off" ? undefined : web,
@@ -122,6 +125,10 @@ function keysGiven(given: GivenFlags): Set<string> {
   });
   // `timeout` is Dynomite's name for the same setting.
   if (keys.includes("request_timeout_ms")) keys.push("timeout");
+  // These flags also say where clients connect, so the file may omit `listen`.
+  if (["bind", "port", "tls_port", "unixsocket"].some((key) => keys.includes(key))) {
+    keys.push("listen");
+  }
   return new Set(keys);
 }
 

@@ -2,9 +2,10 @@
 // drains the node on SIGINT, SIGTERM or SHUTDOWN.
 
 import { RingletError } from "../base/errors.ts";
-import { formatHostPort, isLoopback, reachableHost } from "../base/host-port.ts";
+import { formatHostPort, type HostPort, isLoopback, reachableHost } from "../base/host-port.ts";
 import type { Logger } from "../base/logger.ts";
 import { RINGLET_VERSION } from "../base/version.ts";
+import { clientListenersOf } from "../conf/client-listeners.ts";
 import { HOW_TO_JOIN } from "../ring/membership/agreed-members.ts";
 import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
 import type { IncompleteCluster } from "../runtime/node/complete-cluster.ts";
@@ -139,7 +140,7 @@ async function start(
   try {
     return await createNode({
       ...options.settings,
-      listen: options.listen,
+      ...options.listeners,
       memcachedListen: options.memcached,
       gossipJsonListen: options.gossipJson,
       webListen: options.web,
@@ -156,7 +157,7 @@ async function start(
 }
 
 function readyLine(node: Node, options: ServeOptions): string {
-  const { address, memcachedAddress, gossipJsonAddress, statsAddress } = node;
+  const { memcachedAddress, gossipJsonAddress, statsAddress } = node;
   const { peerAddress, entropyAddress, webAddress } = node;
   const isMemcached = options.backend?.kind === "memcached";
   const memcached =
@@ -174,17 +175,24 @@ function readyLine(node: Node, options: ServeOptions): string {
   const scheme = options.settings.statsTls === true ? "https" : "http";
   const stats =
     statsAddress === undefined ? "" : `, stats on ${scheme}://${formatHostPort(statsAddress)}`;
-  const host = reachableHost(address.host);
-  const tls = tlsFlagsOf(options.settings);
-  const password = options.settings.password === undefined ? "" : " --askpass";
+  const { ports, unixSocket } = clientListenersOf(options.listeners);
+  const first = ports.length === 0 ? unixSocket!.path : formatHostPort(node.address);
+  const tlsPort = ports[1] === undefined ? "" : `, TLS on port ${ports[1].port}`;
+  const socket = unixSocket && ports.length > 0 ? `, Unix socket ${unixSocket.path}` : "";
+  return `ringlet ${RINGLET_VERSION} ready on ${first}, ${storeOf(options)}${tlsPort}${socket}${memcached}${gossip}${web}${peers}${entropy}${stats}. Try: ${attemptOf(node, options)}\n`;
+}
+
+/** Returns a shell command that reaches the node. */
+function attemptOf(node: Node, { listeners, settings, backend }: ServeOptions): string {
+  const { ports, unixSocket } = clientListenersOf(listeners);
+  const password = settings.password ? " --askpass" : "";
+  if (ports[0] === undefined) return `redis-cli -s ${unixSocket!.path}${password} ping`;
+  const [host, port] = [reachableHost(node.address.host), node.address.port];
+  const tls = ports[0].tls === false ? "" : tlsFlagsOf(settings);
+  if (backend?.kind !== "memcached") return `redis-cli${tls} -h ${host} -p ${port}${password} ping`;
   const line =
-    tls === ""
-      ? `nc ${host} ${address.port}`
-      : `openssl s_client -quiet -connect ${host}:${address.port}`;
-  const attempt = isMemcached
-    ? `printf 'version\\r\\nquit\\r\\n' | ${line}`
-    : `redis-cli${tls} -h ${host} -p ${address.port}${password} ping`;
-  return `ringlet ${RINGLET_VERSION} ready on ${formatHostPort(address)}, ${storeOf(options)}${memcached}${gossip}${web}${peers}${entropy}${stats}. Try: ${attempt}\n`;
+    tls === "" ? `nc ${host} ${port}` : `openssl s_client -quiet -connect ${host}:${port}`;
+  return `printf 'version\\r\\nquit\\r\\n' | ${line}`;
 }
 
 /** Returns the flags that redis-cli needs for a TLS listener, or "" without TLS. */
@@ -203,8 +211,16 @@ function storeOf({ backend }: ServeOptions): string {
   return `${kind} at ${"path" in address ? address.path : formatHostPort(address)} behind it`;
 }
 
-function warnOfOpenDoor({ listen, web, settings }: ServeOptions, log: Logger): void {
-  const open = [listen, ...(web === undefined ? [] : [web])].find(({ host }) => !isLoopback(host));
+/** Returns the first client address that other machines can reach, if there is one. */
+function openAddressOf({ listeners }: ServeOptions): HostPort | undefined {
+  return clientListenersOf(listeners)
+    .ports.flatMap(({ hosts, port }) => hosts.map(({ host }) => ({ host, port })))
+    .find(({ host }) => !isLoopback(host));
+}
+
+function warnOfOpenDoor(options: ServeOptions, log: Logger): void {
+  const { web, settings } = options;
+  const open = openAddressOf(options) ?? (web && !isLoopback(web.host) ? web : undefined);
   if (open === undefined || settings.password !== undefined) return;
   if (settings.ticketKeysFile !== undefined) return;
   log.warn(
@@ -215,8 +231,9 @@ function warnOfOpenDoor({ listen, web, settings }: ServeOptions, log: Logger): v
   );
 }
 
-function warnOfOpenMemcached({ backend, listen, settings, ...options }: ServeOptions, log: Logger) {
-  const memcached = backend?.kind === "memcached" ? listen : options.memcached;
+function warnOfOpenMemcached(options: ServeOptions, log: Logger): void {
+  const { backend, settings } = options;
+  const memcached = backend?.kind === "memcached" ? openAddressOf(options) : options.memcached;
   if (memcached === undefined || isLoopback(memcached.host)) return;
   log.warn(
     settings.protectedMode === false

@@ -54,7 +54,7 @@ describe("ringlet", () => {
 
   it.each([
     [[], "give a command"],
-    [["serve", "--port", "1"], "there is no flag --port"],
+    [["serve", "--host", "1"], "there is no flag --host"],
     [["serve", "--maxmemory", "lots"], '--maxmemory cannot be "lots"'],
     [["serve", "--listen", "nowhere"], '--listen cannot be "nowhere"'],
     [["serve", "--listen", "203.0.113.1:8102"], "203.0.113.1 is not an address of this machine"],

@@ -16,7 +16,7 @@ export const LISTEN_FLAGS = [
     value: "host:port",
     description: "Address for Redis clients. Port 0 selects any free port.",
     default: "127.0.0.1:8102",
-    alsoCalled: ["port", "host", "bind", "address"],
+    alsoCalled: ["port", "host", "address"],
   },
   {
     name: "memcached-listen",
@@ -49,5 +49,44 @@ export const LISTEN_FLAGS = [
     value: "host:port",
     description: "Address for incoming snapshots, including those from `ringlet snapshot import`.",
     default: "off",
+  },
+] as const satisfies readonly Flag[];
+
+/** The flags that select the client listeners as redis-server does. */
+export const REDIS_LISTEN_FLAGS = [
+  {
+    name: "bind",
+    value: "host",
+    description:
+      "Host of the client and peer listeners. Clients can have several hosts, as in --bind 127.0.0.1 ::1. --listen and --dyn-listen take precedence.",
+    default: "127.0.0.1",
+  },
+  {
+    name: "port",
+    value: "number",
+    description:
+      "Port for Redis clients. With --tls-port or --unixsocket, 0 disables this port. Otherwise 0 selects any free port. --listen takes precedence.",
+    default: "8102",
+    // Kubernetes and Docker set RINGLET_PORT to a URL if a service is named "ringlet".
+    flagOnly: true,
+  },
+  {
+    name: "tls-port",
+    value: "number",
+    description:
+      "Port for TLS clients. If it is set, --port and --listen accept clients without TLS.",
+    default: "off",
+  },
+  {
+    name: "unixsocket",
+    value: "path",
+    description: "Unix socket for Redis clients.",
+    default: "off",
+  },
+  {
+    name: "unixsocketperm",
+    value: "octal",
+    description: "Permissions of the Unix socket, such as 770.",
+    default: "set by the umask",
   },
 ] as const satisfies readonly Flag[];

@@ -32,6 +32,7 @@ export function listenError(host: string, port: number, error: SystemError): Lis
         { cause: error },
       );
     case "EADDRNOTAVAIL":
+    case "EAFNOSUPPORT":
     case "ENOTFOUND":
     case "EAI_AGAIN":
       return new ListenError(

@@ -86,18 +86,21 @@ export class TcpStream implements ByteStream {
   /** True after end() or destroy(). Nothing more is written. */
   #ending = false;
 
-  private constructor(socket: Socket, buffers: SharedBuffers, kind: SocketKind) {
+  private constructor(socket: Socket, buffers: SharedBuffers, kind: SocketKind, address?: string) {
     this.#socket = socket;
     this.#accepted = kind === "accepted" ? socket : undefined;
     this.isEncrypted = kind === "secured";
     this.#buffers = buffers;
-    this.remoteAddress = hostPort(socket.remoteAddress, socket.remotePort);
-    this.localAddress = hostPort(socket.localAddress, socket.localPort);
+    this.remoteAddress = address ?? hostPort(socket.remoteAddress, socket.remotePort);
+    this.localAddress = address ?? hostPort(socket.localAddress, socket.localPort);
   }
 
-  /** Wraps a socket from a server with `pauseOnConnect`. */
-  static accepted(socket: Socket, buffers: SharedBuffers): TcpStream {
-    return new TcpStream(socket, buffers, "accepted");
+  /**
+   * Wraps a socket from a server with `pauseOnConnect`. `address` names both ends of a Unix socket,
+   * which has no host and port.
+   */
+  static accepted(socket: Socket, buffers: SharedBuffers, address?: string): TcpStream {
+    return new TcpStream(socket, buffers, "accepted", address);
   }
 
   /**

@@ -1,5 +1,6 @@
 /** TCP listeners on Node.js. */
 import { createServer, type Server, type Socket } from "node:net";
+import type { HostPort } from "../../base/host-port.ts";
 import type { ByteStream, Listener } from "../../transport/stream.ts";
 import { listenError, type SystemError } from "./listen-error.ts";
 import { SharedBuffers, TcpStream } from "./tcp-stream.ts";
@@ -21,13 +22,13 @@ export function listenTcp(
   host: string,
   port: number,
   accept: (stream: ByteStream) => void,
-  forClients?: { readonly keepAlive: KeepAlive },
+  forClients?: { readonly keepAlive: KeepAlive; readonly ipv6Only?: boolean },
 ): Promise<Listener> {
   const buffers = new SharedBuffers(forClients !== undefined);
   const options = { noDelay: true, allowHalfOpen: true, pauseOnConnect: true };
   const server = createServer(options, (socket) => accept(TcpStream.accepted(socket, buffers)));
   keepConnectionsAlive(server, forClients?.keepAlive);
-  return listenOn(server, { host, port });
+  return listenOn(server, { host, port, ipv6Only: forClients?.ipv6Only ?? false });
 }
 
 /** Enables TCP keepalive on a server's connections, to detect dead peers. */
@@ -43,12 +44,12 @@ export function keepConnectionsAlive(server: Server, keepAlive: KeepAlive | unde
 /** Starts listening. Throws ListenError. */
 export function listenOn(
   server: Server,
-  { host, port }: { readonly host: string; readonly port: number },
+  { host, port, ipv6Only = false }: HostPort & { readonly ipv6Only?: boolean },
 ): Promise<Listener> {
   return new Promise((resolve, reject) => {
     server.once("error", (error: SystemError) => reject(listenError(host, port, error)));
     // Without `exclusive`, workers of node:cluster would share the port, each with its own data.
-    server.listen({ host, port, backlog: LISTEN_BACKLOG, exclusive: true }, () => {
+    server.listen({ host, port, ipv6Only, backlog: LISTEN_BACKLOG, exclusive: true }, () => {
       server.removeAllListeners("error");
       resolve(listener(server, host));
     });

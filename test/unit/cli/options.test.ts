@@ -20,7 +20,7 @@ function serve(args: string[], environment: Record<string, string> = {}): ServeO
 describe("ringlet serve", () => {
   it("listens on loopback, serves no HTTP and logs at info when nothing is given", () => {
     expect(serve([])).toEqual({
-      listen: { host: "127.0.0.1", port: 8102 },
+      listeners: {},
       stats: undefined,
       logLevel: "info",
       cluster: undefined,
@@ -32,7 +32,7 @@ describe("ringlet serve", () => {
     const args = ["--listen", "0.0.0.0:7000", "--stats-listen=[::1]:9100", "--log-level", "debug"];
     expect(serve([...args, "--maxmemory", "100mb", "--requirepass=--x", "--timeout", "5"])).toEqual(
       {
-        listen: { host: "0.0.0.0", port: 7000 },
+        listeners: { listen: { host: "0.0.0.0", port: 7000 } },
         stats: { host: "::1", port: 9100 },
         logLevel: "debug",
         cluster: undefined,
@@ -42,7 +42,10 @@ describe("ringlet serve", () => {
   });
 
   it("takes an address without a host for one of this machine", () => {
-    expect(serve(["--listen", ":7000"]).listen).toEqual({ host: "127.0.0.1", port: 7000 });
+    expect(serve(["--listen", ":7000"]).listeners.listen).toEqual({
+      host: "127.0.0.1",
+      port: 7000,
+    });
   });
 
   it("reads variables, and lets a flag win over its variable", () => {
@@ -54,7 +57,7 @@ describe("ringlet serve", () => {
       PATH: "/bin",
     };
     expect(serve(["--listen", "127.0.0.1:3"], environment)).toMatchObject({
-      listen: { port: 3 },
+      listeners: { listen: { port: 3 } },
       stats: { port: 2 },
       settings: { maxMemoryPolicy: "allkeys-lru" },
     });
@@ -112,8 +115,8 @@ describe("a command line that is not understood gets one line that says what to 
     ],
     [["serve", "now"], "now is not expected here: values follow their flags"],
     [
-      ["serve", "--port", "1"],
-      "there is no flag --port. Did you mean --listen? ringlet serve --help all lists all flags",
+      ["serve", "--host", "1"],
+      "there is no flag --host. Did you mean --listen? ringlet serve --help all lists all flags",
     ],
     [["serve", "--maxmem", "1gb"], "there is no flag --maxmem. Did you mean --maxmemory?"],
     [

@@ -44,7 +44,7 @@ describe("the options of a node", () => {
   it("are those of the file, by either name of the flag or its variable", () => {
     const options = serve(FILE);
     expect(options).toMatchObject({
-      listen: { host: "127.0.0.1", port: 1001 },
+      listeners: { listen: { host: "127.0.0.1", port: 1001 } },
       stats: { host: "127.0.0.1", port: 1002 },
       logLevel: "error",
       settings: { maxClients: 11 },
@@ -82,7 +82,7 @@ describe("the options of a node", () => {
       RINGLET_DYN_SEEDS: "b:1:r:d:1,c:1:r:d:2",
     };
     expect(serve(FILE, [], environment)).toMatchObject({
-      listen: { port: 2001 },
+      listeners: { listen: { port: 2001 } },
       stats: undefined,
       logLevel: "debug",
       settings: { maxClients: 22 },
@@ -97,7 +97,7 @@ describe("the options of a node", () => {
     });
     const flags = ["--listen", "127.0.0.1:3001", "--maxclients", "33", "--rack", "r-flag"];
     expect(serve(FILE, flags, environment)).toMatchObject({
-      listen: { port: 3001 },
+      listeners: { listen: { port: 3001 } },
       logLevel: "debug",
       settings: { maxClients: 33 },
       cluster: { options: { rack: "r-flag" } },
@@ -105,12 +105,12 @@ describe("the options of a node", () => {
   });
 
   it("may lack in the file what a flag or variable gives", () => {
-    const { cluster, listen } = serve(
+    const { cluster, listeners } = serve(
       ["data_store: embedded", "dyn_seeds: ['a:1:r:d:1']"],
       ["--tokens", "7"],
       { RINGLET_LISTEN: "127.0.0.1:2001" },
     );
-    expect([listen.port, cluster?.options.tokens]).toEqual([2001, "7"]);
+    expect([listeners.listen, cluster?.options.tokens]).toMatchObject([{ port: 2001 }, "7"]);
   });
 
   it("have HTTP where Dynomite has it when the file does not say", () => {
