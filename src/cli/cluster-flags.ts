@@ -4,6 +4,7 @@ import { RingletError } from "../base/errors.ts";
 import { type HostPort, parseHostPort } from "../base/host-port.ts";
 import type { HashName } from "../codec/hash.ts";
 import { advertisedHost } from "../conf/advertised-host.ts";
+import { peerHostOf } from "../conf/client-listeners.ts";
 import { CLUSTER_FLAGS } from "../conf/cluster-settings.ts";
 import type {
   Configuration,
@@ -45,6 +46,7 @@ export const SECRET_VARIABLE = "RINGLET_CLUSTER_SECRET";
 export function readCluster(
   given: GivenFlags,
   conf: Configuration | undefined = undefined,
+  bind: readonly string[] | undefined = undefined,
 ): IncompleteCluster | undefined {
   const flag = (name: ClusterFlag) => CLUSTER_FLAGS.find((known) => known.name === name)!;
   const last = (name: ClusterFlag): Given | undefined => given.last(flag(name));
@@ -86,10 +88,12 @@ export function readCluster(
     return found.length === 0 ? (inFile ?? []) : found.flatMap(({ value }) => split(value));
   };
   const asWritten = ({ value }: Given) => value;
-  const listen =
+  const unbound =
     last("dyn-listen") === undefined && member.listen !== undefined
       ? member.listen
       : readHostPort(given.lastOrDefault(flag("dyn-listen")));
+  const host = last("dyn-listen") === undefined ? peerHostOf(bind) : undefined;
+  const listen = host === undefined ? unbound : { ...unbound, host };
   const advertised = conf === undefined ? undefined : hostOfEnvironment(given, conf, listen);
   const options: ClusterOptions = {
     ...either("name", "cluster-name", member.clusterName, asWritten),

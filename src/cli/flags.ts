@@ -2,7 +2,7 @@
 // flag for each setting that declares one.
 
 import type { Flag } from "../base/settings/flag.ts";
-import { LISTEN_FLAGS, LOG_LEVEL } from "../base/settings/listen-flags.ts";
+import { LISTEN_FLAGS, LOG_LEVEL, REDIS_LISTEN_FLAGS } from "../base/settings/listen-flags.ts";
 import type { Setting } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, settingNames } from "../base/settings/setting-table.ts";
 import { CLUSTER_FLAGS } from "../conf/cluster-settings.ts";
@@ -27,6 +27,7 @@ export const SERVE_FLAGS = [
     flagOnly: true,
   },
   ...LISTEN_FLAGS,
+  ...REDIS_LISTEN_FLAGS,
   LOG_LEVEL,
 ] as const satisfies readonly Flag[];
 

@@ -10,7 +10,7 @@ import { READY_OPTIONS, type ReadyOptions, readOptions } from "../../client/call
 import { ClientConnections } from "../../client/client-connections.ts";
 import { FollowingClient } from "../../client/following-client.ts";
 import type { Codec } from "../../codec/codec.ts";
-import { type Listen, ServedNode } from "../../doors/served-node.ts";
+import { ServedNode } from "../../doors/served-node.ts";
 import type { GroupChoice } from "../../group/definition.ts";
 import type { MachineHost } from "../../group/hosted.ts";
 import { gossipPeers } from "../../node/gossip-peers.ts";
@@ -29,6 +29,7 @@ import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { withClientAddress } from "./client-address.ts";
 import { loadClientCodec } from "./client-codec.ts";
+import { checkTlsPort, listenAt, listenOnPorts } from "./client-ports.ts";
 import { endOfTurn } from "./end-of-turn.ts";
 import { LateGroups } from "./late-groups.ts";
 import {
@@ -39,7 +40,6 @@ import {
 } from "./node-options.ts";
 import { nodeRuntime } from "./node-runtime.ts";
 import { PROCESS_FACTS } from "./process-facts.ts";
-import { listenTcp } from "./tcp.ts";
 import { dialPrograms } from "./tcp-transport.ts";
 import type { TicketKeysFile } from "./ticket-keys.ts";
 import type { TlsOptions } from "./tls.ts";
@@ -155,7 +155,7 @@ export interface Node
  */
 export async function createNode(options: CreateNodeOptions = {}): Promise<Node> {
   const given = readNodeOptions(options);
-  const { listen, memcachedListen, gossipJsonListen, webListen, statsListen } = given;
+  const { listeners, memcachedListen, gossipJsonListen, webListen, statsListen } = given;
   const { entropyListen, backend, log, shutdown, settings } = given;
   if (backend !== undefined) checkBackend(backend, given);
   const isMemcached = backend?.kind === "memcached";
@@ -177,6 +177,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
       }),
     ));
   const clientTls = await tlsOf(wanted, log);
+  checkTlsPort(listeners, clientTls);
   const clusterName = member?.clusterName ?? DEFAULT_CLUSTER_NAME;
   const ticketKeys = await ticketKeysOf(wanted, clusterName, backend, log);
   const memberTickets =
@@ -280,13 +281,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
       (await import("../../doors/web/listen.ts")).embeddedWeb(served, codec),
   });
   const keepAlive = () => node.settings.get("tcpKeepalive");
-  const listenFor = ({ host, port }: ListenAddress): Listen =>
-    clientTls === undefined
-      ? (accept) => listenTcp(host, port, accept, { keepAlive })
-      : async (accept, refused) => {
-          const { listenTls } = await import("./tls.ts");
-          return listenTls({ host, port }, clientTls, { accept, refused }, keepAlive);
-        };
+  const portParts = { tls: clientTls, keepAlive, log };
   const { traps } = node;
   let client: FollowingClient | undefined;
   let closing: Promise<void> | undefined;
@@ -314,17 +309,26 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     await node.start();
     await strict?.group.start();
     await data?.begun();
-    const forMemcached = isMemcached ? listen || undefined : memcachedListen;
-    const redis = isMemcached || !listen ? undefined : await served.listen(listenFor(listen));
+    const { ports, unixSocket } = listeners;
+    const onPorts = ports.length === 0 ? undefined : listenOnPorts(ports, portParts);
+    const forMemcached = isMemcached
+      ? onPorts
+      : memcachedListen && listenAt(memcachedListen, portParts);
+    const redis = isMemcached || !onPorts ? undefined : await served.listen(onPorts);
+    if (unixSocket !== undefined) {
+      served.requireRedis();
+      const { listenUnix } = await import("./unix-socket.ts");
+      served.addListener(await listenUnix(unixSocket, (stream) => served.accept(stream)));
+    }
     const memcached =
       forMemcached &&
       (await import("../../doors/memcached/listen.ts").then(async ({ listenMemcached }) =>
-        listenMemcached(served, listenFor(forMemcached), await loadCodec()),
+        listenMemcached(served, forMemcached, await loadCodec()),
       ));
     const gossipJson =
       gossipJsonListen &&
       (await import("../../doors/gossip-json/listen.ts").then(({ listenGossipJson }) =>
-        listenGossipJson(served, listenFor(gossipJsonListen), codec),
+        listenGossipJson(served, listenAt(gossipJsonListen, portParts), codec),
       ));
     const http = webListen || statsListen ? await import("./http-doors.ts") : undefined;
     const web =
@@ -338,7 +342,8 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     if (traps.failure !== undefined) throw traps.failure;
     client = new FollowingClient(served.clientParts(codec));
     traps.onTrap(() => void close().catch(() => {}));
-    const scheme = isMemcached ? "memcached" : clientTls === undefined ? "redis" : "rediss";
+    const isPlain = clientTls === undefined || ports[0]?.tls === false;
+    const scheme = isMemcached ? "memcached" : isPlain ? "redis" : "rediss";
     return withClientAddress<Omit<Node, "address" | "url">>(
       scheme,
       isMemcached ? memcached : redis,

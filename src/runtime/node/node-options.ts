@@ -21,6 +21,15 @@ import {
 } from "../../base/settings/setting-options.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import {
+  type ClientListeners,
+  clientListenersOf,
+  DEFAULT_PORT,
+  LISTENER_READERS,
+  type ListenerChoice,
+  type ListenerOptions,
+  peerHostOf,
+} from "../../conf/client-listeners.ts";
+import {
   CLUSTER_FLAGS,
   CLUSTER_OPTIONS,
   type ClusterFlagOptions,
@@ -42,7 +51,7 @@ import type { IncompleteCluster } from "./complete-cluster.ts";
 export type ListenAddress = HostPort;
 
 /** The default address for Redis clients. */
-export const DEFAULT_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8102 };
+export const DEFAULT_LISTEN: ListenAddress = { host: "127.0.0.1", port: DEFAULT_PORT };
 /** The default address for other cluster members. */
 const DEFAULT_PEER_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8101 };
 
@@ -53,7 +62,7 @@ const DEFAULT_PEER_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8101 };
  * camel case: `maxmemoryPolicy` for `--maxmemory-policy`. Settings also accept their names in
  * SettingValues. An address is "host:port" or `{ host, port }`, and port 0 selects any free port.
  */
-export interface CreateNodeOptions extends SettingOptions, ClusterFlagOptions {
+export interface CreateNodeOptions extends SettingOptions, ListenerOptions, ClusterFlagOptions {
   /**
    * The address for Redis clients, or for memcached clients if the backend is memcached. Default:
    * 127.0.0.1:8102. With `false`, the node opens no client port, and serves only this process.
@@ -109,7 +118,7 @@ type Listens = {
 
 /** Validated CreateNodeOptions. */
 export interface NodeOptions extends Omit<Listens, "listen"> {
-  readonly listen: ListenAddress | false;
+  readonly listeners: ClientListeners;
   /** Undefined for a standalone node. */
   readonly cluster: IncompleteCluster | undefined;
   readonly backend: BackendOptions | undefined;
@@ -126,11 +135,11 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
  */
 export function readNodeOptions(given: unknown): NodeOptions {
   const options = readOptions(READERS, given, NAMING) as Listens & FoundOptions;
-  const { listen = DEFAULT_LISTEN, log, logLevel, backend, capabilities, shutdown } = options;
+  const { log, logLevel, backend, capabilities, shutdown } = options;
   const { memcachedListen, gossipJsonListen, webListen, statsListen, entropyListen } = options;
   const { snapshotSource, snapshotSink } = options;
   return {
-    listen,
+    listeners: clientListenersOf(options),
     memcachedListen,
     gossipJsonListen,
     webListen,
@@ -153,7 +162,7 @@ const TOKENS_TO_COME = "0";
 type ClusterFound = Partial<ClusterOptions> &
   Pick<ClusterSettings, "secretFile" | "seedProvider"> & { readonly dnsServer?: HostPort };
 
-interface FoundOptions extends Readonly<Record<string, unknown>> {
+interface FoundOptions extends ListenerChoice, Readonly<Record<string, unknown>> {
   readonly cluster?: ClusterFound;
   readonly backend?: BackendOptions;
   readonly capabilities?: readonly Capability<unknown>[];
@@ -171,6 +180,7 @@ const READERS: OptionTable = {
       flag.default === "off" ? addressOrOff : addressOrFalse,
     ]),
   ),
+  ...LISTENER_READERS,
   logLevel: choice(LOG_LEVELS),
   log: callable<Logger>("debug", "info", "warn", "error"),
   shutdown: callable(),
@@ -188,7 +198,8 @@ const READERS: OptionTable = {
 const NAMING = {
   alsoCalled: {
     ...REDIS_NAMES,
-    ...Object.fromEntries(LISTEN_FLAGS[0].alsoCalled.map((name) => [name, "listen"])),
+    host: "listen",
+    address: "listen",
     connect: 'role: "edge" together with connect',
     seeds: "dynSeeds",
   },
@@ -223,8 +234,9 @@ function clusterAmong(options: FoundOptions): IncompleteCluster | undefined {
   if (secretFile !== undefined && rest.secret !== undefined) {
     throw new SettingError("secretFile", "the secret is also set directly: set only one of them");
   }
+  const host = peerHostOf(options.bind) ?? DEFAULT_PEER_LISTEN.host;
   return {
-    options: { ...rest, tokens, listen: rest.listen ?? DEFAULT_PEER_LISTEN },
+    options: { ...rest, tokens, listen: rest.listen ?? { ...DEFAULT_PEER_LISTEN, host } },
     secretFile,
     security: undefined,
     seedSource:

@@ -28,6 +28,7 @@ function exampleOf(flag: string): unknown {
   const setting = SETTING_OF.get(optionOf(flag));
   if (setting !== undefined) return SETTINGS[setting].default;
   if (/listen$|advertise$|-server$/.test(flag)) return "127.0.0.1:1";
+  if (flag.endsWith("port")) return 1;
   return { "log-level": "warn", "dyn-seed-provider": "simple_provider" }[flag] ?? "1";
 }
 
@@ -100,7 +101,10 @@ describe("a node that a program makes", () => {
     ],
   ])("listens at %j as %j, at every door and for its peers", (listen, address) => {
     const doors = ["memcachedListen", "gossipJsonListen", "webListen", "statsListen"];
-    for (const door of ["listen", ...doors, "entropyListen"]) {
+    expect(readNodeOptions({ listen }).listeners.ports).toMatchObject([
+      { hosts: [{ host: address.host }], port: address.port },
+    ]);
+    for (const door of [...doors, "entropyListen"]) {
       expect(readNodeOptions({ [door]: listen })).toMatchObject({ [door]: address });
     }
     for (const options of [
@@ -164,12 +168,12 @@ describe("of options that cannot be is said:", () => {
   it.each<[unknown, string]>([
     [{ requirepas: "x" }, "requirepas: unknown option: use requirepass"],
     [{ requirePass: "x" }, "requirePass: unknown option: use requirepass"],
-    [{ Port: 7000 }, "Port: unknown option: use listen"],
+    [{ Port: 7000 }, "Port: unknown option: use port"],
     [{ pasword: "x" }, "pasword: unknown option: use password"],
     [{ dataDir: "./d" }, "dataDir: unknown option: use data"],
     [{ dir: "./d" }, "dir: unknown option: use data"],
     [{ "maxmemory-policy": "x" }, "maxmemory-policy: unknown option: use maxmemoryPolicy"],
-    [{ port: 7000 }, "port: unknown option: use listen"],
+    [{ address: "a:1" }, "address: unknown option: use listen"],
     [{ connect: "ws://a:1" }, 'connect: unknown option: use role: "edge" together with connect'],
     [{ banana: undefined }, "banana: unknown option: options are named after the flags"],
     [Object.create({ pasword: "x" }), "pasword: unknown option"],
