@@ -92,8 +92,7 @@ export const ENTROPY_SETTINGS = {
       "Maximum size of an outgoing snapshot stream. A larger snapshot is split into several streams.",
   },
   entropyBufferBytes: {
-    type: "integer",
-    unit: "",
+    type: "bytes",
     default: 16 * KIB,
     min: 1,
     max: MOST_BUFFER_BYTES,
@@ -103,8 +102,7 @@ export const ENTROPY_SETTINGS = {
       "Size of each chunk of a snapshot stream, in bytes. Encrypted streams require a multiple of 16.",
   },
   entropyHeaderBytes: {
-    type: "integer",
-    unit: "",
+    type: "bytes",
     default: 1024,
     min: 8,
     max: 1024,

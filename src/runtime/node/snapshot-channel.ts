@@ -2,7 +2,13 @@
 import type { HostPort } from "../../base/host-port.ts";
 import { type Logger, SILENT } from "../../base/logger.ts";
 import { type OptionReader, readOptions, wrongOption } from "../../base/options/options.ts";
-import { type AddressOption, address, callable, text } from "../../base/options/readers.ts";
+import {
+  type AddressOption,
+  address,
+  callable,
+  type SizeOption,
+  text,
+} from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import { SETTING_READERS } from "../../base/settings/setting-options.ts";
 import type { SettingName, SettingValues } from "../../base/settings/setting-table.ts";
@@ -60,9 +66,9 @@ export interface SendSnapshotOptions extends ChannelOptions {
    * The plaintext size of a chunk, from 1 byte to 5 MiB. With encryption, it must be a multiple of
    * 16. Default: 16 KiB.
    */
-  readonly bufferBytes?: number | undefined;
+  readonly bufferBytes?: SizeOption | undefined;
   /** The size of the stream header, from 8 to 1,024 bytes. Default: 1,024. */
-  readonly headerBytes?: number | undefined;
+  readonly headerBytes?: SizeOption | undefined;
 }
 
 /** The options of receiveSnapshots(). */
@@ -70,9 +76,9 @@ export interface ReceiveSnapshotsOptions extends ChannelOptions {
   /** The address to listen on. Port 0 selects any free port. */
   readonly listen: AddressOption;
   /** The maximum size of a snapshot, in bytes. Default: 2^32 - 2. */
-  readonly maxStreamBytes?: number | undefined;
+  readonly maxStreamBytes?: SizeOption | undefined;
   /** The maximum total size of all incomplete snapshots, in bytes. Default: 8 GiB. */
-  readonly maxStagedBytes?: number | undefined;
+  readonly maxStagedBytes?: SizeOption | undefined;
   /** The maximum number of concurrent senders. Default: 16. */
   readonly maxConnections?: number | undefined;
   /** Receives log messages about accepted and rejected snapshots. By default, nothing is logged. */

@@ -1,7 +1,7 @@
 /** The options of a node in a Durable Object, and their validation. */
 import { type Logger, SILENT } from "../../base/logger.ts";
 import { readOptions } from "../../base/options/options.ts";
-import { callable, text, wholeNumber } from "../../base/options/readers.ts";
+import { callable, type SizeOption, size, text } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import {
   SETTING_READERS,
@@ -24,7 +24,7 @@ export interface NodeObjectOptions extends Omit<SettingOptions, "ticketKeys"> {
    * in bytes. They share the isolate's 128 MB. At the limit, writes are rejected and no further
    * object starts. Default: 96 MiB.
    */
-  readonly isolateMemoryBytes?: number | undefined;
+  readonly isolateMemoryBytes?: SizeOption | undefined;
   /** Receives the node's log messages. You can pass `console`. By default, nothing is logged. */
   readonly log?: Logger | undefined;
 }
@@ -35,7 +35,7 @@ const DEFAULT_ISOLATE_BYTES = 96 * MIB;
 const READERS = {
   ...SETTING_READERS,
   ticketKeys: text,
-  isolateMemoryBytes: wholeNumber(16 * MIB, 4096 * MIB),
+  isolateMemoryBytes: size(16 * MIB, 4096 * MIB),
   log: callable<Logger>("debug", "info", "warn", "error"),
 } as const;
 

@@ -77,7 +77,7 @@ describe("a node that a program makes", () => {
     expect([refusal(unknown), refusal(mistyped)]).toHaveLength(2);
   });
 
-  it.each<[unknown, unknown]>([
+  it.each<[unknown, { host: string; port: number }]>([
     ["127.0.0.1:7000", { host: "127.0.0.1", port: 7000 }],
     [" localhost:7000 ", { host: "localhost", port: 7000 }],
     ["[::1]:7000", { host: "::1", port: 7000 }],
