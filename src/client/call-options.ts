@@ -6,6 +6,8 @@ import { typeName } from "../base/type-name.ts";
 import { type ConsistencyLevel, LEVELS, parseLevel } from "../ring/quorum/levels.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { badArgument } from "./not-sent.ts";
+import type { CommandArgument } from "./pipelined-client.ts";
+import { REPLY_FORMATS, type ReplyFormat } from "./reply-format.ts";
 
 /** Options for a single command. */
 export interface ExecuteOptions {
@@ -29,7 +31,49 @@ export interface ExecuteOptions {
 export interface SetOptions extends ExecuteOptions {
   /** The key's time to live, in ms. If omitted or `Infinity`, the key does not expire. */
   readonly expiresInMs?: number;
+  /** Preserves the key's current time to live (KEEPTTL). */
+  readonly keepTtl?: boolean;
 }
+
+/** Options that make set() conditional. */
+export interface SetConditions {
+  /** Sets the key only if it does not exist (NX). */
+  readonly nx?: boolean;
+  /** Sets the key only if it already exists (XX). */
+  readonly xx?: boolean;
+}
+
+/** Options for a set() that returns the previous value. */
+export interface SetGetOptions extends SetOptions, SetConditions {
+  /** Returns the previous value, or undefined if the key did not exist (GET). */
+  readonly get: true;
+}
+
+/** Every option that set() accepts. */
+export interface AnySetOptions extends SetOptions, SetConditions, Partial<As<ReplyFormat>> {
+  readonly get?: boolean;
+}
+
+/** Options for transaction(). */
+export interface TransactionOptions extends ExecuteOptions {
+  /**
+   * Keys to WATCH before the function that returns the commands is called. If one of the keys
+   * changes before the commands run, the transaction rejects with CONFLICT.
+   */
+  readonly watch?: CommandArgument | readonly CommandArgument[];
+}
+
+/** The option that selects the format of a reply. */
+export interface As<Format extends ReplyFormat> {
+  /** Returns stored strings as Uint8Array ("bytes", the default), as text, or as parsed JSON. */
+  readonly as: Format;
+}
+
+/** The default format of a reply. */
+export type AsBytes = Partial<As<"bytes">>;
+
+/** Options with any format. */
+export type Formatted<Options> = Options & Partial<As<ReplyFormat>>;
 
 /** Options for ready(). */
 export interface ReadyOptions {
@@ -99,16 +143,62 @@ function readConsistency(given: unknown): ConsistencyLevel {
   throw badArgument(`unknown consistency level ${shown}: use one of ${LEVELS.join(", ")}`);
 }
 
+function readFlag(given: unknown, name: string): boolean {
+  if (typeof given === "boolean") return given;
+  throw badArgument(`${name} must be true or false, not ${typeName(given)}`);
+}
+
+function readFormat(given: unknown, name: string): ReplyFormat {
+  const format = REPLY_FORMATS.find((known) => known === given);
+  if (format !== undefined) return format;
+  const shown = typeof given === "string" ? JSON.stringify(given) : typeName(given);
+  throw badArgument(`${name} must be "bytes", "text" or "json", not ${shown}`);
+}
+
 export const READY_OPTIONS: OptionReaders<ReadyOptions> = { signal: readSignal };
 
-export const EXECUTE_OPTIONS: OptionReaders<ExecuteOptions> = {
+export const EXECUTE_OPTIONS: OptionReaders<Formatted<ExecuteOptions>> = {
   consistency: readConsistency,
   database: readDatabase,
   signal: readSignal,
   timeoutMs: readNumber,
+  as: readFormat,
 };
 
-export const SET_OPTIONS: OptionReaders<SetOptions> = {
+export const SET_OPTIONS: OptionReaders<AnySetOptions> = {
   ...EXECUTE_OPTIONS,
   expiresInMs: readNumber,
+  keepTtl: readFlag,
+  nx: readFlag,
+  xx: readFlag,
+  get: readFlag,
 };
+
+export const TRANSACTION_OPTIONS: OptionReaders<Formatted<TransactionOptions>> = {
+  ...EXECUTE_OPTIONS,
+  // Keys are validated when they are encoded.
+  watch: (given) => given as CommandArgument,
+};
+
+/** Returns the arguments of SET that follow the value. Throws RingletError BAD_ARGUMENT. */
+export function setArguments(options: AnySetOptions): CommandArgument[] {
+  const { expiresInMs, keepTtl, nx, xx, get, as } = options;
+  if (nx && xx) throw badArgument("nx and xx cannot both be true");
+  if (keepTtl && expiresInMs !== undefined) {
+    throw badArgument("keepTtl cannot be combined with expiresInMs");
+  }
+  if (as !== undefined && get === undefined) {
+    throw badArgument(
+      'the option "as" of set() needs get: true, because it formats the previous value. To store JSON, use JSON.stringify()',
+    );
+  }
+  const words: CommandArgument[] = [];
+  if (nx) words.push("NX");
+  if (xx) words.push("XX");
+  if (get) words.push("GET");
+  if (keepTtl) words.push("KEEPTTL");
+  if (expiresInMs !== undefined && expiresInMs !== Number.POSITIVE_INFINITY) {
+    words.push("PX", Math.ceil(expiresInMs));
+  }
+  return words;
+}

@@ -7,16 +7,34 @@ import { RingletError } from "../base/errors.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import {
+  type AnySetOptions,
+  type As,
+  type AsBytes,
   EXECUTE_OPTIONS,
   type ExecuteOptions,
+  type Formatted,
   readOptions,
   SET_OPTIONS,
+  type SetConditions,
+  type SetGetOptions,
   type SetOptions,
+  setArguments,
+  TRANSACTION_OPTIONS,
+  type TransactionOptions,
 } from "./call-options.ts";
 import { ClientConnections, type ConnectionsParts } from "./client-connections.ts";
-import type { CommandArgument } from "./pipelined-client.ts";
+import { badArgument } from "./not-sent.ts";
+import type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 import { PLAIN_REPLIES, plainReply, type Reply } from "./plain-reply.ts";
+import { formatReply, type TextReply } from "./reply-format.ts";
 import { wayOf } from "./shared-commands.ts";
+import {
+  type Commands,
+  conflict,
+  enclosed,
+  resultsOf,
+  type TransactionCommands,
+} from "./transaction.ts";
 
 export type { ExecuteOptions, SetOptions } from "./call-options.ts";
 export type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
@@ -28,6 +46,9 @@ export interface NodeClientParts extends ConnectionsParts {
   readonly refusal?: { readonly code: string; readonly message: string } | undefined;
 }
 
+/** The methods that run commands. Nodes, remote clients and Durable Objects all have them. */
+export type CommandMethods = Pick<CommandClient, "get" | "set" | "del" | "execute" | "transaction">;
+
 export class CommandClient {
   protected readonly parts: NodeClientParts;
   protected readonly connections: ClientConnections;
@@ -38,26 +59,80 @@ export class CommandClient {
     this.connections = new ClientConnections(parts);
   }
 
+  /** Returns the value of a string key as UTF-8 text, or undefined if the key does not exist. */
+  get(key: CommandArgument, options: ExecuteOptions & As<"text">): Promise<string | undefined>;
+  /**
+   * Returns the value of a string key as parsed JSON, or undefined if the key does not exist.
+   * Rejects with BAD_JSON if the value is not JSON. The type `T` is not checked.
+   */
+  get<T = unknown>(
+    key: CommandArgument,
+    options: ExecuteOptions & As<"json">,
+  ): Promise<T | undefined>;
   /**
    * Returns the value of a string key, or undefined if the key does not exist. Rejects with the
    * same errors as {@link execute}.
    */
-  async get(key: CommandArgument, options?: ExecuteOptions): Promise<Uint8Array | undefined>;
-  async get(key: CommandArgument, options?: ExecuteOptions, ...more: unknown[]) {
-    const reply = await this.execute(["GET", key], ofCall(options, more));
-    return reply === null ? undefined : (reply as Uint8Array);
+  get(key: CommandArgument, options?: ExecuteOptions & AsBytes): Promise<Uint8Array | undefined>;
+  async get(key: CommandArgument, options?: Formatted<ExecuteOptions>, ...more: unknown[]) {
+    const callOptions = readOptions(ofCall(options, more), EXECUTE_OPTIONS);
+    const reply = await this.#run(["GET", key], callOptions);
+    return reply === null ? undefined : formatReply(reply, callOptions.as);
   }
 
+  /** Sets a key, and returns its previous value as UTF-8 text. */
+  set(
+    key: CommandArgument,
+    value: CommandArgument,
+    options: SetGetOptions & As<"text">,
+  ): Promise<string | undefined>;
+  /** Sets a key, and returns its previous value as parsed JSON. */
+  set<T = unknown>(
+    key: CommandArgument,
+    value: CommandArgument,
+    options: SetGetOptions & As<"json">,
+  ): Promise<T | undefined>;
+  /** Sets a key, and returns its previous value, or undefined if the key did not exist. */
+  set(
+    key: CommandArgument,
+    value: CommandArgument,
+    options: SetGetOptions & AsBytes,
+  ): Promise<Uint8Array | undefined>;
+  /**
+   * Sets a key only if it does not exist (`nx`) or only if it exists (`xx`). Returns true if the
+   * key was set.
+   *
+   * @example
+   * const isLocked = await client.set("lock", owner, { nx: true, expiresInMs: 30_000 });
+   */
+  set(
+    key: CommandArgument,
+    value: CommandArgument,
+    options: SetOptions &
+      SetConditions & { readonly get?: false } & (
+        | { readonly nx: boolean }
+        | { readonly xx: boolean }
+      ),
+  ): Promise<boolean>;
   /**
    * Sets a key to a string value, replacing any existing value. Rejects with the same errors as
    * {@link execute}.
    */
-  async set(key: CommandArgument, value: CommandArgument, options?: SetOptions): Promise<void> {
+  set(
+    key: CommandArgument,
+    value: CommandArgument,
+    options?: SetOptions & { readonly get?: false },
+  ): Promise<void>;
+  async set(
+    key: CommandArgument,
+    value: CommandArgument,
+    options?: AnySetOptions,
+  ): Promise<unknown> {
     const callOptions = readOptions(options, SET_OPTIONS);
-    const { expiresInMs = Number.POSITIVE_INFINITY } = callOptions;
-    const command = ["SET", key, value];
-    if (expiresInMs !== Number.POSITIVE_INFINITY) command.push("PX", Math.ceil(expiresInMs));
-    await this.#run(command, callOptions);
+    const { nx, xx, get, as } = callOptions;
+    const reply = await this.#run(["SET", key, value, ...setArguments(callOptions)], callOptions);
+    if (get) return reply === null ? undefined : formatReply(reply, as);
+    return nx === undefined && xx === undefined ? undefined : reply !== null;
   }
 
   /**
@@ -78,6 +153,20 @@ export class CommandClient {
     return (await this.execute(["DEL", ...list], ofCall(options, more))) as number;
   }
 
+  /** Runs a Redis command, and returns the bulk strings of its reply as UTF-8 text. */
+  execute(
+    command: readonly CommandArgument[],
+    options: ExecuteOptions & As<"text">,
+  ): Promise<TextReply>;
+  /**
+   * Runs a Redis command, and parses the bulk strings of its reply as JSON. Inside an array or map,
+   * strings that are not JSON are returned as text. If the whole reply is such a string, the call
+   * rejects with BAD_JSON. The type `T` is not checked.
+   */
+  execute<T = unknown>(
+    command: readonly CommandArgument[],
+    options: ExecuteOptions & As<"json">,
+  ): Promise<T>;
   /**
    * Runs a Redis command and resolves to its reply. Commands that change the state of the
    * connection are not supported.
@@ -101,12 +190,71 @@ export class CommandClient {
    * @example
    * await client.execute(["HSET", "user:1", "name", "Ada"], { consistency: "DC_QUORUM" });
    */
-  execute(command: readonly CommandArgument[], options?: ExecuteOptions): Promise<Reply> {
+  execute(command: readonly CommandArgument[], options?: ExecuteOptions & AsBytes): Promise<Reply>;
+  execute(
+    command: readonly CommandArgument[],
+    options?: Formatted<ExecuteOptions>,
+  ): Promise<unknown> {
     try {
-      return this.#run(command, readOptions(options, EXECUTE_OPTIONS));
+      const callOptions = readOptions(options, EXECUTE_OPTIONS);
+      const { as } = callOptions;
+      const replied = this.#run(command, callOptions);
+      return as === undefined ? replied : replied.then((reply) => formatReply(reply, as));
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /** Runs a transaction, and returns the bulk strings of its replies as UTF-8 text. */
+  transaction(
+    commands: TransactionCommands,
+    options: TransactionOptions & As<"text">,
+  ): Promise<TextReply[]>;
+  /**
+   * Runs a transaction, and parses the bulk strings of its replies as JSON. Strings that are not
+   * JSON are returned as text. The type `T` is not checked.
+   */
+  transaction<T extends readonly unknown[] = unknown[]>(
+    commands: TransactionCommands,
+    options: TransactionOptions & As<"json">,
+  ): Promise<T>;
+  /**
+   * Runs commands atomically with MULTI and EXEC, and resolves to their replies. In a ring, all
+   * keys must have the same owners, which a hash tag ensures.
+   *
+   * If a command is invalid, the call rejects and no command runs. As in Redis, there is no
+   * rollback: if a command fails while it runs, its reply is a RingletError and the other commands
+   * still run.
+   *
+   * Rejects with CONFLICT if a watched key has changed, or with the errors of {@link execute}.
+   *
+   * @example
+   * const [visits] = await client.transaction([["INCR", "visits"], ["EXPIRE", "visits", 60]]);
+   */
+  transaction(
+    commands: TransactionCommands,
+    options?: TransactionOptions & AsBytes,
+  ): Promise<Reply[]>;
+  async transaction(
+    commands: TransactionCommands,
+    options?: Formatted<TransactionOptions>,
+  ): Promise<unknown> {
+    const callOptions = readOptions(options, TRANSACTION_OPTIONS);
+    const { watch = [], as } = callOptions;
+    const keys = Array.isArray(watch) ? watch : [watch];
+    let replies: Reply;
+    if (keys.length === 0) {
+      const all = enclosed(typeof commands === "function" ? await commands() : commands);
+      this.check(callOptions);
+      replies = await this.#send(this.connections.shared(callOptions), all, callOptions);
+    } else if (typeof commands === "function") {
+      replies = await this.#runWatched(keys, commands, callOptions);
+    } else {
+      throw badArgument(
+        "with watch, pass a function that reads the keys and returns the commands, so that the keys are watched before they are read",
+      );
+    }
+    return formatReply(resultsOf(replies as Reply[]), as);
   }
 
   /** Connects immediately instead of on the first command. */
@@ -124,20 +272,71 @@ export class CommandClient {
     await this.close();
   }
 
-  /** Runs a command whose options have already been validated. */
+  /** Runs a command whose options have already been validated. Throws if it cannot be sent. */
   #run(command: readonly CommandArgument[], callOptions: ExecuteOptions): Promise<Reply> {
-    return new Promise((resolve, reject) => {
-      const { signal, timeoutMs } = callOptions;
+    this.check(callOptions);
+    const way = wayOf(command);
+    const connection = this.connections.take(way, callOptions);
+    if (way === "shared") return this.#send(connection, [command], callOptions);
+    return this.#send(connection, [command], callOptions, (isAnswered) =>
+      // A formerly shared connection is not reused, because collections may still depend on it.
+      this.connections.giveBack(connection, callOptions, isAnswered && way === "own"),
+    );
+  }
+
+  /** Runs a transaction on a dedicated connection, because WATCH applies to a whole connection. */
+  async #runWatched(
+    keys: readonly CommandArgument[],
+    build: () => Commands | Promise<Commands>,
+    callOptions: ExecuteOptions,
+  ): Promise<Reply> {
+    this.check(callOptions);
+    const connection = this.connections.take("own", callOptions);
+    let lost: RingletError | undefined;
+    let isReusable = false;
+    // An edge node reconnects by itself, but no key is watched on the new stream. Closing the
+    // connection also fails a transaction that is still waiting to be sent.
+    const ended = (cause: RingletError) => {
+      lost = conflict("the connection that watched the keys was lost", { cause });
+      connection.fail(lost);
+    };
+    try {
+      await this.#send(connection, [["WATCH", ...keys]], callOptions, (isAnswered) => {
+        if (isAnswered) connection.listen(WATCH_TOPIC, { pushed: () => {}, ended });
+      });
+      const all = enclosed(await build());
       this.check(callOptions);
-      const way = wayOf(command);
-      const connection = this.connections.take(way, callOptions);
+      if (lost !== undefined) throw lost;
+      const replies = (await this.#send(connection, all, callOptions)) as Reply[];
+      // After an error, the keys may still be watched.
+      isReusable = !(replies.at(-1) instanceof RingletError);
+      return replies;
+    } finally {
+      connection.listen(WATCH_TOPIC, undefined);
+      this.connections.giveBack(connection, callOptions, isReusable);
+    }
+  }
+
+  /**
+   * Sends one command and resolves to its reply, or sends several and resolves to an array of their
+   * replies. `ended` is called as soon as the wait is over.
+   */
+  #send(
+    connection: NodeConnection,
+    commands: Commands,
+    { signal, timeoutMs }: ExecuteOptions,
+    ended?: (isAnswered: boolean) => void,
+  ): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      const replies: Reply[] = [];
       let timer: Timer | undefined;
+      let isOver = false;
       const end = (isAnswered: boolean) => {
+        if (isOver) return;
+        isOver = true;
         timer?.cancel();
         signal?.removeEventListener("abort", abort);
-        // A formerly shared connection is not reused, because collections may still depend on it.
-        const isReusable = isAnswered && way === "own";
-        if (way !== "shared") this.connections.giveBack(connection, callOptions, isReusable);
+        ended?.(isAnswered);
       };
       const stop = (error: RingletError) => {
         reject(error);
@@ -155,14 +354,19 @@ export class CommandClient {
         stop(new RingletError("TIMEOUT", text));
       };
       const made = (reply: Reply) => {
+        if (replies.push(reply) < commands.length) return;
         end(true);
-        if (reply instanceof RingletError) reject(reply);
+        if (commands.length > 1) resolve(replies);
+        else if (reply instanceof RingletError) reject(reply);
         else resolve(reply);
       };
       const answered = (value: RespValue) => made(plainReply(value));
       signal?.addEventListener("abort", abort);
       if (timeoutMs !== undefined) timer = this.parts.runtime.after(timeoutMs, late);
-      connection.send(command, answered, stop, { maker: PLAIN_REPLIES, made }, timer !== undefined);
+      const long = { maker: PLAIN_REPLIES, made };
+      if (commands.length > 1) {
+        connection.sendTogether(commands, answered, stop, long, timer !== undefined);
+      } else connection.send(commands[0]!, answered, stop, long, timer !== undefined);
     });
   }
 
@@ -179,9 +383,12 @@ export class CommandClient {
   }
 }
 
+/** A topic without pushes. Its listener only reports that the stream has been lost. */
+const WATCH_TOPIC = "watch";
+
 /**
  * Returns the options of a call. Ignores the index and array that Array.prototype.map() passes when
  * the method is used as its callback.
  */
-const ofCall = (options: ExecuteOptions | undefined, more: readonly unknown[]) =>
+const ofCall = <Options>(options: Options | undefined, more: readonly unknown[]) =>
   typeof options === "number" && Array.isArray(more[0]) ? undefined : options;

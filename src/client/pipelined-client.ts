@@ -132,6 +132,31 @@ export abstract class PipelinedClient {
     this.sendWritten(request, { answered, failed, long, confirmations });
   }
 
+  /**
+   * Like send(), for commands that must be sent consecutively, and either all or not at all.
+   * `answered` is called for each command, and `failed` may be called more than once.
+   */
+  sendTogether(
+    commands: readonly (readonly CommandArgument[])[],
+    answered: Waiter["answered"],
+    failed: Waiter["failed"],
+    long?: LongReplyTaker,
+  ): void {
+    let requests: Uint8Array[];
+    try {
+      requests = commands.map((command) => this.#codec.writeRequest(command, this.limits));
+    } catch (error) {
+      failed(this.#end ?? notSent(error));
+      return;
+    }
+    this.sendAllWritten(requests, { answered, failed, long });
+  }
+
+  /** Like sendTogether(), for commands that are already encoded. */
+  sendAllWritten(requests: readonly Uint8Array[], waiter: Waiter): void {
+    for (const request of requests) this.sendWritten(request, waiter);
+  }
+
   /** Like send(), but holds back later commands until this command has been answered. */
   sendAhead(
     command: readonly CommandArgument[],
@@ -243,23 +268,24 @@ export abstract class PipelinedClient {
     return requests;
   }
 
-  /** Fails each unsent request that exceeds `limits`. Other requests stay queued. */
+  /**
+   * Fails each unsent request that exceeds `limits`, and the requests that were sent together with
+   * it. Other requests stay queued.
+   */
   protected refuseLong(limits: RequestLimits): void {
-    const accepted: Uint8Array[] = [];
     const waiters = this.#waiters.splice(this.#waiters.length - this.#requests.length);
-    const refused: (() => void)[] = [];
+    const refused = new Map<Waiter, RingletError>();
     for (const [at, request] of this.#requests.entries()) {
       const waiter = waiters[at]!;
       try {
         checkRequest(request, limits, waiter.ahead);
-        accepted.push(request);
-        this.#waiters.push(waiter);
       } catch (error) {
-        refused.push(() => waiter.failed(notSent(error)));
+        refused.set(waiter, notSent(error));
       }
     }
-    this.#requests = accepted;
-    for (const refuse of refused) refuse();
+    this.#requests = this.#requests.filter((_, at) => !refused.has(waiters[at]!));
+    for (const waiter of waiters) if (!refused.has(waiter)) this.#waiters.push(waiter);
+    for (const [waiter, error] of refused) waiter.failed(error);
   }
 
   /** Processes received bytes. The caller may reuse the buffer afterwards. */
@@ -327,6 +353,9 @@ export interface NodeConnection
    * of its own.
    */
   send(...args: [...Parameters<PipelinedClient["send"]>, hasTimeout?: boolean]): void;
+  sendTogether(
+    ...args: [...Parameters<PipelinedClient["sendTogether"]>, hasTimeout?: boolean]
+  ): void;
   /**
    * Signals that the caller of `answered` has stopped waiting. If its command has not been sent
    * yet, it may be dropped.

@@ -11,6 +11,7 @@ import { badArgument } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
 
 const OF_THE_CONNECTION: ReadonlySet<string> = new Set(CONNECTION_COMMANDS);
+const OF_TRANSACTIONS = /^(multi|exec|discard|watch|unwatch)$/;
 const BLOCKING: ReadonlySet<string> = new Set(BLOCKING_COMMANDS);
 const MAYBE_BLOCKING: ReadonlySet<string> = new Set(MAYBE_BLOCKING_COMMANDS);
 const ABOUT_WRITES: ReadonlySet<string> = new Set(
@@ -43,9 +44,12 @@ export function wayOf(command: readonly CommandArgument[]): Way {
   }
   const name = given.toLowerCase();
   if (OF_THE_CONNECTION.has(name) || OF_THE_CONNECTION.has(`${name} ${wordOf(second)}`)) {
+    const remedy = OF_TRANSACTIONS.test(name)
+      ? "transaction() and its watch option"
+      : "the options of execute()";
     throw new RingletError(
       "CONNECTION_STATE",
-      `${given} depends on connection state, but this connection is shared; nothing was sent. Use the options of execute(), or a Redis client`,
+      `${given} depends on connection state, but this connection is shared; nothing was sent. Use ${remedy}, or a Redis client`,
     );
   }
   if (ABOUT_WRITES.has(name)) return "parted";

@@ -59,8 +59,14 @@ export class StreamClient extends PipelinedClient implements StreamHandler {
   }
 
   override sendWritten(request: Uint8Array, waiter: Waiter): void {
-    if (request.length > SURE_BYTES && !this.#isAsking) this.#askLimits();
+    if (request.length > SURE_BYTES) this.#askLimits();
     super.sendWritten(request, waiter);
+  }
+
+  override sendAllWritten(requests: readonly Uint8Array[], waiter: Waiter): void {
+    // Ask first, so that the question does not end up inside a transaction.
+    if (requests.some(({ length }) => length > SURE_BYTES)) this.#askLimits();
+    super.sendAllWritten(requests, waiter);
   }
 
   protected get isReady(): boolean {
@@ -76,7 +82,7 @@ export class StreamClient extends PipelinedClient implements StreamHandler {
    * Requests that are queued in the meantime wait for the same reply.
    */
   #askLimits(): void {
-    if (this.isClosed) return;
+    if (this.isClosed || this.#isAsking) return;
     this.#isAsking = true;
     const answered = (value: RespValue) => {
       this.#isAsking = false;

@@ -28,7 +28,8 @@ export interface EdgeNodeParts extends EdgeConnectionsParts {
  *
  * While the node is offline, commands wait for up to `timeoutMs`, or 30 s by default. Reads that
  * were in flight are retried. A write that was in flight is retried only on the same member
- * process, which applies it once. Otherwise the write rejects with OUTCOME_UNKNOWN.
+ * process, which applies it once. Otherwise the write rejects with OUTCOME_UNKNOWN, as does any
+ * transaction that was in flight.
  */
 export class EdgeNode extends NodeClient {
   readonly #connections: EdgeConnections;

@@ -8,17 +8,20 @@ import { mayBlock } from "../client/shared-commands.ts";
  * How a command is handled if the connection is lost before its reply arrives.
  * - read: sent again, because it changes nothing.
  * - write: sent again with the same sequence number, but only to the same member process.
+ * - transaction: fails with OUTCOME_UNKNOWN, because members do not deduplicate transactions.
  * - connection: fails, because it refers to the state of the lost connection.
  */
-export type RequestKind = "read" | "write" | "connection";
+export type RequestKind = "read" | "write" | "transaction" | "connection";
 
 /** Commands that are not in this set are treated as writes. */
 const READS: ReadonlySet<string> = new Set(READ_COMMANDS);
 
-/** A command that is waiting for its reply. */
+/** A command, or a transaction, that is waiting for its reply. */
 export class EdgeRequest {
-  /** The encoded command. It is encoded up front because the caller may modify the arguments. */
-  readonly bytes: Uint8Array;
+  /** The commands. They are encoded up front because the caller may modify the arguments. */
+  readonly encoded: readonly Uint8Array[];
+  /** The total size of the encoded commands. */
+  readonly bytes: number;
   readonly kind: RequestKind;
   /** True if the member may delay the reply, and all later replies, for any length of time. */
   readonly mayBlock: boolean;
@@ -33,14 +36,16 @@ export class EdgeRequest {
   /** The sequence number by which the member deduplicates a write. */
   number: number | undefined;
 
+  /** `command` is the first of the encoded commands. */
   constructor(
     command: readonly CommandArgument[],
-    bytes: Uint8Array,
+    encoded: readonly Uint8Array[],
     waiter: Waiter,
     deadline: number,
   ) {
     const name = String(command[0]).toLowerCase();
-    this.bytes = bytes;
+    this.encoded = encoded;
+    this.bytes = encoded.reduce((sum, { length }) => sum + length, 0);
     this.kind = kindOf(name);
     this.mayBlock = mayBlock(name, command);
     this.answered = waiter.answered;
@@ -55,5 +60,6 @@ export class EdgeRequest {
 
 function kindOf(name: string): RequestKind {
   if (name === "ringlet") return "connection";
-  return READS.has(name) ? "read" : "write";
+  if (name === "multi") return "transaction";
+  return READS.has(name) || name === "watch" ? "read" : "write";
 }

@@ -109,14 +109,25 @@ export class ResumedConnection implements NodeConnection {
     long?: LongReplyTaker,
     hasTimeout = false,
   ): void {
+    this.sendTogether([command], answered, failed, long, hasTimeout);
+  }
+
+  sendTogether(
+    commands: readonly (readonly CommandArgument[])[],
+    answered: (value: RespValue) => void,
+    failed: (error: RingletError) => void,
+    long?: LongReplyTaker,
+    hasTimeout = false,
+  ): void {
+    const command = commands[0]!;
     if (this.#isClosed) {
       failed(closed());
       return;
     }
     const waiter = { answered, failed, long, confirmations: confirmationsOf(command) };
-    let written: Uint8Array;
+    let written: Uint8Array[];
     try {
-      written = this.#parts.codec.writeRequest(command, ANY_NODE);
+      written = commands.map((each) => this.#parts.codec.writeRequest(each, ANY_NODE));
     } catch (error) {
       failed(notSent(error));
       return;
@@ -124,7 +135,7 @@ export class ResumedConnection implements NodeConnection {
     const waitLimitMs = hasTimeout ? Number.POSITIVE_INFINITY : OFFLINE_TIMEOUT_MS;
     const deadline = this.#parts.runtime.monotonic() + waitLimitMs;
     const request = new EdgeRequest(command, written, waiter, deadline);
-    const bytes = this.#waitingBytes + written.length;
+    const bytes = this.#waitingBytes + request.bytes;
     const isFull = this.#waiting.size === MAX_WAITING.commands || bytes > MAX_WAITING.bytes;
     if (isFull && this.#waiting.size !== 0) {
       failed(
@@ -292,16 +303,17 @@ export class ResumedConnection implements NodeConnection {
   }
 
   #transmit(request: EdgeRequest): void {
-    const { bytes, number, long } = request;
+    const { encoded, number, long } = request;
     const client = this.#client!;
     request.wasSent = true;
     const ahead = number === undefined ? [] : ["RINGLET", "ONCE", number];
+    let unanswered = encoded.length;
     const give = (reply: () => void) => {
-      this.#forget(request);
+      if (--unanswered === 0) this.#forget(request);
       reply();
       this.#sendAll();
     };
-    client.sendWritten(number === undefined ? bytes : wrapRequest(ahead, bytes), {
+    client.sendAllWritten(number === undefined ? encoded : [wrapRequest(ahead, encoded[0]!)], {
       answered: (value) => give(() => request.answered(value)),
       failed: (error) => {
         // If the stream was lost, #lost() handles all pending requests.
@@ -348,13 +360,14 @@ export class ResumedConnection implements NodeConnection {
   /** Fails a request. A write that was already sent fails with OUTCOME_UNKNOWN. */
   #give(request: EdgeRequest, error: RingletError): void {
     this.#forget(request);
-    const mayBeDone = request.kind === "write" && request.wasSent;
+    const mayBeDone =
+      (request.kind === "write" || request.kind === "transaction") && request.wasSent;
     request.failed(mayBeDone ? outcomeUnknown(error) : error);
   }
 
   #forget(request: EdgeRequest): void {
     if (!this.#waiting.delete(request)) return;
-    this.#waitingBytes -= request.bytes.length;
+    this.#waitingBytes -= request.bytes;
     this.#unsent.delete(request);
     this.#numbered.delete(request);
   }
@@ -363,7 +376,7 @@ export class ResumedConnection implements NodeConnection {
 /** Returns true if a request cannot be retried on a new stream, or has waited too long for one. */
 function cannotWait({ kind, wasSent, number, deadline }: EdgeRequest, now: number): boolean {
   if (kind === "connection" || now > deadline) return true;
-  return kind === "write" && wasSent && number === undefined;
+  return kind !== "read" && wasSent && number === undefined;
 }
 
 const closed = (): RingletError =>

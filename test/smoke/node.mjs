@@ -36,7 +36,7 @@ export async function smoke(entry, ports) {
 
 const SECRET = "what the members know and nobody else";
 
-/** Checks get(), set(), del() and execute() on a local or remote node. */
+/** Checks the command methods of a local or remote node. */
 export async function checkNode(node) {
   const { check, count } = checker();
   await node.set("text", "grüß dich");
@@ -52,6 +52,12 @@ export async function checkNode(node) {
   const [one, none] = await node.execute(["HMGET", "hash", "one", "three"]);
   check(`${textOf(one)} ${none}`, "1 null");
   check(await node.execute(["INCR", "text"]).catch(messageOf), NO_INTEGER);
+  check(await node.set("text", "[1]", { get: true, as: "text" }), "grüß dich");
+  check(await node.set("text", "[2]", { nx: true }), false);
+  check((await node.get("text", { as: "json" }))[0], 1);
+  const double = async () => [["INCRBY", "sum", await node.get("sum")]];
+  check((await node.transaction(double, { watch: "sum" })).join(), "200");
+  check((await node.transaction([["GET", "sum"]], { as: "text" }))[0], "200");
   check(await node.del(["text", "sum"]), 2);
   check(await node.get("text"), undefined);
   return count();

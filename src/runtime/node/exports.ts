@@ -2,13 +2,22 @@
 /** The `ringlet/node` entry point: the public API on Node.js. */
 export { RingletError } from "../../base/errors.ts";
 export type { Logger } from "../../base/logger.ts";
+export type { SizeOption } from "../../base/options/readers.ts";
 export type { SettingValues } from "../../base/settings/setting-table.ts";
 export { SettingError } from "../../base/settings/settings.ts";
+export type {
+  As,
+  SetConditions,
+  SetGetOptions,
+  TransactionOptions,
+} from "../../client/call-options.ts";
 export type { Change, ChangesOptions } from "../../client/changes.ts";
 export type { Message, SubscribeOptions } from "../../client/messages.ts";
 export type { CommandArgument, ExecuteOptions, SetOptions } from "../../client/node-client.ts";
 export type { Reply } from "../../client/plain-reply.ts";
+export type { ReplyFormat, TextReply } from "../../client/reply-format.ts";
 export type { Subscription } from "../../client/subscription.ts";
+export type { Commands, TransactionCommands } from "../../client/transaction.ts";
 export type { EdgeNode, EdgeState, EdgeStateListener } from "../../edge/edge-node.ts";
 export type { FollowedChange, FollowedKeys, FollowOptions } from "../../edge/followed-keys.ts";
 export type { EdgeMemberEvent, EdgeMemberView } from "../../edge/members-view.ts";
@@ -47,6 +56,7 @@ export type { Node } from "./create-node.ts";
 export { ListenError } from "./listen-error.ts";
 export { type CreateNodeOptions, DEFAULT_LISTEN, type ListenAddress } from "./node-options.ts";
 export { loadPemKey } from "./pem-key.ts";
+export { sharedNode } from "./shared-node.ts";
 export type {
   ReceiveSnapshotsOptions,
   SendSnapshotOptions,

@@ -3,12 +3,20 @@
  * and createClient().
  */
 export { RingletError } from "../../base/errors.ts";
+export type {
+  As,
+  SetConditions,
+  SetGetOptions,
+  TransactionOptions,
+} from "../../client/call-options.ts";
 export type { Change, ChangesOptions } from "../../client/changes.ts";
 export type { Message, SubscribeOptions } from "../../client/messages.ts";
 export type { ExecuteOptions, NodeClient, SetOptions } from "../../client/node-client.ts";
 export type { CommandArgument } from "../../client/pipelined-client.ts";
 export type { Reply } from "../../client/plain-reply.ts";
+export type { ReplyFormat, TextReply } from "../../client/reply-format.ts";
 export type { Subscription } from "../../client/subscription.ts";
+export type { Commands, TransactionCommands } from "../../client/transaction.ts";
 export type { EdgeNode, EdgeState, EdgeStateListener } from "../../edge/edge-node.ts";
 export type { FollowedChange, FollowedKeys, FollowOptions } from "../../edge/followed-keys.ts";
 export type { EdgeMemberEvent, EdgeMemberView } from "../../edge/members-view.ts";
