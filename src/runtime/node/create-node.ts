@@ -8,6 +8,7 @@ import { Settings } from "../../base/settings/settings.ts";
 import { unlessAborted } from "../../base/unless-aborted.ts";
 import { READY_OPTIONS, type ReadyOptions, readOptions } from "../../client/call-options.ts";
 import { ClientConnections } from "../../client/client-connections.ts";
+import type { CommandMethods } from "../../client/command-client.ts";
 import { FollowingClient } from "../../client/following-client.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { ServedNode } from "../../doors/served-node.ts";
@@ -50,8 +51,7 @@ import { loadTypes } from "./types-kernel.ts";
  * A running node, as returned by createNode(). Use its methods to run commands in-process, or
  * connect any Redis client to `url`. Both take the same path through the node.
  */
-export interface Node
-  extends Pick<FollowingClient, "get" | "set" | "del" | "execute" | "changes" | "subscribe"> {
+export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | "subscribe"> {
   /**
    * The address for Redis clients, or for memcached clients if the backend is memcached. With
    * `listen: false`, reading `address` or `url` throws RingletError NOT_LISTENING.
@@ -352,6 +352,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
         set: client.set.bind(client),
         del: client.del.bind(client),
         execute: client.execute.bind(client),
+        transaction: client.transaction.bind(client),
         changes: client.changes.bind(client),
         subscribe: client.subscribe.bind(client),
         ready: async (options) => {

@@ -9,8 +9,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import { type MemoryShare, SharedMemory } from "../../base/shared-memory.ts";
 import { RINGLET_VERSION } from "../../base/version.ts";
-import { CommandClient } from "../../client/command-client.ts";
-import type { NodeClient } from "../../client/node-client.ts";
+import { CommandClient, type CommandMethods } from "../../client/command-client.ts";
 import type { ClientCodec } from "../../codec/client-codec.ts";
 import { instantiate } from "../../codec/instance.ts";
 import { ServedNode, type ServedNodeParts } from "../../doors/served-node.ts";
@@ -56,7 +55,7 @@ export interface MemberParts {
  * A node in a Durable Object. A Worker calls these methods through the object's binding. See
  * NodeClient for their options and errors.
  */
-export interface NodeObject extends Pick<NodeClient, "get" | "set" | "del" | "execute"> {
+export interface NodeObject extends CommandMethods {
   /**
    * Handles a request. A WebSocket at CLIENT_PATH is a client connection from `ringlet/web`, and a
    * WebSocket at "/" is a link from another member. Other requests are commands over HTTP.
@@ -96,20 +95,30 @@ export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObje
       return answer(await this.#node(), request);
     }
 
-    async get(...args: Parameters<NodeClient["get"]>) {
-      return (await this.#node()).client.get(...args);
+    get(...args: unknown[]) {
+      return this.#call("get", args);
     }
 
-    async set(...args: Parameters<NodeClient["set"]>) {
-      return (await this.#node()).client.set(...args);
+    set(...args: unknown[]) {
+      return this.#call("set", args);
     }
 
-    async del(...args: Parameters<NodeClient["del"]>) {
-      return (await this.#node()).client.del(...args);
+    del(...args: unknown[]) {
+      return this.#call("del", args);
     }
 
-    async execute(...args: Parameters<NodeClient["execute"]>) {
-      return (await this.#node()).client.execute(...args);
+    execute(...args: unknown[]) {
+      return this.#call("execute", args);
+    }
+
+    transaction(...args: unknown[]) {
+      return this.#call("transaction", args);
+    }
+
+    /** Forwards a call to the client. NodeObject declares the types of each overload. */
+    async #call(method: keyof CommandMethods, args: unknown[]): Promise<never> {
+      const { client } = await this.#node();
+      return Reflect.apply(client[method], client, args) as never;
     }
 
     #node(): Promise<Running> {
