@@ -236,6 +236,16 @@ export class OwnMember {
     return this.#standstill.unavailableReason;
   }
 
+  /** The reason why this node has left the group after an error. Undefined if it has not. */
+  get failure(): string | undefined {
+    return this.#standstill.failure;
+  }
+
+  /** True if the group has no leader until an operator recovers it at another member. */
+  get needsRecovery(): boolean {
+    return this.#standstill.needsRecovery;
+  }
+
   /**
    * Returns the group's status, or undefined if this node does not know that the group has started.
    * `applied` is this node's last applied index.

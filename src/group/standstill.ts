@@ -12,7 +12,12 @@ import type { Founding } from "./founding.ts";
 import { LogHolders } from "./log-holders.ts";
 import { LostLog, type LostLogParts } from "./lost-log.ts";
 import { type GroupStatus, statusOf } from "./status.ts";
-import { failureOf, unavailableReasonOf } from "./unavailable-reason.ts";
+import {
+  failureOf,
+  type GroupView,
+  needsRecovery,
+  unavailableReasonOf,
+} from "./unavailable-reason.ts";
 
 export interface StandstillParts extends LostLogParts {
   readonly name: string;
@@ -50,11 +55,24 @@ export class Standstill {
 
   /** The reason why the group is unavailable, with advice. Undefined if there is a leader. */
   get unavailableReason(): string | undefined {
-    if (this.#failure !== undefined) return this.#failure;
+    return this.#failure ?? unavailableReasonOf(this.#view);
+  }
+
+  /** The reason why this node has left the group after an error. Undefined if it has not. */
+  get failure(): string | undefined {
+    return this.#failure;
+  }
+
+  /** See needsRecovery(). */
+  get needsRecovery(): boolean {
+    return this.#failure === undefined && needsRecovery(this.#view);
+  }
+
+  get #view(): GroupView {
     const { name, who, founding } = this.#parts;
     const raft = this.#parts.raft();
     const { present, presentNames } = founding;
-    return unavailableReasonOf({
+    return {
       name,
       awaited: founding.missing,
       present: presentNames,
@@ -63,7 +81,7 @@ export class Standstill {
       holders: raft === undefined ? [] : this.#holders.among(raft, present),
       isConfirmed: raft !== undefined && this.#holders.isConfirmed(raft, present),
       followsMembers: who().followsMembers,
-    });
+    };
   }
 
   /**

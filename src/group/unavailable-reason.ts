@@ -16,7 +16,7 @@ export interface GroupView {
   readonly isConfirmed: boolean;
   /** The nodes that must connect before the group can start. */
   readonly awaited: readonly string[];
-  /** The connected members, including this node. `absent` lists the others. */
+  /** The connected members, starting with this node. `absent` lists the others. */
   readonly present: readonly string[];
   readonly absent: readonly string[];
   /**
@@ -27,7 +27,7 @@ export interface GroupView {
 
 /** Returns the reason why the group is unavailable, or undefined if it is available. */
 export function unavailableReasonOf(view: GroupView): string | undefined {
-  const { name, status, awaited, holders, absent } = view;
+  const { name, status, awaited } = view;
   if (status === undefined) {
     if (awaited.length === 0) return undefined;
     // A node without any connections cannot know whether the group is running elsewhere.
@@ -38,24 +38,48 @@ export function unavailableReasonOf(view: GroupView): string | undefined {
   if (status.leader !== undefined) return undefined;
   if (!view.isConfirmed) return waitsForLeader(view);
   const { all, needed } = status.votes;
-  // A member without a log knows only the initial voters, and assumes that every voter that has
-  // restarted since then has lost its vote.
-  const restarted = status.members
-    .filter(({ node, role }) => role === "returns" && !absent.includes(node))
-    .map(({ node }) => node);
-  const returned = restarted.filter((node) => status.knowsVoters || !holders.includes(node));
-  const present = status.votes.present + restarted.length - returned.length;
+  const { present, returned } = votesOf(view, status);
   if (present >= needed) return `the group ${name} is electing a leader`;
-  // The voters may have changed since the start, and may have a quorum among the members with a log
-  // or among the disconnected members.
-  const mayHaveMajority = holders.length >= needed || absent.length >= view.present.length;
-  if (!status.knowsVoters && mayHaveMajority) return waitsForLeader(view);
+  if (!hasLostMajority(view)) return waitsForLeader(view);
   const votes = `the group ${name} has no majority: ${present} of ${all} voters are connected, ${needed} are needed`;
   const lost =
     returned.length === 0
       ? ""
       : `${listOf(returned)} restarted without the log, and so without ${returned.length === 1 ? "its vote" : "their votes"}. `;
   return `${votes}. ${lost}${recoveryAdvice(view)}`;
+}
+
+/**
+ * Returns true if only `ringlet group recover` at another member can give the group a leader: all
+ * members are connected, they have no majority, and another member has the newest log.
+ */
+export function needsRecovery(view: GroupView): boolean {
+  const { absent, holders, present } = view;
+  const isElsewhere = holders.length > 0 && holders[0] !== present[0];
+  return absent.length === 0 && isElsewhere && hasLostMajority(view);
+}
+
+/** Returns true if the connected members confirm that they cannot elect a leader. */
+function hasLostMajority(view: GroupView): boolean {
+  const { status, holders, absent } = view;
+  if (status === undefined || status.leader !== undefined || !view.isConfirmed) return false;
+  const { needed } = status.votes;
+  if (votesOf(view, status).present >= needed) return false;
+  // The voters may have changed since the start, and may have a quorum among the members with a log
+  // or among the disconnected members.
+  const mayHaveMajority = holders.length >= needed || absent.length >= view.present.length;
+  return status.knowsVoters || !mayHaveMajority;
+}
+
+/** Counts the connected voters, and lists the voters that have restarted without their log. */
+function votesOf({ holders, absent }: GroupView, status: GroupStatus) {
+  // A member without a log knows only the initial voters, and assumes that every voter that has
+  // restarted since then has lost its vote.
+  const restarted = status.members
+    .filter(({ node, role }) => role === "returns" && !absent.includes(node))
+    .map(({ node }) => node);
+  const returned = restarted.filter((node) => status.knowsVoters || !holders.includes(node));
+  return { present: status.votes.present + restarted.length - returned.length, returned };
 }
 
 function waitsForLeader({ name, absent }: GroupView): string {

@@ -1,0 +1,197 @@
+/**
+ * Implements Node.ready(). It waits while waiting can help, makes the reason for a long wait
+ * visible, and rejects when only an operator can make the node ready.
+ */
+import { RingletError } from "../../base/errors.ts";
+import { formatHostPort } from "../../base/host-port.ts";
+import { unlessAborted } from "../../base/unless-aborted.ts";
+import {
+  READY_OPTIONS,
+  type ReadyOptions,
+  readNumber,
+  readOptions,
+} from "../../client/call-options.ts";
+import type { RingletNode } from "../../node/node.ts";
+import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
+import type { Ring } from "../../ring/ring.ts";
+import type { StrictMember } from "../../strict/member.ts";
+import { warnVisibly } from "./visible-warning.ts";
+
+/** Options for Node.ready(). */
+export interface NodeReadyOptions extends ReadyOptions {
+  /**
+   * The time to wait, in ms. After it, the call rejects with RingletError NOT_READY and the reason.
+   * By default there is no timeout.
+   */
+  readonly timeoutMs?: number;
+}
+
+export interface ReadyParts {
+  readonly node: RingletNode;
+  readonly strict: StrictMember | undefined;
+  /** Resolves when the node has closed. */
+  readonly closed: Promise<unknown>;
+}
+
+/** Why a node is not ready yet. */
+interface Delay {
+  /** A node warns once for each kind. */
+  readonly kind: "unreachable" | "refused" | "ring" | "copying" | "strict";
+  readonly reason: string;
+}
+
+/** The interval between checks of why the node is not ready, in ms. */
+const CHECK_MS = 250;
+/** The time after which a wait causes a warning, in ms. It is longer than a normal start. */
+const WARN_AFTER_MS = 5000;
+/** How long the members must report a lost majority before it counts as permanent, in ms. */
+const CONFIRM_MS = 1000;
+/** The maximum number of unreachable members that a reason describes. */
+const MAX_LISTED = 5;
+
+/** Returns the ready() method of a node. */
+export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => Promise<void> {
+  const { node, strict, closed } = parts;
+  const warned = new Set<Delay["kind"]>();
+  /** The functions that reject the pending calls. */
+  const pending = new Set<(error: unknown) => void>();
+  let isClosed = false;
+  const closedError = () =>
+    node.traps.failure ?? new RingletError("CLOSED", "the node was closed before it was ready");
+  const rejectAll = () => {
+    for (const reject of pending) reject(closedError());
+  };
+  node.traps.onTrap(rejectAll);
+  void closed.then(() => {
+    isClosed = true;
+    rejectAll();
+  });
+
+  const whenReady = async () => {
+    await node.ring?.whenReady();
+    await strict?.whenReady();
+    if (node.traps.failure !== undefined) throw node.traps.failure;
+    if (strict?.isReady === false) throw permanentFailure(parts) ?? closedError();
+  };
+
+  return async (options) => {
+    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = readOptions(options, OPTIONS);
+    if (node.traps.failure !== undefined) throw node.traps.failure;
+    let reject: (error: unknown) => void = () => {};
+    const promise = new Promise<void>((resolve, fail) => {
+      reject = fail;
+      whenReady().then(resolve, fail);
+    });
+    pending.add(reject);
+    const startedAt = performance.now();
+    let hadMajorityAt = startedAt;
+    const check = () => {
+      if (isClosed) return closedError();
+      const now = performance.now();
+      if (strict?.own.needsRecovery !== true) hadMajorityAt = now;
+      if (now - hadMajorityAt >= CONFIRM_MS) return lostMajority(strict!);
+      const failure = permanentFailure(parts);
+      if (failure !== undefined) return failure;
+      const { kind, reason } = delayOf(parts);
+      if (now - startedAt >= timeoutMs) {
+        return new RingletError(
+          "NOT_READY",
+          `the node is not ready after ${timeoutMs} ms: ${reason}`,
+        );
+      }
+      if (now - startedAt >= WARN_AFTER_MS && !warned.has(kind)) {
+        warned.add(kind);
+        warnVisibly(node.log, "RINGLET_NOT_READY", `ready() is still waiting: ${reason}.`);
+      }
+      return undefined;
+    };
+    const timer = setInterval(
+      () => {
+        const error = check();
+        if (error !== undefined) reject(error);
+      },
+      Math.min(CHECK_MS, Math.max(timeoutMs, 1)),
+    );
+    try {
+      await unlessAborted(promise, signal);
+    } catch (error) {
+      if (error === signal?.reason) explainAbort(error, delayOf(parts).reason);
+      throw error;
+    } finally {
+      clearInterval(timer);
+      pending.delete(reject);
+    }
+  };
+}
+
+const OPTIONS = { ...READY_OPTIONS, timeoutMs: readNumber };
+
+const lostMajority = (strict: StrictMember): RingletError =>
+  new RingletError(
+    "STRICT_NO_MAJORITY",
+    `the node cannot become ready: ${strict.own.unavailableReason}`,
+  );
+
+/** Returns the error for a node that cannot become ready without a restart, if this is one. */
+function permanentFailure({ node, strict }: ReadyParts): RingletError | undefined {
+  if (node.ring?.keeper.isOut === true) {
+    return new RingletError("LEFT_CLUSTER", `the node has left the cluster: ${HOW_TO_JOIN}`);
+  }
+  const failure = strict?.own.failure;
+  return failure === undefined ? undefined : new RingletError("STRICT_FAILED", failure);
+}
+
+function delayOf({ node: { ring }, strict }: ReadyParts): Delay {
+  const delay = ring && ringDelayOf(ring);
+  if (delay !== undefined) return delay;
+  if (strict?.isReady !== false) return { kind: "ring", reason: "the node is starting" };
+  const reason = strict.unavailableReason;
+  return reason === undefined
+    ? { kind: "copying", reason: "the node is copying the strict databases from the other members" }
+    : { kind: "strict", reason: [reason, ring && unreachableIn(ring)].filter(Boolean).join(". ") };
+}
+
+function ringDelayOf(ring: Ring): Delay | undefined {
+  const unreachable = unreachableIn(ring);
+  if (unreachable !== undefined && (ring.isStarting || ring.isGathering)) {
+    const kind = /refused (this node|the peer)/i.test(unreachable) ? "refused" : "unreachable";
+    const reason = `the node needs more than half of the members of its datacenter. ${unreachable}`;
+    return { kind, reason };
+  }
+  // Remove the error prefix that is meant for Redis clients.
+  if (ring.refusal !== undefined) {
+    return { kind: "ring", reason: ring.refusal.replace(/^.*?this request: /, "") };
+  }
+  if (!ring.isFenced) return undefined;
+  const reason = "the node is copying its data from the other replicas";
+  return { kind: "copying", reason: [reason, unreachable].filter(Boolean).join(". ") };
+}
+
+/** Describes the members without a link and what to do. Returns undefined if there are none. */
+function unreachableIn(ring: Ring): string | undefined {
+  const down = ring.peers.filter(({ member }) => !ring.isUp(member));
+  if (down.length === 0) return undefined;
+  const listed = down.slice(0, MAX_LISTED).map(({ member, lastReason }) => {
+    const why = lastReason.replace(/\.$/, "") || "no answer yet";
+    return `${formatHostPort(member.address)} (${why})`;
+  });
+  const more = down.length > MAX_LISTED ? ` and ${down.length - MAX_LISTED} more` : "";
+  return `It is not connected to ${listed.join(", ")}${more}. Check that these members are running and reachable, and that all members have the same cluster secret and cluster options`;
+}
+
+/**
+ * Adds the reason for the wait to the generic error of an aborted signal. The error object stays
+ * the same, because callers compare it with `signal.reason`. An application's own reason is left
+ * unchanged.
+ */
+function explainAbort(error: unknown, reason: string): void {
+  if (!(error instanceof DOMException) || Object.hasOwn(error, "message")) return;
+  const { message, stack } = error;
+  const explained = `${message.replace(/\.$/, "")}. The Ringlet node was not ready: ${reason}`;
+  Reflect.defineProperty(error, "message", { value: explained, configurable: true });
+  Reflect.set(
+    error,
+    "stack",
+    stack?.replace(message, () => explained),
+  );
+}
