@@ -24,6 +24,7 @@ import { Installation } from "./membership/install.ts";
 import { TopologyKeeper } from "./membership/keeper.ts";
 import { MovingCopies } from "./membership/moving.ts";
 import type { JoinOptions } from "./membership/plans.ts";
+import { sharedSettingsOf } from "./membership/shared-settings.ts";
 import { ClockWatch } from "./peers/clock-watch.ts";
 import { FormatSwitch } from "./peers/format-switch.ts";
 import { ringLinks } from "./peers/links.ts";
@@ -316,6 +317,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     unavailableReason: () => unavailableReasonIn(parts),
     refusalOf: (joining) => otherStrict(parts, joining),
     requiresAuth: () => requiresAuth(settings),
+    sharedSettings: () => sharedSettingsOf(settings),
     left: () => {
       hub.setPeers([]);
       readiness.publish();
@@ -415,7 +417,7 @@ function heldBy(store: EmbeddedStore, placement: Placement): HeldData {
 function otherStrict({ settings }: RingParts, { strict = "" }: JoinOptions): string | undefined {
   const here = strictNameOf(settings.get("strictDatabases"));
   if (strict === here) return undefined;
-  return `the new node was started with --strict ${strict || "off"}, and the members with --strict ${here || "off"} (numbers of databases): all need the same`;
+  return `the new node was started with --strict ${strict || "off"}, and the members with --strict ${here || "off"} (numbers of databases): all need the same. Omit --strict, and a node of this release takes it from the cluster`;
 }
 
 /** Returns the reason why this cluster cannot change its members while it runs, or undefined. */

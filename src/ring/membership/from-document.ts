@@ -45,7 +45,11 @@ export function topologyFrom(
       change === undefined || change.step === "waiting"
         ? undefined
         : { tokens: tokensBeside(document, byIndex), answers: false },
-    digest: digestOf([["ringlet topology 2", document.cluster, String(document.version)]]),
+    // Version 0 describes the configured members, so it has the digest of their configuration.
+    digest:
+      document.version === 0
+        ? document.origin
+        : digestOf([["ringlet topology 2", document.cluster, String(document.version)]]),
     signedDigest: undefined,
     origin: document.origin,
   };

@@ -12,17 +12,26 @@ import { REQUEST_KIND } from "../ring-api.ts";
 import { readDocument } from "./document.ts";
 import { decodeAnswer, encodeMessage, type JoinRequest, type TopologyAnswers } from "./messages.ts";
 import type { PersistedTopology } from "./persisted.ts";
+import { type SharedSettings, sharedAmong } from "./shared-settings.ts";
 import { MAX_ANSWER_BYTES, VisitorFrames } from "./visitors.ts";
 
 export interface JoinerParts
   extends Pick<LinkHubOptions, "transport" | "codec" | "crypto" | "secret" | "requireEncryption"> {
   readonly runtime: Runtime;
   readonly log: Logger;
-  /** The name of the cluster. */
-  readonly cluster: string;
+  /** The name of the cluster. If undefined, the node joins the cluster that it finds. */
+  readonly cluster: string | undefined;
   /** The addresses of existing members. Any of them can admit this node. */
   readonly members: readonly HostPort[];
+  /** If `strict` is undefined, the node takes the strict databases of the cluster. */
   readonly joining: JoinRequest;
+}
+
+/** What a node receives when it is admitted. */
+export interface Joined {
+  readonly topology: PersistedTopology;
+  /** The cluster's settings. A member of an older release reports only its strict databases. */
+  readonly settings: SharedSettings;
 }
 
 /** The join fails if no member responds for this many milliseconds. */
@@ -33,11 +42,20 @@ const DIAL_MS = 3000;
 /** The delay between attempts, in milliseconds. */
 const RETRY_MS = 500;
 
+const SAME_SECRET =
+  "Set RINGLET_CLUSTER_SECRET or --cluster-secret-file as on the members; in createNode(), set cluster.secret";
+/** Advice for the handshake failures that a wrong option of this node causes. */
+const HINTS: Readonly<Record<string, string>> = {
+  BROKEN: "Give --join the address where members reach each other (--dyn-listen)",
+  SECRET_MISSING: SAME_SECRET,
+  SECRET_MISMATCH: SAME_SECRET,
+};
+
 /**
  * Joins the cluster, waiting if another membership change is in progress. Rejects with RingletError
  * CANNOT_JOIN if no member responds or this node is refused.
  */
-export async function joinCluster(parts: JoinerParts): Promise<PersistedTopology> {
+export async function joinCluster(parts: JoinerParts): Promise<Joined> {
   const { runtime, log, members } = parts;
   let heardAt = runtime.monotonic();
   let said = "";
@@ -64,17 +82,25 @@ export async function joinCluster(parts: JoinerParts): Promise<PersistedTopology
   }
 }
 
-async function askOne(parts: JoinerParts, member: HostPort): Promise<PersistedTopology> {
+async function askOne(parts: JoinerParts, member: HostPort): Promise<Joined> {
   const { runtime, joining } = parts;
   const requests = new LinkRequests(runtime);
   const { hub, session } = visit(parts, member, requests);
   hub.start();
   try {
-    const body = encodeMessage({ type: "join", ...joining });
-    const answer = await requests.request(
-      ...([await session, REQUEST_KIND.topology, body, ANSWER_MS] as const),
-    );
-    const { document, self, membersRequireAuth } = decodeAnswer<TopologyAnswers["join"]>(answer);
+    const link = await session;
+    const { datacenter, state } = link.peer;
+    const strict = typeof state.strict === "string" ? state.strict : "";
+    const body = encodeMessage({
+      type: "join",
+      ...joining,
+      strict: joining.strict ?? strict,
+      // A rack alone must not select a datacenter, where it might add a rack by accident.
+      datacenter: joining.datacenter ?? (joining.rack === undefined ? datacenter : undefined),
+    });
+    const answer = await requests.request(link, REQUEST_KIND.topology, body, ANSWER_MS);
+    const { document, self, membersRequireAuth, settings } =
+      decodeAnswer<TopologyAnswers["join"]>(answer);
     const read = readDocument(document);
     if (read === undefined) throw new RingletError("BAD_ANSWER", "its answer cannot be read");
     if (joining.requiresAuth === false && membersRequireAuth !== false) {
@@ -86,7 +112,10 @@ async function askOne(parts: JoinerParts, member: HostPort): Promise<PersistedTo
         `${why}. This node has neither --requirepass nor --ticket-keys, and serves all data without AUTH.`,
       );
     }
-    return { document: read, self };
+    return {
+      topology: { document: read, self },
+      settings: sharedAmong(settings ?? { strictDatabases: strict }),
+    };
   } finally {
     await hub.close();
   }
@@ -101,6 +130,8 @@ function visit(
   const frames = new VisitorFrames(requests, MAX_ANSWER_BYTES);
   const visitor = toHex(runtime.randomBytes(4));
   let hub: LinkHub;
+  // The member sends its hello first, so this node can repeat the cluster name in its own.
+  let found = "";
   const session = new Promise<LinkSession>((resolve, reject) => {
     hub = new LinkHub({
       runtime,
@@ -115,7 +146,7 @@ function visit(
       limits: { dialTimeoutMs: DIAL_MS },
       events: {
         facts: () => ({
-          cluster,
+          cluster: found,
           datacenter: "",
           rack: "",
           tokens: [],
@@ -123,12 +154,13 @@ function visit(
           now: runtime.now(),
           state: { visitor },
         }),
-        admit: (facts) =>
-          facts.cluster === cluster
-            ? { link: 0 }
-            : {
-                refusal: `it belongs to the cluster ${facts.cluster}, this node to ${cluster}: to join it, give this one the same --cluster-name`,
-              },
+        admit: (facts) => {
+          found = facts.cluster;
+          if (cluster === undefined || cluster === found) return { link: 0 };
+          return {
+            refusal: `it belongs to the cluster ${found}, this node to ${cluster}: to join it, give this one the same --cluster-name, or none`,
+          };
+        },
         opened: resolve,
         received: (from, bytes) => frames.received(from, bytes),
         closed: (from) => requests.closed(from),
@@ -137,12 +169,13 @@ function visit(
     runtime.after(DIAL_MS, () => {
       const { refusals, refusalsByPeers, handshakeFailures } = hub.counters;
       const failure = hub.describe()[0]?.failure ?? "it does not answer";
-      const isOther = Object.keys(handshakeFailures).includes("BROKEN");
-      const hint = " Give --join the address where members reach each other (--dyn-listen).";
-      const why = isOther ? `${failure}${hint}`.replace(/\.$/, "") : failure;
+      const refused = Object.keys({ ...refusals, ...refusalsByPeers });
+      const hint = [...refused, ...Object.keys(handshakeFailures)].flatMap(
+        (code) => HINTS[code] ?? [],
+      )[0];
+      const why = hint === undefined ? failure : `${failure} ${hint}`;
       // A wrong secret or cluster name is permanent, so a retry would not help.
-      const isRefused = Object.keys({ ...refusals, ...refusalsByPeers }).length > 0;
-      reject(new RingletError(isRefused ? "RING_REFUSED" : "LINK_DOWN", why));
+      reject(new RingletError(refused.length > 0 ? "RING_REFUSED" : "LINK_DOWN", why));
     });
   });
   return { hub: hub!, session };

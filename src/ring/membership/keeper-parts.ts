@@ -15,6 +15,7 @@ import type { Progress, TopologyMessage } from "./messages.ts";
 import type { MovingCopies } from "./moving.ts";
 import type { PersistedTopology } from "./persisted.ts";
 import type { JoinOptions } from "./plans.ts";
+import type { SharedSettings } from "./shared-settings.ts";
 
 export interface TopologyKeeperParts {
   readonly ring: {
@@ -43,6 +44,8 @@ export interface TopologyKeeperParts {
   refusalOf(joining: JoinOptions): string | undefined;
   /** Returns true if clients of this node must authenticate. */
   requiresAuth(): boolean;
+  /** Returns the settings that a joining node takes from this member. */
+  sharedSettings(): SharedSettings;
   /** Describes the data that this node currently holds. */
   held(): HeldData;
   /** Called when this node is no longer a member. */

@@ -19,6 +19,7 @@ import type {
   WantedChange,
 } from "./messages.ts";
 import { type MemberPlan, planned, rackOf } from "./plans.ts";
+import { conflictOf } from "./shared-settings.ts";
 
 /** The time within which members that an operator has announced must start, in milliseconds. */
 const ANNOUNCED_MS = 600_000;
@@ -43,7 +44,11 @@ export class MemberRequests {
    * Admits a new member, or a member that has lost its state. Resolves to the member's index and
    * the topology. Rejects with RING_BUSY or RING_REFUSED.
    */
-  async join({ requiresAuth, ...joining }: JoinRequest): Promise<TopologyAnswers["join"]> {
+  async join({
+    requiresAuth,
+    agreed = {},
+    ...joining
+  }: JoinRequest): Promise<TopologyAnswers["join"]> {
     const name = formatHostPort(joining.address);
     try {
       const refusal = this.#parts.refusalOf(joining);
@@ -51,11 +56,23 @@ export class MemberRequests {
       const membersRequireAuth =
         requiresAuth === false ? await this.#anyRequiresAuth() : this.#parts.requiresAuth();
       const same = this.#memberAt(joining.address);
+      // A member that an operator has announced is in the topology before its first start.
+      const isFirst =
+        same === undefined || this.#keeper.document.change?.comes.includes(same.index) === true;
       if (membersRequireAuth && requiresAuth !== true)
-        this.#checkUnprotected(name, same, requiresAuth);
+        this.#checkUnprotected(name, isFirst, requiresAuth);
+      const settings = this.#parts.sharedSettings();
+      // A member that restarts may differ, so that a rolling restart can change a setting.
+      const conflict = isFirst ? conflictOf(agreed, this.#keeper.document, settings) : undefined;
+      if (conflict !== undefined) throw refused(conflict);
       if (same !== undefined) {
         if (!this.#parts.peers.isUp(same))
-          return { document: this.#keeper.document, self: same.index, membersRequireAuth };
+          return {
+            document: this.#keeper.document,
+            self: same.index,
+            membersRequireAuth,
+            settings,
+          };
         throw refused(
           `${name} is the address of a member that is up: give the new member a different address (--dyn-listen, --dyn-advertise)`,
         );
@@ -66,7 +83,7 @@ export class MemberRequests {
       await this.#checks.tidied();
       this.#checks.requireAll();
       const document = await this.#begin({ comes: [joining], goes: [] });
-      return { document, self: document.change!.comes[0]!, membersRequireAuth };
+      return { document, self: document.change!.comes[0]!, membersRequireAuth, settings };
     } catch (error) {
       if (error instanceof RingletError && error.code === "RING_REFUSED") {
         this.#parts.log.warn(`${name} is refused as a member: ${error.message}.`);
@@ -90,7 +107,7 @@ export class MemberRequests {
    * Throws RING_REFUSED for the first join of a node without authentication. A member that restarts
    * is accepted, so that operators can remove the password with a rolling restart.
    */
-  #checkUnprotected(name: string, same: Member | undefined, requiresAuth: unknown): void {
+  #checkUnprotected(name: string, isFirst: boolean, requiresAuth: unknown): void {
     const { log } = this.#parts;
     if (requiresAuth === undefined) {
       log.warn(
@@ -98,8 +115,6 @@ export class MemberRequests {
       );
       return;
     }
-    // A member that an operator has announced is in the topology before its first start.
-    const isFirst = same === undefined || this.#keeper.document.change?.comes.includes(same.index);
     if (isFirst) throw refused(NO_AUTHENTICATION);
     log.warn(
       `${name} restarts with neither --requirepass nor --ticket-keys, and serves all data without AUTH.`,

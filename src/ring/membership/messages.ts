@@ -7,6 +7,7 @@ import type { Accepted, Ballot, Runs, ToldVotes, Vote } from "./ballots.ts";
 import type { TopologyDocument } from "./document.ts";
 import type { Departure } from "./following.ts";
 import type { JoinOptions } from "./plans.ts";
+import type { AgreedOptions, SharedSettings } from "./shared-settings.ts";
 
 /** A member's topology version and its progress in the current step. */
 export interface Progress {
@@ -63,6 +64,8 @@ export interface WantedChange {
 export interface JoinRequest extends JoinOptions {
   /** True if the node's clients must authenticate. Older releases omit this field. */
   readonly requiresAuth?: boolean | undefined;
+  /** The node's explicit values for what all members must agree on. Older releases omit it. */
+  readonly agreed?: AgreedOptions | undefined;
 }
 
 export interface AskedVote {
@@ -110,6 +113,8 @@ export interface TopologyAnswers {
     readonly self: number;
     /** Whether the cluster requires clients to authenticate. Older releases omit it. */
     readonly membersRequireAuth?: boolean | undefined;
+    /** The settings of the member that answers. Older releases omit them. */
+    readonly settings?: SharedSettings | undefined;
   };
 }
 

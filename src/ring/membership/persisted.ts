@@ -1,10 +1,10 @@
 /**
  * Persists a member's topology state across restarts: the newest document, the member's own index,
- * and its Paxos votes. A damaged value is treated as missing, and is recovered from the other
- * members.
+ * its Paxos votes, and the settings that it received when it joined. A damaged value is treated as
+ * missing. The document and the votes are then recovered from the other members.
  *
  *   key     0  u8   AREA.topology
- *           1  u8   1 for the document and the member's index, 2 for the votes
+ *           1  u8   1 for the document and the member's index, 2 for the votes, 3 for the settings
  *   value   0  u32  checksum of the JSON, little-endian
  *           4       JSON in UTF-8
  */
@@ -12,6 +12,7 @@ import { crc32 } from "../../base/crc32.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
 import type { Votes } from "./ballots.ts";
 import { readDocument, type TopologyDocument } from "./document.ts";
+import { type SharedSettings, sharedAmong } from "./shared-settings.ts";
 
 /** A topology document and this member's index in it. */
 export interface PersistedTopology {
@@ -21,6 +22,7 @@ export interface PersistedTopology {
 
 const DOCUMENT = Uint8Array.of(AREA.topology, 1);
 const VOTES = Uint8Array.of(AREA.topology, 2);
+const SETTINGS = Uint8Array.of(AREA.topology, 3);
 
 /**
  * Reads the persisted topology. Returns undefined if it is missing or damaged. Rejects if
@@ -45,6 +47,19 @@ export const readVotes = async (persistence: Persistence): Promise<Votes | undef
 
 export const keepVotes = (persistence: Persistence, votes: Votes): Promise<void> =>
   write(persistence, VOTES, votes);
+
+/** Reads the settings that the cluster supplied. Returns undefined if the member has not joined. */
+export async function readSharedSettings(
+  persistence: Persistence,
+): Promise<SharedSettings | undefined> {
+  const settings = (await read(persistence, SETTINGS)) as SharedSettings | undefined;
+  return settings && sharedAmong(settings);
+}
+
+export const keepSharedSettings = (
+  persistence: Persistence,
+  settings: SharedSettings,
+): Promise<void> => write(persistence, SETTINGS, settings);
 
 async function read(persistence: Persistence, key: Uint8Array): Promise<unknown> {
   const value = await persistence.get(key);

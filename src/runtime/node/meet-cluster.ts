@@ -1,84 +1,165 @@
 /**
- * Determines the topology at startup if it does not come from the seed list. The topology is read
- * from the data directory, or obtained by joining a running cluster.
+ * Determines the topology at startup if it does not come from the seed list, and the settings that
+ * the cluster supplies. Both are read from the data directory, or obtained by joining a running
+ * cluster.
  */
+import { capitalised } from "../../base/capitalised.ts";
 import { RingletError } from "../../base/errors.ts";
-import { formatHostPort, type HostPort, isAnywhere, parseHostPort } from "../../base/host-port.ts";
+import {
+  formatHostPort,
+  type HostPort,
+  isAnywhere,
+  isLoopback,
+  parseHostPort,
+} from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
 import { requiresAuth } from "../../base/settings/requires-auth.ts";
-import type { Settings } from "../../base/settings/settings.ts";
+import type { SettingValues } from "../../base/settings/setting-table.ts";
+import { Settings } from "../../base/settings/settings.ts";
 import type { ClusterParts } from "../../node/membership.ts";
-import { joinCluster } from "../../ring/membership/joiner.ts";
-import { keepTopology, readTopology, readVotes } from "../../ring/membership/persisted.ts";
+import { type Joined, joinCluster } from "../../ring/membership/joiner.ts";
+import {
+  keepSharedSettings,
+  keepTopology,
+  readSharedSettings,
+  readTopology,
+  readVotes,
+} from "../../ring/membership/persisted.ts";
+import {
+  type AgreedOptions,
+  agreedAmong,
+  conflictOf,
+  type SharedSettings,
+} from "../../ring/membership/shared-settings.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import { checkName } from "../../ring/placement/topology.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import { strictNameOf } from "../../store/strict-setting.ts";
 import { nodeRuntime } from "./node-runtime.ts";
+import { localHostTowards } from "./own-address.ts";
+import { warnVisibly } from "./visible-warning.ts";
 
 export interface MeetClusterParts extends Omit<ClusterParts, "persisted"> {
-  readonly settings: Settings;
+  /** The settings that the user has set explicitly. */
+  readonly given: Partial<SettingValues>;
   readonly log: Logger;
   readonly persistence: Persistence | undefined;
 }
 
-export async function meetCluster(parts: MeetClusterParts): Promise<ClusterParts["persisted"]> {
-  const { options, persistence } = parts;
-  const votes = persistence && (await readVotes(persistence));
-  const persisted = persistence && (await readTopology(persistence));
-  const name = options.name ?? DEFAULT_CLUSTER_NAME;
-  if (persisted !== undefined && persisted.document.cluster !== name) {
-    throw new RingletError(
-      "OTHER_CLUSTER",
-      `the data directory belongs to a member of the cluster ${persisted.document.cluster}, but the node was started for ${name}: correct --cluster-name, or use another directory`,
-    );
-  }
-  if (persisted !== undefined || options.join === undefined) return { topology: persisted, votes };
-  const topology = await join(parts, options.join, name);
-  if (persistence !== undefined) await keepTopology(persistence, topology);
-  return { topology, votes };
+export interface MetCluster {
+  readonly persisted: ClusterParts["persisted"];
+  /** The values for the settings that the user has not set. */
+  readonly defaults: SharedSettings;
 }
 
-function join(
-  { options, transport, crypto, codec, settings, log }: MeetClusterParts,
-  members: readonly string[],
-  cluster: string,
-) {
+/** The port of a --join address that has none. */
+const DEFAULT_PEER_PORT = 8101;
+
+export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> {
+  const { options, persistence } = parts;
+  const votes = persistence && (await readVotes(persistence));
+  const stored = persistence && (await readTopology(persistence));
+  if (stored === undefined && options.join !== undefined) {
+    const { topology, settings } = await join(parts, options.join.map(addressOf));
+    if (persistence !== undefined) {
+      // Store the settings first, because a node with a stored topology does not join again.
+      await keepSharedSettings(persistence, settings);
+      await keepTopology(persistence, topology);
+    }
+    return { persisted: { topology, votes }, defaults: settings };
+  }
+  const defaults = persistence && (await readSharedSettings(persistence));
+  // A member that has joined takes the name from its data directory.
+  const hasJoined = options.join !== undefined || defaults !== undefined;
+  const name = options.name ?? (hasJoined ? stored?.document.cluster : DEFAULT_CLUSTER_NAME);
+  if (stored !== undefined && stored.document.cluster !== name) {
+    throw new RingletError(
+      "OTHER_CLUSTER",
+      `the data directory belongs to a member of the cluster ${stored.document.cluster}, but the node was started for ${name}: correct --cluster-name, or use another directory`,
+    );
+  }
+  return { persisted: { topology: stored, votes }, defaults: defaults ?? {} };
+}
+
+async function join(parts: MeetClusterParts, members: readonly HostPort[]): Promise<Joined> {
+  const { options, transport, crypto, codec, given, log } = parts;
   // Validate the names locally, because the cluster's error message would be less specific.
   for (const what of ["datacenter", "rack"] as const) {
     const name = options[what];
     if (name !== undefined) checkName(what, name);
   }
-  const address = options.advertise ?? options.listen;
-  if (isAnywhere(address.host) || address.port === 0) {
-    throw new RingletError(
-      "CANNOT_JOIN",
-      `the other members cannot reach this node at ${formatHostPort(address)}: set --dyn-advertise to a reachable address`,
-    );
-  }
+  const settings = new Settings(given);
+  const agreed = { ...agreedAmong(given), hash: options.hash, hashTag: options.hashTag };
   const { security, secret = security?.key.secret } = options;
-  return joinCluster({
+  const joined = await joinCluster({
     transport,
     crypto,
     codec,
     log,
-    cluster,
+    cluster: options.name,
     runtime: nodeRuntime,
     ...(secret === undefined ? {} : { secret }),
     requireEncryption: settings.get("requireEncryption"),
-    members: members.map(addressOf),
+    members,
     joining: {
-      address,
+      address: await ownAddress(parts, members),
       datacenter: options.datacenter,
       rack: options.rack,
-      strict: strictNameOf(settings.get("strictDatabases")),
+      strict: given.strictDatabases === undefined ? undefined : strictNameOf(given.strictDatabases),
       requiresAuth: requiresAuth(settings),
+      agreed,
     },
   });
+  for (const warning of warningsAbout(joined, given, agreed)) {
+    warnVisibly(log, "RINGLET_JOIN", warning);
+  }
+  return joined;
 }
 
+/** Returns the address at which the other members will reach this node. */
+async function ownAddress(
+  { options }: MeetClusterParts,
+  members: readonly HostPort[],
+): Promise<HostPort> {
+  const address = options.advertise ?? options.listen;
+  const host = isAnywhere(address.host)
+    ? await localHostTowards(members, address.host)
+    : address.host;
+  if (host !== undefined && address.port !== 0) return { host, port: address.port };
+  throw new RingletError(
+    "CANNOT_JOIN",
+    `the other members cannot reach this node at ${formatHostPort(address)}: set --dyn-advertise to a reachable address`,
+  );
+}
+
+/** Describes what the cluster has accepted but the operator should correct. */
+function* warningsAbout(
+  { topology: { document, self }, settings }: Joined,
+  given: Partial<SettingValues>,
+  agreed: AgreedOptions,
+): Iterable<string> {
+  const conflict = conflictOf(agreed, document, settings);
+  if (conflict !== undefined) yield `${capitalised(conflict)}.`;
+  const { readConsistency, writeConsistency } = { ...settings, ...given };
+  if (readConsistency === undefined || writeConsistency === undefined) {
+    yield `The member that admitted this node runs an older release, which does not report its settings. This node reads at ${readConsistency ?? "dc_one"} and writes at ${writeConsistency ?? "dc_one"}. Pass --read-consistency and --write-consistency as on the other members, and also --counters and the --group flags if they have any.`;
+  }
+  const { address } = document.members.find(({ index }) => index === self)!;
+  if (isLoopback(address.host) && document.members.some((one) => !isLoopback(one.address.host))) {
+    yield `This node has joined as ${formatHostPort(address)}, which members on other machines cannot reach. Set --bind to an address of this machine that they can reach.`;
+  }
+}
+
+/** Parses `host`, `host:port`, or an IPv6 address with or without brackets. */
 function addressOf(text: string): HostPort {
-  const address = parseHostPort(text);
-  if (address !== undefined) return address;
-  throw new RingletError("CANNOT_JOIN", `${text} is not a valid member address: use host:port`);
+  const written = text.trim();
+  const address =
+    parseHostPort(written) ??
+    parseHostPort(`${written}:${DEFAULT_PEER_PORT}`) ??
+    (/:.*:/.test(written) ? parseHostPort(`[${written}]:${DEFAULT_PEER_PORT}`) : undefined);
+  if (address !== undefined && address.port !== 0) return address;
+  throw new RingletError(
+    "CANNOT_JOIN",
+    `${text} is not a valid member address: use host or host:port, where the port is that of the member's --dyn-listen (${DEFAULT_PEER_PORT} by default)`,
+  );
 }

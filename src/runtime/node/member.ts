@@ -3,6 +3,7 @@
  * nodes start faster.
  */
 import type { Logger } from "../../base/logger.ts";
+import type { SettingValues } from "../../base/settings/setting-table.ts";
 import { SettingError, type Settings } from "../../base/settings/settings.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { type MemberDoors, memberDoors } from "../../doors/member-doors.ts";
@@ -10,6 +11,7 @@ import type { Capability } from "../../link/capability.ts";
 import { type ClusterParts, membership } from "../../node/membership.ts";
 import type { NodeParts } from "../../node/node.ts";
 import { dynomitePeers } from "../../ring/dynomite/dynomite-peers.ts";
+import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import { buildTopology } from "../../ring/placement/topology.ts";
 import type { Persistence } from "../../store/persistence.ts";
 import type { Transport } from "../../transport/transport.ts";
@@ -20,16 +22,24 @@ import { type TlsOptions, tlsTransport } from "./tls.ts";
 import { peerTls } from "./tls-settings.ts";
 
 export interface MemberParts {
-  readonly clusterName: string | undefined;
+  /**
+   * The audiences that tickets may name, which is the cluster name. meet() updates the array,
+   * because a joining node learns the name only then.
+   */
+  readonly audiences: readonly string[];
   /** The TLS configuration of links between members. Undefined without TLS. */
   readonly tls: TlsOptions | undefined;
   readonly membership: NonNullable<NodeParts["cluster"]>;
   readonly doors: MemberDoors;
   /**
    * Determines the topology before the node is created, from persisted state or by joining a
-   * cluster. Rejects with RingletError CANNOT_JOIN or OTHER_CLUSTER.
+   * cluster. Resolves to the node's settings: the `given` ones, and the cluster's values for the
+   * others. Rejects with RingletError CANNOT_JOIN or OTHER_CLUSTER.
    */
-  meet(persistence: Persistence | undefined): Promise<void>;
+  meet(
+    persistence: Persistence | undefined,
+    given: Partial<SettingValues>,
+  ): Promise<Partial<SettingValues>>;
   /** Returns true if the cluster has other members. Throws the same errors as buildTopology(). */
   hasOthers(): boolean;
 }
@@ -53,17 +63,21 @@ export async function memberOf(
   const transport = await transportOf(settings, tls);
   let persisted: ClusterParts["persisted"];
   const common = { options, transport, crypto: nodeLinkCrypto, codec };
+  const audiences = [options.name ?? DEFAULT_CLUSTER_NAME];
   return {
-    clusterName: options.name,
+    audiences,
     tls,
     membership: (node) =>
       membership({ ...common, dynomite: dynomitePeers(codec), capabilities, persisted })(node),
     doors: memberDoors,
-    meet: async (persistence) => {
+    meet: async (persistence, explicit) => {
       const isOpen = options.join === undefined && persistence === undefined;
-      if (isOpen) return;
+      if (isOpen) return explicit;
       const { meetCluster } = await import("./meet-cluster.ts");
-      persisted = await meetCluster({ ...common, settings, log, persistence });
+      const met = await meetCluster({ ...common, given: explicit, log, persistence });
+      persisted = met.persisted;
+      if (persisted?.topology !== undefined) audiences[0] = persisted.topology.document.cluster;
+      return { ...met.defaults, ...explicit };
     },
     hasOthers: () => options.join !== undefined || buildTopology(options).members.length > 1,
   };

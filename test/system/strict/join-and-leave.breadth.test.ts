@@ -34,7 +34,7 @@ it("go on with other voters, and lose nothing", async () => {
   const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   const founders = await votersAt(second);
 
-  const other = await newMember(second, []);
+  const other = await newMember(second, ["--strict", "no"]);
   await expect(other.start()).rejects.toThrow(/started with --strict off, and the members with/);
   await second.logs(/is refused as a member: the new node was started with --strict off/);
 
@@ -54,7 +54,7 @@ it("go on with other voters, and lose nothing", async () => {
   const quiet = () => until(isQuiet, () => `a change does not end:\n${second.log}`);
 
   await goOn();
-  const fourth = await newMember(second, ["--strict", "all"]);
+  const fourth = await newMember(second, []);
   await fourth.start();
   await fourth.kill();
   await goOn();

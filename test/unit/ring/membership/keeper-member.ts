@@ -116,6 +116,7 @@ export class KeeperMember {
       unavailableReason: () => undefined,
       refusalOf: () => undefined,
       requiresAuth: () => false,
+      sharedSettings: () => ({}),
       held: () => ({ keys: 0, bytes: 0, share: 1 }),
       left() {},
       // Works like Installation, without the parts that need clients, hints or disks.
