@@ -5,8 +5,6 @@
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import { Settings } from "../../base/settings/settings.ts";
-import { unlessAborted } from "../../base/unless-aborted.ts";
-import { READY_OPTIONS, type ReadyOptions, readOptions } from "../../client/call-options.ts";
 import { ClientConnections } from "../../client/client-connections.ts";
 import type { CommandMethods } from "../../client/command-client.ts";
 import { FollowingClient } from "../../client/following-client.ts";
@@ -46,6 +44,7 @@ import type { TicketKeysFile } from "./ticket-keys.ts";
 import type { TlsOptions } from "./tls.ts";
 import { ignoreTrapRejections } from "./trap-rejections.ts";
 import { loadTypes } from "./types-kernel.ts";
+import { type NodeReadyOptions, readyMethod } from "./until-ready.ts";
 
 /**
  * A running node, as returned by createNode(). Use its methods to run commands in-process, or
@@ -90,10 +89,14 @@ export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | 
   groupOf(choice: GroupChoice): MachineHost;
   /**
    * Resolves when the node is ready to serve requests. A standalone node is ready immediately. A
-   * member is ready when it has reached a majority of its datacenter and copied its ranges. Rejects
-   * with the reason of `signal` if it is aborted.
+   * member is ready when it has reached a majority of its datacenter and copied its ranges.
+   *
+   * After 5 s of waiting, the node logs the reason, or emits a process warning if it has no logger.
+   * Rejects with the reason of `signal` if it is aborted, and with RingletError NOT_READY after
+   * `timeoutMs`. If waiting cannot help, rejects with STRICT_NO_MAJORITY, STRICT_FAILED,
+   * LEFT_CLUSTER or CLOSED, and the message says what to do.
    */
-  ready(options?: ReadyOptions): Promise<void>;
+  ready(options?: NodeReadyOptions): Promise<void>;
   /** Returns the cluster members as this node sees them. The list is empty on a standalone node. */
   members(): readonly MemberView[];
   /**
@@ -178,13 +181,13 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     ));
   const clientTls = await tlsOf(wanted, log);
   checkTlsPort(listeners, clientTls);
-  const clusterName = member?.clusterName ?? DEFAULT_CLUSTER_NAME;
-  const ticketKeys = await ticketKeysOf(wanted, clusterName, backend, log);
+  const audiences = member?.audiences ?? [DEFAULT_CLUSTER_NAME];
+  const ticketKeys = await ticketKeysOf(wanted, audiences, backend, log);
   const memberTickets =
     wanted.get("groupTicketFile") === "" && wanted.get("groupTicketKeysFile") === ""
       ? undefined
       : await import("./member-tickets.ts").then(({ loadMemberTickets }) =>
-          loadMemberTickets(wanted, [clusterName], log),
+          loadMemberTickets(wanted, audiences, log),
         );
   const folder = wanted.get("dataFolder");
   if (folder !== "" && backend !== undefined) {
@@ -244,10 +247,10 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     return nodeCommands;
   };
   try {
-    await member?.meet(data?.persistence);
-    node = new RingletNode(parts);
+    const withDefaults = await member?.meet(data?.persistence, settings);
+    node = new RingletNode({ ...parts, settings: withDefaults ?? settings });
     commands = isLight ? { ...firstCommands, late: lateCommands(loadAll) } : await loadAll();
-    if (wanted.get("strictDatabases") === "") await data?.refuseStrict();
+    if (node.settings.get("strictDatabases") === "") await data?.refuseStrict();
     else {
       const { openStrict } = await import("./strict.ts");
       strict = openStrict({
@@ -289,7 +292,6 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
   const closed = new Promise<RingletError | undefined>((resolve) => {
     hasClosed = resolve;
   });
-  const trapped = new Promise<unknown>((resolve) => traps.onTrap(resolve));
   traps.onTrap(() => ignoreTrapRejections(closed));
   const close = () => {
     closing ??= traps
@@ -355,15 +357,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
         transaction: client.transaction.bind(client),
         changes: client.changes.bind(client),
         subscribe: client.subscribe.bind(client),
-        ready: async (options) => {
-          const { signal } = readOptions(options, READY_OPTIONS);
-          const ready = async () => {
-            await node.ring?.whenReady();
-            await strict?.group.whenReady();
-          };
-          await unlessAborted(Promise.race([ready(), trapped]), signal);
-          if (traps.failure !== undefined) throw traps.failure;
-        },
+        ready: readyMethod({ node, strict: strict?.group, closed }),
         members: () => served.ring?.members() ?? [],
         onMember: (listener) => node.ring?.onMembers(listener) ?? (() => {}),
         capability: (member, name) => {
@@ -443,7 +437,7 @@ async function tlsOf(settings: Settings, log: Logger): Promise<TlsOptions | unde
  */
 async function ticketKeysOf(
   settings: Settings,
-  clusterName: string,
+  audiences: readonly string[],
   backend: BackendOptions | undefined,
   log: Logger,
 ): Promise<TicketKeysFile | undefined> {
@@ -456,7 +450,7 @@ async function ticketKeysOf(
     );
   }
   const { loadTicketKeys } = await import("./ticket-keys.ts");
-  return loadTicketKeys(path, [clusterName], log);
+  return loadTicketKeys(path, audiences, log);
 }
 
 function checkBackend({ kind }: BackendOptions, { memcachedListen }: NodeOptions): void {
