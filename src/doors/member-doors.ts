@@ -2,7 +2,7 @@
 
 import type { MetricRegistry } from "../base/metrics.ts";
 import { RingReport } from "../ring/report/report.ts";
-import type { RingView } from "../ring/report/view.ts";
+import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
 import { RingNotifier } from "../server/messages/ring-notifier.ts";
 import { RingKeyspace, type RingKeyspaceParts } from "../server/ring-keyspace.ts";
@@ -14,7 +14,12 @@ export const memberDoors = {
   /** Creates the view of the ring for operators and clients. */
   report: (ring: Ring, store: EmbeddedStore): RingReport => new RingReport(ring, store),
   /** Creates the keyspace that runs client commands on the ring. */
-  clients: (parts: RingKeyspaceParts): RingKeyspace => new RingKeyspace(parts),
+  clients: (parts: RingKeyspaceParts & { readonly ring: Ring }): RingKeyspace =>
+    new RingKeyspace({
+      ...parts,
+      describe: (extras) =>
+        withExtras(describeRing(new RingReport(parts.ring, parts.store)), extras),
+    }),
   /** Creates the sender of the ring's keyspace notifications. */
   notifier: (...parts: ConstructorParameters<typeof RingNotifier>): RingNotifier =>
     new RingNotifier(...parts),

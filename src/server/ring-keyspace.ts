@@ -32,6 +32,7 @@ import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
 import type { Retry } from "../ring/quorum/host-quorums.ts";
 import type { ReplyGates } from "../ring/quorum/reply-gate.ts";
 import { waitMs } from "../ring/quorum/speculative-retry.ts";
+import type { MemberExtras, RingDescription } from "../ring/report/view.ts";
 import type { RingPort } from "../ring/ring-api.ts";
 import { RingCommands } from "../ring/ring-commands.ts";
 import type { RingCommandsParts } from "../ring/ring-commands-parts.ts";
@@ -88,6 +89,8 @@ export interface RingKeyspaceParts extends KeyspaceParts {
   /** The backend that stores the keys in proxy mode (see RingCommandsParts). */
   readonly server: RingCommandsParts["server"];
   readonly items: RingCommandsParts["items"];
+  /** Describes the ring for operators. */
+  readonly describe?: (extras: MemberExtras) => RingDescription;
 }
 
 export class RingKeyspace extends LocalKeyspace {
@@ -97,6 +100,7 @@ export class RingKeyspace extends LocalKeyspace {
   readonly holders: WriteHolders;
   /** The clients of this member that are in a blocking command. */
   readonly waiters: Waiters;
+  readonly describe: RingKeyspaceParts["describe"];
   readonly #hasBackend: boolean;
   readonly #served: ServedKeys;
   readonly #parts: RingKeyspaceParts;
@@ -105,6 +109,7 @@ export class RingKeyspace extends LocalKeyspace {
     super(parts);
     const { ring, settings } = parts;
     const hasBackend = parts.server !== undefined || parts.items !== undefined;
+    this.describe = parts.describe;
     this.#hasBackend = hasBackend;
     const events = wantedEvents(settings.get("keyspaceEvents"));
     if (hasBackend && parts.strict === undefined && wantsCommands(events)) {

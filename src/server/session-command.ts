@@ -31,6 +31,7 @@ import type { Pause } from "./pause.ts";
 import type { ChangePushes } from "./pushes/change-pushes.ts";
 import type { MembersNews } from "./pushes/members-news.ts";
 import type { RingKeyspace } from "./ring-keyspace.ts";
+import type { ServingState } from "./serving-state.ts";
 import type { Statistics } from "./statistics.ts";
 import type { Grant } from "./tickets/grant.ts";
 import type { WriteSeriesTable } from "./write-series.ts";
@@ -66,6 +67,8 @@ export interface CommandHost {
   readonly table: CommandTable<SessionCommand>;
   readonly statistics: Statistics;
   readonly pause: Pause;
+  /** Restricts client commands during maintenance. */
+  readonly state: ServingState;
   /** Maps each database to its keyspace. */
   readonly keyspaces: Keyspaces<ClientState>;
   /** For commands about the ring itself. Undefined on a standalone node. */

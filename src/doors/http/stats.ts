@@ -1,7 +1,7 @@
 // The HTTP endpoints for operators (health, metrics and node information), as a `fetch`-style
 // handler that any runtime can serve.
 
-import { describeRing } from "../../ring/report/view.ts";
+import { describeRing, withExtras } from "../../ring/report/view.ts";
 import { refuseChange } from "./changes.ts";
 import { ENGINE_PAGES } from "./engine-pages.ts";
 import { indexPage } from "./index-page.ts";
@@ -110,8 +110,10 @@ const PAGES: readonly Page[] = [
     methods: READ_METHODS,
     about: "The members of the ring as JSON, with their state and key ownership",
     needsRing: true,
-    answer: withRing((ring, { strictView }) =>
-      json({ ...describeRing(ring), strict: strictView?.() }),
+    answer: withRing((ring, { strict: group, strictView, state }) =>
+      json(
+        withExtras(describeRing(ring), { group, strict: strictView?.(), servingState: state.name }),
+      ),
     ),
   },
   ...MAP_PAGES,

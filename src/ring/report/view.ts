@@ -163,7 +163,10 @@ export interface RingView {
   readonly tombstones?: TombstoneReport | undefined;
 }
 
-/** The JSON response of the /ring endpoint, which `ringlet ring` and `ringlet status` read. */
+/**
+ * The JSON of the /ring endpoint and of RINGLET DESCRIBE, which `ringlet ring` and `ringlet status`
+ * read.
+ */
 export interface RingDescription {
   readonly cluster: string;
   readonly digest: string;
@@ -202,6 +205,13 @@ export interface RingDescription {
   readonly format?: FormatDescription | undefined;
   /** The Raft group of the strict databases. Omitted if there are no strict databases. */
   readonly strict?: DescribedGroup | undefined;
+  /**
+   * The reason why the Raft group of the strict databases has not started. Omitted if it has, or if
+   * there are no strict databases.
+   */
+  readonly strictPending?: string | undefined;
+  /** The state that an operator has set at /state, or "normal". Omitted by older releases. */
+  readonly servingState?: string | undefined;
 }
 
 export interface FormatDescription {
@@ -343,6 +353,25 @@ export function describeRing(view: RingView): RingDescription {
       equalAt: equalAt ?? null,
     })),
   };
+}
+
+/** The state of a member that its ring does not know. */
+export interface MemberExtras {
+  /** The Raft group of the strict databases, if there are any. */
+  readonly group: { readonly unavailableReason: string | undefined } | undefined;
+  /** The description of that group, once it has started. */
+  readonly strict: DescribedGroup | undefined;
+  readonly servingState: string;
+}
+
+/** Completes the result of describeRing(). */
+export function withExtras(
+  ring: RingDescription,
+  { group, strict, servingState }: MemberExtras,
+): RingDescription {
+  const isPending = group !== undefined && strict === undefined;
+  const strictPending = isPending ? (group.unavailableReason ?? "it is starting") : undefined;
+  return { ...ring, strict, strictPending, servingState };
 }
 
 function describeFormat({ current, blockers, pending = "" }: FormatView): FormatDescription {

@@ -4,6 +4,7 @@ import { container, type SessionCommand } from "../../session-command.ts";
 import { changes } from "./changes.ts";
 import { collection } from "./collection.ts";
 import { consistency } from "./consistency.ts";
+import { describe } from "./describe.ts";
 import { digest } from "./digest.ts";
 import { group } from "./group.ts";
 import { member } from "./member.ts";
@@ -27,6 +28,7 @@ export const ringletCommand: SessionCommand = container(
     changes,
     collection,
     consistency,
+    describe,
     digest,
     group,
     member,

@@ -1,0 +1,27 @@
+// RINGLET DESCRIBE: returns the JSON of the /ring endpoint, so that `ringlet status` and `ringlet
+// ring` need only the client port.
+
+import { CommandError } from "../../../store/commands/command.ts";
+import { type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET, ringOf } from "./family.ts";
+
+export const describe: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "describe",
+    arity: 2,
+    since: "1.0.0",
+    summary: "Returns the cluster's members and their state as JSON, like the /ring endpoint.",
+  },
+  (call) => {
+    const { host, reply } = call;
+    const { describe } = ringOf(call);
+    if (describe === undefined) throw new CommandError("ERR this node does not describe its ring");
+    const description = describe({
+      group: host.strict?.group,
+      strict: host.strict?.describe(host),
+      servingState: host.state.name,
+    });
+    reply.bulk(new TextEncoder().encode(JSON.stringify(description)));
+  },
+);
