@@ -10,6 +10,7 @@ import {
   MEMBER_FLAGS,
   PLAN_FLAGS,
   REPAIR_FLAGS,
+  STATUS_FLAGS,
 } from "./flags.ts";
 
 export interface Command {
@@ -68,16 +69,20 @@ export const COMMANDS = {
     runsWithoutAction: true,
     alsoCalled: ["nodes", "members", "tokens"],
     examples: [
-      "ringlet ring --stats 127.0.0.1:22222",
+      "ringlet ring --node 10.0.0.1",
       "ringlet ring plan --add 10.0.0.4:8101 --remove 10.0.0.3:8101",
       "ringlet ring commit",
     ],
   },
   status: {
-    summary: "Show the state of every member of the cluster.",
-    flags: ASK_FLAGS,
+    summary: "Show the health of a node or cluster, and its members.",
+    flags: STATUS_FLAGS,
     alsoCalled: ["info", "health"],
-    examples: ["ringlet status --stats 127.0.0.1:22222"],
+    examples: [
+      "ringlet status",
+      "ringlet status --node 10.0.0.1",
+      "ringlet status rediss://:password@cache.example.com:8102 --cacert ca.pem",
+    ],
   },
   group: {
     summary: "Show or change the voters and leader of a Raft group.",
@@ -99,7 +104,7 @@ export const COMMANDS = {
       "ringlet serve --join 10.0.0.1:8101 --dyn-listen 10.0.0.4:8101",
       "ringlet member leave 10.0.0.4:8101",
       "ringlet member replace 10.0.0.3:8101 --by 10.0.0.5:8101",
-      "ringlet member status --node 10.0.0.1:8102",
+      "ringlet member status --node 10.0.0.1",
     ],
   },
   repair: {
@@ -110,6 +115,18 @@ export const COMMANDS = {
   snapshot: {
     summary: "Export or import a snapshot, an RDB file or an AOF.",
     flags: ALL_SNAPSHOT_FLAGS,
+    first: [
+      "file",
+      "node",
+      "target",
+      "skip-functions",
+      "cacert",
+      "cert",
+      "key",
+      "to",
+      "recon-key-file",
+      "recon-iv-file",
+    ],
     actions: ["export", "import"],
     takes: "file",
     alsoCalled: ["backup", "restore", "export", "import"],

@@ -103,53 +103,42 @@ export const TLS_FLAGS = [
   },
 ] as const satisfies readonly Flag[];
 
+export const STATS_FLAG = {
+  name: "stats",
+  value: "host:port",
+  description:
+    "Use the node's HTTP address (--stats-listen) instead of --node. It needs no password. Write https://host:port if it serves HTTPS (--stats-tls).",
+  default: "127.0.0.1:22222, if neither flag is given",
+  alsoCalled: ["stats-listen"],
+} as const satisfies Flag;
+
 /** Flags of `ringlet ring` and `ringlet status`. */
-export const ASK_FLAGS = [
+export const ASK_FLAGS = [NODE_FLAG, STATS_FLAG, ...TLS_FLAGS] as const satisfies readonly Flag[];
+
+/** Flags of `ringlet status`. */
+export const STATUS_FLAGS = [
+  NODE_FLAG,
   {
-    name: "stats",
-    value: "host:port",
-    description:
-      "HTTP address of a node (--stats-listen). Write https://host:port if it serves HTTPS (--stats-tls).",
-    default: "127.0.0.1:22222",
-    alsoCalled: ["port", "host", "node", "url", "stats-listen"],
-  },
-  {
-    name: "cacert",
-    value: "path",
-    description: "CA certificates for verifying the node's certificate (PEM). Implies HTTPS.",
-    default: "the CAs that Node.js trusts",
+    name: "verbose",
+    value: "",
+    isSwitch: true,
+    description: "Also show the capabilities that the members have negotiated.",
+    default: "off",
     flagOnly: true,
+    alsoCalled: ["all", "details"],
   },
-  {
-    name: "cert",
-    value: "path",
-    description: "Client certificate (PEM), if the node requires one (--tls-auth-clients).",
-    default: "none",
-    flagOnly: true,
-  },
-  {
-    name: "key",
-    value: "path",
-    description: "Private key of the client certificate (PEM).",
-    default: "none",
-    flagOnly: true,
-  },
+  STATS_FLAG,
+  ...TLS_FLAGS,
 ] as const satisfies readonly Flag[];
 
 /** Flags of `ringlet group`. */
 export const GROUP_FLAGS = [
-  {
-    name: "node",
-    value: "host:port",
-    description: "Client address of any member. Set RINGLET_PASSWORD if it has a password.",
-    default: "127.0.0.1:8102",
-    flagOnly: true,
-  },
+  NODE_FLAG,
   {
     name: "group",
     value: "name",
     description: "Name of the group.",
-    default: "default",
+    default: "default if the node has that group, otherwise strict",
     flagOnly: true,
   },
   {
@@ -168,6 +157,7 @@ export const GROUP_FLAGS = [
     default: "off",
     flagOnly: true,
   },
+  ...TLS_FLAGS,
 ] as const satisfies readonly Flag[];
 
 /** Flags that accept a loss of data when members are removed. */
@@ -196,17 +186,9 @@ export const LOSS_FLAGS = [
   },
 ] as const satisfies readonly Flag[];
 
-const MANAGED_NODE = {
-  name: "node",
-  value: "host:port",
-  description: "Client address of any member. Set RINGLET_PASSWORD if it has a password.",
-  default: "127.0.0.1:8102",
-  flagOnly: true,
-} as const satisfies Flag;
-
 /** Flags of `ringlet member`. */
 export const MEMBER_FLAGS = [
-  MANAGED_NODE,
+  NODE_FLAG,
   {
     name: "member",
     value: "host:port",
@@ -223,11 +205,11 @@ export const MEMBER_FLAGS = [
     flagOnly: true,
   },
   ...LOSS_FLAGS,
+  ...TLS_FLAGS,
 ] as const satisfies readonly Flag[];
 
-/** Flags of `ringlet ring plan` and `ringlet ring commit`. */
+/** The flags of `ringlet ring` that are only for `plan`. */
 export const PLAN_FLAGS = [
-  { ...MANAGED_NODE, description: `For plan and commit: ${MANAGED_NODE.description}` },
   {
     name: "add",
     value: "host:port:rack",
@@ -255,15 +237,7 @@ export const SNAPSHOT_SETTINGS = [
 ] as const satisfies readonly SettingName[];
 
 /** Flags of `ringlet repair`. */
-export const REPAIR_FLAGS = [
-  {
-    name: "node",
-    value: "host:port",
-    description: "Client address of the node. Set RINGLET_PASSWORD if it has a password.",
-    default: "127.0.0.1:8102",
-    flagOnly: true,
-  },
-] as const satisfies readonly Flag[];
+export const REPAIR_FLAGS = [NODE_FLAG, ...TLS_FLAGS] as const satisfies readonly Flag[];
 
 /** Flags of `ringlet snapshot` that are not node settings. */
 export const SNAPSHOT_FLAGS = [
@@ -275,14 +249,7 @@ export const SNAPSHOT_FLAGS = [
     default: "ringlet.snapshot",
     flagOnly: true,
   },
-  {
-    name: "node",
-    value: "host:port",
-    description:
-      "For export, and for importing Redis and Valkey files: client address of the node. Set RINGLET_PASSWORD if it has a password.",
-    default: "127.0.0.1:8102",
-    flagOnly: true,
-  },
+  NODE_FLAG,
   {
     name: "receive-at",
     value: "host:port",
@@ -326,6 +293,7 @@ export const FLAGS: readonly Flag[] = [
 /** Every flag of `ringlet snapshot`. */
 export const ALL_SNAPSHOT_FLAGS: readonly Flag[] = [
   ...SNAPSHOT_FLAGS,
+  ...TLS_FLAGS,
   ...SNAPSHOT_SETTINGS.flatMap(settingFlag),
 ];
 

@@ -3,19 +3,11 @@
 import { get } from "node:http";
 import { get as getSecurely } from "node:https";
 import type { HostPort } from "../base/host-port.ts";
+import type { TlsFiles } from "./node-session.ts";
 
 export interface HttpAnswer {
   readonly status: number;
   readonly body: string;
-}
-
-/** TLS material for HTTPS requests, in PEM format. */
-export interface HttpsFiles {
-  /** The CA that signed the node's certificate. */
-  readonly ca?: string | undefined;
-  /** The client certificate. `key` is its private key. */
-  readonly cert?: string | undefined;
-  readonly key?: string | undefined;
 }
 
 /** Request timeout, in ms. */
@@ -28,7 +20,7 @@ export const ANSWER_TIMEOUT_MS = 5000;
 export function httpGet(
   { host, port }: HostPort,
   path: string,
-  https?: HttpsFiles,
+  https?: TlsFiles,
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const signal = AbortSignal.timeout(ANSWER_TIMEOUT_MS);

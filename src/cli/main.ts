@@ -4,7 +4,6 @@
 
 import { RINGLET_VERSION } from "../base/version.ts";
 import { formatDiagnostic } from "../conf/diagnostic.ts";
-import { askRing } from "./ask.ts";
 import { paintOf } from "./colours.ts";
 import { unknownVariables } from "./environment.ts";
 import { UsageError } from "./given.ts";
@@ -20,9 +19,7 @@ import {
   CannotStartError,
 } from "./refusals.ts";
 import { repair } from "./repair.ts";
-import { ringText } from "./ring.ts";
 import { serve } from "./serve.ts";
-import { statusText } from "./status.ts";
 
 // Ignore write errors, because the reader of the output may exit first.
 for (const output of [process.stdout, process.stderr]) output.on("error", () => {});
@@ -83,7 +80,7 @@ async function run(invocation: Invocation): Promise<number> {
       break;
     }
     case "group":
-      process.stdout.write(await group(invocation.options));
+      process.stdout.write(await group(invocation.options, note));
       return 0;
     case "member":
       process.stdout.write(await member(invocation.options));
@@ -98,13 +95,28 @@ async function run(invocation: Invocation): Promise<number> {
       process.stdout.write(text);
       return isWhole ? 0 : 1;
     }
-    case "ring":
+    case "ring": {
+      const [{ askRing }, { ringText }] = await Promise.all([
+        import("./ask.ts"),
+        import("./ring.ts"),
+      ]);
       process.stdout.write(ringText(await askRing(invocation.options), paint));
       return 0;
-    case "status":
-      process.stdout.write(statusText(await askRing(invocation.options), Date.now(), paint));
+    }
+    case "status": {
+      const [{ askReport }, { reportText }] = await Promise.all([
+        import("./ask.ts"),
+        import("./status.ts"),
+      ]);
+      const report = await askReport(invocation.options);
+      process.stdout.write(reportText(report, paint, invocation.isVerbose));
       return 0;
+    }
   }
+}
+
+function note(text: string): void {
+  process.stderr.write(`ringlet: note: ${text}\n`);
 }
 
 /**

@@ -2,26 +2,22 @@
 // membership of a running cluster through any of its nodes.
 
 import { RingletError } from "../base/errors.ts";
-import type { HostPort } from "../base/host-port.ts";
 import type { Flag } from "../base/settings/flag.ts";
-import { loadCodec } from "../runtime/node/codec.ts";
-import { askClient } from "./ask-client.ts";
-import { PASSWORD_VARIABLE } from "./environment.ts";
-import { ASK_FLAGS, LOSS_FLAGS, MEMBER_FLAGS, PLAN_FLAGS } from "./flags.ts";
-import { type GivenFlags, readHostPort, UsageError } from "./given.ts";
+import { LOSS_FLAGS, MEMBER_FLAGS, PLAN_FLAGS, STATS_FLAG } from "./flags.ts";
+import { type GivenFlags, UsageError } from "./given.ts";
+import { type NodeAccess, readNodeAccess } from "./node-access.ts";
+import { askNode, replyText } from "./node-session.ts";
 import { CannotManageError } from "./refusals.ts";
 import { wrap } from "./wrap.ts";
 
-export interface MemberOptions {
-  readonly node: HostPort;
-  readonly password: string | undefined;
+export interface MemberOptions extends NodeAccess {
   /** Arguments of the RINGLET MEMBER command. */
   readonly words: readonly string[];
 }
 
 /** Reads the options of a valid subcommand, `action`. Throws UsageError. */
 export function readMember(action: string, given: GivenFlags): MemberOptions {
-  const [node, member, by] = MEMBER_FLAGS;
+  const [, member, by] = MEMBER_FLAGS;
   const who = given.last(member)?.value;
   const replacement = given.last(by)?.value;
   const isOnMember = ["leave", "remove", "replace"].includes(action);
@@ -41,13 +37,13 @@ export function readMember(action: string, given: GivenFlags): MemberOptions {
     );
   }
   const names = [who, replacement].flatMap((name) => name ?? []);
-  return asked(node, given, [action, ...names, ...lossesIn(given)]);
+  return asked(given, [action, ...names, ...lossesIn(given)]);
 }
 
 /** Reads the options of `ringlet ring plan` and `ringlet ring commit`. Throws UsageError. */
 export function readPlan(action: "plan" | "commit", given: GivenFlags): MemberOptions {
-  const [node, add, remove] = PLAN_FLAGS;
-  refuseOthers(given, ASK_FLAGS, `ringlet ring ${action}`);
+  const [add, remove] = PLAN_FLAGS;
+  refuseOthers(given, [STATS_FLAG], `ringlet ring ${action}`);
   const changes = [...listOf("add", given, add), ...listOf("remove", given, remove)];
   if (action === "plan" && changes.length === 0) {
     throw new UsageError(
@@ -58,7 +54,7 @@ export function readPlan(action: "plan" | "commit", given: GivenFlags): MemberOp
   if (action === "commit" && rest.length > 0) {
     throw new UsageError("ringlet ring commit applies the last plan: run ringlet ring plan first");
   }
-  return asked(node, given, [action, ...rest]);
+  return asked(given, [action, ...rest]);
 }
 
 /**
@@ -83,20 +79,18 @@ function listOf(word: string, given: GivenFlags, flag: Flag): readonly string[] 
   return values.length === 0 ? [] : [word, ...values];
 }
 
-const asked = (node: Flag, given: GivenFlags, words: readonly string[]): MemberOptions => ({
-  node: readHostPort(given.lastOrDefault(node)),
-  password: given.variable(PASSWORD_VARIABLE)?.value,
+const asked = (given: GivenFlags, words: readonly string[]): MemberOptions => ({
+  ...readNodeAccess(given),
   words,
 });
 
 /**
  * Runs the command and resolves to its output. Rejects with CannotManageError or CannotAskError.
  */
-export async function member({ node, password, words }: MemberOptions): Promise<string> {
-  const command = ["RINGLET", "MEMBER", ...words];
-  const reply = await askClient(node, command, { codec: loadCodec(), password });
+export async function member(options: MemberOptions): Promise<string> {
+  const reply = await askNode(options, ["RINGLET", "MEMBER", ...options.words]);
   if (reply instanceof RingletError) throw new CannotManageError(reply.message, { cause: reply });
-  const text = reply instanceof Uint8Array ? new TextDecoder().decode(reply) : String(reply);
+  const text = replyText(reply);
   // A plan has several lines, which are printed without wrapping.
   return `${text.includes("\n") ? text : wrap(text)}\n`;
 }

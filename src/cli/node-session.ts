@@ -24,7 +24,7 @@ const REFUSAL = /^(?:NOAUTH|WRONGPASS|DENIED|ERR (?:max number of clients|invali
 const NO_PASSWORD = /without any password configured|no password is set/;
 
 const PROTOCOL_ADVICE =
-  "Give its client address (its --listen). If it requires TLS, use a rediss:// URL or --cacert";
+  "Give its client address (its --listen), not its peer or HTTP address. If it requires TLS, use a rediss:// URL or --cacert";
 
 /** The node refused the connection, for example because of a wrong password. */
 export class LoginRefusedError extends CannotAskError {

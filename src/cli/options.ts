@@ -4,10 +4,9 @@ import { LOG_LEVELS, type LogLevel } from "../base/logger.ts";
 import { readTextFile } from "../runtime/node/named-file.ts";
 import type { AskOptions } from "./ask.ts";
 import { readCommandLine } from "./command-line.ts";
-import type { CommandName } from "./commands.ts";
+import { COMMAND_NAMES, COMMANDS, type Command, type CommandName } from "./commands.ts";
 import type { ReadFile } from "./conf-file.ts";
-import { PASSWORD_VARIABLE } from "./environment.ts";
-import { ASK_FLAGS, DEV_FLAGS, PLAN_FLAGS, REPAIR_FLAGS } from "./flags.ts";
+import { DEV_FLAGS, NODE_FLAG, PLAN_FLAGS, STATS_FLAG, STATUS_FLAGS } from "./flags.ts";
 import {
   type Environment,
   GivenFlags,
@@ -18,7 +17,7 @@ import {
 } from "./given.ts";
 import { type GroupOptions, readGroup } from "./group.ts";
 import { type MemberOptions, readMember, readPlan, refuseOthers } from "./member.ts";
-import type { RepairOptions } from "./repair.ts";
+import { NODE_SCHEME, type NodeAccess, readNodeAccess, readTls } from "./node-access.ts";
 import {
   readServe,
   refuseOtherPassword,
@@ -46,8 +45,9 @@ export type Invocation =
   | { readonly command: "snapshot"; readonly options: SnapshotOptions }
   | { readonly command: "group"; readonly options: GroupOptions }
   | { readonly command: "member"; readonly options: MemberOptions }
-  | { readonly command: "repair"; readonly options: RepairOptions }
-  | { readonly command: "ring" | "status"; readonly options: AskOptions };
+  | { readonly command: "repair"; readonly options: NodeAccess }
+  | { readonly command: "ring"; readonly options: AskOptions }
+  | { readonly command: "status"; readonly options: AskOptions; readonly isVerbose: boolean };
 
 export interface DevOptions {
   readonly nodes: number;
@@ -58,6 +58,9 @@ export interface DevOptions {
   /** Whether all databases are strict. */
   readonly isStrict: boolean;
 }
+
+/** The HTTP address that `ringlet ring` and `ringlet status` try if no node is named. */
+const DEFAULT_STATS = { host: "127.0.0.1", port: 22_222 };
 
 /** The demonstrations of `ringlet dev`. */
 const DEMOS = ["none", "repair"] as const;
@@ -77,7 +80,7 @@ export function readInvocation(
   environment: Environment,
   readFile: ReadFile = readTextFile,
 ): Invocation {
-  const line = readCommandLine(args);
+  const line = readCommandLine(args.map((arg, i) => withNodeFlag(arg, args[i - 1])));
   if (line.asks === "help") return { command: "help", of: line.of, isWhole: line.isWhole };
   if (line.asks === "version") return { command: "version" };
   const { command, action, flags } = line;
@@ -101,13 +104,7 @@ export function readInvocation(
     case "snapshot":
       return { command, options: readSnapshot(action, given) };
     case "repair":
-      return {
-        command,
-        options: {
-          node: readHostPort(given.lastOrDefault(REPAIR_FLAGS[0])),
-          password: given.variable(PASSWORD_VARIABLE)?.value,
-        },
-      };
+      return { command, options: readNodeAccess(given) };
     case "ring":
       if (action === "plan" || action === "commit") {
         return { command: "member", options: readPlan(action, given) };
@@ -118,29 +115,44 @@ export function readInvocation(
       return {
         command,
         options: readAsk(given),
+        isVerbose: given.last(STATUS_FLAGS[1]) !== undefined,
       };
   }
 }
 
+/** Turns a URL that is not the value of a flag into `--node=URL`. */
+function withNodeFlag(arg: string, previous = ""): string {
+  if (!NODE_SCHEME.test(arg)) return arg;
+  const name = /^[-\u2010-\u2015\u2212]{1,2}([\w-]+)$/.exec(previous)?.[1];
+  const isValue = COMMAND_NAMES.some((command) => {
+    const { flags }: Command = COMMANDS[command];
+    return flags.some((flag) => flag.name === name && flag.isSwitch !== true);
+  });
+  return isValue ? arg : `--node=${arg}`;
+}
+
 function readAsk(given: GivenFlags): AskOptions {
-  const [stats, cacert, cert, key] = ASK_FLAGS;
-  const { from, value } = given.lastOrDefault(stats);
-  const scheme = /^https?:\/\//.exec(value)?.[0] ?? "";
-  const files = {
-    caFile: given.last(cacert)?.value,
-    certFile: given.last(cert)?.value,
-    keyFile: given.last(key)?.value,
-  };
-  const hasFiles = Object.values(files).some((path) => path !== undefined);
-  if (scheme === "http://" && hasFiles) {
-    throw new UsageError(`${from} says http, and --cacert, --cert and --key are for https`);
+  const stats = given.last(STATS_FLAG);
+  if (given.last(NODE_FLAG) !== undefined) {
+    if (stats?.from !== "--stats") return { access: readNodeAccess(given) };
+    throw new UsageError("--node and --stats both name the node: give only one of them");
   }
-  if ((files.certFile === undefined) !== (files.keyFile === undefined)) {
-    throw new UsageError("--cert and --key must be used together");
+  if (stats === undefined) {
+    const access = readNodeAccess(given);
+    return { stats: DEFAULT_STATS, https: access.tls, access };
+  }
+  const { from, value } = stats;
+  if (NODE_SCHEME.test(value)) {
+    throw new UsageError(`${from} is for an HTTP address: give this URL with --node`);
+  }
+  const scheme = /^https?:\/\//.exec(value)?.[0] ?? "";
+  const https = readTls(given, scheme === "https://");
+  if (scheme === "http://" && https !== undefined) {
+    throw new UsageError(`${from} says http, and --cacert, --cert and --key are for https`);
   }
   return {
     stats: readHostPort({ from, value: value.slice(scheme.length).replace(/\/$/, "") }),
-    https: scheme === "https://" || hasFiles ? files : undefined,
+    https,
   };
 }
 

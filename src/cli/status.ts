@@ -5,12 +5,30 @@ import type { MemberDescription, RingDescription } from "../ring/report/view.ts"
 import { age } from "./ages.ts";
 import { type Paint, PLAIN } from "./colours.ts";
 import { count, nameOf, painted, percent } from "./member-cells.ts";
+import type { NodeReport } from "./node-report.ts";
+import { clusterHealth, hasRingDatabases, healthText, isSilent } from "./status-health.ts";
+import { standaloneText } from "./status-standalone.ts";
 import { strictText } from "./status-strict.ts";
 import { textTable } from "./text-table.ts";
 import { wrap } from "./wrap.ts";
 
-/** Describes every member as seen by the queried node. `now` is in ms since the epoch. */
-export function statusText(ring: RingDescription, now: number, paint: Paint = PLAIN): string {
+/** Returns the output of `ringlet status` for a member or a standalone node. */
+export function reportText(report: NodeReport, paint: Paint, isVerbose: boolean): string {
+  return "members" in report
+    ? statusText(report, Date.now(), paint, isVerbose)
+    : standaloneText(report, paint);
+}
+
+/**
+ * Describes the cluster's health and every member, as seen by the queried node. `now` is in ms
+ * since the epoch. `isVerbose` adds the negotiated capabilities.
+ */
+export function statusText(
+  ring: RingDescription,
+  now: number,
+  paint: Paint = PLAIN,
+  isVerbose = false,
+): string {
   const head = `${ring.cluster}, as seen by ${addressOf(ring, ring.self)}: ${coordination(ring)}\n`;
   const rows = ring.members.map((member) => [
     nameOf(member, ring),
@@ -24,7 +42,8 @@ export function statusText(ring: RingDescription, now: number, paint: Paint = PL
   const table = textTable(columns, rows, painted(paint));
   const notes = ring.members.map((member) => noteOn(member, now)).join("");
   const texts = [
-    wrap(head),
+    healthText(clusterHealth(ring), paint),
+    `\n${wrap(head)}`,
     changeOf(ring, now),
     problemsText(ring, paint),
     `\n${table}`,
@@ -33,12 +52,16 @@ export function statusText(ring: RingDescription, now: number, paint: Paint = PL
   return [
     ...texts,
     linksText(ring, paint),
+    isVerbose ? negotiatedText(ring.members) : "",
     legend(ring),
     formatText(ring),
     rangesText(ring, now, paint),
     pausedRepairText(ring),
     tombstonesText(ring),
     strictText(ring.strict, now, paint),
+    ring.strictPending === undefined
+      ? ""
+      : `\n${wrap(`Strict databases: ${ring.strictPending}.`)}\n`,
   ].join("");
 }
 
@@ -97,7 +120,7 @@ function linksText({ members, self }: RingDescription, paint: Paint): string {
     ]);
   if (rows.length === 0) return "";
   const columns = ["LINK TO", "HEALTH", "PHI", "RTT", "CLOCK", "PENDING", "QUEUED"];
-  return `\n${textTable(columns, rows, painted(paint))}${negotiatedText(members)}`;
+  return `\n${textTable(columns, rows, painted(paint))}`;
 }
 
 /**
@@ -130,7 +153,7 @@ const MOST_SHOWN = 60;
  * are healthy.
  */
 function problemsText(ring: RingDescription, paint: Paint): string {
-  return `${downText(ring, paint)}${refusingText(ring, paint)}`;
+  return `${downText(ring)}${refusingText(ring, paint)}`;
 }
 
 function refusingText({ members }: RingDescription, paint: Paint): string {
@@ -144,17 +167,13 @@ function refusingText({ members }: RingDescription, paint: Paint): string {
   return `\n${wrap(`${what} ${rest}`).replace(what, paint("red", what))}\n`;
 }
 
-function downText({ members, withoutQuorum }: RingDescription, paint: Paint): string {
-  const down = members.filter(({ state }) => state === "down").length;
-  if (down === 0) return "";
-  const quorum =
-    withoutQuorum === 0
-      ? "Every key still has a quorum, so clients are not affected."
-      : `${percent(withoutQuorum)} of the keys have no quorum: commands on these keys fail, except at DC_ONE.`;
-  const what = `${down} of ${members.length} members ${down === 1 ? "is" : "are"} down.`;
-  const rest = "A restarted member catches up automatically.";
-  const text = wrap(`${what} ${quorum} ${rest}`).replace(what, paint("red", what));
-  return `\n${text}\n`;
+function downText(ring: RingDescription): string {
+  if (!ring.members.some(({ state }) => state === "down")) return "";
+  const effect =
+    ring.withoutQuorum > 0 && ring.coordinating && hasRingDatabases(ring)
+      ? "Commands on keys without a quorum fail, except at DC_ONE. "
+      : "";
+  return `\n${wrap(`${effect}A member that is down catches up automatically when it is restarted.`)}\n`;
 }
 
 /** Shows when the replicas of each of the node's ranges were last verified to be equal. */
@@ -207,8 +226,13 @@ function formatText({ format }: RingDescription): string {
 }
 
 function coordination(ring: RingDescription): string {
-  const { coordinating, refusal, writeRefusal, fenced } = ring;
+  const { coordinating, refusal, writeRefusal, fenced, servingState = "normal" } = ring;
   if (!coordinating) return `not accepting requests: ${refusal}`;
+  if (servingState !== "normal") {
+    return `in the state ${servingState}, until /state/normal is requested at its HTTP address`;
+  }
+  if (ring.strict?.databases === "all" && ring.strict.leader === null)
+    return "waiting for a leader";
   if (writeRefusal !== "") return `not accepting writes: ${writeRefusal}`;
   return fenced
     ? "accepting requests, and reading from other replicas until it has copied its ranges"
@@ -236,9 +260,6 @@ function legend({ members }: RingDescription): string {
 /** Finds a member's address by index. Indexes have gaps after members leave. */
 const addressOf = ({ members }: Pick<RingDescription, "members">, index: number): string =>
   members.find((member) => member.index === index)?.address ?? "a member that has left";
-
-const isSilent = ({ health }: MemberDescription): boolean =>
-  health === "suspect" || health === "dead";
 
 function plain(value: number | null): string {
   return value === null ? "-" : String(value);

@@ -4,13 +4,13 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import {
   ALL_SNAPSHOT_FLAGS,
-  ASK_FLAGS,
   DEV_FLAGS,
   FLAGS,
   GROUP_FLAGS,
   MEMBER_FLAGS,
   PLAN_FLAGS,
   REPAIR_FLAGS,
+  STATUS_FLAGS,
 } from "../../src/cli/flags.ts";
 import { readConfiguration } from "../../src/conf/configuration.ts";
 import type { StatsSource } from "../../src/doors/http/page.ts";
@@ -27,7 +27,7 @@ const OF_OTHERS = /^--(allow-|bun|max-old-space-size|experimental-|help|version)
 const FLAGS_OF_ALL = [
   FLAGS,
   DEV_FLAGS,
-  ASK_FLAGS,
+  STATUS_FLAGS,
   GROUP_FLAGS,
   MEMBER_FLAGS,
   PLAN_FLAGS,

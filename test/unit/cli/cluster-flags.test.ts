@@ -136,7 +136,10 @@ describe("the other commands", () => {
       options: { nodes: 3, port: 8102, logLevel: "warn", demo: "none", isStrict: false },
     });
     const stats = { host: "127.0.0.1", port: 22_222 };
-    expect(readInvocation(["ring"], {})).toEqual({ command: "ring", options: { stats } });
+    expect(readInvocation(["ring"], {})).toEqual({
+      command: "ring",
+      options: { stats, access: { node: { host: "127.0.0.1", port: 8102 } } },
+    });
     expect(readInvocation(["status"], {})).toMatchObject({
       command: "status",
       options: { stats, https: undefined },
@@ -165,7 +168,7 @@ describe("the other commands", () => {
     ],
     [
       ["ring", "--port", "1"],
-      "there is no flag --port. Did you mean --stats? ringlet ring --help lists all flags",
+      "there is no flag --port. Did you mean --node? ringlet ring --help lists all flags",
     ],
     [["dev", "--nodes", "0"], '--nodes cannot be "0": give a whole number from 1 to 28'],
     [["dev", "--nodes", "29"], '--nodes cannot be "29": give a whole number from 1 to 28'],

@@ -1,8 +1,9 @@
 // Tests the output of `ringlet ring` and `ringlet status` for a ring.
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { paintOf } from "../../../src/cli/colours.ts";
+import { PLAIN, paintOf } from "../../../src/cli/colours.ts";
 import { ringText } from "../../../src/cli/ring.ts";
 import { statusText } from "../../../src/cli/status.ts";
+import type { DescribedGroup } from "../../../src/group/described-group.ts";
 import type { MemberDescription, RingDescription } from "../../../src/ring/report/view.ts";
 
 const NOW = 1_700_000_000_000;
@@ -108,10 +109,13 @@ dc1         r2    10.0.0.3:8101         2               66.7 %   down
 
 describe("ringlet status", () => {
   it("says how each member is", () => {
-    expect(statusText(RING, NOW)).toBe(`c, as seen by 10.0.0.1:8101: accepting requests
+    expect(
+      statusText(RING, NOW),
+    ).toBe(`Degraded: 1 of 3 members is down, but every key still has a quorum.
 
-1 of 3 members is down. Every key still has a quorum, so clients are not
-affected. A restarted member catches up automatically.
+c, as seen by 10.0.0.1:8101: accepting requests
+
+A member that is down catches up automatically when it is restarted.
 
 MEMBER                RACK  DATACENTER  STATE  FOR     LIFE
 10.0.0.1:8101 (this)  r1    dc1         up     5 s     active
@@ -140,7 +144,9 @@ RING SHARE  LAST IN SYNC  REPLICAS
     const text = (second: Readonly<Record<string, string>>) => {
       const capabilities = [agreed, second];
       const members = others.map((each, i) => ({ ...each, capabilities: capabilities[i]! }));
-      return statusText({ ...RING, members: [self, ...members] }, NOW).replace(/\n {2}/g, " ");
+      const ring = { ...RING, members: [self, ...members] };
+      expect(statusText(ring, NOW)).not.toContain("Negotiated");
+      return statusText(ring, NOW, PLAIN, true).replace(/\n {2}/g, " ");
     };
     expect(text(agreed)).toContain(`\nNegotiated: colour=blue, note=a b ${"x".repeat(51)}…\n`);
     expect(text({ colour: "red" })).toContain("\nNegotiated with 10.0.0.3:8101: colour=red\n");
@@ -151,9 +157,8 @@ RING SHARE  LAST IN SYNC  REPLICAS
     const full = { ...down, hintsFull: true };
     const ring = { ...RING, members: [self, full, full], withoutQuorum: 0.66667 };
     const text = statusText(ring, NOW).replace(/\n */g, " ");
-    expect(text).toContain(
-      "2 of 3 members are down. 66.7 % of the keys have no quorum: commands on these keys fail, except at DC_ONE. ",
-    );
+    expect(text).toContain("2 of 3 members are down, and 66.7 % of the keys have no quorum. ");
+    expect(text).toContain("Commands on keys without a quorum fail, except at DC_ONE. ");
     expect(text).toContain(
       "1200 writes queued for it on this node, the oldest for 4 min; hint queue full (--hint-bytes-per-member, --hint-bytes): it will copy the rest when it returns",
     );
@@ -181,7 +186,9 @@ RING SHARE  LAST IN SYNC  REPLICAS
   it("says what fenced means where one is", () => {
     const ring = { ...RING, ranges: [], fenced: true, members: [member(0, { state: "fenced" })] };
     const text = statusText(ring, NOW);
-    expect(text.replace("\n", " ")).toContain("from other replicas until it has copied its ranges");
+    expect(text.replaceAll("\n", " ")).toContain(
+      "from other replicas until it has copied its ranges",
+    );
     expect(text).toContain("fenced: the member has lost its latest state.");
     expect(statusText(RING, NOW)).not.toContain("lacks");
   });
@@ -248,5 +255,76 @@ describe("status of servers that refuse commands", () => {
     expect(text(members)).toContain(
       "3 of 3 backends are refusing commands. Clients receive the errors of the backends.",
     );
+  });
+});
+
+describe("the first sentence of ringlet status", () => {
+  const members = (...changes: Partial<MemberDescription>[]) => ({
+    members: [0, 1, 2].map((index) => member(index, changes[index])),
+  });
+  const down = { state: "down" } as const;
+  const voter = (index: number, changes: object = {}) => ({
+    place: `dc1/r${index}/0`,
+    address: `10.0.0.${index}:8101`,
+    role: "votes" as const,
+    lacks: 0,
+    lagSeconds: 0,
+    ...changes,
+  });
+  const strict = (changes: Partial<DescribedGroup> = {}) => ({
+    strict: {
+      ...{ group: 0, databases: "all", leader: "dc1/r2/0", self: "dc1/r1/0", term: 1, waits: "" },
+      ...{ members: [voter(1), voter(2), voter(3)], voters: 3, votersPresent: 3, votersNeeded: 2 },
+      ...{ committed: 9, applied: 9, logEntries: 9, logBytes: 90, snapshotAt: null, staleMs: 0 },
+      ...{ copiedStates: 0, differences: 0, matchedSlices: 0, fullScanMs: null },
+      ...changes,
+    },
+  });
+  const third = (changes: object) => strict({ members: [voter(1), voter(2), voter(3, changes)] });
+  const copying = "Catching up: all 3 members are up, and 10.0.0.3:8101 is copying data.";
+
+  it.each<[string, Partial<RingDescription>]>([
+    ["Healthy: all 3 members of the ring are up.", {}],
+    ["Healthy: the only member of the ring is up.", { members: [member(0)] }],
+    [
+      "Healthy: all 3 members of the strict cluster are up, and the leader is 10.0.0.2:8101.",
+      strict(),
+    ],
+    [
+      "Healthy: all 3 members of the ring are up, and 10.0.0.2:8101 leads the strict databases.",
+      strict({ databases: "1" }),
+    ],
+    [copying, members({}, {}, { state: "fenced" })],
+    [copying, third({ role: "returns" })],
+    [copying, third({ lacks: 500, lagSeconds: 30 })],
+    ["Degraded: 1 of 3 members is not responding.", members({}, { health: "suspect" })],
+    ["Degraded: this member is not accepting writes.", { writeRefusal: "MISCONF" }],
+    ["Degraded: 1 of 3 backends is refusing commands.", members({ refuses: "OOM" })],
+    [
+      "Degraded: 1 of 3 members is down, but the strict databases still have a leader.",
+      { ...members({}, {}, down), ...strict({ votersPresent: 2 }), withoutQuorum: 0.5 },
+    ],
+    [
+      "Unavailable: 2 of 3 members are down, and no key has a quorum.",
+      { ...members({}, down, down), withoutQuorum: 1 },
+    ],
+    [
+      "Unavailable: 2 of 3 members are down, and the strict databases have no quorum.",
+      {
+        ...members({}, down, down),
+        ...strict({ leader: null, votersPresent: 1 }),
+        withoutQuorum: 1,
+      },
+    ],
+    ["Unavailable: the strict databases have no leader.", strict({ leader: null })],
+    [
+      "Unavailable: the strict databases have not started yet.",
+      { strictPending: "it is starting" },
+    ],
+    ["Unavailable: this member is not accepting requests.", { coordinating: false }],
+    ["Unavailable: an operator has put this member on standby.", { servingState: "standby" }],
+  ])("%s", (sentence, changes) => {
+    const [first] = statusText({ ...RING, ...members(), ...changes }, NOW).split("\n\n");
+    expect(first!.replaceAll("\n", " ")).toBe(sentence);
   });
 });

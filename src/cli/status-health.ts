@@ -1,0 +1,131 @@
+// Summarizes the health of a cluster in the one sentence with which `ringlet status` begins.
+
+import type { DescribedGroup } from "../group/described-group.ts";
+import type { MemberDescription, RingDescription } from "../ring/report/view.ts";
+import type { Colour, Paint } from "./colours.ts";
+import { percent } from "./member-cells.ts";
+import { wrap } from "./wrap.ts";
+
+const COLOURS = {
+  Healthy: "green",
+  "Catching up": "yellow",
+  Degraded: "yellow",
+  Unavailable: "red",
+} as const satisfies Record<string, Colour>;
+
+/** A verdict, and the rest of the sentence. */
+export type Health = readonly [verdict: keyof typeof COLOURS, explanation: string];
+
+/** A follower that has lagged for at least this long is reported as catching up. */
+const LAG_SECONDS = 5;
+
+export function healthText([verdict, explanation]: Health, paint: Paint): string {
+  const text = wrap(`${verdict}: ${explanation}.`);
+  return `${paint(COLOURS[verdict], verdict)}${text.slice(verdict.length)}\n`;
+}
+
+/** Returns the most serious finding about the cluster, as the queried node sees it. */
+export function clusterHealth(ring: RingDescription): Health {
+  return unavailable(ring) ?? degraded(ring) ?? catchingUp(ring) ?? healthy(ring);
+}
+
+/** Returns true if some databases are known to be ring databases, whose keys need a quorum. */
+export const hasRingDatabases = ({ strict, strictPending }: RingDescription): boolean =>
+  strictPending === undefined && strict?.databases !== "all";
+
+export const isSilent = ({ health }: MemberDescription): boolean =>
+  health === "suspect" || health === "dead";
+
+function unavailable(ring: RingDescription): Health | undefined {
+  const { members, strict, withoutQuorum, coordinating, servingState } = ring;
+  const lacksQuorum = withoutQuorum > 0 && hasRingDatabases(ring);
+  const effects = [
+    lacksQuorum &&
+      (withoutQuorum > 0.9999
+        ? "no key has a quorum"
+        : `${percent(withoutQuorum)} of the keys have no quorum`),
+    strict !== undefined && strictOutage(strict),
+    ring.strictPending !== undefined && "the strict databases have not started yet",
+    members.every(({ refuses }) => refuses !== undefined) && "every backend is refusing commands",
+  ].filter(Boolean);
+  if (effects.length === 0 && !coordinating) effects.push("this member is not accepting requests");
+  if (servingState === "standby") effects.push("an operator has put this member on standby");
+  return effects.length === 0
+    ? undefined
+    : ["Unavailable", listed([...absences(ring), ...effects])];
+}
+
+function strictOutage({ leader, waits, votersPresent, votersNeeded }: DescribedGroup) {
+  if (votersPresent < votersNeeded) return "the strict databases have no quorum";
+  if (leader === null) return "the strict databases have no leader";
+  return waits !== "" && "the strict databases are not accepting requests on this member";
+}
+
+function degraded(ring: RingDescription): Health | undefined {
+  const { members, strict, writeRefusal, servingState = "normal" } = ring;
+  const refusing = members.filter(({ refuses }) => refuses !== undefined).length;
+  const absent = absences(ring);
+  const others = [
+    refusing > 0 && `${share(refusing, members.length, "backend")} refusing commands`,
+    writeRefusal !== "" && "this member is not accepting writes",
+    servingState !== "normal" && "an operator has restricted this member to writes",
+  ].filter(Boolean);
+  if (others.length > 0) return ["Degraded", listed([...absent, ...others])];
+  if (absent.length === 0) return undefined;
+  // A silent member still counts toward quorums, so the node cannot tell whether keys have one.
+  const isSure = !members.some((member) => member.state !== "down" && isSilent(member));
+  const remaining = [
+    isSure && hasRingDatabases(ring) && "every key still has a quorum",
+    isSure && strict !== undefined && "the strict databases still have a leader",
+  ].filter(Boolean);
+  const but = remaining.length === 0 ? "" : `, but ${remaining.join(" and ")}`;
+  return ["Degraded", `${listed(absent)}${but}`];
+}
+
+function catchingUp({ members, strict }: RingDescription): Health | undefined {
+  const behind = new Set([
+    ...members.filter(({ state }) => state !== "up").map(({ address }) => address),
+    ...(strict?.members ?? [])
+      .filter(({ role, lagSeconds }) => role === "returns" || (lagSeconds ?? 0) >= LAG_SECONDS)
+      .map(({ address, place }) => address ?? place),
+  ]);
+  if (behind.size === 0) return undefined;
+  const who = behind.size === 1 ? `${[...behind][0]} is` : `${behind.size} of them are`;
+  return ["Catching up", `${allUp(members.length, "")}, and ${who} copying data`];
+}
+
+function healthy({ members, strict, change }: RingDescription): Health {
+  const leader = strict?.members.find(({ place }) => place === strict.leader);
+  const name = leader?.address ?? strict?.leader;
+  const isAllStrict = strict?.databases === "all";
+  const clauses = [
+    allUp(members.length, isAllStrict ? " of the strict cluster" : " of the ring"),
+    strict !== undefined &&
+      (isAllStrict ? `the leader is ${name}` : `${name} leads the strict databases`),
+    change !== undefined && "a membership change is in progress",
+  ];
+  return ["Healthy", listed(clauses.filter(Boolean))];
+}
+
+/** Returns a clause about the members that are down, and one about those that do not respond. */
+function absences({ members }: RingDescription): string[] {
+  const down = members.filter(({ state }) => state === "down").length;
+  const silent = members.filter((member) => member.state !== "down" && isSilent(member)).length;
+  return [
+    ...(down > 0 ? [`${share(down, members.length, "member")} down`] : []),
+    ...(silent > 0 ? [`${share(silent, members.length, "member")} not responding`] : []),
+  ];
+}
+
+const share = (some: number, all: number, noun: string): string =>
+  `${some} of ${all} ${noun}s ${some === 1 ? "is" : "are"}`;
+
+function allUp(members: number, ofWhat: string): string {
+  if (members === 1) return `the only member${ofWhat} is up`;
+  return `${members === 2 ? "both" : `all ${members}`} members${ofWhat} are up`;
+}
+
+const listed = (clauses: readonly unknown[]): string =>
+  clauses.length < 2
+    ? clauses.join("")
+    : `${clauses.slice(0, -1).join(", ")}, and ${clauses.at(-1)}`;
