@@ -210,7 +210,7 @@ export interface RingDescription {
    * there are no strict databases.
    */
   readonly strictPending?: string | undefined;
-  /** The state that an operator has set at /state, or "normal". Omitted by older releases. */
+  /** The state that an operator has set at /state. Omitted if it is "normal". */
   readonly servingState?: string | undefined;
 }
 
@@ -371,7 +371,7 @@ export function withExtras(
 ): RingDescription {
   const isPending = group !== undefined && strict === undefined;
   const strictPending = isPending ? (group.unavailableReason ?? "it is starting") : undefined;
-  return { ...ring, strict, strictPending, servingState };
+  return { ...ring, strict, strictPending, ...(servingState !== "normal" && { servingState }) };
 }
 
 function describeFormat({ current, blockers, pending = "" }: FormatView): FormatDescription {
