@@ -8,7 +8,6 @@ import { paintOf } from "./colours.ts";
 import { unknownVariables } from "./environment.ts";
 import { UsageError } from "./given.ts";
 import { group } from "./group.ts";
-import { commandHelp, helpText } from "./help.ts";
 import { member } from "./member.ts";
 import { type Invocation, readInvocation } from "./options.ts";
 import {
@@ -52,11 +51,13 @@ async function begin(): Promise<void> {
 async function run(invocation: Invocation): Promise<number> {
   const paint = paintOf(process.stdout);
   switch (invocation.command) {
-    case "help":
+    case "help": {
+      const { commandHelp, helpText } = await import("./help.ts");
       process.stdout.write(
         invocation.of === undefined ? helpText() : commandHelp(invocation.of, invocation.isWhole),
       );
       return 0;
+    }
     case "version":
       process.stdout.write(`${RINGLET_VERSION}\n`);
       return 0;
