@@ -13,12 +13,12 @@ import { SCRIPT_SETTINGS } from "../../src/base/settings/script-settings.ts";
 import type { Setting } from "../../src/base/settings/setting.ts";
 import {
   ALL_SNAPSHOT_FLAGS,
-  ASK_FLAGS,
   DEV_FLAGS,
   FLAGS,
   GROUP_FLAGS,
   REPAIR_FLAGS,
   SERVE_FLAGS,
+  STATUS_FLAGS,
 } from "../../src/cli/flags.ts";
 import { CLUSTER_FLAGS } from "../../src/conf/cluster-settings.ts";
 import { markdownTable } from "./table.ts";
@@ -44,7 +44,7 @@ const OF_SERVE: Readonly<Record<string, readonly Flag[]>> = {
 /** The flags of the other commands, by command. */
 const OF_OTHERS: Readonly<Record<string, readonly Flag[]>> = {
   "ringlet-dev": DEV_FLAGS,
-  "ringlet-status": ASK_FLAGS,
+  "ringlet-status": STATUS_FLAGS,
   "ringlet-group": GROUP_FLAGS,
   "ringlet-repair": REPAIR_FLAGS,
   "ringlet-snapshot": ALL_SNAPSHOT_FLAGS,
