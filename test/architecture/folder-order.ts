@@ -18,6 +18,7 @@ export const RING_ORDER: FolderOrder = {
     "ring-api.ts",
     "membership/document.ts",
     "membership/ballots.ts",
+    "membership/shared-settings.ts",
     "membership/persisted.ts",
     "stamps",
     "peers",
