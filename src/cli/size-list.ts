@@ -12,9 +12,9 @@ import { hasMergeStates, readFrames } from "../entropy/snapshot-body.ts";
 import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import { loadKernel } from "../runtime/node/kernel.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
+import { Scale } from "../runtime/node/redis-files/scale.ts";
 import { commands as rows } from "../store/commands/commands.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
-import { Scale } from "./scale.ts";
 
 /** A record or a command that writes a key. */
 interface Write {

@@ -10,6 +10,7 @@
  */
 import {
   closeSync,
+  fstatSync,
   fsyncSync,
   openSync,
   readFileSync,
@@ -26,7 +27,7 @@ import type { SnapshotOpenerOptions } from "../codec/entropy-stream.ts";
 import { countRecords } from "../entropy/count-records.ts";
 import { EntropyError } from "../entropy/entropy-error.ts";
 import { type SealOptions, sealStream } from "../entropy/seal-stream.ts";
-import type { StreamBytes, StreamSink, StreamSource, TakenStream } from "../entropy/snapshot.ts";
+import type { StreamBytes, StreamSource, TakenStream } from "../entropy/snapshot.ts";
 
 const MAGIC = "RINGSNAP";
 const VERSION = 1;
@@ -39,7 +40,7 @@ const READ_BYTES = 1024 * 1024;
 const MAX_HEADER_BYTES = DEFAULT_HEADER_BYTES;
 
 /** Writes a snapshot file under a temporary name, and renames it once it is complete. */
-export class SnapshotWriter implements StreamSink {
+export class SnapshotWriter {
   readonly #path: string;
   readonly #part: string;
   readonly #codec: Codec;
@@ -68,14 +69,15 @@ export class SnapshotWriter implements StreamSink {
     return this.#streams;
   }
 
-  /** Appends a stream. The previous call must have finished. */
-  async take(stream: StreamBytes): Promise<TakenStream> {
+  /** Appends a stream, and reports the size of the file. The previous call must have finished. */
+  async append(stream: StreamBytes, report?: (bytes: number) => void): Promise<TakenStream> {
     const records = await countRecords(this.#codec, stream);
     const start = this.#at;
     let at = start + LENGTH_BYTES;
     for await (const bytes of sealStream(this.#codec, stream, this.#seal)) {
       this.#write(bytes, at);
       at += bytes.length;
+      report?.(at);
     }
     this.#write(lengthBytes(at - start - LENGTH_BYTES), start);
     this.#at = at;
@@ -127,20 +129,22 @@ export class SnapshotReader implements StreamSource {
   }
 
   /**
-   * Validates every stream and resolves to the number of streams. Rejects with EntropyError
-   * ENTROPY_SOURCE.
+   * Validates every stream, and reports the bytes checked after each. Resolves to the total size of
+   * the streams. Rejects with EntropyError ENTROPY_SOURCE.
    */
-  async check(): Promise<number> {
-    let streams = 0;
+  async check(report: (done: number, total: number) => void): Promise<number> {
+    const fileBytes = fstatSync(this.#file).size;
+    let bytes = 0;
     for (const stream of this.#streams()) {
       try {
         await countRecords(this.#codec, stream);
       } catch (error) {
         throw this.#readingError(error);
       }
-      streams++;
+      bytes += stream.size;
+      report(bytes, fileBytes);
     }
-    return streams;
+    return bytes;
   }
 
   /** Yields the streams as they are stored in the file. Throws EntropyError ENTROPY_SOURCE. */

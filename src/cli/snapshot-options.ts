@@ -1,22 +1,25 @@
 // Reads the options of `ringlet snapshot`.
 
+import { existsSync } from "node:fs";
 import type { HostPort } from "../base/host-port.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
-import { PASSWORD_VARIABLE } from "./environment.ts";
+import type { ExportTarget } from "../runtime/node/redis-files/rdb/for-server.ts";
 import { SNAPSHOT_FLAGS, SNAPSHOT_SETTINGS } from "./flags.ts";
 import { type GivenFlags, readChoice, readHostPort, UsageError } from "./given.ts";
+import { type NodeAccess, readNodeAccess } from "./node-access.ts";
 import { readSettings } from "./serve-options.ts";
 
 const EXPORT_TARGETS = ["redis", "valkey"] as const;
 
-export type ExportTarget = (typeof EXPORT_TARGETS)[number];
+/** The default name of an exported RDB file. It must not replace a dump.rdb of Redis. */
+const DEFAULT_RDB_FILE = "ringlet.rdb";
+const DEFAULT_NATIVE_FILE = "ringlet.snapshot";
 
-export interface SnapshotOptions {
+export interface SnapshotOptions extends NodeAccess {
   readonly action: "export" | "import";
   readonly file: string;
-  /** The client address of the node. */
-  readonly node: HostPort;
-  readonly password: string | undefined;
+  /** For export: whether to write an RDB file instead of a native snapshot. */
+  readonly writesRdb: boolean;
   /** For export: the address to which the node sends its snapshot. */
   readonly receiveAt: HostPort;
   /** For import: the address of the node's entropy channel. */
@@ -34,7 +37,7 @@ export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions
   const [file, node, receiveAt, to, targetFlag, skipFunctions] = SNAPSHOT_FLAGS;
   const settings = readSettings(given, SNAPSHOT_SETTINGS);
   const target = given.last(targetFlag);
-  if (target !== undefined && (action !== "export" || given.last(file) === undefined)) {
+  if (target !== undefined && action !== "export") {
     throw new UsageError(
       "--target is for the export of an RDB file, as in: ringlet snapshot export dump.rdb --target redis",
     );
@@ -46,11 +49,23 @@ export function readSnapshot(action: string, given: GivenFlags): SnapshotOptions
   if (skipsFunctions && (action !== "import" || prefersChannel)) {
     throw new UsageError("--skip-functions is for an import with --node");
   }
+  const access = readNodeAccess(given);
+  if (access.database) {
+    throw new UsageError(
+      `a snapshot covers all databases: remove /${access.database} from the end of the URL`,
+    );
+  }
+  const named = given.last(file)?.value;
+  const asksForNative =
+    hasKey || Boolean(settings.reconIvFile) || given.last(receiveAt) !== undefined;
+  const writesRdb = target !== undefined || /\.rdb$/i.test(named ?? "") || !asksForNative;
+  const defaultsToRdb =
+    action === "export" ? writesRdb : !hasKey && !hasTo && !existsSync(DEFAULT_NATIVE_FILE);
   return {
+    ...access,
     action: action as SnapshotOptions["action"],
-    file: given.lastOrDefault(file).value,
-    node: readHostPort(given.lastOrDefault(node)),
-    password: given.variable(PASSWORD_VARIABLE)?.value,
+    file: named ?? (defaultsToRdb ? DEFAULT_RDB_FILE : DEFAULT_NATIVE_FILE),
+    writesRdb,
     receiveAt: readHostPort(given.lastOrDefault(receiveAt)),
     to: readHostPort(given.lastOrDefault(to)),
     prefersChannel,

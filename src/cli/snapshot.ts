@@ -17,36 +17,52 @@ import { loadCodec } from "../runtime/node/codec.ts";
 import { loadEntropyCipher } from "../runtime/node/entropy-cipher.ts";
 import { whyNot } from "../runtime/node/named-file.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
+import { Progress } from "../runtime/node/redis-files/progress.ts";
+import { type ImportSource, openSource } from "../runtime/node/redis-files/rdb/import-source.ts";
+import { NoAnswerError } from "../runtime/node/redis-files/rdb/node-connection.ts";
+import {
+  PIECE_BYTES,
+  type RdbFile,
+  temporaryFile,
+} from "../runtime/node/redis-files/rdb/rdb-file.ts";
 import { scratchFiles } from "../runtime/node/scratch-file.ts";
 import { tcpTransport } from "../runtime/node/tcp-transport.ts";
 import { RdbError } from "../store/rdb/rdb-error.ts";
-import { askClient } from "./ask-client.ts";
 import { UsageError } from "./given.ts";
-import { type ImportSource, openSource } from "./rdb/import-source.ts";
-import { PIECE_BYTES, type RdbFile, temporaryFile } from "./rdb/rdb-file.ts";
-import { CannotSnapshotError } from "./refusals.ts";
+import { askNode } from "./node-session.ts";
+import { CannotAskError, CannotSnapshotError } from "./refusals.ts";
+import { enableFailover, withConnection } from "./snapshot-connection.ts";
 import { SnapshotReader, SnapshotWriter } from "./snapshot-file.ts";
 import type { SnapshotOptions } from "./snapshot-options.ts";
+import { ProgressLines, type ProgressStream } from "./snapshot-progress.ts";
 
 /**
  * Runs the command and resolves to a summary line. Rejects with CannotSnapshotError,
  * CannotAskError, or UsageError if the file cannot be used.
  */
-export function snapshot(options: SnapshotOptions): Promise<string> {
-  return withCliErrors(options, () =>
-    options.action === "export" ? runExport(options) : runImport(options),
+export async function snapshot(
+  options: SnapshotOptions,
+  progressStream: ProgressStream = process.stderr,
+): Promise<string> {
+  const run = options.action === "export" ? runExport : runImport;
+  const lines = new ProgressLines(progressStream);
+  try {
+    return await withCliErrors(options, () => run(options, new Progress(lines)));
+  } finally {
+    lines.clear();
+  }
+}
+
+async function runExport(options: SnapshotOptions, progress: Progress): Promise<string> {
+  const { file, target, writesRdb } = options;
+  if (!writesRdb) return exportTo(file, options, channelOf(options, progress));
+  const { exportRdb } = await import("../runtime/node/redis-files/rdb/export-rdb.ts");
+  return withConnection(options, { codec: loadCodec(), progress }, (node) =>
+    exportRdb(node, file, target),
   );
 }
 
-async function runExport(options: SnapshotOptions): Promise<string> {
-  const { file, target } = options;
-  if (target === undefined && !/\.rdb$/i.test(file))
-    return exportTo(file, options, channelOf(options));
-  const { exportRdb } = await import("./rdb/export-rdb.ts");
-  return exportRdb(file, { ...options, codec: loadCodec() });
-}
-
-async function runImport(options: SnapshotOptions): Promise<string> {
+async function runImport(options: SnapshotOptions, progress: Progress): Promise<string> {
   const codec = loadCodec();
   // A wrong key file is reported first, whatever the file to import is.
   if (options.prefersChannel) cipherOf(options);
@@ -60,24 +76,28 @@ async function runImport(options: SnapshotOptions): Promise<string> {
     if (stats.isDirectory()) readFileSync(options.file);
     return importSnapshot(
       options,
-      channelOf(options, `${options.file} is not an RDB file. For a snapshot of a node, `),
+      channelOf(
+        options,
+        progress,
+        `${options.file} is not an RDB file. For a snapshot of a node, `,
+      ),
     );
   }
+  const { checkRdb, importRdb, withAdvice } = await import(
+    "../runtime/node/redis-files/rdb/import-rdb.ts"
+  );
   try {
-    const { checkRdb, importRdb } = await import("./rdb/import-rdb.ts");
-    const checked = checkRdb(source);
+    const checked = checkRdb(source, progress);
     const isRdb = checked !== undefined && !source.hasManifest;
     if (options.prefersChannel && !isRdb)
-      return await importAof(source, options, channelOf(options));
-    return await importRdb(source, checked, { ...options, codec });
+      return await importAof(source, options, channelOf(options, progress));
+    return await withConnection(options, { codec, progress }, async (node) => {
+      await enableFailover(node, options, codec);
+      const functions = options.skipsFunctions ? "skipped" : "optional";
+      return importRdb(source, checked, node, { codec, functions });
+    });
   } catch (error) {
-    if (!(error instanceof RdbError) || error.code === "RDB_BROKE_OFF") throw error;
-    const advice =
-      error.code === "RDB_BROKEN"
-        ? ". Copy it again as a binary file, or have the server write a new one"
-        : "";
-    const message = `${source.path} was not imported: ${error.message}${advice}`;
-    throw new RdbError(error.code, message, { cause: error });
+    throw withAdvice(error, source.path);
   } finally {
     for (const { file } of source.parts) file.close();
   }
@@ -89,7 +109,7 @@ function cipherOf({ settings }: SnapshotOptions): EntropyCipher | undefined {
 }
 
 /** Returns what the entropy channel needs. `context` starts the message if there is no key. */
-function channelOf(options: SnapshotOptions, context = ""): Parts {
+function channelOf(options: SnapshotOptions, progress: Progress, context = ""): Parts {
   const cipher = cipherOf(options);
   const settings = new Settings(options.settings);
   if (cipher === undefined && !settings.get("entropyAllowPlain")) {
@@ -98,7 +118,7 @@ function channelOf(options: SnapshotOptions, context = ""): Parts {
       `${context}give the files of the node's key, --recon-key-file and --recon-iv-file, or --entropy-allow-plain yes if it has none`,
     );
   }
-  return { codec: loadCodec(), cipher, settings };
+  return { codec: loadCodec(), cipher, settings, progress };
 }
 
 /** Runs `work`, and converts its errors into CLI errors. */
@@ -106,6 +126,7 @@ async function withCliErrors<T>({ file }: SnapshotOptions, work: () => Promise<T
   try {
     return await work();
   } catch (error) {
+    if (error instanceof NoAnswerError) throw new CannotAskError(error.message, { cause: error });
     if (error instanceof RingletError) {
       throw new CannotSnapshotError(`${error.code}: ${error.message}`, { cause: error });
     }
@@ -128,6 +149,7 @@ interface Parts {
   readonly codec: Codec;
   readonly cipher: EntropyCipher | undefined;
   readonly settings: Settings;
+  readonly progress: Progress;
 }
 
 /** Maximum concurrent connections during an export. A node sends its streams one at a time. */
@@ -135,20 +157,21 @@ const EXPORT_CONNECTIONS = 4;
 
 async function exportTo(
   file: string,
-  { node, password, receiveAt }: SnapshotOptions,
-  { codec, cipher, settings }: Parts,
+  options: SnapshotOptions,
+  { codec, cipher, settings, progress }: Parts,
 ): Promise<string> {
   const writer = new SnapshotWriter(file, codec, {
     cipher,
     headerBytes: settings.get("entropyHeaderBytes"),
     bufferBytes: settings.get("entropyBufferBytes"),
   });
+  const countWritten = (bytes: number) => progress.count("exporting", bytes, undefined, "bytes");
   let refusal: RingletError | undefined;
   const receiver = new EntropyReceiver({
     runtime: nodeRuntime,
     codec,
     cipher,
-    sink: new InTurn().sink(writer),
+    sink: new InTurn().sink({ take: (stream) => writer.append(stream, countWritten) }),
     openScratch: scratchFiles(""),
     allowPlain: settings.get("entropyAllowPlain"),
     limits: {
@@ -163,11 +186,13 @@ async function exportTo(
     },
   });
   try {
-    const listener = await tcpTransport().listen(receiveAt, (stream) => receiver.accept(stream));
+    const listener = await tcpTransport().listen(options.receiveAt, (stream) =>
+      receiver.accept(stream),
+    );
     try {
       const { host, port } = listener;
       const command = ["RINGLET", "SNAPSHOT", "SEND", formatHostPort({ host, port })];
-      const reply = await askClient(node, command, { codec, password });
+      const reply = await askNode(options, command);
       if (reply instanceof RingletError) throw refusal ?? reply;
       const sent = numbersOf(reply);
       if (sent.streams !== writer.streams) {
@@ -196,9 +221,11 @@ async function importSnapshot(options: SnapshotOptions, parts: Parts): Promise<s
   });
   try {
     // Validate the whole file before sending any of it.
-    await source.check();
-    await requireFit(source, options, parts);
-    return await send(source, options, parts);
+    const bytes = await source.check((done, total) =>
+      parts.progress.count("checking the file", done, total, "bytes"),
+    );
+    await requireFit(source, bytes, options, parts);
+    return await send(source, bytes, options, parts);
   } finally {
     source.close();
   }
@@ -210,25 +237,30 @@ async function importAof(
   options: SnapshotOptions,
   parts: Parts,
 ): Promise<string> {
-  const { replayAsCommands } = await import("./aof/as-commands.ts");
-  const { truncationNote } = await import("./rdb/import-rdb.ts");
-  const replayed = await replayAsCommands(source, parts.codec).catch((error: unknown) => {
-    const isPlain = source.parts.length === 1 && !source.parts[0]!.file.isRdb;
-    if (isPlain && error instanceof RdbError && error.code === "AOF_UNKNOWN_COMMAND")
-      return undefined;
-    throw error;
-  });
+  const { replayAsCommands } = await import("../runtime/node/redis-files/aof/as-commands.ts");
+  const { truncationNote } = await import("../runtime/node/redis-files/rdb/import-rdb.ts");
+  const replayed = await replayAsCommands(source, parts.codec, parts.progress).catch(
+    (error: unknown) => {
+      const isPlain = source.parts.length === 1 && !source.parts[0]!.file.isRdb;
+      if (isPlain && error instanceof RdbError && error.code === "AOF_UNKNOWN_COMMAND")
+        return undefined;
+      throw error;
+    },
+  );
   // A backend may have commands that Ringlet does not. The node checks that before it runs any.
   if (replayed === undefined) {
-    const { requireSafeUnchanged } = await import("./aof/unchanged-file.ts");
+    const { requireSafeUnchanged } = await import(
+      "../runtime/node/redis-files/aof/unchanged-file.ts"
+    );
     const { file } = source.parts[0]!;
     requireSafeUnchanged(file, Date.now());
-    return send(oneStream(file), options, parts);
+    return send(oneStream(file), file.size, options, parts);
   }
   try {
     const commands = oneStream(replayed.file);
-    await requireFit(commands, options, parts);
-    return (await send(commands, options, parts)) + truncationNote(replayed.truncatedBytes);
+    const { size } = replayed.file;
+    await requireFit(commands, size, options, parts);
+    return (await send(commands, size, options, parts)) + truncationNote(replayed.truncatedBytes);
   } finally {
     replayed.file.close();
   }
@@ -246,14 +278,43 @@ const oneStream = (file: RdbFile): StreamSource => ({
   },
 });
 
+/** Reports how much of the streams has been read. `total` is the sum of their sizes. */
+const withProgress = (
+  source: StreamSource,
+  progress: Progress,
+  step: string,
+  total: number,
+): StreamSource => ({
+  async *streams(...args) {
+    let earlier = 0;
+    for await (const stream of source.streams(...args)) {
+      const start = earlier;
+      earlier += stream.size;
+      yield {
+        size: stream.size,
+        async *pieces() {
+          let done = start;
+          for await (const piece of stream.pieces()) {
+            done += piece.length;
+            progress.count(step, done, total, "bytes");
+            yield piece;
+          }
+        },
+      };
+    }
+  },
+});
+
 /** Asks the node whether it can store all streams. Rejects with EntropyError if it cannot. */
 async function requireFit(
   source: StreamSource,
+  bytes: number,
   { to }: SnapshotOptions,
   parts: Parts,
 ): Promise<void> {
   const { sizeList } = await import("./size-list.ts");
-  const pieces = sizeList(source.streams(MAX_SNAPSHOT_BYTES), parts.codec);
+  const measured = withProgress(source, parts.progress, "measuring the memory needed", bytes);
+  const pieces = sizeList(measured.streams(MAX_SNAPSHOT_BYTES), parts.codec);
   const list = await temporaryFile((path) => writeFile(path, pieces, { mode: 0o600 }));
   try {
     const transport = tcpTransport();
@@ -270,8 +331,9 @@ async function requireFit(
 
 async function send(
   source: StreamSource,
+  bytes: number,
   { to }: SnapshotOptions,
-  { codec, cipher, settings }: Parts,
+  { codec, cipher, settings, progress }: Parts,
 ): Promise<string> {
   const { streams, taken } = await sendSnapshot(to, {
     runtime: nodeRuntime,
@@ -279,7 +341,7 @@ async function send(
     settings,
     codec,
     cipher,
-    source,
+    source: withProgress(source, progress, "importing", bytes),
   });
   if (taken === undefined) {
     throw new EntropyError(

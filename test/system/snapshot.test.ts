@@ -162,7 +162,8 @@ describe("ringlet snapshot", () => {
     const env = { RINGLET_PASSWORD: "sesame" };
     const plain = await runRinglet([...args, "--entropy-allow-plain", "yes"], { env });
     expect([plain.code, plain.stderr]).toEqual([1, expect.stringContaining("ENTROPY_NO_KEY")]);
-    expect((await runRinglet(args, { env })).stderr).toContain("ENTROPY_NO_KEY");
+    const native = [...args, "--receive-at", `${HOST}:0`];
+    expect((await runRinglet(native, { env })).stderr).toContain("ENTROPY_NO_KEY");
     expect((await imported(locked.entropy, file("nowhere"), ...key)).stderr).toContain("ENOENT");
     const [port] = await freePorts(1);
     expect((await exported({ ...open, port: port! }, file("snap"), ...key)).code).toBe(2);

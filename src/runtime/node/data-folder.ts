@@ -28,6 +28,7 @@ import { syncedTransaction } from "./lmdb-check.ts";
 import { LMDB_FILE } from "./lmdb-persistence.ts";
 import { whyNot } from "./named-file.ts";
 import { openRecords } from "./records-file.ts";
+import { ImportRecord } from "./redis-files/import-record.ts";
 
 export interface DataFolder {
   /** The disk on which `table` persists the keys. */
@@ -54,16 +55,19 @@ export interface DataFolderOptions {
   readonly hasOthers: boolean;
   /** True if the node should start with whatever data is still readable. */
   readonly acceptsLoss: boolean;
+  /** True if the node knows where Redis's files are, and can repeat an unfinished import. */
+  readonly canImport?: boolean | undefined;
 }
 
 /** Matches the files that a node creates. */
-const OURS = /^(table-|changes-|strict-|manifest|reserve$|owner\.sock$|ringlet\.mdb)/;
+const OURS =
+  /^(table-|changes-|strict-|redis-import\.|manifest|reserve$|owner\.sock$|ringlet\.mdb)/;
 /** Matches entries that an otherwise empty directory may contain. */
 const IGNORED_ENTRIES = /^(\.|lost\+found$)/;
 
 /**
  * Opens `folder`, and creates it if necessary. Throws DataDamage, or RingletError DATA_IN_USE,
- * DATA_FOREIGN, DATA_NEWER, DISK_FAILED or LMDB_MISSING.
+ * DATA_FOREIGN, DATA_NEWER, DISK_FAILED, LMDB_MISSING or REDIS_IMPORT_UNFINISHED.
  */
 export async function openDataFolder(
   folder: string,
@@ -122,8 +126,14 @@ function unusable(folder: string, cause: unknown): unknown {
 async function openLocked(
   folder: string,
   lock: DirectoryLock,
-  { log, hasOthers, acceptsLoss }: DataFolderOptions,
+  { log, hasOthers, acceptsLoss, canImport }: DataFolderOptions,
 ): Promise<DataFolder> {
+  if (!canImport && new ImportRecord(folder).isUnfinished) {
+    throw new RingletError(
+      "REDIS_IMPORT_UNFINISHED",
+      `${folder} holds an unfinished import of Redis's files; nothing was changed. Start the node with its redis.conf or --dir to repeat the import, or delete ${folder} to start empty`,
+    );
+  }
   const path = join(folder, LMDB_FILE);
   const isFirst = !existsSync(path);
   const found = readManifest(new DiskFolder(folder));

@@ -28,15 +28,16 @@ export class RdbInput {
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
   /** The position of the current chunk in the input. */
-  #begin = 0;
+  #begin: number;
   /** The number of bytes of the current chunk that the checksum includes. */
   #summed = 0;
 
   /**
    * `total` is the size of the input. `more` returns the next chunk, which must not be modified
-   * later. `sums` enables the checksum.
+   * later. `sums` enables the checksum. `start` is the position of the first chunk.
    */
-  constructor(total: number, more: () => Uint8Array | undefined, sums = false) {
+  constructor(total: number, more: () => Uint8Array | undefined, sums = false, start = 0) {
+    this.#begin = start;
     this.#total = total;
     this.#more = more;
     this.#sum = sums ? new Crc64() : undefined;

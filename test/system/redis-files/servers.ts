@@ -78,7 +78,7 @@ export const runSnapshot = (...args: string[]): Promise<string> => runSnapshotWi
 export function runSnapshotWith(env: Record<string, string>, ...args: string[]): Promise<string> {
   const invocation: Invocation = readInvocation(["snapshot", ...args], env);
   if (invocation.command !== "snapshot") throw new Error("not a snapshot command");
-  return snapshot(invocation.options);
+  return snapshot(invocation.options, { write: () => {} });
 }
 
 export const importInto = ({ port }: Endpoint, path: string, ...flags: string[]): Promise<string> =>

@@ -1,13 +1,13 @@
 // The stream commands of Redis 8.2 to 8.8, for the staging node only. They have the same effect on
 // the data as in Redis. Nobody reads their replies, so they all reply OK.
 
-import { type Call, type Command, syntaxError } from "../../store/commands/command.ts";
-import { readInteger } from "../../store/commands/parse.ts";
-import { Group, MAX_DELIVERIES, NO_CONSUMER } from "../../store/commands/stream/groups.ts";
-import { FIRST_ID, readId, type StreamId } from "../../store/commands/stream/ids.ts";
-import { noGroup } from "../../store/commands/stream/no-group.ts";
-import { StreamValue } from "../../store/commands/stream/stream-value.ts";
-import { xack } from "../../store/commands/stream/xack.ts";
+import { type Call, type Command, syntaxError } from "../../../../store/commands/command.ts";
+import { readInteger } from "../../../../store/commands/parse.ts";
+import { Group, MAX_DELIVERIES, NO_CONSUMER } from "../../../../store/commands/stream/groups.ts";
+import { FIRST_ID, readId, type StreamId } from "../../../../store/commands/stream/ids.ts";
+import { noGroup } from "../../../../store/commands/stream/no-group.ts";
+import { StreamValue } from "../../../../store/commands/stream/stream-value.ts";
+import { xack } from "../../../../store/commands/stream/xack.ts";
 
 /** How a deletion treats consumer groups that refer to the entry. */
 const REFERENCES = ["keepref", "delref", "acked"];

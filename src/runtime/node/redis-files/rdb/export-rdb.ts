@@ -1,9 +1,7 @@
 // Implements `ringlet snapshot export dump.rdb`. Reads all keys of a node or cluster over a client
 // connection, and writes a file that Redis and Valkey can load.
 
-import type { HostPort } from "../../base/host-port.ts";
-import type { Codec } from "../../codec/codec.ts";
-import { KnownKeys } from "../../entropy/commands/known-keys.ts";
+import { KnownKeys } from "../../../../entropy/commands/known-keys.ts";
 import {
   bytesOf,
   errorOf,
@@ -11,14 +9,13 @@ import {
   itemsOf,
   numberOf,
   textOf,
-} from "../../entropy/commands/reply-values.ts";
-import { FUNCTIONS_VERSION } from "../../store/rdb/functions.ts";
-import { type OpenPayload, openPayload } from "../../store/rdb/payload.ts";
-import { RdbError } from "../../store/rdb/rdb-error.ts";
-import { FIRST_OF_VALKEY } from "../../store/rdb/value-types.ts";
-import type { ExportTarget } from "../snapshot-options.ts";
-import { forServer } from "./for-server.ts";
-import { NodeConnection } from "./node-connection.ts";
+} from "../../../../entropy/commands/reply-values.ts";
+import { FUNCTIONS_VERSION } from "../../../../store/rdb/functions.ts";
+import { type OpenPayload, openPayload } from "../../../../store/rdb/payload.ts";
+import { RdbError } from "../../../../store/rdb/rdb-error.ts";
+import { FIRST_OF_VALKEY } from "../../../../store/rdb/value-types.ts";
+import { type ExportTarget, forServer } from "./for-server.ts";
+import type { NodeConnection } from "./node-connection.ts";
 import { RdbWriter } from "./rdb-writer.ts";
 
 /** Number of databases of a node. A backend may have more, which INFO reports. */
@@ -40,41 +37,32 @@ const NO_FUNCTIONS =
 /** The last RDB version that both Redis and Valkey load. */
 const LAST_SHARED_VERSION = 11;
 
-export interface ExportOptions {
-  readonly node: HostPort;
-  readonly password: string | undefined;
-  readonly codec: Codec;
-  /** The server that will load the file. If undefined, values keep the node's encoding. */
-  readonly target: ExportTarget | undefined;
-}
-
 /**
- * Exports to `path` and resolves to a summary line. Rejects with RdbError or CannotAskError, in
- * which case no file is created.
+ * Exports to `path` and resolves to a summary line. `target` is the server that will load the file.
+ * Without one, values keep the node's encoding. Rejects with RdbError or NoAnswerError, in which
+ * case no file is created.
  */
 export async function exportRdb(
+  node: NodeConnection,
   path: string,
-  { node, password, codec, target }: ExportOptions,
+  target: ExportTarget | undefined,
 ): Promise<string> {
-  const connection = await NodeConnection.open(node, codec, password);
-  try {
-    const { keys, size, version, lacksFunctions } = await saveKeys(connection, path, target);
-    const omitted = lacksFunctions ? ", without functions: FUNCTION DUMP is not permitted" : "";
-    const line = `exported ${keys} ${keys === 1 ? "key" : "keys"} from ${connection.at} to ${path} (${size} bytes)${omitted}`;
-    if (target !== undefined || version <= LAST_SHARED_VERSION) return line;
-    return version >= FIRST_OF_VALKEY
-      ? `${line}; only Valkey 9 and later load it: for Redis, export with --target redis`
-      : `${line}; only Redis loads it: for Valkey, export with --target valkey`;
-  } finally {
-    connection.close();
-  }
+  const { keys, size, version, lacksFunctions } = await saveKeys(node, path, target, "exporting");
+  const omitted = lacksFunctions ? ", without functions: FUNCTION DUMP is not permitted" : "";
+  let line = `exported ${keys} ${keys === 1 ? "key" : "keys"} from ${node.at} to ${path} (${size} bytes)${omitted}`;
+  if (!/\.rdb$/i.test(path)) line += "; it is an RDB file";
+  if (target !== undefined || version <= LAST_SHARED_VERSION) return line;
+  return version >= FIRST_OF_VALKEY
+    ? `${line}; only Valkey 9 and later load it: for Redis, export with --target redis`
+    : `${line}; only Redis loads it: for Valkey, export with --target valkey`;
 }
 
-/** Writes all keys and functions of a node to an RDB file. */
+/** Writes all keys and functions of a node to an RDB file. `step` labels the progress. */
 export async function saveKeys(
   node: NodeConnection,
   path: string,
   target: ExportTarget | undefined,
+  step: string,
 ): Promise<{
   readonly keys: number;
   readonly size: number;
@@ -84,7 +72,7 @@ export async function saveKeys(
   const writer = new RdbWriter(path);
   try {
     const running = new Export(node, writer, target);
-    const keys = await running.run();
+    const keys = await running.run(step);
     writer.finish();
     return {
       keys,
@@ -104,6 +92,8 @@ class Export {
   readonly #writer: RdbWriter;
   readonly #target: ExportTarget | undefined;
   #keys = 0;
+  /** The number of keys when the export began. */
+  #expectedKeys = 0;
   #atOnce = 16;
 
   constructor(node: NodeConnection, writer: RdbWriter, target: ExportTarget | undefined) {
@@ -112,7 +102,7 @@ class Export {
     this.#writer = writer;
   }
 
-  async run(): Promise<number> {
+  async run(step: string): Promise<number> {
     const functions = await this.#node.allowing(NO_FUNCTIONS, "FUNCTION", "DUMP");
     this.lacksFunctions = errorOf(functions)?.startsWith("NOPERM") === true;
     if (functions.type === "bulk") {
@@ -134,6 +124,7 @@ class Export {
           const some = keys.slice(at, at + this.#atOnce);
           at += some.length;
           await this.#take(database, some);
+          this.#node.progress.count(step, this.#keys, this.#expectedKeys, "keys");
         }
         cursor = textOf(next);
         if (cursor === "0") break;
@@ -150,7 +141,9 @@ class Export {
     const end = errorOf(info) === undefined ? DATABASES : Number.POSITIVE_INFINITY;
     for (let database = 0; database < end && (await this.#node.trySelect(database)); database++) {
       // In a ring, other members may have keys in a database that is empty on this member.
-      if (numberOf(await this.#node.require("DBSIZE")) > 0) found.add(database);
+      const size = numberOf(await this.#node.require("DBSIZE"));
+      if (size > 0) found.add(database);
+      this.#expectedKeys += size;
     }
     return [...found].sort((one, other) => one - other);
   }

@@ -1,9 +1,9 @@
 // Reads the commands of an append-only file as strictly as a server does: arrays of bulk strings,
 // and annotation lines such as "#TS:1700000000". Unlike a client, a file has no inline commands.
 
-import type { Command } from "../../entropy/commands/read-commands.ts";
-import { RdbError } from "../../store/rdb/rdb-error.ts";
-import type { RdbInput } from "../../store/rdb/rdb-input.ts";
+import type { Command } from "../../../../entropy/commands/read-commands.ts";
+import { RdbError } from "../../../../store/rdb/rdb-error.ts";
+import type { RdbInput } from "../../../../store/rdb/rdb-input.ts";
 
 export interface LoggedCommand {
   readonly command: Command;

@@ -1,14 +1,14 @@
 // Checks whether a node can store the contents of an RDB file. The node itself is asked, so that
 // the answer is right for rings, strict databases and backends.
 
-import { errorOf, itemsOf, textOf } from "../../entropy/commands/reply-values.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
-import { sealPayload } from "../../store/rdb/payload.ts";
-import { RdbError } from "../../store/rdb/rdb-error.ts";
-import { RdbOutput } from "../../store/rdb/rdb-output.ts";
-import { shownKey } from "../../store/rdb/read-file.ts";
-import { TYPE, versionOf } from "../../store/rdb/value-types.ts";
-import { writeRest } from "../../store/rdb/write-stream.ts";
+import { errorOf, itemsOf, textOf } from "../../../../entropy/commands/reply-values.ts";
+import { DATABASES } from "../../../../store/kernel/kernel.ts";
+import { sealPayload } from "../../../../store/rdb/payload.ts";
+import { RdbError } from "../../../../store/rdb/rdb-error.ts";
+import { RdbOutput } from "../../../../store/rdb/rdb-output.ts";
+import { shownKey } from "../../../../store/rdb/read-file.ts";
+import { TYPE, versionOf } from "../../../../store/rdb/value-types.ts";
+import { writeRest } from "../../../../store/rdb/write-stream.ts";
 import { type Feature, moduleKeysRefusal, type RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 

@@ -3,13 +3,13 @@
 // The commands cannot go to the target directly. A server loads them while nothing expires, they
 // may flush or swap whole databases, and only their result tells whether the target can hold it.
 
-import { latin1 } from "../../base/latin1.ts";
-import { word } from "../../entropy/commands/command-words.ts";
-import { type Command, nameOf } from "../../entropy/commands/read-commands.ts";
-import { errorOf } from "../../entropy/commands/reply-values.ts";
-import { RdbError } from "../../store/rdb/rdb-error.ts";
-import type { RdbInput } from "../../store/rdb/rdb-input.ts";
-import { readFile, shownKey } from "../../store/rdb/read-file.ts";
+import { latin1 } from "../../../../base/latin1.ts";
+import { word } from "../../../../entropy/commands/command-words.ts";
+import { type Command, nameOf } from "../../../../entropy/commands/read-commands.ts";
+import { errorOf } from "../../../../entropy/commands/reply-values.ts";
+import { RdbError } from "../../../../store/rdb/rdb-error.ts";
+import type { RdbInput } from "../../../../store/rdb/rdb-input.ts";
+import { readFile, shownKey } from "../../../../store/rdb/read-file.ts";
 import { commandsOf, weightOf } from "../rdb/commands-of.ts";
 import { saveKeys } from "../rdb/export-rdb.ts";
 import type { SourcePart } from "../rdb/import-source.ts";
@@ -41,7 +41,11 @@ export async function replay(
   staging: StagingNode,
   listener?: CommandListener,
 ): Promise<Replayed> {
-  const replayer = new Replayer(staging, listener);
+  const replayer = new Replayer(
+    staging,
+    listener,
+    parts.reduce((sum, { file }) => sum + file.size, 0),
+  );
   let truncatedBytes = 0;
   for (const part of parts) {
     try {
@@ -58,7 +62,9 @@ export async function replay(
     }
   }
   // The newest encoding of streams exists only in the format of Redis.
-  const file = await temporaryFile((path) => saveKeys(staging.connection, path, "redis"));
+  const file = await temporaryFile((path) =>
+    saveKeys(staging.connection, path, "redis", "collecting the replayed keys"),
+  );
   return { file, truncatedBytes, modules: replayer.modules };
 }
 
@@ -66,10 +72,14 @@ class Replayer {
   readonly modules = new Set<string>();
   readonly #staging: StagingNode;
   readonly #listener: CommandListener | undefined;
+  readonly #totalBytes: number;
+  /** The size of the files that have been replayed. */
+  #doneBytes = 0;
   #unansweredBytes = 0;
   #failure: RdbError | undefined;
 
-  constructor(staging: StagingNode, listener: CommandListener | undefined) {
+  constructor(staging: StagingNode, listener: CommandListener | undefined, totalBytes: number) {
+    this.#totalBytes = totalBytes;
     this.#staging = staging;
     this.#listener = listener;
   }
@@ -80,7 +90,8 @@ class Replayer {
     if (file.isRdb) await this.#loadPreamble(file, input);
     this.#select(0, input.position);
     const end = await this.#loadCommands(input);
-    await this.#settle();
+    await this.#settle(input);
+    this.#doneBytes += file.size;
     return end;
   }
 
@@ -98,7 +109,7 @@ class Replayer {
       database = part.database;
       for (const command of commandsOf(file, input, part, 0)) {
         this.#send(command, offset);
-        if (this.#unansweredBytes >= BATCH_BYTES) await this.#settle();
+        if (this.#unansweredBytes >= BATCH_BYTES) await this.#settle(input);
       }
     }
   }
@@ -118,7 +129,7 @@ class Replayer {
         transaction = undefined;
       } else if (transaction !== undefined && name !== "multi") transaction.queued.push(logged);
       else this.#run(name, logged);
-      if (this.#unansweredBytes >= BATCH_BYTES) await this.#settle();
+      if (this.#unansweredBytes >= BATCH_BYTES) await this.#settle(input);
     }
   }
 
@@ -158,7 +169,9 @@ class Replayer {
   }
 
   /** Waits for all replies. Rejects if a command has failed. */
-  async #settle(): Promise<void> {
+  async #settle({ position }: RdbInput): Promise<void> {
+    const { progress } = this.#staging.connection;
+    progress.count("replaying", this.#doneBytes + position, this.#totalBytes, "bytes");
     // Replies arrive in order, so all earlier commands have finished once PING is answered. A
     // command that was too long to send has already failed.
     await new Promise((resolve) =>

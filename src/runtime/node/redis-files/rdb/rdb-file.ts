@@ -14,11 +14,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { latin1 } from "../../base/latin1.ts";
-import { whyNot } from "../../runtime/node/named-file.ts";
-import { RdbError } from "../../store/rdb/rdb-error.ts";
-import { RdbInput } from "../../store/rdb/rdb-input.ts";
-import { versionIn } from "../../store/rdb/read-file.ts";
+import { latin1 } from "../../../../base/latin1.ts";
+import { RdbError } from "../../../../store/rdb/rdb-error.ts";
+import { RdbInput } from "../../../../store/rdb/rdb-input.ts";
+import { versionIn } from "../../../../store/rdb/read-file.ts";
+import { whyNot } from "../../named-file.ts";
 
 /** Bytes per read. */
 export const PIECE_BYTES = 1024 * 1024;
@@ -50,15 +50,15 @@ export class RdbFile {
     this.isRdb = versionIn(head) !== undefined;
   }
 
-  /** Returns a reader positioned at the start of the file. */
-  input(): RdbInput {
-    let at = 0;
+  /** Returns a reader positioned at `start`. Only a reader from 0 can verify the checksum. */
+  input(start = 0): RdbInput {
+    let at = start;
     const more = () => {
       const piece = this.read(at, Math.min(PIECE_BYTES, this.size - at));
       at += piece.length;
       return piece;
     };
-    return new RdbInput(this.size, more, this.isRdb);
+    return new RdbInput(this.size, more, this.isRdb, start);
   }
 
   /** Reads `length` bytes at an offset, or fewer at the end of the file. */

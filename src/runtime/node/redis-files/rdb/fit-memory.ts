@@ -2,9 +2,9 @@
 // its keys are written to a private store, a few at a time, to measure what they take.
 
 import { setTimeout } from "node:timers/promises";
-import { itemsOf, numberOf, textOf } from "../../entropy/commands/reply-values.ts";
-import { freeMemory, lackOfMemory, type MemoryState } from "../../entropy/free-memory.ts";
-import { readFile } from "../../store/rdb/read-file.ts";
+import { itemsOf, numberOf, textOf } from "../../../../entropy/commands/reply-values.ts";
+import { freeMemory, lackOfMemory, type MemoryState } from "../../../../entropy/free-memory.ts";
+import { readFile } from "../../../../store/rdb/read-file.ts";
 import { Scale } from "../scale.ts";
 import { commandsOf, weightOf } from "./commands-of.ts";
 import { misfit } from "./fit.ts";
@@ -52,6 +52,7 @@ async function measureGrowth(node: NodeConnection, file: RdbFile, now: number): 
   const input = file.input();
   for (const part of readFile(input)) {
     if (part.is !== "key") continue;
+    node.progress.count("measuring the memory needed", input.position, file.size, "bytes");
     const { database, key } = part;
     const scale = isRing(database) ? ring : full;
     let transientBytes = 0;
@@ -67,7 +68,9 @@ async function measureGrowth(node: NodeConnection, file: RdbFile, now: number): 
 }
 
 /** Returns a function that tells whether a database has the memory layout of a ring. */
-async function ringDatabasesOf(node: NodeConnection): Promise<(database: number) => boolean> {
+export async function ringDatabasesOf(
+  node: NodeConnection,
+): Promise<(database: number) => boolean> {
   const isMember = (await node.info("ring")).get("ring_enabled") === "1";
   const hasBackend = (await node.info("memory")).get("mem_allocator") !== "ringlet";
   const [, setting] = itemsOf(await node.probe("CONFIG", "GET", "strict"));

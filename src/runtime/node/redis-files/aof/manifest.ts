@@ -6,9 +6,9 @@
 // the last rewrite. Names are quoted like the arguments of an inline command.
 
 import { statSync } from "node:fs";
-import type { RespRequestFace } from "../../codec/resp-request.ts";
-import { readTextFile } from "../../runtime/node/named-file.ts";
-import { RdbError } from "../../store/rdb/rdb-error.ts";
+import type { RespRequestFace } from "../../../../codec/resp-request.ts";
+import { RdbError } from "../../../../store/rdb/rdb-error.ts";
+import { readTextFile } from "../../named-file.ts";
 
 /** A manifest has one line of about 60 bytes for each rewrite that has failed in a row. */
 const MAX_MANIFEST_BYTES = 1024 * 1024;

@@ -1,12 +1,14 @@
 // Reads and checks a whole RDB file before anything is imported, and notes what the target needs.
 
-import { RdbError } from "../../store/rdb/rdb-error.ts";
-import type { RdbInput } from "../../store/rdb/rdb-input.ts";
-import { readFile } from "../../store/rdb/read-file.ts";
-import { readStream } from "../../store/rdb/read-stream.ts";
-import { readElements } from "../../store/rdb/read-value.ts";
-import type { ValueKind } from "../../store/rdb/value-types.ts";
+import { RdbError } from "../../../../store/rdb/rdb-error.ts";
+import type { RdbInput } from "../../../../store/rdb/rdb-input.ts";
+import { readFile } from "../../../../store/rdb/read-file.ts";
+import { readStream } from "../../../../store/rdb/read-stream.ts";
+import { readElements } from "../../../../store/rdb/read-value.ts";
+import type { ValueKind } from "../../../../store/rdb/value-types.ts";
+import type { Progress } from "../progress.ts";
 import { hasPassed, type KeyPart } from "./commands-of.ts";
+import type { RdbFile } from "./rdb-file.ts";
 
 /** The requirements that an import places on one database of the target. */
 export type Feature = ValueKind | "expiring field";
@@ -31,6 +33,14 @@ export interface RdbContents {
   isOfAof: boolean;
 }
 
+/** An RDB file that has been checked from start to end. */
+export interface CheckedFile {
+  readonly file: RdbFile;
+  readonly contents: RdbContents;
+  /** The time at which keys count as expired, in ms since the epoch. */
+  readonly now: number;
+}
+
 // Upper bounds of the memory that a node needs. Tree nodes may be half empty, and a sorted set
 // stores each name twice.
 const MOST_COLLECTION_BYTES = 4096;
@@ -43,7 +53,7 @@ const PAYLOAD_FRAME_BYTES = 11;
  * Validates and summarizes the input up to the end of the RDB data. `now` is in ms since the epoch.
  * Throws RdbError.
  */
-export function lookThrough(input: RdbInput, now: number): RdbContents {
+export function lookThrough(input: RdbInput, now: number, progress: Progress): RdbContents {
   const contents: RdbContents = {
     keys: 0,
     expired: 0,
@@ -59,6 +69,7 @@ export function lookThrough(input: RdbInput, now: number): RdbContents {
   let next = parts.next();
   for (; next.done !== true; next = parts.next()) {
     const part = next.value;
+    progress.count("checking the file", input.position, input.position + input.left, "bytes");
     if (part.is === "key") addKey(contents, part, sizeOfValue(input, part, now), now);
     else if (part.is === "functions") contents.functions.push(part.code.slice());
     else {

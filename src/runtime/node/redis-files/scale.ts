@@ -1,20 +1,20 @@
 // A private store in which an import measures how much memory its keys will take in the target.
 
-import { ANY_NODE } from "../client/request-limits.ts";
-import { RespWriter } from "../codec/resp-writer.ts";
-import { CommandTable } from "../engine/command-table.ts";
-import { runCommand } from "../engine/run-command.ts";
-import type { Command } from "../entropy/commands/read-commands.ts";
-import { applyRecord } from "../entropy/merge-states.ts";
-import { loadKernel, loadTypes } from "../runtime/node/kernel.ts";
-import { nodeRuntime } from "../runtime/node/node-runtime.ts";
-import { CommandError } from "../store/commands/command.ts";
-import { commands } from "../store/commands/commands.ts";
-import { withWords } from "../store/commands/kernel-words.ts";
-import { EmbeddedStore, OutOfMemory } from "../store/embedded-store.ts";
-import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
-import { RdbError } from "../store/rdb/rdb-error.ts";
-import { redisValues } from "../store/rdb/redis-values.ts";
+import { ANY_NODE } from "../../../client/request-limits.ts";
+import { RespWriter } from "../../../codec/resp-writer.ts";
+import { CommandTable } from "../../../engine/command-table.ts";
+import { runCommand } from "../../../engine/run-command.ts";
+import type { Command } from "../../../entropy/commands/read-commands.ts";
+import { applyRecord } from "../../../entropy/merge-states.ts";
+import { CommandError } from "../../../store/commands/command.ts";
+import { commands } from "../../../store/commands/commands.ts";
+import { withWords } from "../../../store/commands/kernel-words.ts";
+import { EmbeddedStore, OutOfMemory } from "../../../store/embedded-store.ts";
+import { DATABASES, type KernelExports } from "../../../store/kernel/kernel.ts";
+import { RdbError } from "../../../store/rdb/rdb-error.ts";
+import { redisValues } from "../../../store/rdb/redis-values.ts";
+import { loadKernel, loadTypes } from "../kernel.ts";
+import { nodeRuntime } from "../node-runtime.ts";
 
 /** The size at which the store is emptied. */
 const FULL_BYTES = 16 * 1024 * 1024;

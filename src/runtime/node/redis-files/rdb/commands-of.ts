@@ -1,18 +1,18 @@
 // The commands that create a key of an RDB file in a node. A stream is sent with RESTORE. All other
 // types are sent as commands that run in the kernel, a large value in several of them.
 
-import { fromLatin1 } from "../../base/latin1.ts";
-import { expiring, word, words } from "../../entropy/commands/command-words.ts";
-import type { Command } from "../../entropy/commands/read-commands.ts";
-import { MAX_EXPIRY_MS } from "../../store/commands/parse.ts";
-import { scoreText } from "../../store/commands/score-text.ts";
-import { sealPayload } from "../../store/rdb/payload.ts";
-import type { RdbInput } from "../../store/rdb/rdb-input.ts";
-import { RdbOutput } from "../../store/rdb/rdb-output.ts";
-import type { FilePart } from "../../store/rdb/read-file.ts";
-import { readStream } from "../../store/rdb/read-stream.ts";
-import { readElements } from "../../store/rdb/read-value.ts";
-import { versionOf } from "../../store/rdb/value-types.ts";
+import { fromLatin1 } from "../../../../base/latin1.ts";
+import { expiring, word, words } from "../../../../entropy/commands/command-words.ts";
+import type { Command } from "../../../../entropy/commands/read-commands.ts";
+import { MAX_EXPIRY_MS } from "../../../../store/commands/parse.ts";
+import { scoreText } from "../../../../store/commands/score-text.ts";
+import { sealPayload } from "../../../../store/rdb/payload.ts";
+import type { RdbInput } from "../../../../store/rdb/rdb-input.ts";
+import { RdbOutput } from "../../../../store/rdb/rdb-output.ts";
+import type { FilePart } from "../../../../store/rdb/read-file.ts";
+import { readStream } from "../../../../store/rdb/read-stream.ts";
+import { readElements } from "../../../../store/rdb/read-value.ts";
+import { versionOf } from "../../../../store/rdb/value-types.ts";
 import type { RdbFile } from "./rdb-file.ts";
 
 export type KeyPart = Extract<FilePart, { readonly is: "key" }>;

@@ -1,25 +1,25 @@
 // Forms of BITOP, ZUNIONSTORE, ZINTERSTORE and GEOSEARCHSTORE that Redis 8 or Valkey 9 have added,
 // for the staging node only. Servers log these commands as they are, not their results.
 
-import { bitop } from "../../store/commands/bitmap/bitop.ts";
-import { type Call, type Command, CommandError } from "../../store/commands/command.ts";
-import { readPlace } from "../../store/commands/geo/coordinates.ts";
-import { geosearchstore } from "../../store/commands/geo/geosearchstore.ts";
-import { type Place, placeOf } from "../../store/commands/geo/grid.ts";
-import { readInteger } from "../../store/commands/parse.ts";
+import { bitop } from "../../../../store/commands/bitmap/bitop.ts";
+import { type Call, type Command, CommandError } from "../../../../store/commands/command.ts";
+import { readPlace } from "../../../../store/commands/geo/coordinates.ts";
+import { geosearchstore } from "../../../../store/commands/geo/geosearchstore.ts";
+import { type Place, placeOf } from "../../../../store/commands/geo/grid.ts";
+import { readInteger } from "../../../../store/commands/parse.ts";
 import {
   intersection,
   makeSorted,
   type SortedSetOperation,
   storingOf,
   union,
-} from "../../store/commands/sorted-set/operations.ts";
-import { zunionstore } from "../../store/commands/sorted-set/zunionstore.ts";
-import { combine, type Source } from "../../store/commands/sources.ts";
-import { writing } from "../../store/commands/store-result.ts";
-import { bytesOf, findString } from "../../store/commands/string-value.ts";
-import type { Member } from "../../store/elements.ts";
-import { KIND } from "../../store/kernel/kernel-types.ts";
+} from "../../../../store/commands/sorted-set/operations.ts";
+import { zunionstore } from "../../../../store/commands/sorted-set/zunionstore.ts";
+import { combine, type Source } from "../../../../store/commands/sources.ts";
+import { writing } from "../../../../store/commands/store-result.ts";
+import { bytesOf, findString } from "../../../../store/commands/string-value.ts";
+import type { Member } from "../../../../store/elements.ts";
+import { KIND } from "../../../../store/kernel/kernel-types.ts";
 
 /**
  * Computes a byte of the result. `others`: the bits that are set in any source after the first.

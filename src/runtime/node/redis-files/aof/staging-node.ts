@@ -1,19 +1,20 @@
-// A private standalone node inside the import command, in which an append-only file is replayed.
+// A private standalone node inside the importing process, in which an append-only file is replayed.
 // It has no listener, no disk and no administrative commands, and nothing expires in it.
 
-import { SILENT } from "../../base/logger.ts";
-import { SETTINGS } from "../../base/settings/setting-table.ts";
-import { ClientConnections } from "../../client/client-connections.ts";
-import type { Codec } from "../../codec/codec.ts";
-import { ServedNode } from "../../doors/served-node.ts";
-import { RingletNode } from "../../node/node.ts";
-import { nodeCommands, redisValues } from "../../runtime/node/all-commands.ts";
-import { loadTypes } from "../../runtime/node/kernel.ts";
-import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
-import { PROCESS_FACTS } from "../../runtime/node/process-facts.ts";
-import type { Command } from "../../store/commands/command.ts";
-import { dumpValue } from "../../store/rdb/dump-value.ts";
-import type { ValueFormat } from "../../store/rdb/value-format.ts";
+import { SILENT } from "../../../../base/logger.ts";
+import { SETTINGS } from "../../../../base/settings/setting-table.ts";
+import { ClientConnections } from "../../../../client/client-connections.ts";
+import type { Codec } from "../../../../codec/codec.ts";
+import { ServedNode } from "../../../../doors/served-node.ts";
+import { RingletNode } from "../../../../node/node.ts";
+import type { Command } from "../../../../store/commands/command.ts";
+import { dumpValue } from "../../../../store/rdb/dump-value.ts";
+import type { ValueFormat } from "../../../../store/rdb/value-format.ts";
+import { nodeCommands, redisValues } from "../../all-commands.ts";
+import { loadTypes } from "../../kernel.ts";
+import { nodeRuntime } from "../../node-runtime.ts";
+import { PROCESS_FACTS } from "../../process-facts.ts";
+import type { Progress } from "../progress.ts";
 import { NodeConnection } from "../rdb/node-connection.ts";
 import { newerStoreCommands } from "./newer-store-commands.ts";
 import { newerStreamCommands } from "./newer-stream-commands.ts";
@@ -29,7 +30,7 @@ export class StagingNode {
   readonly #keyspace = new Map<string, Command>();
 
   /** `streamType` is the RDB encoding in which DUMP returns streams. */
-  constructor(codec: Codec, streamType: number) {
+  constructor(codec: Codec, streamType: number, progress: Progress) {
     for (const command of [
       ...nodeCommands.keyspace,
       ...newerStoreCommands,
@@ -59,7 +60,7 @@ export class StagingNode {
     const commands = { ...nodeCommands, keyspace: [...this.#keyspace.values()], session };
     this.#served = new ServedNode({ node, facts: PROCESS_FACTS, commands });
     const client = new ClientConnections(this.#served.clientParts(codec)).open({});
-    this.connection = new NodeConnection(client, "the staging node");
+    this.connection = new NodeConnection(client, "the staging node", progress);
   }
 
   /** Returns whether a command can be replayed. A blocking command cannot: it might never end. */

@@ -2,15 +2,16 @@
 // expiry turned on, so the stream holds the result of the file instead of its history.
 
 import { closeSync, openSync, writeFileSync } from "node:fs";
-import { latin1 } from "../../base/latin1.ts";
-import type { Codec } from "../../codec/codec.ts";
-import { concat } from "../../codec/concat.ts";
-import { keysOf } from "../../entropy/commands/command-facts.ts";
-import { selecting, words } from "../../entropy/commands/command-words.ts";
-import { KnownKeys } from "../../entropy/commands/known-keys.ts";
-import { type Command, nameOf } from "../../entropy/commands/read-commands.ts";
-import { readFile } from "../../store/rdb/read-file.ts";
-import { TYPE } from "../../store/rdb/value-types.ts";
+import { latin1 } from "../../../../base/latin1.ts";
+import type { Codec } from "../../../../codec/codec.ts";
+import { concat } from "../../../../codec/concat.ts";
+import { keysOf } from "../../../../entropy/commands/command-facts.ts";
+import { selecting, words } from "../../../../entropy/commands/command-words.ts";
+import { KnownKeys } from "../../../../entropy/commands/known-keys.ts";
+import { type Command, nameOf } from "../../../../entropy/commands/read-commands.ts";
+import { readFile } from "../../../../store/rdb/read-file.ts";
+import { TYPE } from "../../../../store/rdb/value-types.ts";
+import type { Progress } from "../progress.ts";
 import { commandsOf } from "../rdb/commands-of.ts";
 import type { ImportSource } from "../rdb/import-source.ts";
 import { type RdbFile, temporaryFile } from "../rdb/rdb-file.ts";
@@ -27,9 +28,13 @@ interface NamedKey {
 }
 
 /** Returns the result of the replay as a file of commands. Rejects as replay() does. */
-export async function replayAsCommands(source: ImportSource, codec: Codec): Promise<Replayed> {
+export async function replayAsCommands(
+  source: ImportSource,
+  codec: Codec,
+  progress: Progress,
+): Promise<Replayed> {
   // Every node and every server since Redis 7.0 reads this encoding of streams.
-  const staging = new StagingNode(codec, TYPE.stream2);
+  const staging = new StagingNode(codec, TYPE.stream2, progress);
   try {
     const named: NamedKey[] = [];
     const known = new KnownKeys(Math.floor(Math.random() * 2 ** 32));

@@ -1,11 +1,11 @@
 // Writes an RDB file under a temporary name, and renames it once it is complete.
 
 import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
-import { fromLatin1 } from "../../base/latin1.ts";
-import { behindZeros, Crc64 } from "../../store/rdb/crc64.ts";
-import type { OpenPayload } from "../../store/rdb/payload.ts";
-import { RdbOutput } from "../../store/rdb/rdb-output.ts";
-import { FIRST_OF_VALKEY, OLDEST_VERSION } from "../../store/rdb/value-types.ts";
+import { fromLatin1 } from "../../../../base/latin1.ts";
+import { behindZeros, Crc64 } from "../../../../store/rdb/crc64.ts";
+import type { OpenPayload } from "../../../../store/rdb/payload.ts";
+import { RdbOutput } from "../../../../store/rdb/rdb-output.ts";
+import { FIRST_OF_VALKEY, OLDEST_VERSION } from "../../../../store/rdb/value-types.ts";
 
 const PART = { fact: 250, expiryMs: 252, database: 254, end: 255 } as const;
 /** Approximate bytes per write. */

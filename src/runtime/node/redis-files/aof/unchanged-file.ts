@@ -3,13 +3,13 @@
 // A server loads its file into empty databases while nothing expires. A node runs the commands next
 // to its own keys, with expiry turned on, and only empties each key before its first command.
 
-import { latin1 } from "../../base/latin1.ts";
-import { keysOf } from "../../entropy/commands/command-facts.ts";
-import { KnownKeys } from "../../entropy/commands/known-keys.ts";
-import { type Command, nameOf } from "../../entropy/commands/read-commands.ts";
-import { nodeCommands } from "../../runtime/node/all-commands.ts";
-import type { Command as KeyspaceCommand } from "../../store/commands/command.ts";
-import { RdbError } from "../../store/rdb/rdb-error.ts";
+import { latin1 } from "../../../../base/latin1.ts";
+import { keysOf } from "../../../../entropy/commands/command-facts.ts";
+import { KnownKeys } from "../../../../entropy/commands/known-keys.ts";
+import { type Command, nameOf } from "../../../../entropy/commands/read-commands.ts";
+import type { Command as KeyspaceCommand } from "../../../../store/commands/command.ts";
+import { RdbError } from "../../../../store/rdb/rdb-error.ts";
+import { nodeCommands } from "../../all-commands.ts";
 import type { RdbFile } from "../rdb/rdb-file.ts";
 import { type LoggedCommand, readLoggedCommands } from "./read-commands.ts";
 import { shown } from "./replay.ts";

@@ -1,0 +1,67 @@
+// Opens the client connection over which `ringlet snapshot` transfers RDB and append-only files.
+
+import type { HostPort } from "../base/host-port.ts";
+import type { Codec } from "../codec/codec.ts";
+import { itemsOf, textOf } from "../entropy/commands/reply-values.ts";
+import type { Progress } from "../runtime/node/redis-files/progress.ts";
+import { NodeConnection } from "../runtime/node/redis-files/rdb/node-connection.ts";
+import type { NodeAccess } from "./node-access.ts";
+import { NodeSession } from "./node-session.ts";
+import { CannotAskError } from "./refusals.ts";
+
+/** With fewer members, a Raft group has no majority after it loses one. */
+const MIN_OTHER_MEMBERS = 2;
+
+/** Runs `work` on a new connection, and closes it afterwards. Rejects with CannotAskError. */
+export async function withConnection<T>(
+  access: NodeAccess,
+  { codec, progress }: { readonly codec: Codec; readonly progress: Progress },
+  work: (node: NodeConnection) => Promise<T>,
+): Promise<T> {
+  const { client, at } = await NodeSession.open(access, codec);
+  const node = new NodeConnection(client, at, progress);
+  try {
+    return await work(node);
+  } finally {
+    node.close();
+  }
+}
+
+/**
+ * Lets the connection move to another member if the cluster has strict databases. The member that
+ * the user named may be the leader whose failure causes an election.
+ */
+export async function enableFailover(
+  node: NodeConnection,
+  access: NodeAccess,
+  codec: Codec,
+): Promise<void> {
+  const [, strict] = itemsOf(await node.probe("CONFIG", "GET", "strict"));
+  if (textOf(strict) === "") return;
+  const others = await otherMembers(node);
+  if (others.length < MIN_OTHER_MEMBERS) return;
+  let candidates = [access.node, ...others];
+  node.failOver = async () => {
+    // The previous member comes first. If it still runs, it may have commands of the lost
+    // connection, and only that member can order the repeated commands after them.
+    for (const address of candidates) {
+      try {
+        const session = await NodeSession.open({ ...access, node: address }, codec);
+        candidates = [address, ...candidates.filter((other) => other !== address)];
+        return session;
+      } catch (error) {
+        if (!(error instanceof CannotAskError)) throw error;
+      }
+    }
+    return undefined;
+  };
+}
+
+/** Returns the client addresses of the other members. */
+async function otherMembers(node: NodeConnection): Promise<HostPort[]> {
+  return itemsOf(await node.probe("SENTINEL", "SENTINELS", "mymaster")).map((member) => {
+    const fields = itemsOf(member).map(textOf);
+    const field = (name: string) => fields[fields.indexOf(name) + 1]!;
+    return { host: field("ip"), port: Number(field("port")) };
+  });
+}

@@ -1,0 +1,126 @@
+// Imports Redis's files into a starting standalone node, over an in-process connection.
+
+import { RingletError } from "../../../base/errors.ts";
+import type { Logger } from "../../../base/logger.ts";
+import { ClientConnections } from "../../../client/client-connections.ts";
+import type { Codec } from "../../../codec/codec.ts";
+import type { ServedNode } from "../../../doors/served-node.ts";
+import { errorOf, itemsOf, numberOf } from "../../../entropy/commands/reply-values.ts";
+import { DATABASES } from "../../../store/kernel/kernel.ts";
+import { broken, RdbError } from "../../../store/rdb/rdb-error.ts";
+import { loadCodec } from "../whole-codec.ts";
+import { type FoundFiles, unreadable } from "./find.ts";
+import type { ImportRecord } from "./import-record.ts";
+import { Progress } from "./progress.ts";
+import { checkRdb, importRdb, withAdvice } from "./rdb/import-rdb.ts";
+import { openSource } from "./rdb/import-source.ts";
+import { NodeConnection } from "./rdb/node-connection.ts";
+
+/** The interval between progress messages in the log, in ms. */
+const PROGRESS_MS = 5000;
+
+/**
+ * Imports the files and syncs the result. Resolves to false, with nothing changed, if the node has
+ * data of its own. `record` is undefined without persistence. Rejects with RingletError.
+ */
+export async function loadFiles(
+  served: ServedNode,
+  { path, modifiedAt, warning }: FoundFiles,
+  record: ImportRecord | undefined,
+): Promise<boolean> {
+  const { log } = served.node;
+  const codec = loadCodec();
+  const client = new ClientConnections({ ...served.clientParts(codec), name: "import" }).open({});
+  const node = new NodeConnection(client, "this node", progressIn(log));
+  try {
+    await served.dispatcher.strict?.group.whenReady();
+    if (record?.isUnfinished) {
+      log.warn("The previous start did not finish. The node discards its import and repeats it.");
+      await clear(node);
+    } else if (await hasData(node)) return false;
+    if (warning !== undefined) log.warn(warning);
+    log.info("Importing Redis's data. The node accepts clients when it has finished.", { path });
+    await record?.start(path, modifiedAt);
+    let summary: string;
+    try {
+      summary = await importPath(path, node, codec);
+      if (record !== undefined) await save(node);
+    } catch (error) {
+      // If this fails too, the record remains, and the next start discards the partial import.
+      if (record !== undefined) await rollBack(node, record).catch(() => {});
+      throw explained(error, path);
+    }
+    await record?.finish();
+    const afterwards =
+      record === undefined
+        ? "Persistence is off, so every start imports these files again."
+        : "Later starts load the node's own data directory instead.";
+    log.info(`The node ${summary}. ${afterwards}`);
+    return true;
+  } finally {
+    node.close();
+  }
+}
+
+async function importPath(path: string, node: NodeConnection, codec: Codec): Promise<string> {
+  const source = await openSource(path, codec);
+  if (source === undefined) {
+    throw withAdvice(broken("it is neither an RDB file nor an append-only file"), path);
+  }
+  try {
+    return await importRdb(source, checkRdb(source, node.progress), node, {
+      codec,
+      functions: "required",
+    });
+  } catch (error) {
+    throw withAdvice(error, source.path);
+  } finally {
+    for (const { file } of source.parts) file.close();
+  }
+}
+
+/** Adds what an import error means for the start. */
+function explained(cause: unknown, path: string): unknown {
+  if (cause instanceof Error && "syscall" in cause) return unreadable(path, cause);
+  if (!(cause instanceof RdbError)) return cause;
+  return new RingletError(
+    cause.code,
+    `${cause.message}. The node did not start, and Redis's files are unchanged. The next start tries again; to start empty instead, move the files away`,
+    { cause },
+  );
+}
+
+async function hasData(node: NodeConnection): Promise<boolean> {
+  for (let database = 0; database < DATABASES && (await node.trySelect(database)); database++) {
+    if (numberOf(await node.require("DBSIZE")) > 0) return true;
+  }
+  return itemsOf(await node.probe("FUNCTION", "LIST")).length > 0;
+}
+
+async function clear(node: NodeConnection): Promise<void> {
+  await node.require("SELECT", 0);
+  await node.require("FLUSHALL", "SYNC");
+  await node.probe("FUNCTION", "FLUSH");
+}
+
+async function rollBack(node: NodeConnection, record: ImportRecord): Promise<void> {
+  await clear(node);
+  await save(node);
+  await record.cancel();
+}
+
+async function save(node: NodeConnection): Promise<void> {
+  if (errorOf(await node.ask("SAVE")) === undefined) return;
+  throw new RdbError(
+    "DISK_FAILED",
+    "the imported data could not be written to the data directory. Free space on its disk",
+  );
+}
+
+const progressIn = (log: Logger): Progress =>
+  new Progress({
+    firstMs: PROGRESS_MS,
+    everyMs: PROGRESS_MS,
+    show: (line) => log.info(`Import progress, ${line}.`),
+    note: (line) => log.info(`Import progress, ${line}.`),
+  });

@@ -1,0 +1,176 @@
+// Imports an RDB file or an append-only file with the commands of a client, which works for every
+// kind of node.
+
+import { latin1 } from "../../../../base/latin1.ts";
+import type { Codec } from "../../../../codec/codec.ts";
+import { errorOf } from "../../../../entropy/commands/reply-values.ts";
+import { dumpFunctions } from "../../../../store/rdb/functions.ts";
+import { broken, RdbError } from "../../../../store/rdb/rdb-error.ts";
+import type { RdbInput } from "../../../../store/rdb/rdb-input.ts";
+import { replay } from "../aof/replay.ts";
+import { StagingNode } from "../aof/staging-node.ts";
+import type { Progress } from "../progress.ts";
+import { misfit, newestStreamType, requireFit } from "./fit.ts";
+import { requireMemory, ringDatabasesOf } from "./fit-memory.ts";
+import type { ImportSource } from "./import-source.ts";
+import { type CheckedFile, lookThrough, type RdbContents } from "./look-through.ts";
+import type { NodeConnection } from "./node-connection.ts";
+import { writeKeys } from "./write-keys.ts";
+
+export interface ImportOptions {
+  readonly codec: Codec;
+  /** What to do with function libraries. With "optional", an error suggests skipping them. */
+  readonly functions: "required" | "optional" | "skipped";
+}
+
+/**
+ * The bytes that may follow an RDB file: padding, or the marker that ends a transfer to a replica.
+ */
+const PADDING = /^([\0\s]*|[0-9a-f]{40})$/;
+const MAX_PADDING_BYTES = 1024 * 1024;
+
+/** Checks a source that consists of one RDB file. Returns undefined if it has commands. */
+export function checkRdb({ parts }: ImportSource, progress: Progress): CheckedFile | undefined {
+  const [first, ...others] = parts;
+  const { file } = first!;
+  if (!file.isRdb || others.some((part) => part.file.size > 0)) return undefined;
+  const input = file.input();
+  const now = Date.now();
+  const contents = lookThrough(input, now, progress);
+  return hasCommands(input) ? undefined : { file, contents, now };
+}
+
+function hasCommands(input: RdbInput): boolean {
+  const end = input.position;
+  const rest = latin1(input.take(Math.min(input.left, MAX_PADDING_BYTES)));
+  if (/^[*#]/.test(rest)) return true;
+  if (input.left === 0 && PADDING.test(rest)) return false;
+  throw broken(`something that is not a command follows the RDB data, at byte ${end}`);
+}
+
+/**
+ * Imports `checked`, or else the result of replaying `source`. Resolves to a summary line. Rejects
+ * with NoAnswerError or RdbError. Only after RDB_BROKE_OFF has a key been written.
+ */
+export async function importRdb(
+  source: ImportSource,
+  checked: CheckedFile | undefined,
+  node: NodeConnection,
+  options: ImportOptions,
+): Promise<string> {
+  if (checked !== undefined) {
+    const line = await importChecked(source.path, checked, node, options);
+    if (!checked.contents.isOfAof || source.hasManifest) return line;
+    return `${line}; the file is the start of an append-only file, and has none of its later commands`;
+  }
+  const staging = new StagingNode(options.codec, await newestStreamType(node), node.progress);
+  const replayed = await replay(source.parts, staging).finally(() => staging.close());
+  try {
+    const { file } = replayed;
+    const now = Date.now();
+    const contents = lookThrough(file.input(), now, node.progress);
+    for (const module of replayed.modules) contents.modules.set(module, 0);
+    const line = await importChecked(source.path, { file, contents, now }, node, options);
+    return line + truncationNote(replayed.truncatedBytes);
+  } finally {
+    replayed.file.close();
+  }
+}
+
+/** Adds the path, and advice for a damaged file, to an error that left the node unchanged. */
+export function withAdvice(error: unknown, path: string): unknown {
+  if (!(error instanceof RdbError) || error.code === "RDB_BROKE_OFF") return error;
+  const advice =
+    error.code === "RDB_BROKEN"
+      ? ". Copy it again as a binary file, or have the server write a new one"
+      : "";
+  const message = `${path} was not imported: ${error.message}${advice}`;
+  return new RdbError(error.code, message, { cause: error });
+}
+
+export const truncationNote = (bytes: number): string =>
+  bytes === 0
+    ? ""
+    : `; the file is truncated: its last ${bytes} bytes are an incomplete command or transaction, and were ignored as a server ignores them`;
+
+async function importChecked(
+  path: string,
+  checked: CheckedFile,
+  node: NodeConnection,
+  { functions }: ImportOptions,
+): Promise<string> {
+  const { file, contents, now } = checked;
+  await requireFit(node, contents);
+  await requireMemory(node, file, contents, now);
+  // In a ring database, a member that fails may take acknowledged writes with it.
+  if (
+    node.failOver !== undefined &&
+    [...contents.databases.keys()].some(await ringDatabasesOf(node))
+  ) {
+    node.failOver = undefined;
+  }
+  await node.require("SELECT", 0);
+  const { at } = node;
+  const evictions = await watchEvictions(node);
+  if (functions !== "skipped") await loadFunctions(node, contents.functions, functions);
+  await writeKeys(checked, node);
+  const evicted = await evictions().catch(uncheckedImport);
+  if (evicted > 0) {
+    throw new RdbError(
+      "RDB_BROKE_OFF",
+      `the node reached its memory limit during the import and evicted ${evicted} keys, so some keys of the file may be missing. Give it a higher --maxmemory, and import the file again`,
+    );
+  }
+  return summaryOf(contents, path, at, functions === "skipped");
+}
+
+/** Returns a function that counts the keys that the node has evicted since this call. */
+async function watchEvictions(node: NodeConnection): Promise<() => Promise<number>> {
+  const read = async () => Number((await node.info("stats")).get("evicted_keys") ?? 0);
+  let before = await read();
+  // Each member has its own counter.
+  node.onReconnect = async () => {
+    before = await read();
+  };
+  return async () => (await read()) - before;
+}
+
+function uncheckedImport(cause: unknown): never {
+  throw new RdbError(
+    "RDB_BROKE_OFF",
+    "all keys were written, but the node then became unavailable, so it is unknown whether it evicted any. It is safe to import the file again",
+    { cause },
+  );
+}
+
+/** Loads all libraries or none. */
+async function loadFunctions(
+  node: NodeConnection,
+  codes: readonly Uint8Array[],
+  need: "required" | "optional",
+): Promise<void> {
+  if (codes.length === 0) return;
+  const refusal = errorOf(await node.probe("FUNCTION", "RESTORE", dumpFunctions(codes), "REPLACE"));
+  if (refusal === undefined) return;
+  const advice =
+    need === "optional"
+      ? "To import only the keys, add --skip-functions"
+      : "Delete the library on the server, and save again";
+  throw misfit(`it has functions, and the node says: ${refusal.replace(/\.$/, "")}. ${advice}`);
+}
+
+function summaryOf(
+  { keys, expired, functions, modules }: RdbContents,
+  path: string,
+  at: string,
+  skipsFunctions: boolean,
+): string {
+  const libraries = `${functions.length} function ${functions.length === 1 ? "library" : "libraries"}`;
+  let line = `imported ${keys} ${keys === 1 ? "key" : "keys"}`;
+  if (functions.length > 0 && !skipsFunctions) line += ` and ${libraries}`;
+  line += ` from ${path} into ${at}`;
+  if (expired > 0) line += `; ${expired} had expired`;
+  if (functions.length > 0 && skipsFunctions) line += `; skipped ${libraries}`;
+  if (modules.size === 0) return line;
+  return `${line}; skipped the auxiliary data of these modules: ${[...modules.keys()].join(", ")}`;
+}
