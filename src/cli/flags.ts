@@ -245,8 +245,8 @@ export const SNAPSHOT_FLAGS = [
     name: "file",
     value: "path",
     description:
-      "File to write or read. A name that ends in .rdb selects the RDB format, which Redis and Valkey load. Import also accepts an append-only file or its folder.",
-    default: "ringlet.snapshot",
+      "File to write or read. Export writes an RDB file, which Redis and Valkey load, unless key files are given and the name does not end in .rdb. Import also accepts an append-only file or its folder.",
+    default: "ringlet.rdb, or ringlet.snapshot with key files",
     flagOnly: true,
   },
   NODE_FLAG,

@@ -196,6 +196,14 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
       "in proxy mode the backend stores the data: remove either --data or the backend",
     );
   }
+  const firstStart =
+    given.redisFiles &&
+    new (await import("./redis-files/first-start.ts")).FirstStart(given.redisFiles, {
+      folder,
+      isMember: member !== undefined,
+      hasBackend: backend !== undefined,
+      log,
+    });
   const data =
     folder === ""
       ? undefined
@@ -204,6 +212,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
             log,
             hasOthers: member?.hasOthers() ?? false,
             acceptsLoss: wanted.get("acceptDataLoss"),
+            canImport: firstStart !== undefined,
           }),
         );
   const proxy = backend && (await import("./proxy-mode.ts")).proxyParts(backend, await loadCodec());
@@ -311,6 +320,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
     await node.start();
     await strict?.group.start();
     await data?.begun();
+    await firstStart?.load(served);
     const { ports, unixSocket } = listeners;
     const onPorts = ports.length === 0 ? undefined : listenOnPorts(ports, portParts);
     const forMemcached = isMemcached
@@ -397,6 +407,7 @@ export async function createNode(options: CreateNodeOptions = {}): Promise<Node>
       },
     );
   } catch (error) {
+    await firstStart?.abandon();
     await close();
     throw traps.failure ?? error;
   }

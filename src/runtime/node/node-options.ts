@@ -46,6 +46,7 @@ import {
   readBackend,
 } from "../../store/backend-options.ts";
 import type { IncompleteCluster } from "./complete-cluster.ts";
+import { type RedisFiles, redisFilesOption } from "./redis-files/option.ts";
 
 /** The host and port of a listener. */
 export type ListenAddress = HostPort;
@@ -99,6 +100,11 @@ export interface CreateNodeOptions extends SettingOptions, ListenerOptions, Clus
    * the node holds the data itself.
    */
   readonly backend?: GivenBackend | undefined;
+  /**
+   * Where Redis or Valkey stored its data. A standalone node without data imports those files before
+   * it accepts clients, and never changes them. `confFile` sets this option from a redis.conf.
+   */
+  readonly redisFiles?: RedisFiles | undefined;
   /** Receives the node's log messages. You can pass `console`. By default, nothing is logged. */
   readonly log?: Logger | undefined;
   /** The minimum level to log. If `log` is omitted, messages go to the console. */
@@ -123,6 +129,7 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly cluster: IncompleteCluster | undefined;
   readonly backend: BackendOptions | undefined;
   readonly capabilities: readonly Capability<unknown>[] | undefined;
+  readonly redisFiles: RedisFiles | undefined;
   readonly log: Logger;
   readonly shutdown: (() => void) | undefined;
   readonly snapshotSource: SnapshotSource | undefined;
@@ -150,6 +157,7 @@ export function readNodeOptions(given: unknown): NodeOptions {
     shutdown,
     snapshotSource,
     snapshotSink,
+    redisFiles: options.redisFiles,
     cluster: clusterAmong(options),
     log: logLevel === undefined ? (log ?? SILENT) : atLevel(log ?? console, logLevel),
     settings: settingsAmong(options),
@@ -166,6 +174,7 @@ interface FoundOptions extends ListenerChoice, Readonly<Record<string, unknown>>
   readonly cluster?: ClusterFound;
   readonly backend?: BackendOptions;
   readonly capabilities?: readonly Capability<unknown>[];
+  readonly redisFiles?: RedisFiles;
   readonly log?: Logger;
   readonly logLevel?: LogLevel;
   readonly shutdown?: () => void;
@@ -188,6 +197,7 @@ const READERS: OptionTable = {
   snapshotSink: callable<SnapshotSink>("apply"),
   cluster: group(CLUSTER_OPTIONS),
   backend: readBackend,
+  redisFiles: redisFilesOption,
   capabilities: capabilityList,
   ...Object.fromEntries(
     CLUSTER_FLAGS.map(({ name, option }) => [optionOf(name), CLUSTER_OPTIONS[option]]),
