@@ -17,8 +17,10 @@ import {
   type ClusterOptions,
   DISTRIBUTIONS,
   type Distribution,
+  MAX_REPLICAS,
 } from "../ring/placement/cluster-options.ts";
-import { splitAddresses, splitSlices } from "../ring/placement/cluster-readers.ts";
+import { splitAddresses, splitPeers, splitSlices } from "../ring/placement/cluster-readers.ts";
+import { readPeerList } from "../ring/placement/peer-list.ts";
 import { splitSeeds } from "../ring/placement/seed.ts";
 import type { IncompleteCluster, SecurityFile } from "../runtime/node/complete-cluster.ts";
 import {
@@ -27,6 +29,7 @@ import {
   quote,
   readChoice,
   readHostPort,
+  readNumber,
   UsageError,
 } from "./given.ts";
 
@@ -53,13 +56,19 @@ export function readCluster(
   const member: Partial<MemberConfiguration> = conf?.member ?? {};
   const secret = given.variable(SECRET_VARIABLE);
   const join = given.all(flag("join")).flatMap(({ value }) => splitAddresses(value));
-  // A joining node gets a placeholder token, because the cluster assigns the real ones.
-  const tokens = last("tokens")?.value ?? member.tokens ?? (join.length === 0 ? undefined : "0");
+  const hasPeers = last("peers") !== undefined;
+  const replicas = last("replicas");
+  if (replicas !== undefined && !hasPeers) {
+    throw new UsageError(`${replicas.from} applies only with --peers: give --peers too`);
+  }
+  // Tokens are derived from --peers, or assigned by the cluster that the node joins.
+  const placeholder = hasPeers ? [] : join.length === 0 ? undefined : "0";
+  const tokens = last("tokens")?.value ?? member.tokens ?? placeholder;
   if (tokens === undefined) {
     const first = CLUSTER_FLAGS.flatMap(({ name }) => last(name) ?? []).concat(secret ?? [])[0];
     if (first === undefined) return undefined;
     throw new UsageError(
-      `${first.from} is for members of a cluster: give --tokens too, as in --tokens 0`,
+      `${first.from} is for members of a cluster: give --tokens too, as in --tokens 0, or list the members in --peers`,
     );
   }
   const secretFile = last("cluster-secret-file");
@@ -104,6 +113,8 @@ export function readCluster(
     ...either("advertise", "dyn-advertise", advertised ?? member.advertise, readHostPort),
     seeds: several("dyn-seeds", member.seeds, splitSeeds),
     ...(join.length === 0 ? {} : { join }),
+    ...(hasPeers && { peers: several("peers", undefined, splitPeers) }),
+    ...(replicas && { replicas: readNumber(replicas, 1, MAX_REPLICAS) }),
     ...either("hash", "hash", member.hash, ({ value }) => value as HashName),
     ...either("hashTag", "hash-tag", member.hashTag, asWritten),
     ...either("distribution", "distribution", member.distribution, readDistribution),
@@ -111,12 +122,24 @@ export function readCluster(
     ...(secret === undefined ? {} : { secret: secret.value }),
     ...(conf === undefined ? {} : { version1: dnodeOf(conf.peers) }),
   };
+  if (hasPeers) checkPeers(options);
+  const hasListen = last("dyn-listen") !== undefined || member.listen !== undefined;
   return {
     options,
+    ...(hasPeers && { listenSource: hasListen ? "dyn-listen" : host ? "bind" : "default" }),
     secretFile: secretFile?.value ?? (secret === undefined ? member.secretFile : undefined),
     security: securityOf(conf?.peers),
     seedSource: readSeedSource(last("dyn-seed-provider"), last("dns-server"), given, conf?.peers),
   };
+}
+
+function checkPeers(options: ClusterOptions): void {
+  try {
+    readPeerList(options);
+  } catch (error) {
+    if (!(error instanceof RingletError)) throw error;
+    throw new UsageError(error.message, { cause: error });
+  }
 }
 
 function dnodeOf(peers: PeerConfiguration): DnodeOptions {

@@ -37,6 +37,22 @@ export const CLUSTER_OPTIONS = {
 /** The cluster flags. `option` names the equivalent property of the `cluster` option. */
 export const CLUSTER_FLAGS = [
   {
+    name: "peers",
+    option: "peers",
+    value: "host[:port][@zone],…",
+    description:
+      "All members of the cluster, including this node. Give every member the same list. Ringlet derives the racks and tokens, and defaults to quorum reads and writes and to the hash tag {}. A node that is new in the list joins the running cluster.",
+    default: "none (standalone)",
+    repeats: true,
+  },
+  {
+    name: "replicas",
+    option: "replicas",
+    value: "number",
+    description: "Number of copies of each key in a cluster that is started with --peers.",
+    default: "3, or the number of peers if that is lower",
+  },
+  {
     name: "tokens",
     option: "tokens",
     value: "numbers",
@@ -47,9 +63,9 @@ export const CLUSTER_FLAGS = [
   {
     name: "join",
     option: "join",
-    value: "host:port,…",
+    value: "host[:port],…",
     description:
-      "Join a running cluster: addresses of one or more of its members (their --dyn-listen). The cluster assigns the node its tokens and its share of the data.",
+      "Join a running cluster through one or more of its members (their --dyn-listen; the default port is 8101). The node takes its tokens, the cluster name, the hash, the strict databases and the consistency defaults from the cluster.",
     default: "none",
     repeats: true,
   },
@@ -125,7 +141,7 @@ export const CLUSTER_FLAGS = [
     value: "two characters",
     description:
       "Two characters. If a key contains both, only the part between them is hashed. With {}, the key {user1}:cart is hashed as user1.",
-    default: "none",
+    default: "none, or {} with --peers",
   },
   {
     name: "distribution",

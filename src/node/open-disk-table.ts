@@ -8,7 +8,7 @@ import type { Topology } from "../ring/placement/topology.ts";
 import type { RingMemory } from "../ring/ring-parts.ts";
 import type { Disk } from "../store/disk/disk.ts";
 import type { LoadLimits } from "../store/disk/entry-taker.ts";
-import type { Owner } from "../store/disk/files.ts";
+import { FOUNDING_NODE, type Owner } from "../store/disk/files.ts";
 import { storedRingFormat } from "../store/disk/manifest.ts";
 import { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { Restored } from "../store/disk/restore.ts";
@@ -19,7 +19,9 @@ import { restoredTable } from "./restored-table.ts";
 /** The parts of a node that are needed to load and persist its table. */
 export interface Keeping {
   /** Undefined on a standalone node. */
-  readonly member: { readonly topology: Topology; readonly isBackedUp: boolean } | undefined;
+  readonly member:
+    | { readonly topology: Topology; readonly isBackedUp: boolean; readonly isFounding?: boolean }
+    | undefined;
   /** Creates an empty store, discarding the contents of the previous store. */
   makeStore(): EmbeddedStore;
   readonly runtime: Runtime;
@@ -52,8 +54,8 @@ export const persistOn =
 
 function openTable(disk: Disk, parts: Keeping): PersistedStore {
   const { runtime, log, settings, makeStore } = parts;
-  const { topology, isBackedUp = false } = parts.member ?? {};
-  const owner = ownerOf(topology);
+  const { topology, isBackedUp = false, isFounding = false } = parts.member ?? {};
+  const owner = ownerOf(topology, isFounding);
   const startedAt = runtime.monotonic();
   const { store, restored } = restoredTable({
     disk,
@@ -136,7 +138,7 @@ function memoryIn(
 }
 
 /** Returns the names that identify the owner of a data directory to an operator. */
-function ownerOf(topology: Topology | undefined): Owner {
+function ownerOf(topology: Topology | undefined, isFounding: boolean): Owner {
   if (topology === undefined) return { cluster: "", node: "a node that is alone" };
   const { cluster, self, hash } = topology;
   const { datacenter, rack } = self;
@@ -144,7 +146,7 @@ function ownerOf(topology: Topology | undefined): Owner {
   const first = placeName(self).slice(datacenter.length + rack.length + 2);
   return {
     cluster,
-    node: `the node ${datacenter}/${rack} with the token ${first}`,
+    node: isFounding ? FOUNDING_NODE : `the node ${datacenter}/${rack} with the token ${first}`,
     hash: hash === "hsieh" ? hash : undefined,
   };
 }

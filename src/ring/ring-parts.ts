@@ -54,7 +54,15 @@ export interface RingParts {
    * configured members apply.
    */
   readonly persisted?:
-    | { readonly topology: PersistedTopology | undefined; readonly votes: Votes | undefined }
+    | {
+        readonly topology: PersistedTopology | undefined;
+        readonly votes: Votes | undefined;
+        /**
+         * Set if `topology` is provisional at the start. `waitsFor` is the reason why the cluster
+         * has not formed, and becomes undefined when it has.
+         */
+        readonly founding?: { readonly waitsFor: string | undefined } | undefined;
+      }
     | undefined;
   /** The backend that holds the keys instead of the store. */
   readonly server?: KeyServer | undefined;

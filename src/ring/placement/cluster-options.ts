@@ -40,11 +40,18 @@ export interface ClusterOptions {
    * placed.
    */
   readonly join?: readonly string[];
+  /**
+   * All members, including this node, each as `host[:port][@zone]`. The racks and tokens are
+   * derived from this list, so `tokens` must be empty.
+   */
+  readonly peers?: readonly string[];
+  /** The number of replicas of each key in a cluster that `peers` founds. Default: 3. */
+  readonly replicas?: number;
   /** The hash function for keys. Default: "murmur". */
   readonly hash?: HashName;
   /**
    * Two delimiter characters, such as "{}". If a key contains both, only the text between them is
-   * hashed. Default: no hash tag.
+   * hashed. Default: "{}" with `peers`, and otherwise no hash tag.
    */
   readonly hashTag?: string;
   /**
@@ -75,5 +82,8 @@ export interface ClusterOptions {
 
 export const DEFAULT_CLUSTER_NAME = "ringlet";
 export const DEFAULT_DATACENTER = "localdc";
+export const DEFAULT_PEER_PORT = 8101;
+/** The maximum number of racks in a datacenter: one more than MAX_LINKS_PER_SET. */
+export const MAX_REPLICAS = 29;
 export const DEFAULT_RACK = "localrack";
 export const DEFAULT_HASH: HashName = "murmur";

@@ -14,14 +14,18 @@ import {
 import type { HashName } from "../../codec/hash.ts";
 import type { PeerKey } from "../../link/dnode/peer-key.ts";
 import { type PeerSecurity, SECURE_SERVER_OPTIONS } from "../../link/dnode/peer-security.ts";
-import type { ClusterOptions, Distribution } from "./cluster-options.ts";
+import { type ClusterOptions, type Distribution, MAX_REPLICAS } from "./cluster-options.ts";
 import { splitSeeds } from "./seed.ts";
 
 /** ClusterOptions as an application passes them. Addresses and lists may also be strings. */
 export interface GivenCluster
-  extends Omit<ClusterOptions, "listen" | "advertise" | "seeds" | "slices" | "join" | "tokens"> {
+  extends Omit<
+    ClusterOptions,
+    "listen" | "advertise" | "seeds" | "slices" | "join" | "peers" | "tokens"
+  > {
   /**
-   * This node's tokens in decimal: an array or a comma-separated string. Omit when using `join`.
+   * This node's tokens in decimal: an array or a comma-separated string. Omit when using `peers`
+   * or `join`.
    */
   readonly tokens?: string | readonly string[] | undefined;
   /**
@@ -29,6 +33,11 @@ export interface GivenCluster
    * comma-separated string.
    */
   readonly join?: string | readonly string[] | undefined;
+  /**
+   * All members, including this node, each as `host[:port][@zone]`: an array or a comma-separated
+   * string. Give every member the same list.
+   */
+  readonly peers?: string | readonly string[] | undefined;
   /** The address on which this node listens for peers. Default: 127.0.0.1:8101. */
   readonly listen?: AddressOption | undefined;
   /** The address at which peers reach this node, as written in their seeds. Default: `listen`. */
@@ -49,6 +58,15 @@ function listOf(split: (text: string) => string[]): OptionReader<readonly string
 
 export const splitAddresses = (text: string): string[] =>
   text.split(",").flatMap((part) => part.trim() || []);
+
+/** Splits a list of peers at commas and white space. Quotes around entries are ignored. */
+export const splitPeers = (text: string): string[] =>
+  text
+    .split("@")
+    .map((part) => part.trim())
+    .join("@")
+    .split(/[\s,"']+/)
+    .filter((entry) => entry !== "");
 
 export const splitSlices = (text: string): string[] =>
   text.split(";").filter((table) => table.trim() !== "");
@@ -77,6 +95,8 @@ export const CLUSTER_READERS = {
   advertise: address,
   seeds: listOf(splitSeeds),
   join: listOf(splitAddresses),
+  peers: (value, at): readonly string[] => texts(value, at).flatMap(splitPeers),
+  replicas: wholeNumber(1, MAX_REPLICAS),
   // The values of `hash` and `distribution` are validated when the topology is built.
   hash: text as OptionReader<HashName>,
   distribution: text as OptionReader<Distribution>,

@@ -72,6 +72,8 @@ export interface PeerEventsParts {
   readonly members: () => MemberLinks;
   /** Returns the agreed membership. */
   readonly keeper: () => AgreedTopology;
+  /** Returns true while the node's topology is provisional. */
+  isFounding(): boolean;
   /** Schedules queued frames and replies to be sent at the end of this turn. */
   touch(): void;
 }
@@ -136,6 +138,7 @@ export class PeerEvents implements LinkEvents {
         // The name `keptBy` is part of the hello message's wire format and must not change.
         keptBy,
         ...(strict && { strict }),
+        ...(this.#parts.isFounding() && { isFounding: true }),
       },
     };
   }

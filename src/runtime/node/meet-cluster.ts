@@ -12,7 +12,6 @@ import {
   isLoopback,
   parseHostPort,
 } from "../../base/host-port.ts";
-import type { Logger } from "../../base/logger.ts";
 import { requiresAuth } from "../../base/settings/requires-auth.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import { Settings } from "../../base/settings/settings.ts";
@@ -31,20 +30,14 @@ import {
   conflictOf,
   type SharedSettings,
 } from "../../ring/membership/shared-settings.ts";
-import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
+import { DEFAULT_CLUSTER_NAME, DEFAULT_PEER_PORT } from "../../ring/placement/cluster-options.ts";
 import { checkName } from "../../ring/placement/topology.ts";
-import type { Persistence } from "../../store/persistence.ts";
 import { strictNameOf } from "../../store/strict-setting.ts";
+import type { MeetClusterParts } from "./meet-parts.ts";
+import { compareWithList, type MetPeers, meetPeers, PEERS_DEFAULTS } from "./meet-peers.ts";
 import { nodeRuntime } from "./node-runtime.ts";
 import { localHostTowards } from "./own-address.ts";
 import { warnVisibly } from "./visible-warning.ts";
-
-export interface MeetClusterParts extends Omit<ClusterParts, "persisted"> {
-  /** The settings that the user has set explicitly. */
-  readonly given: Partial<SettingValues>;
-  readonly log: Logger;
-  readonly persistence: Persistence | undefined;
-}
 
 export interface MetCluster {
   readonly persisted: ClusterParts["persisted"];
@@ -52,21 +45,25 @@ export interface MetCluster {
   readonly defaults: SharedSettings;
 }
 
-/** The port of a --join address that has none. */
-const DEFAULT_PEER_PORT = 8101;
-
 export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> {
   const { options, persistence } = parts;
   const votes = persistence && (await readVotes(persistence));
   const stored = persistence && (await readTopology(persistence));
-  if (stored === undefined && options.join !== undefined) {
-    const { topology, settings } = await join(parts, options.join.map(addressOf));
-    if (persistence !== undefined) {
+  if (stored === undefined && (options.join ?? options.peers) !== undefined) {
+    const met: MetPeers =
+      options.join === undefined
+        ? await meetPeers(parts, (joining, through) =>
+            join({ ...parts, options: joining }, through),
+          )
+        : await join(parts, options.join.map(addressOf));
+    const { topology, settings, founding } = met;
+    if (founding !== undefined) parts.peersStart!.onFounding(founding);
+    else if (persistence !== undefined) {
       // Store the settings first, because a node with a stored topology does not join again.
       await keepSharedSettings(persistence, settings);
       await keepTopology(persistence, topology);
     }
-    return { persisted: { topology, votes }, defaults: settings };
+    return { persisted: { topology, votes, founding }, defaults: settings };
   }
   const defaults = persistence && (await readSharedSettings(persistence));
   // A member that has joined takes the name from its data directory.
@@ -78,7 +75,10 @@ export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> 
       `the data directory belongs to a member of the cluster ${stored.document.cluster}, but the node was started for ${name}: correct --cluster-name, or use another directory`,
     );
   }
-  return { persisted: { topology: stored, votes }, defaults: defaults ?? {} };
+  const persisted = { topology: stored, votes };
+  if (options.peers === undefined) return { persisted, defaults: defaults ?? {} };
+  compareWithList(options, stored!.document, parts.log);
+  return { persisted, defaults: { ...PEERS_DEFAULTS, ...defaults } };
 }
 
 async function join(parts: MeetClusterParts, members: readonly HostPort[]): Promise<Joined> {

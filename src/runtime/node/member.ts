@@ -17,6 +17,7 @@ import type { Persistence } from "../../store/persistence.ts";
 import type { Transport } from "../../transport/transport.ts";
 import { completeCluster, type IncompleteCluster } from "./complete-cluster.ts";
 import { nodeLinkCrypto } from "./link-crypto.ts";
+import { requireSecret } from "./meet-peers.ts";
 import { tcpTransport } from "./tcp-transport.ts";
 import { type TlsOptions, tlsTransport } from "./tls.ts";
 import { peerTls } from "./tls-settings.ts";
@@ -46,7 +47,7 @@ export interface MemberParts {
 
 /**
  * Prepares a node's membership. Rejects with SettingError for conflicting settings, or with any
- * error of completeCluster() and peerTls().
+ * error of completeCluster(), requireSecret() and peerTls().
  */
 export async function memberOf(
   cluster: IncompleteCluster,
@@ -59,6 +60,7 @@ export async function memberOf(
 ): Promise<MemberParts> {
   const { codec, log, capabilities } = given;
   const options = await completeCluster(cluster, log);
+  if (options.peers !== undefined) requireSecret(options, settings);
   const tls = peerTls(settings, log);
   const transport = await transportOf(settings, tls);
   let persisted: ClusterParts["persisted"];
@@ -71,15 +73,17 @@ export async function memberOf(
       membership({ ...common, dynomite: dynomitePeers(codec), capabilities, persisted })(node),
     doors: memberDoors,
     meet: async (persistence, explicit) => {
-      const isOpen = options.join === undefined && persistence === undefined;
-      if (isOpen) return explicit;
+      const isFromSeeds = (options.join ?? options.peers ?? persistence) === undefined;
+      if (isFromSeeds) return explicit;
       const { meetCluster } = await import("./meet-cluster.ts");
-      const met = await meetCluster({ ...common, given: explicit, log, persistence });
+      const { peersStart } = cluster;
+      const met = await meetCluster({ ...common, given: explicit, log, persistence, peersStart });
       persisted = met.persisted;
       if (persisted?.topology !== undefined) audiences[0] = persisted.topology.document.cluster;
       return { ...met.defaults, ...explicit };
     },
-    hasOthers: () => options.join !== undefined || buildTopology(options).members.length > 1,
+    hasOthers: () =>
+      options.join !== undefined || (options.peers ?? buildTopology(options).members).length > 1,
   };
 }
 

@@ -153,7 +153,7 @@ function delayOf({ node: { ring }, strict }: ReadyParts): Delay {
 
 function ringDelayOf(ring: Ring): Delay | undefined {
   const unreachable = unreachableIn(ring);
-  if (unreachable !== undefined && (ring.isStarting || ring.isGathering)) {
+  if (unreachable !== undefined && !ring.isFounding && (ring.isStarting || ring.isGathering)) {
     const kind = /refused (this node|the peer)/i.test(unreachable) ? "refused" : "unreachable";
     const reason = `the node needs more than half of the members of its datacenter. ${unreachable}`;
     return { kind, reason };

@@ -34,6 +34,13 @@ export interface Owner {
   readonly hash?: "hsieh" | undefined;
 }
 
+/**
+ * The `node` of files from a process that started before its cluster had formed, and so did not
+ * know its final position. Any member of the cluster can open them: the membership that is stored
+ * in the same directory identifies the member.
+ */
+export const FOUNDING_NODE = "a founding member";
+
 /** The metadata of a file. */
 export interface Facts extends Owner {
   /**
@@ -118,7 +125,7 @@ export const endFrame = (): Uint8Array => newFrame(FRAME_BYTES.header, FILE_FRAM
  * were placed by a different hash function.
  */
 export function requireOwner(path: string, found: Owner, own: Owner): void {
-  if (found.cluster !== own.cluster || found.node !== own.node) {
+  if (found.cluster !== own.cluster || (found.node !== own.node && found.node !== FOUNDING_NODE)) {
     throw new RingletError(
       "DATA_FOREIGN",
       `${path} belongs to ${describe(found)}, and this is ${describe(own)}; nothing was changed: give the node its own directory, or an empty one`,

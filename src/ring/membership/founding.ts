@@ -1,0 +1,151 @@
+/**
+ * Decides what a node with `--peers` and no stored membership does: found a cluster, join one, or
+ * wait. A cluster is founded only when all listed nodes run with the same list and none of them
+ * belongs to a cluster. A majority would not be enough, because the missing nodes may be the
+ * stopped members of an existing cluster.
+ */
+import type { HostPort } from "../../base/host-port.ts";
+import {
+  type ClusterOptions,
+  DEFAULT_DATACENTER,
+  DEFAULT_HASH,
+} from "../placement/cluster-options.ts";
+import { digestOf } from "../placement/digest.ts";
+import { layOut } from "../placement/peer-layout.ts";
+import { findAt, nameOf, namesOf, type PeerList } from "../placement/peer-list.ts";
+import { buildTopology } from "../placement/topology.ts";
+import { readDocument, type TopologyDocument } from "./document.ts";
+import { firstDocument } from "./edits.ts";
+import type { Sighting } from "./peer-survey.ts";
+import type { PersistedTopology } from "./persisted.ts";
+
+export type Verdict =
+  /** The cluster that this node's list describes has been founded, or can be founded now. */
+  | { readonly kind: "found" }
+  /** A cluster runs. `document` is undefined if its members do not send it in their hello. */
+  | {
+      readonly kind: "join";
+      readonly through: readonly HostPort[];
+      readonly document: TopologyDocument | undefined;
+    }
+  /** An operator must correct the options of this node or another one. */
+  | { readonly kind: "conflict"; readonly code: string; readonly reason: string }
+  | { readonly kind: "wait"; readonly reason: string };
+
+const DEFAULT_HASH_TAG = "{}";
+
+/**
+ * Returns version 0 of the topology for a list. `self` is this node's entry. Throws the same errors
+ * as buildTopology().
+ */
+export function foundingTopology(
+  options: ClusterOptions,
+  list: PeerList,
+  self: HostPort,
+): PersistedTopology {
+  const { datacenter = DEFAULT_DATACENTER, hashTag = DEFAULT_HASH_TAG } = options;
+  // Validate the names first, because they become part of the seeds.
+  const { hash = DEFAULT_HASH } = buildTopology({ ...options, tokens: "0" });
+  const placed = layOut(list, hash);
+  const { rack, token } = findAt(placed, self)!;
+  const topology = buildTopology({
+    ...options,
+    hashTag,
+    rack,
+    tokens: token,
+    advertise: self,
+    seeds: placed.map((peer) => `${nameOf(peer)}:${peer.rack}:${datacenter}:${peer.token}`),
+  });
+  // Lists of equal length have the same racks and tokens, so the addresses identify the cluster.
+  const origin = digestOf([[topology.digest], topology.members.map(nameOf)]);
+  return { document: { ...firstDocument(topology), origin }, self: topology.self.index };
+}
+
+/** Decides from the sightings of all other listed nodes. `own` is the topology of the own list. */
+export function verdictOn(own: TopologyDocument, sightings: readonly Sighting[]): Verdict {
+  const running = sightings.flatMap(({ address, hello }) =>
+    hello === undefined
+      ? []
+      : { address, state: hello.state, document: readDocument(hello.state.document) },
+  );
+  const members = running.filter(({ state }) => state.isFounding !== true);
+  if (members.length > 0) return verdictOnCluster(own, members);
+  for (const { address, state, document } of running) {
+    if (document === undefined) continue;
+    if (document.origin !== own.origin) {
+      return conflict("PEERS_DIFFER", differenceOf(own, document, nameOf({ address })));
+    }
+    const answering = own.members.find(({ id }) => id === state.member);
+    if (answering !== undefined && answering !== findAt(own.members, address)) {
+      return conflict(
+        "DUPLICATE_PEER",
+        `${nameOf({ address })} and ${nameOf(answering)} in --peers are the same node: list each member once, and check --bind on that node`,
+      );
+    }
+  }
+  const refusing = sightings.find(({ isRefused }) => isRefused);
+  if (refusing !== undefined) {
+    return conflict(
+      "PEER_REFUSED",
+      `${nameOf(refusing)} in --peers cannot be linked. ${refusing.failure} All members need the same RINGLET_CLUSTER_SECRET or --cluster-secret-file; in createNode(), cluster.secret`,
+    );
+  }
+  const missing = sightings.filter(({ hello }) => hello === undefined);
+  if (missing.length === 0) return { kind: "found" };
+  const names = missing.map(
+    (one) => `${nameOf(one)} (${one.failure?.replace(/\.$/, "") ?? "no answer yet"})`,
+  );
+  return {
+    kind: "wait",
+    reason: `a new cluster forms when all nodes in --peers are running, and this node is waiting for ${names.join(", ")}. Start the missing nodes, or correct --peers on all members`,
+  };
+}
+
+interface RunningNode {
+  readonly address: HostPort;
+  readonly document: TopologyDocument | undefined;
+}
+
+function verdictOnCluster(own: TopologyDocument, members: readonly RunningNode[]): Verdict {
+  const known = members.filter(({ document }) => document !== undefined);
+  const [newest] = known.sort((one, other) => other.document!.version - one.document!.version);
+  const document = newest?.document;
+  const foreign = known.find((one) => one.document!.origin !== document!.origin);
+  if (foreign !== undefined) {
+    return conflict(
+      "PEERS_DIFFER",
+      `${nameOf(newest!)} and ${nameOf(foreign)} in --peers are members of two different clusters: list the members of only one of them`,
+    );
+  }
+  if (document?.version === 0) {
+    if (document.origin === own.origin) return { kind: "found" };
+    // A list may extend the founders' list. One that omits a founder is probably mistyped.
+    if (document.members.some(({ address }) => findAt(own.members, address) === undefined)) {
+      return conflict(
+        "PEERS_DIFFER",
+        `the --peers lists differ: ${nameOf(newest!)} belongs to a running cluster of ${namesOf(document.members)}, and this node lists ${namesOf(own.members)}. To join that cluster, list all of its members and this node`,
+      );
+    }
+  }
+  return { kind: "join", through: members.map(({ address }) => address), document };
+}
+
+/** Describes how the options of two nodes that both want to found a cluster differ. */
+function differenceOf(own: TopologyDocument, theirs: TopologyDocument, other: string): string {
+  const aspects: Record<string, (document: TopologyDocument) => string> = {
+    "--peers": ({ members }) => members.map(nameOf).sort().join(","),
+    "--cluster-name": ({ cluster }) => cluster,
+    "--datacenter": ({ members }) => members[0]!.datacenter,
+    "--hash": ({ hash }) => hash,
+    "--hash-tag": ({ hashTag }) => hashTag || "none",
+    "--replicas": ({ members }) => String(new Set(members.map(({ rack }) => rack)).size),
+  };
+  const found = Object.entries(aspects).find(([, of]) => of(own) !== of(theirs));
+  const difference =
+    found === undefined
+      ? `the zones in --peers differ between this node and ${other}`
+      : `${found[0]} differs between the members: this node has ${found[1](own)}, and ${other} has ${found[1](theirs)}`;
+  return `${difference}. No cluster was formed. Start all members with the same ${found?.[0] ?? "--peers"}`;
+}
+
+const conflict = (code: string, reason: string): Verdict => ({ kind: "conflict", code, reason });

@@ -1,0 +1,115 @@
+/**
+ * Derives racks and tokens from a list of peers. Members of different releases must derive the
+ * same layout from the same list, so these rules must not change.
+ */
+import type { HashName } from "../../codec/hash.ts";
+import type { Member } from "./member.ts";
+import { findAt, type ListedPeer, nameOf, type PeerList } from "./peer-list.ts";
+import { lastPosition } from "./position.ts";
+
+/** A peer with its position in the ring. */
+export interface PlacedPeer extends ListedPeer {
+  readonly rack: string;
+  readonly token: string;
+}
+
+type Racks = ReadonlyMap<string, readonly ListedPeer[]>;
+
+/** Assigns each peer a rack, and a token that gives it an equal share of the rack's keys. */
+export function layOut(list: PeerList, hash: HashName): PlacedPeer[] {
+  const positions = lastPosition(hash) + 1n;
+  return [...racksOf(list)].flatMap(([rack, peers]) =>
+    peers.map((peer, i) => {
+      const token = (positions * BigInt(i)) / BigInt(peers.length);
+      return { ...peer, rack, token: String(token) };
+    }),
+  );
+}
+
+/** Describes the weaknesses that the zones of a list cause in its layout. */
+export function* layoutWarnings(list: PeerList): Iterable<string> {
+  const zones = zonesOf(list).size;
+  if (zones > 1 && zones < list.replicas) {
+    yield `--peers names ${zones} zones for ${list.replicas} replicas, so a zone holds several replicas of each key, and its failure can stop the cluster. Use ${list.replicas} zones.`;
+  }
+  const racks = [...racksOf(list)];
+  const sizes = racks.map(([, peers]) => peers.length);
+  if (Math.max(...sizes) - Math.min(...sizes) > 1) {
+    const counts = racks.map(([rack, peers]) => `${rack}: ${peers.length}`).join(", ");
+    yield `The zones of --peers make racks of different sizes (${counts}). Each rack holds all keys, so the members of the small racks need more memory. Give the zones equal numbers of members.`;
+  }
+}
+
+/**
+ * Chooses the rack of a peer that joins a running cluster. Returns undefined if the cluster should
+ * choose its smallest rack.
+ */
+export function rackToJoin(
+  { peers, replicas }: PeerList,
+  self: ListedPeer,
+  members: readonly Pick<Member, "address" | "rack">[],
+): string | undefined {
+  const sizeOf = (rack: string) => members.filter((member) => member.rack === rack).length;
+  const racks = new Set(members.map(({ rack }) => rack));
+  if (self.zone === undefined) {
+    // New peers may join at the same time, so each takes the missing rack that matches its rank.
+    const newcomers = peers.filter(({ address }) => findAt(members, address) === undefined);
+    return missingRacks(racks, replicas)[newcomers.indexOf(self)];
+  }
+  const ofZone = members.flatMap(({ address, rack }) =>
+    rack === self.zone || findAt(peers, address)?.zone === self.zone ? rack : [],
+  );
+  if (ofZone.length === 0) return racks.size < replicas ? self.zone : undefined;
+  return leastOf(ofZone, sizeOf);
+}
+
+function missingRacks(racks: ReadonlySet<string>, replicas: number): string[] {
+  const unused = Array.from({ length: replicas }, (_, i) => rackName(i)).filter(
+    (name) => !racks.has(name),
+  );
+  return unused.slice(0, Math.max(0, replicas - racks.size));
+}
+
+function racksOf(list: PeerList): Racks {
+  const { peers, replicas } = list;
+  const zones = zonesOf(list);
+  if (zones.size === replicas) return zones;
+  if (zones.size > replicas) return combineZones(zones, replicas);
+  const racks = zones.size === 0 ? deal(peers, replicas) : splitZones(zones, replicas);
+  return new Map(racks.map((rack, i) => [rackName(i), rack]));
+}
+
+/** Returns the peers of each zone, ordered by the name of the zone. */
+function zonesOf({ peers }: PeerList): Racks {
+  const names = [...new Set(peers.flatMap(({ zone }) => zone ?? []))].sort();
+  return new Map(names.map((name) => [name, peers.filter(({ zone }) => zone === name)]));
+}
+
+/** Puts whole zones into racks, so that no zone holds two replicas of a key. */
+function combineZones(zones: Racks, replicas: number): Racks {
+  const racks = Array.from({ length: replicas }, (): ListedPeer[] => []);
+  const largestFirst = [...zones.values()].sort((one, other) => other.length - one.length);
+  for (const zone of largestFirst) leastOf(racks, ({ length }) => length).push(...zone);
+  for (const rack of racks) rack.sort((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1));
+  return new Map(racks.map((rack, i) => [rackName(i), rack]));
+}
+
+/** Divides zones into racks. The zone whose racks stay largest gets each further rack. */
+function splitZones(zones: Racks, replicas: number): ListedPeer[][] {
+  const shares = [...zones.values()].map((peers) => ({ peers, racks: 1 }));
+  for (let given = shares.length; given < replicas; given++) {
+    const divisible = shares.filter(({ peers, racks }) => peers.length > racks);
+    leastOf(divisible, ({ peers, racks }) => (racks + 0.5) / peers.length).racks++;
+  }
+  return shares.flatMap(({ peers, racks }) => deal(peers, racks));
+}
+
+/** Divides peers into groups whose sizes differ by at most one. */
+const deal = (peers: readonly ListedPeer[], groups: number): ListedPeer[][] =>
+  Array.from({ length: groups }, (_, group) => peers.filter((_, i) => i % groups === group));
+
+/** Returns the first item with the lowest measure. */
+const leastOf = <Item>(items: readonly Item[], measure: (item: Item) => number): Item =>
+  items.reduce((least, item) => (measure(item) < measure(least) ? item : least));
+
+const rackName = (index: number): string => `rack${index + 1}`;

@@ -1,0 +1,95 @@
+// Clusters that are started with --peers: the first start, a longer list, and wrong lists.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Redis } from "ioredis";
+import { expect, it, onTestFinished } from "vitest";
+import { freePorts } from "../cluster-harness.ts";
+import { runRinglet, startNode } from "../harness.ts";
+import { until } from "../until.ts";
+import { expectKeys, peersCluster, rackSizes, settled, stop, writeKeys } from "./peers-cluster.ts";
+
+it("starts a durable cluster with a password from one list, in any order", async () => {
+  const [port] = await freePorts(1);
+  const root = mkdtempSync(join(tmpdir(), "ringlet-peers-"));
+  onTestFinished(() => rmSync(root, { recursive: true, maxRetries: 5 }));
+  const env = { RINGLET_CLUSTER_SECRET: "a secret of the cluster", RINGLET_REQUIREPASS: "pass" };
+  const start = async (n: number) => {
+    const peers = [n, n + 1, n + 2].map((i) => `127.0.0.${(i % 3) + 1}:${port}`).join(", ");
+    const flags = ["--bind", `127.0.0.${n}`, "--peers", peers, "--data", join(root, `${n}`)];
+    const node = await startNode({ flags, env });
+    const client = new Redis(node.port, node.host, { password: "pass", retryStrategy: null });
+    onTestFinished(() => client.disconnect());
+    return { node, client };
+  };
+  const [one, two, three] = await Promise.all([start(1), start(2), start(3)]);
+  await until(async () => (await one.client.set("{a}:1", "x").catch(String)) === "OK");
+  expect(await one.client.config("GET", "*-consistency")).toEqual(
+    expect.arrayContaining(["read-consistency", "dc_quorum", "write-consistency"]),
+  );
+  await until(async () => (await three.client.get("{a}:1").catch(String)) === "x");
+  await until(async () => (await two.client.get("{a}:1").catch(String)) === "x");
+  for (const { client } of [one, two, three]) client.disconnect();
+  await Promise.all([one, two, three].map(({ node }) => node.stop("SIGKILL")));
+
+  // After the first start, a majority is enough.
+  const [again] = await Promise.all([start(2), start(3)]);
+  await until(async () => (await again.client.get("{a}:1").catch(String)) === "x");
+});
+
+it.each([
+  [["--bind", "127.0.0.4", "--peers", "127.0.0.1,127.0.0.2"], /does not contain this node/],
+  [["--bind", "0.0.0.0", "--peers", "127.0.0.1"], /needs a cluster secret/],
+  [["--peers", "localhost,127.0.0.1"], /duplicate entry: 127.0.0.1:8101 and localhost:8101/],
+  [["--peers", "127.0.0.1", "--peers", "127.0.0.1:8101"], /duplicate entry for 127.0.0.1/],
+  [["--replicas", "2"], /applies only with --peers/],
+])("refuses %j", async (flags, message) => {
+  expect(await runRinglet(["serve", "--port", "0", ...flags])).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(message),
+  });
+});
+
+it("forms no cluster from lists that differ, and forms one once they are corrected", async () => {
+  const cluster = await peersCluster(4, true);
+  const majority = [await cluster.start(0, [0, 1, 2]), await cluster.start(1, [0, 1, 2])];
+  await expect(cluster.start(3, [0, 1, 3])).rejects.toMatchObject({
+    code: "PEERS_DIFFER",
+    message: expect.stringContaining(cluster.addresses[2]!),
+  });
+  await expect(cluster.start(2, [0, 1, 2], { replicas: 2 })).rejects.toThrow(
+    /--replicas differs between the members: this node has 2, and .* has 3/,
+  );
+  await expect(
+    cluster.start(2, [0, 1, 2], { cluster: { secret: "only this node has it" } }),
+  ).rejects.toMatchObject({ code: "PEER_REFUSED" });
+  await expect(majority[0]!.ready({ timeoutMs: 300 })).rejects.toThrow(
+    `waiting for ${cluster.addresses[2]}`,
+  );
+  await stop(majority);
+
+  const nodes = await cluster.startAll([0, 1, 3]);
+  await writeKeys(nodes[0]!);
+  await expectKeys(nodes[2]!);
+  await expect(cluster.start(2, [0, 1, 2])).rejects.toMatchObject({ code: "PEERS_DIFFER" });
+});
+
+it("joins new nodes to a stopped cluster, even if they are a majority and start first", async () => {
+  const cluster = await peersCluster(3, true, { strict: "1" });
+  const [founder] = await cluster.startAll([0]);
+  await writeKeys(founder!);
+  await founder!.set("lock", "held", { database: 1 });
+  await founder!.close();
+
+  const added = [await cluster.start(1, [0, 1, 2]), await cluster.start(2, [0, 1, 2])];
+  const events: string[] = [];
+  added[0]!.onMember(({ kind }) => events.push(kind));
+  const waiting = added[0]!.ready();
+  const nodes = [await cluster.start(0, [0, 1, 2]), ...added];
+  await waiting;
+  await settled(nodes);
+  expect(events).toContain("up");
+  expect(rackSizes(added[1]!)).toEqual([1, 1, 1]);
+  await expectKeys(added[0]!);
+  expect(await added[1]!.execute(["EXISTS", "lock"], { database: 1 })).toBe(1);
+});

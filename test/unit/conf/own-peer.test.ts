@@ -1,0 +1,94 @@
+// How a node finds itself in --peers. The name service, the interfaces and the clock are mocks.
+import { expect, it } from "vitest";
+import { formatHostPort, parseHostPort } from "../../../src/base/host-port.ts";
+import { SILENT } from "../../../src/base/logger.ts";
+import { findOwnPeer, type ListenSource } from "../../../src/conf/own-peer.ts";
+import { readPeerList } from "../../../src/ring/placement/peer-list.ts";
+
+const NAMES: Record<string, string[]> = {
+  one: ["10.0.0.1"],
+  alias: ["10.0.0.1"],
+  two: ["10.0.0.2"],
+  debian: ["127.0.1.1"],
+};
+
+/** Runs findOwnPeer() on the machine 10.0.0.1, where the name "late" resolves after 40 s. */
+function find(list: string, listenSource: ListenSource, listen: string, advertise?: string) {
+  let now = 0;
+  const warnings: string[] = [];
+  const own = { listen: parseHostPort(listen)!, listenSource };
+  const { peers } = readPeerList({ ...own, tokens: [], peers: list.split(",") });
+  const found = findOwnPeer(
+    peers,
+    { ...own, advertise: advertise === undefined ? undefined : parseHostPort(advertise) },
+    {
+      lookup: {
+        addressesOf: async (host) => {
+          if (host === "late") return now >= 40_000 ? ["10.0.0.1"] : [];
+          return /^\d/.test(host) ? [host] : (NAMES[host] ?? []);
+        },
+        localAddresses: () => ["127.0.0.1", "10.0.0.1"],
+      },
+      runtime: {
+        monotonic: () => now,
+        after: (ms, task) => {
+          now += ms;
+          task();
+          return { cancel() {} };
+        },
+      },
+      log: { ...SILENT, warn: (text, fields) => warnings.push(`${text} ${fields?.names}`) },
+    },
+  ).then(({ listen, advertise }) => `${formatHostPort(listen)} as ${formatHostPort(advertise)}`);
+  return { found, warnings };
+}
+
+const DEFAULT = "127.0.0.1:8101";
+
+it.each<[string, ListenSource, string, string | undefined, string]>([
+  ["10.0.0.1,10.0.0.2", "bind", "10.0.0.1:8101", undefined, "10.0.0.1:8101 as 10.0.0.1:8101"],
+  ["one:7000,two", "bind", "10.0.0.1:8101", undefined, "10.0.0.1:7000 as one:7000"],
+  ["10.0.0.1,two", "bind", "one:8101", undefined, "one:8101 as 10.0.0.1:8101"],
+  ["one,two", "bind", "0.0.0.0:8101", undefined, "0.0.0.0:8101 as one:8101"],
+  ["debian,two", "bind", "0.0.0.0:8101", undefined, "0.0.0.0:8101 as debian:8101"],
+  ["one,two", "default", DEFAULT, undefined, "10.0.0.1:8101 as one:8101"],
+  ["one:1,one:2", "dyn-listen", "0.0.0.0:2", undefined, "0.0.0.0:2 as one:2"],
+  ["two:9,10.0.0.3", "dyn-listen", "10.0.0.1:8101", "two:9", "10.0.0.1:8101 as two:9"],
+])("finds itself in %s by %s %s", async (list, source, listen, advertise, expected) => {
+  const { found, warnings } = find(list, source, listen, advertise);
+  expect([await found, warnings]).toEqual([expected, []]);
+});
+
+it.each<[string, ListenSource, string, string, RegExp]>([
+  [
+    "two,10.0.0.3",
+    "bind",
+    "10.0.0.1:8101",
+    "NOT_IN_PEERS",
+    /--bind 10.0.0.1.*two:8101 at 10.0.0.2/,
+  ],
+  ["two", "default", DEFAULT, "NOT_IN_PEERS", /any address of this machine/],
+  ["one", "dyn-listen", "10.0.0.1:7000", "NOT_IN_PEERS", /--dyn-listen 10.0.0.1:7000/],
+  ["debian,two", "default", DEFAULT, "NOT_IN_PEERS", /listen on 127.0.1.1.*--bind 0.0.0.0/],
+  ["one,alias", "default", DEFAULT, "DUPLICATE_PEER", /alias:8101 and one:8101 are both 10.0.0.1/],
+  ["one:1,one:2", "bind", "10.0.0.1:8101", "AMBIGUOUS_PEER", /--dyn-listen one:1/],
+  ["127.0.0.1,127.0.0.2", "default", DEFAULT, "AMBIGUOUS_PEER", /--bind 127.0.0.1/],
+  ["typo,two", "default", DEFAULT, "PEER_UNRESOLVED", /typo in --peers did not resolve within 60/],
+])("refuses %s with %s %s", async (list, source, listen, code, message) => {
+  await expect(find(list, source, listen).found).rejects.toMatchObject({
+    code,
+    message: expect.stringMatching(message),
+  });
+});
+
+it("starts while the names of other members do not resolve, and says so", async () => {
+  const { found, warnings } = find("one,pending", "bind", "0.0.0.0:8101");
+  expect(await found).toBe("0.0.0.0:8101 as one:8101");
+  expect(warnings).toEqual([expect.stringMatching(/keeps trying.* pending$/)]);
+});
+
+it("waits for its own name, and says so once", async () => {
+  const { found, warnings } = find("late,two", "bind", "0.0.0.0:8101");
+  expect(await found).toBe("0.0.0.0:8101 as late:8101");
+  expect(warnings).toEqual([expect.stringMatching(/waits up to 60 s.* late$/)]);
+});
