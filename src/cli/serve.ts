@@ -34,7 +34,12 @@ export async function serve(options: ServeOptions): Promise<number> {
     stop.requested.then((): typeof STOPPED => STOPPED),
   ]);
   if (cluster === STOPPED) return 0;
-  const node = await start(options, cluster, log, stop);
+  const starting = start(options, cluster, log, stop);
+  // A node that is new in --peers may wait indefinitely for a member that is down.
+  const node = await (cluster?.peers === undefined
+    ? starting
+    : Promise.race([starting, stop.requested.then((): typeof STOPPED => STOPPED)]));
+  if (node === STOPPED) return 0;
   process.stdout.write(readyLine(node, options));
   if (options.backend?.kind !== "memcached") warnOfOpenDoor(options, log);
   warnOfOpenMemcached(options, log);
@@ -43,12 +48,15 @@ export async function serve(options: ServeOptions): Promise<number> {
   warnOfOpenEntropy(options, log);
   hangUp.begin(filesOf(node, reload, log));
 
-  const { keeper } = node.served.node.ring ?? {};
-  keeper?.onLeave(() => stop.request(LEFT));
+  const stopOnLeave = () => node.served.node.ring?.keeper.onLeave(() => stop.request(LEFT));
+  stopOnLeave();
+  // A node that waits for --peers restarts with a new ring if it has to join a cluster.
+  if (node.served.node.ring?.isFounding) node.ready().then(stopOnLeave, () => {});
 
   const reason = await Promise.race([stop.requested, node.closed]);
-  // The node has logged the trap.
+  // The node has logged why it closed.
   if (typeof reason !== "string") return TRAPPED;
+  const { keeper } = node.served.node.ring ?? {};
   const leaves = node.served.node.settings.get("leaveOnStop") && keeper !== undefined;
   const hasLeft = reason === LEFT || (leaves && (await leaveFirst(keeper, node.served.node, log)));
   // Explain the exit, in case the user has restarted a member that left the cluster earlier.
@@ -83,7 +91,7 @@ function filesOf(node: Node, reload: Reload | undefined, log: Logger): (() => vo
   const hasTicketKeys =
     settings.get("ticketKeysFile") !== "" || settings.get("groupTicketKeysFile") !== "";
   return [
-    ...(reload === undefined ? [] : [() => reload.run(settings)]),
+    ...(reload === undefined ? [] : [() => reload.run(node.served.node.settings)]),
     ...(hasCertificates ? [() => reloadCertificates(node, log)] : []),
     ...(hasTicketKeys ? [() => reloadTicketKeys(node, log)] : []),
   ];

@@ -119,6 +119,11 @@ export class Membership {
     return this.#placement.topology;
   }
 
+  /** True if the node starts with a provisional topology, because its cluster has not formed. */
+  get isFounding(): boolean {
+    return this.#parts.persisted?.founding !== undefined;
+  }
+
   /** True if every key on this node also has a replica on another member. */
   get isBackedUp(): boolean {
     const { sets, topology } = this.#placement;

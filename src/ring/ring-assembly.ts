@@ -181,7 +181,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     graves: () => (typeof antiEntropy === "string" ? {} : antiEntropy.graves),
   });
   const clockWatch = new ClockWatch({ clock: parts.clock, settings, log, peers });
+  const foundingWaitsFor = () => parts.persisted?.founding?.waitsFor;
   const readiness = new Readiness({
+    foundingWaitsFor,
     ring,
     store,
     peers,
@@ -212,6 +214,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     keptBy: parts.keptBy,
     members: () => members,
     keeper: () => keeper.messenger,
+    isFounding: () => foundingWaitsFor() !== undefined,
   });
   const dnode = new DnodeKernel({ runtime, clock: parts.clock, store, settings, touch });
   const hub = ringLinks(topology, {
@@ -238,6 +241,8 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       kernel: dnode,
     }),
   });
+  // Nodes with a provisional topology do not dial each other, so they never form a quorum.
+  if (foundingWaitsFor() !== undefined) hub.setPeers([]);
   const heartbeats = new Heartbeats({
     topology,
     peers,

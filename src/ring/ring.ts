@@ -148,6 +148,11 @@ export class Ring implements RingDriver {
     return this.#life.listener;
   }
 
+  /** True while the node waits for the other nodes of `--peers` to form a cluster. */
+  get isFounding(): boolean {
+    return this.#parts.persisted?.founding?.waitsFor !== undefined;
+  }
+
   /** True once close() has been called. */
   get isClosed(): boolean {
     return this.#life.isClosed;

@@ -22,6 +22,8 @@ export interface ReadinessParts {
   readonly hasLeft: () => boolean;
   /** Returns true if the ring format switch is only waiting for members to connect. */
   readonly formatAwaitsMembers: () => boolean;
+  /** Returns the reason why the cluster has not formed yet, or undefined if it has. */
+  readonly foundingWaitsFor: () => string | undefined;
 }
 
 /** Dynomite's error text for a node that may not coordinate. */
@@ -47,6 +49,8 @@ export class Readiness {
       return `LOADING ${NOT_ALLOWED}: its datacenter joins or leaves the cluster, and no member of it answers reads`;
     }
     if (this.#hasMajority) return undefined;
+    const founding = this.#parts.foundingWaitsFor();
+    if (founding !== undefined) return `LOADING ${NOT_ALLOWED}: ${founding}`;
     const { up, all } = this.#countDatacenter();
     return `LOADING ${NOT_ALLOWED}: the node has reached ${up} of the ${all} nodes of its datacenter and needs more than half before it coordinates`;
   }

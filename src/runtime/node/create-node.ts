@@ -158,6 +158,16 @@ export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | 
  */
 export async function createNode(options: CreateNodeOptions = {}): Promise<Node> {
   const given = readNodeOptions(options);
+  const { cluster } = given;
+  if (cluster?.options.peers === undefined) return startNode(given);
+  const { startWithPeers } = await import("./peers-node.ts");
+  return startWithPeers(
+    (peersStart) => startNode({ ...given, cluster: { ...cluster, peersStart } }),
+    given.log,
+  );
+}
+
+async function startNode(given: NodeOptions): Promise<Node> {
   const { listeners, memcachedListen, gossipJsonListen, webListen, statsListen } = given;
   const { entropyListen, backend, log, shutdown, settings } = given;
   if (backend !== undefined) checkBackend(backend, given);

@@ -234,19 +234,21 @@ function clusterAmong(options: FoundOptions): IncompleteCluster | undefined {
   }
   if (first === undefined) return undefined;
   const { secretFile, seedProvider, dnsServer, ...rest } = cluster as ClusterFound;
-  const tokens = rest.tokens ?? (rest.join && TOKENS_TO_COME);
+  const tokens = rest.tokens ?? (rest.peers && []) ?? (rest.join && TOKENS_TO_COME);
   if (tokens === undefined) {
     throw new SettingError(
       first,
-      'a cluster member needs tokens: also set tokens, for example to "0"',
+      'a cluster member needs tokens: also set tokens, for example to "0", or list the members in peers',
     );
   }
   if (secretFile !== undefined && rest.secret !== undefined) {
     throw new SettingError("secretFile", "the secret is also set directly: set only one of them");
   }
-  const host = peerHostOf(options.bind) ?? DEFAULT_PEER_LISTEN.host;
+  const bound = peerHostOf(options.bind);
+  const host = bound ?? DEFAULT_PEER_LISTEN.host;
   return {
     options: { ...rest, tokens, listen: rest.listen ?? { ...DEFAULT_PEER_LISTEN, host } },
+    ...(rest.peers && { listenSource: rest.listen ? "dyn-listen" : bound ? "bind" : "default" }),
     secretFile,
     security: undefined,
     seedSource:

@@ -28,7 +28,7 @@ function exampleOf(flag: string): unknown {
   const setting = SETTING_OF.get(optionOf(flag));
   if (setting !== undefined) return SETTINGS[setting].default;
   if (/listen$|advertise$|-server$/.test(flag)) return "127.0.0.1:1";
-  if (flag.endsWith("port")) return 1;
+  if (flag.endsWith("port") || flag === "replicas") return 1;
   return { "log-level": "warn", "dyn-seed-provider": "simple_provider" }[flag] ?? "1";
 }
 
