@@ -4,11 +4,10 @@ import { setTimeout } from "node:timers/promises";
 import type { Progress } from "../progress.ts";
 
 /**
- * Matches the errors of strict databases that have no leader or have just changed it, and of a ring
- * that cannot reach enough replicas.
+ * Matches the errors of strict databases that have no leader or have just changed it. The errors of
+ * a ring are left out: a slow executor could still apply a write after its repetition.
  */
-export const UNAVAILABLE =
-  /^(CLUSTERDOWN |UNKNOWN CLUSTERDOWN |DONE |TRYAGAIN |ERR (Dynomite: Failed to achieve Quorum|Peer: ))/;
+export const UNAVAILABLE = /^(CLUSTERDOWN|UNKNOWN CLUSTERDOWN|DONE) /;
 
 /** How long one outage may last, and the pause between attempts, in ms. */
 const MAX_OUTAGE_MS = 60_000;
