@@ -73,7 +73,7 @@ it("starts nothing with an option that there is not", async () => {
 
 it("does not wait for ever where ready() is told something that there is not", async () => {
   const node = await nodeOf({});
-  const wrong = { timeoutMs: 1000 } as object;
+  const wrong = { timeout: 1000 } as object;
   await expect(node.ready(wrong)).rejects.toMatchObject({
     code: "BAD_ARGUMENT",
     message: expect.stringContaining("signal"),
