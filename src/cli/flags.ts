@@ -75,7 +75,7 @@ export const NODE_FLAG = {
     "The node to connect to: host, host:port, the path of a Unix socket, or a redis:// or rediss:// URL. A URL also works without --node. The password comes from the URL, RINGLET_PASSWORD or RINGLET_REQUIREPASS.",
   default: "127.0.0.1:8102",
   flagOnly: true,
-  alsoCalled: ["host", "port", "url", "uri", "socket", "password", "pass", "user", "tls"],
+  alsoCalled: ["host", "port", "url", "uri", "socket"],
 } as const satisfies Flag;
 
 /** The flags with which operator commands connect over TLS. */
@@ -86,6 +86,7 @@ export const TLS_FLAGS = [
     description: "CA certificates for verifying the node's certificate (PEM). Implies TLS.",
     default: "the CAs that Node.js trusts",
     flagOnly: true,
+    alsoCalled: ["tls", "ca", "tls-ca-cert-file"],
   },
   {
     name: "cert",

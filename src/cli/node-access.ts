@@ -73,7 +73,9 @@ function parseNode({ from, value }: Given): NamedNode {
     return parseUrl(scheme[1]!.toLowerCase(), text.slice(scheme[0].length), refuse);
   }
   if (/^https?:\/\//i.test(text)) {
-    throw refuse("give the node's client address (its --listen), not an HTTP address");
+    throw refuse(
+      "give the node's client address (its --listen), not an HTTP address. ringlet status and ringlet ring take an HTTP address with --stats",
+    );
   }
   const isPath = /^(?:unix:|\.{0,2}\/)|^[^:@]*(?:\/|\.sock(?:et)?$)/.test(text);
   if (isPath) return { node: { path: text.replace(/^unix:/, "") } };

@@ -120,9 +120,12 @@ export function readInvocation(
   }
 }
 
-/** Turns a URL that is not the value of a flag into `--node=URL`. */
+/**
+ * Turns a node's URL that is not the value of a flag into `--node=URL`. Any other URL with
+ * credentials is treated alike, because the errors about --node do not show them.
+ */
 function withNodeFlag(arg: string, previous = ""): string {
-  if (!NODE_SCHEME.test(arg)) return arg;
+  if (!NODE_SCHEME.test(arg) && !/^["']?[\w+]+:\/\/.*@/s.test(arg)) return arg;
   const name = /^[-\u2010-\u2015\u2212]{1,2}([\w-]+)$/.exec(previous)?.[1];
   const isValue = COMMAND_NAMES.some((command) => {
     const { flags }: Command = COMMANDS[command];

@@ -70,6 +70,7 @@ describe("--node", () => {
     [["--node", "reddis://:sesame@db1"], "give host, host:port"],
     [["--node", "http://me:sesame@db1"], "not an HTTP address"],
     [["redis://:sesame@db1:port"], "write the URL as"],
+    [["reddis://:sesame@db1"], "give host, host:port"],
     [["redis://me:sesame"], "write the URL as"],
     [["redis://:sesame%@db1"], "Write a literal % as %25"],
     [["redis://db1?password=x@sesame"], "remove the options"],
