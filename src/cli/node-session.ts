@@ -116,10 +116,14 @@ export class NodeSession {
  * Runs a single command on a new connection. Resolves to the reply, where an error reply or a
  * refused login is a RingletError. Rejects with CannotAskError if no reply arrives.
  */
-export async function askNode(access: NodeAccess, command: readonly string[]): Promise<Reply> {
+export async function askNode(
+  access: NodeAccess,
+  command: readonly string[],
+  codec?: Codec,
+): Promise<Reply> {
   let session: NodeSession | undefined;
   try {
-    session = await NodeSession.open(access);
+    session = await NodeSession.open(access, codec);
     return await session.ask(command);
   } catch (error) {
     if (error instanceof LoginRefusedError) return error.reply;

@@ -59,9 +59,7 @@ export function statusText(
     pausedRepairText(ring),
     tombstonesText(ring),
     strictText(ring.strict, now, paint),
-    ring.strictPending === undefined
-      ? ""
-      : `\n${wrap(`Strict databases: ${ring.strictPending}.`)}\n`,
+    ring.strictPending === undefined ? "" : `\n${wrap(`${capitalised(ring.strictPending)}.`)}\n`,
   ].join("");
 }
 

@@ -91,7 +91,7 @@ it("describes a standalone node over TCP, a Unix socket and HTTP", async () => {
       0,
       `Healthy: the standalone node at ${address} is up.`,
     ]);
-    expect(stdout).toMatch(/^0 keys, \S+ of memory used\. The data is in memory only/m);
+    expect(stdout).toMatch(/^0 keys, \S+ of memory used\.\nThe data is in memory only/m);
   }
 
   // Without flags, the command has two addresses, and uses the one that is a node's.

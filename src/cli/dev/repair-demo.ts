@@ -4,8 +4,8 @@
 import { rm } from "node:fs/promises";
 import type { Reply } from "../../client/plain-reply.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
-import { askClient } from "../ask-client.ts";
 import { httpGet } from "../http-get.ts";
+import { askNode } from "../node-session.ts";
 import { wrap } from "../wrap.ts";
 import { DemoLoad } from "./demo-load.ts";
 import type { DevNode } from "./dev-node.ts";
@@ -131,7 +131,7 @@ class RepairDemo {
   /** Sends a command to a node over a client connection. */
   #ask({ plan }: DevNode, command: readonly string[]): Promise<Reply> {
     const node = { host: DEV_HOST, port: plan.ports.clients };
-    return askClient(node, command, { codec: this.#codec, password: undefined });
+    return askNode({ node }, command, this.#codec);
   }
 }
 

@@ -370,7 +370,9 @@ export function withExtras(
   { group, strict, servingState }: MemberExtras,
 ): RingDescription {
   const isPending = group !== undefined && strict === undefined;
-  const strictPending = isPending ? (group.unavailableReason ?? "it is starting") : undefined;
+  const strictPending = isPending
+    ? (group.unavailableReason ?? "the strict databases are starting")
+    : undefined;
   return { ...ring, strict, strictPending, ...(servingState !== "normal" && { servingState }) };
 }
 

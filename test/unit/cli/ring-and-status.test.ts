@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { PLAIN, paintOf } from "../../../src/cli/colours.ts";
 import { ringText } from "../../../src/cli/ring.ts";
 import { statusText } from "../../../src/cli/status.ts";
+import { standaloneText } from "../../../src/cli/status-standalone.ts";
 import type { DescribedGroup } from "../../../src/group/described-group.ts";
 import type { MemberDescription, RingDescription } from "../../../src/ring/report/view.ts";
 
@@ -327,4 +328,21 @@ describe("the first sentence of ringlet status", () => {
     const [first] = statusText({ ...RING, ...members(), ...changes }, NOW).split("\n\n");
     expect(first!.replaceAll("\n", " ")).toBe(sentence);
   });
+});
+
+it.each([
+  [{}, "Healthy: the standalone node at a:1 is up."],
+  [{ used_memory: "998" }, "Degraded: the standalone node at a:1 is at its --maxmemory limit"],
+  [{ used_memory: "998", maxmemory_policy: "allkeys-lru" }, "Healthy: "],
+  [{ aof_last_write_status: "err" }, "Degraded: the standalone node at a:1 rejects writes"],
+  [{ server_error: "refused" }, "Unavailable: the standalone node at a:1 cannot use its backend"],
+])("reports a standalone node with %j", (changes, start) => {
+  const fields = {
+    maxmemory: "1000",
+    used_memory: "5",
+    maxmemory_policy: "noeviction",
+    ...changes,
+  };
+  const text = standaloneText({ at: "a:1", info: new Map(Object.entries(fields)), whyNoRing: "" });
+  expect(text.slice(0, start.length)).toBe(start);
 });
