@@ -13,17 +13,23 @@
 ringlet: # the pool name, which can be any word
   # --- The node and its clients -------------------------------------------------------------------
 
-  listen: 127.0.0.1:8102 # (D) address for Redis clients; with data_store: 1, for memcached clients; required
+  listen: 127.0.0.1:8102 # (D) address for Redis clients; with data_store: 1, for memcached clients
+  # bind: 127.0.0.1 # hosts for Redis clients and members, if listen and dyn_listen are missing
+  # port: 8102 # port for Redis clients, if listen is missing
+  # tls_port: 6380 # port for TLS clients; listen and port then accept clients without TLS
+  # unixsocket: /run/ringlet/ringlet.sock # Unix socket for Redis clients
+  # unixsocketperm: 770 # its permissions, in octal
   # advertise: "" # the host or host:port that clients use, if it differs from listen
   # cluster_enabled: no # yes: answer as a Redis Cluster node, for clients that add up the replies of all masters
   # memcached_listen: 127.0.0.1:11211 # address for memcached clients, or off (the default)
   # gossip_json_listen: 127.0.0.1:8103 # address for gossip JSON, or off (the default)
   # web_listen: 127.0.0.1:8104 # address for HTTP and WebSockets, or off (the default)
-  stats_listen: 127.0.0.1:22222 # (D) address of the HTTP endpoints for monitoring and administration, or off; 0.0.0.0:22222 if the key is missing
+  stats_listen: 127.0.0.1:22222 # (D) address of the HTTP endpoints for monitoring and administration, or off; 0.0.0.0:22222 by default in a file with data_store or servers
   # entropy_listen: 127.0.0.1:8105 # address for snapshots, or off (the default)
   # log_level: info # debug, info, warn, error, silent; reloaded on SIGHUP
 
-  # Where the data is stored: 0 or redis (the default), 1 or memcache, 2 or embedded (in this node). (D)
+  # Where the data is stored: 0 or redis, 1 or memcache, 2 or embedded (in this node). The default is
+  # redis in a file with servers, and embedded otherwise. (D)
   data_store: embedded
 
   # The backend in proxy mode, as a single host:port:weight or /path:weight, optionally followed by a

@@ -2,6 +2,8 @@
 
 import { SILENT } from "../base/logger.ts";
 import { Settings } from "../base/settings/settings.ts";
+import { clientListenersOf } from "../conf/client-listeners.ts";
+import { checkTlsPort } from "../runtime/node/client-ports.ts";
 import { readClusterFiles } from "../runtime/node/complete-cluster.ts";
 import { checkDataFolder } from "../runtime/node/data-folder.ts";
 import { loadEntropyCipher } from "../runtime/node/entropy-cipher.ts";
@@ -9,17 +11,22 @@ import { loadMemberTickets } from "../runtime/node/member-tickets.ts";
 import { loadTicketKeys } from "../runtime/node/ticket-keys.ts";
 import { doorTls, peerTls, statsTls } from "../runtime/node/tls-settings.ts";
 import { cannotServe } from "./cannot-serve.ts";
+import { checkLogFile } from "./log.ts";
 import type { ServeOptions } from "./serve-options.ts";
 
 /**
  * Reads all key and certificate files, and checks the data directory. Rejects with
  * CannotServeError.
  */
-export async function checkFiles({ cluster, entropy, settings }: ServeOptions): Promise<void> {
+export async function checkFiles(options: ServeOptions): Promise<void> {
+  const { cluster, entropy, settings, listeners, logFile } = options;
+  checkLogFile(logFile);
   try {
     if (cluster !== undefined) readClusterFiles(cluster);
     const all = new Settings(settings);
-    statsTls(all, doorTls(all, SILENT));
+    const clientTls = doorTls(all, SILENT);
+    checkTlsPort(clientListenersOf(listeners), clientTls);
+    statsTls(all, clientTls);
     if (entropy !== undefined || all.get("entropyPeers") !== "") {
       loadEntropyCipher(all.get("reconKeyFile"), all.get("reconIvFile"));
     }

@@ -5,6 +5,7 @@ import { nearest } from "../base/nearest.ts";
 import { type Flag, usageOf } from "../base/settings/flag.ts";
 import { COMMAND_NAMES, COMMANDS, type Command, type CommandName } from "./commands.ts";
 import { UsageError } from "./given.ts";
+import { CONF_FILE_NAME, DIRECTIVES, takeDirectives } from "./redis-flags.ts";
 
 /** A parsed command line. */
 export type CommandLine =
@@ -21,15 +22,19 @@ export type CommandLine =
     };
 
 /** Parses the arguments that follow the program name. Throws UsageError. */
-export function readCommandLine(args: readonly string[]): CommandLine {
+export function readCommandLine(written: readonly string[]): CommandLine {
   // Find the command first, because a flag may take a value in one command and none in another.
-  const [named] = withCommand(args.filter((arg) => !arg.startsWith("-"))).filter((word) =>
+  const [named] = withCommand(written.filter((arg) => !arg.startsWith("-"))).filter((word) =>
     (COMMAND_NAMES as readonly string[]).includes(word),
   );
   const inOrder = [
     ...COMMAND_NAMES.filter((name) => name !== named),
     ...COMMAND_NAMES.filter((name) => name === named),
   ];
+  const { args, directives } =
+    named === "serve"
+      ? takeDirectives(written, COMMANDS.serve.flags)
+      : { args: written, directives: [] };
   const { tokens } = parseArgs({
     args: args.map((arg, i) => (isFlag(args[i - 1]) ? arg : withHyphens(arg))),
     options: Object.fromEntries([
@@ -75,6 +80,15 @@ export function readCommandLine(args: readonly string[]): CommandLine {
     const value = readOption(token, command);
     flags.set(token.name, [...(flags.get(token.name) ?? []), value]);
   }
+  if (directives.length > 0) {
+    flags.set(
+      DIRECTIVES.name,
+      directives.map((directive) => JSON.stringify(directive)),
+    );
+  }
+  if (command === "serve" && isPath(more[0]) && !flags.has("conf-file")) {
+    flags.set("conf-file", more.splice(0, 1));
+  }
   const [action = "", value] = more;
   const isTaken = value !== undefined && takes !== undefined && !flags.has(takes);
   if (isTaken) flags.set(takes, [value]);
@@ -88,6 +102,9 @@ export function readCommandLine(args: readonly string[]): CommandLine {
   }
   return { asks: "run", command, action, flags };
 }
+
+/** Returns true for a path, as opposed to a stray word or address. */
+const isPath = (word = ""): boolean => /[./\\]/.test(word) && !/^[\d.]+$|:\d+$/.test(word);
 
 /** Prepends the command to a shortcut, so that `leave` becomes `member leave`. */
 function withCommand(words: readonly string[]): readonly string[] {
@@ -125,7 +142,8 @@ function commandOf(word: string): CommandName {
     const { alsoCalled = [] }: Command = COMMANDS[name];
     return alsoCalled.includes(word.toLowerCase());
   });
-  const near = called ?? nearest(word, COMMAND_NAMES);
+  const withFile = CONF_FILE_NAME.test(word) ? `ringlet serve ${word}` : undefined;
+  const near = called ?? withFile ?? nearest(word, COMMAND_NAMES);
   throw new UsageError(
     `there is no command ${word}.${didYouMean(near)} There are ${COMMAND_NAMES.join(", ")} (see ringlet --help)`,
   );

@@ -1,16 +1,15 @@
-// Loads the configuration file of `ringlet serve`, or reports all of its errors.
+// Loads the configuration of `ringlet serve`, or reports all of its errors.
 
-import { type Configuration, readConfiguration } from "../conf/configuration.ts";
-import { type Diagnostic, formatDiagnostic } from "../conf/diagnostic.ts";
+import { COMMAND_LINE, type Diagnostic, describeErrors } from "../conf/diagnostic.ts";
+import {
+  errorsOf,
+  type NodeConfiguration,
+  readNodeConfiguration,
+  type Sources,
+} from "../conf/node-configuration.ts";
+import { CONF_FILES } from "../runtime/node/conf-files.ts";
 import { whyNot } from "../runtime/node/named-file.ts";
 import { UsageError } from "./given.ts";
-
-/** A valid configuration file. */
-export interface ConfFile {
-  readonly path: string;
-  readonly configuration: Configuration;
-  readonly warnings: readonly Diagnostic[];
-}
 
 /** Reads the text of a file. */
 export type ReadFile = (path: string) => string;
@@ -21,27 +20,25 @@ export class ConfFileError extends UsageError {
   readonly errors: readonly Diagnostic[];
 
   constructor(path: string, errors: readonly Diagnostic[]) {
-    const count = errors.length === 1 ? "an error" : `${errors.length} errors`;
-    const lines = errors.map((error) => `\n  ${formatDiagnostic(path, error)}`);
-    super(`the configuration file ${path} has ${count}:${lines.join("")}`);
+    super(describeErrors(path, errors));
     this.path = path;
     this.errors = errors;
   }
 }
 
-/**
- * Reads and validates a file. `given` lists the keys that are set elsewhere, which the file may
- * omit. Throws UsageError.
- */
-export function loadConfFile(
-  path: string,
+/** Reads and validates the file, if there is one, and the other sources. Throws UsageError. */
+export function loadConfiguration(
+  path: string | undefined,
   readFile: ReadFile,
-  given: ReadonlySet<string>,
-): ConfFile {
-  const { configuration, diagnostics } = readConfiguration(textOf(path, readFile), { given });
-  const errors = diagnostics.filter(({ severity }) => severity === "error");
-  if (configuration === undefined || errors.length > 0) throw new ConfFileError(path, errors);
-  return { path, configuration, warnings: diagnostics };
+  sources: Omit<Sources, "file">,
+): NodeConfiguration {
+  const file = path === undefined ? undefined : { path, text: textOf(path, readFile) };
+  const configuration = readNodeConfiguration({ ...sources, file }, CONF_FILES);
+  const errors = errorsOf(configuration);
+  const ofFlag = errors.find((error) => error.file === COMMAND_LINE);
+  if (ofFlag !== undefined) throw new UsageError(ofFlag.message);
+  if (errors.length > 0) throw new ConfFileError(path ?? errors[0]!.file!, errors);
+  return configuration;
 }
 
 function textOf(path: string, readFile: ReadFile): string {

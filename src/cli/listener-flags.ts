@@ -8,7 +8,6 @@ import {
   parsePermissions,
   splitBind,
 } from "../conf/client-listeners.ts";
-import { overrideListeners } from "../conf/listener-precedence.ts";
 import {
   type Given,
   type GivenFlags,
@@ -18,13 +17,13 @@ import {
   UsageError,
 } from "./given.ts";
 
-/** Returns the listeners of `inFile`, overridden by variables and flags. Throws UsageError. */
-export function readListeners(given: GivenFlags, inFile: ListenerChoice): ListenerChoice {
+/** Returns the listeners that flags and variables select. Throws UsageError. */
+export function readListeners(given: GivenFlags): ListenerChoice {
   const [bind, port, tlsPort, unixsocket, unixsocketperm] = REDIS_LISTEN_FLAGS.map((flag) =>
     given.last(flag),
   );
   const listen = given.last(LISTEN_FLAGS[0]);
-  return overrideListeners(inFile, {
+  return {
     listen: listen && readHostPort(listen),
     bind: bind && parsed(bind, splitBind([bind.value]), BIND_WANTED),
     port: port && readNumber(port, 0, 65_535),
@@ -33,7 +32,7 @@ export function readListeners(given: GivenFlags, inFile: ListenerChoice): Listen
     unixsocketperm:
       unixsocketperm &&
       parsed(unixsocketperm, parsePermissions(unixsocketperm.value), PERMISSIONS_WANTED),
-  });
+  };
 }
 
 function parsed<T>({ from, value }: Given, result: T | undefined, wanted: string): T {

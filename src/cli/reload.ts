@@ -5,6 +5,7 @@ import { RingletError } from "../base/errors.ts";
 import { SETTINGS, type SettingName, type SettingValues } from "../base/settings/setting-table.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { ConfiguredEntry } from "../conf/configuration.ts";
+import { logDiagnostic } from "../conf/diagnostic.ts";
 import { KEYS, settingOf } from "../conf/keys.ts";
 import { ConfFileError } from "./conf-file.ts";
 import { UsageError } from "./given.ts";
@@ -22,12 +23,10 @@ export class Reload {
   /** The entries in effect, by key: the file at startup plus the changes applied since. */
   readonly #running: Map<string, ConfiguredEntry>;
 
-  /** Logs the file's warnings, such as keys that have no effect. */
   constructor(file: ServedConfFile, log: LevelledLog) {
     this.#log = log;
     this.#readAgain = file.readAgain;
-    this.#running = new Map(file.configuration.entries);
-    this.#warn(file);
+    this.#running = new Map(file.entries);
   }
 
   /**
@@ -38,8 +37,8 @@ export class Reload {
     const options = this.#read();
     if (options?.confFile === undefined) return;
     const { confFile } = options;
-    this.#warn(confFile);
-    const { entries } = confFile.configuration;
+    for (const warning of options.warnings) logDiagnostic(this.#log, confFile.path, warning);
+    const { entries } = confFile;
     const changes = new Map<string, Change>();
     for (const key of new Set([...this.#running.keys(), ...entries.keys()])) {
       if (this.#running.get(key)?.written === entries.get(key)?.written) continue;
@@ -76,8 +75,8 @@ export class Reload {
       this.#log.error(message, { reason: error.message });
       return;
     }
-    for (const { message: reason, line, column } of error.errors) {
-      this.#log.error(message, { file: error.path, line, column, reason });
+    for (const { message: reason, file = error.path, line, column } of error.errors) {
+      this.#log.error(message, { file, line, column, reason });
     }
   }
 
@@ -101,13 +100,6 @@ export class Reload {
     }
     if (changes.some(({ kind }) => kind === "log-level")) this.#log.setLevel(logLevel);
     return true;
-  }
-
-  #warn({ path, warnings }: ServedConfFile): void {
-    for (const { message, line, column, key } of warnings) {
-      const fields = { file: path, line, column };
-      this.#log.warn(message, key === undefined ? fields : { ...fields, key });
-    }
   }
 
   #say(key: string, { kind }: Change): void {

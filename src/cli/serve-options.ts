@@ -13,11 +13,15 @@ import {
 } from "../base/settings/setting-table.ts";
 import { parseSetting, SettingError } from "../base/settings/settings.ts";
 import type { ListenerChoice } from "../conf/client-listeners.ts";
+import type { Configuration, ConfiguredEntry } from "../conf/configuration.ts";
+import type { Diagnostic } from "../conf/diagnostic.ts";
+import { isFromFlag } from "../conf/node-configuration.ts";
+import type { RedisFileNames } from "../conf/redis/redis-configuration.ts";
 import { buildTopology } from "../ring/placement/topology.ts";
 import type { IncompleteCluster } from "../runtime/node/complete-cluster.ts";
 import type { BackendOptions } from "../store/backend-options.ts";
 import { readCluster } from "./cluster-flags.ts";
-import { type ConfFile, ConfFileError, loadConfFile, type ReadFile } from "./conf-file.ts";
+import { ConfFileError, loadConfiguration, type ReadFile } from "./conf-file.ts";
 import { PASSWORD_VARIABLE } from "./environment.ts";
 import { FLAGS, SERVE_FLAGS } from "./flags.ts";
 import {
@@ -29,6 +33,7 @@ import {
   UsageError,
 } from "./given.ts";
 import { readListeners } from "./listener-flags.ts";
+import { DIRECTIVES } from "./redis-flags.ts";
 
 export interface ServeOptions {
   /** The listeners for Redis clients. */
@@ -44,6 +49,12 @@ export interface ServeOptions {
   /** The listen address for incoming snapshots, if enabled. */
   readonly entropy: HostPort | undefined;
   readonly logLevel: LogLevel;
+  /** The file to which the log is appended. Undefined for standard error. */
+  readonly logFile: string | undefined;
+  /** The files of Redis to import at the first start, if there is a redis.conf or `--dir`. */
+  readonly redisFiles: RedisFileNames | undefined;
+  /** The warnings about the configuration file and the flags of redis-server. */
+  readonly warnings: readonly Diagnostic[];
   /** The node's cluster. Undefined for a standalone node. */
   readonly cluster: IncompleteCluster | undefined;
   /** The backend in proxy mode. Undefined if the node stores the data itself. */
@@ -54,7 +65,11 @@ export interface ServeOptions {
   readonly confFile: ServedConfFile | undefined;
 }
 
-export interface ServedConfFile extends ConfFile {
+export interface ServedConfFile {
+  readonly path: string;
+  /** The name of the pool. Undefined for a redis.conf. */
+  readonly pool: string | undefined;
+  readonly entries: ReadonlyMap<string, ConfiguredEntry>;
   /** The keys that flags or environment variables override. */
   readonly overridden: ReadonlySet<string>;
   /** Reads all options again from the current contents of the file. Throws UsageError. */
@@ -66,13 +81,18 @@ type ServeFlag = (typeof SERVE_FLAGS)[number]["name"];
 /** Reads the options of a node. Throws UsageError. */
 export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
   const flag = (name: ServeFlag) => SERVE_FLAGS.find((known) => known.name === name)!;
-  const path = given.last(flag("conf-file"));
+  const path = given.last(flag("conf-file"))?.value;
   const overridden = keysGiven(given);
-  const file = path === undefined ? undefined : loadConfFile(path.value, readFile, overridden);
-  const conf = file?.configuration;
-  const listeners = readListeners(given, { listen: conf?.listen });
-  const cluster = readCluster(given, conf, listeners.bind);
-  if (file !== undefined && cluster !== undefined) checkCluster(cluster, file, overridden);
+  const loaded = loadConfiguration(path, readFile, {
+    flags: given.all(DIRECTIVES).map(({ value }) => JSON.parse(value)),
+    listeners: readListeners(given),
+    given: overridden,
+  });
+  const { yaml: conf, listeners, entries } = loaded;
+  // In a YAML file, `dyn_listen` takes precedence over `bind`.
+  const isPeerHostSet = conf?.member.listen !== undefined && !overridden.has("bind");
+  const cluster = readCluster(given, conf, isPeerHostSet ? undefined : listeners.bind);
+  if (conf !== undefined && cluster !== undefined) checkCluster(cluster, path!, conf, overridden);
 
   /**
    * Returns the value of the flag or variable, else the value in the file, else the flag's default.
@@ -81,7 +101,12 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
     given.last(flag(name)) === undefined && inFile !== undefined
       ? inFile
       : parse(given.lastOrDefault(flag(name)));
-  const settings = { ...conf?.settings, ...readSettings(given) };
+  // A flag in the spelling of redis-server, such as --appendfsync, also overrides a variable.
+  const open = settingNames.filter((name) => !isFromFlag(loaded, confKeyOf(SETTINGS[name])));
+  const settings = { ...loaded.settings, ...readSettings(given, open) };
+  const logLevel = isFromFlag(loaded, "log_level")
+    ? loaded.logLevel!
+    : read<LogLevel>("log-level", loaded.logLevel, (level) => readChoice(level, LOG_LEVELS));
   refuseOtherPassword(given, settings.password);
   const memcached = read("memcached-listen", conf?.memcachedListen, readHostPortOrOff);
   const gossipJson = read("gossip-json-listen", conf?.gossipJsonListen, readHostPortOrOff);
@@ -95,14 +120,23 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
     web: web === "off" ? undefined : web,
     stats: stats === "off" ? undefined : stats,
     entropy: entropy === "off" ? undefined : entropy,
-    logLevel: read<LogLevel>("log-level", conf?.logLevel, (level) => readChoice(level, LOG_LEVELS)),
+    logLevel,
+    logFile: loaded.logFile,
+    redisFiles: loaded.redisFiles,
+    warnings: loaded.diagnostics,
     cluster,
     backend: conf?.backend,
     settings,
     confFile:
-      file === undefined
+      path === undefined
         ? undefined
-        : { ...file, overridden, readAgain: () => readServe(given, readFile) },
+        : {
+            path,
+            pool: conf?.pool,
+            entries,
+            overridden,
+            readAgain: () => readServe(given, readFile),
+          },
   };
 }
 
@@ -125,10 +159,6 @@ function keysGiven(given: GivenFlags): Set<string> {
   });
   // `timeout` is Dynomite's name for the same setting.
   if (keys.includes("request_timeout_ms")) keys.push("timeout");
-  // These flags also say where clients connect, so the file may omit `listen`.
-  if (["bind", "port", "tls_port", "unixsocket"].some((key) => keys.includes(key))) {
-    keys.push("listen");
-  }
   return new Set(keys);
 }
 
@@ -167,7 +197,8 @@ function readHostPortOrOff(given: Given): HostPort | "off" {
  */
 function checkCluster(
   cluster: IncompleteCluster,
-  { path, configuration }: ConfFile,
+  path: string,
+  configuration: Configuration,
   overridden: ReadonlySet<string>,
 ): void {
   try {

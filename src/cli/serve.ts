@@ -6,6 +6,7 @@ import { formatHostPort, type HostPort, isLoopback, reachableHost } from "../bas
 import type { Logger } from "../base/logger.ts";
 import { RINGLET_VERSION } from "../base/version.ts";
 import { clientListenersOf } from "../conf/client-listeners.ts";
+import { logDiagnostic } from "../conf/diagnostic.ts";
 import { HOW_TO_JOIN } from "../ring/membership/agreed-members.ts";
 import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
 import type { IncompleteCluster } from "../runtime/node/complete-cluster.ts";
@@ -24,10 +25,11 @@ import { StopRequest } from "./stop-request.ts";
  * node cannot start.
  */
 export async function serve(options: ServeOptions): Promise<number> {
-  const log = openLog(options.logLevel);
+  const log = openLog(options.logLevel, options.logFile);
   const stop = new StopRequest();
   const hangUp = new HangUp(log);
   for (const sentence of unknownVariables(process.env, "serve")) log.warn(sentence);
+  for (const warning of options.warnings) logDiagnostic(log, options.confFile?.path ?? "", warning);
   const reload = options.confFile === undefined ? undefined : new Reload(options.confFile, log);
   const cluster = await Promise.race([
     completed(options.cluster, log),
@@ -156,6 +158,7 @@ async function start(
       entropyListen: options.entropy,
       cluster,
       backend: options.backend,
+      redisFiles: options.redisFiles,
       log,
       shutdown: () => stop.request("SHUTDOWN"),
     });
@@ -187,7 +190,8 @@ function readyLine(node: Node, options: ServeOptions): string {
   const first = ports.length === 0 ? unixSocket!.path : formatHostPort(node.address);
   const tlsPort = ports[1] === undefined ? "" : `, TLS on port ${ports[1].port}`;
   const socket = unixSocket && ports.length > 0 ? `, Unix socket ${unixSocket.path}` : "";
-  return `ringlet ${RINGLET_VERSION} ready on ${first}, ${storeOf(options)}${tlsPort}${socket}${memcached}${gossip}${web}${peers}${entropy}${stats}. Try: ${attemptOf(node, options)}\n`;
+  const logFile = options.logFile === undefined ? "" : `, log in ${options.logFile}`;
+  return `ringlet ${RINGLET_VERSION} ready on ${first}, ${storeOf(options)}${tlsPort}${socket}${memcached}${gossip}${web}${peers}${entropy}${stats}${logFile}. Try: ${attemptOf(node, options)}\n`;
 }
 
 /** Returns a shell command that reaches the node. */
@@ -229,7 +233,7 @@ function openAddressOf({ listeners }: ServeOptions): HostPort | undefined {
 function warnOfOpenDoor(options: ServeOptions, log: Logger): void {
   const { web, settings } = options;
   const open = openAddressOf(options) ?? (web && !isLoopback(web.host) ? web : undefined);
-  if (open === undefined || settings.password !== undefined) return;
+  if (open === undefined || settings.password) return;
   if (settings.ticketKeysFile !== undefined) return;
   log.warn(
     settings.protectedMode === false

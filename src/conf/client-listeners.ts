@@ -65,6 +65,7 @@ export const DEFAULT_PORT = 8102;
 const MAX_BIND_HOSTS = 16;
 
 export const BIND_WANTED = `1 to ${MAX_BIND_HOSTS} IP addresses or host names without a port, as in 127.0.0.1 ::1`;
+export const PORT_WANTED = "a whole number from 0 to 65535";
 export const PERMISSIONS_WANTED = "octal permissions from 0 to 777, as in 770";
 
 /** Splits the values of `bind` into hosts. Returns undefined if they are invalid. */
@@ -100,6 +101,11 @@ function bindHosts(bind: readonly string[]): BindHost[] {
 export function peerHostOf(bind: readonly string[] | undefined): string | undefined {
   const hosts = bindHosts(bind ?? []).map(({ host }) => host);
   return hosts.find((host) => !isLoopback(host)) ?? hosts[0];
+}
+
+/** Parses a port. Returns undefined if it is invalid. */
+export function parsePort(written: string): number | undefined {
+  return /^\d{1,5}$/.test(written) && Number(written) <= 65_535 ? Number(written) : undefined;
 }
 
 /** Parses octal permissions. Returns undefined if they are invalid. */

@@ -10,6 +10,7 @@ import { parseToken } from "../codec/token.ts";
 import type { SecureServerOption } from "../link/dnode/peer-security.ts";
 import { DEFAULT_HASH, type Distribution } from "../ring/placement/cluster-options.ts";
 import { type BackendOptions, completeBackend } from "../store/backend-options.ts";
+import type { ListenerChoice } from "./client-listeners.ts";
 import { type Diagnostic, Findings, type Position } from "./diagnostic.ts";
 import { type Entry, type PoolDocument, readDocument, shownKey } from "./document.ts";
 import { findKey, type Key, type KeyName, type KeyValues, nearestKey, settingOf } from "./keys.ts";
@@ -21,6 +22,8 @@ export interface Configuration {
   /** The name of the pool. */
   readonly pool: string;
   readonly listen: HostPort | undefined;
+  /** The listeners for Redis clients besides `listen`. */
+  readonly listeners: ListenerChoice;
   /** Undefined if the file does not set it. */
   readonly memcachedListen: HostPort | "off" | undefined;
   readonly gossipJsonListen: HostPort | "off" | undefined;
@@ -162,16 +165,20 @@ class ConfigurationBuilder {
 
   build(settings: Partial<SettingValues>): Configuration {
     const values = this.#values;
-    if (!this.#has("listen"))
+    if (
+      !(["listen", "bind", "port", "tls_port", "unixsocket"] as const).some((key) => this.#has(key))
+    )
       this.#reportMissing("listen", "where clients connect, as in listen: 127.0.0.1:8102");
     this.#checkEntropy(settings);
+    const { bind, port, tls_port: tlsPort, unixsocket, unixsocketperm } = values;
     return {
       pool: this.#document.pool,
       listen: values.listen,
+      listeners: { bind, port, tlsPort, unixsocket, unixsocketperm },
       memcachedListen: values.memcached_listen,
       gossipJsonListen: values.gossip_json_listen,
       webListen: values.web_listen,
-      statsListen: values.stats_listen ?? DEFAULT_STATS_LISTEN,
+      statsListen: values.stats_listen ?? (this.#namesStore() ? DEFAULT_STATS_LISTEN : "off"),
       entropyListen: values.entropy_listen,
       logLevel: values.log_level,
       settings,
@@ -246,7 +253,7 @@ class ConfigurationBuilder {
     const values = this.#values;
     if (values.data_store === undefined && this.#document.entries.has("data_store"))
       return undefined;
-    const kind = values.data_store ?? "redis";
+    const kind = values.data_store ?? (this.#namesStore() ? "redis" : "embedded");
     if (kind === "embedded") {
       for (const key of BACKEND_KEYS) {
         this.#warnNoEffect(key, "the node keeps the data itself (data_store: embedded)");
@@ -273,6 +280,14 @@ class ConfigurationBuilder {
       failureLimit: values.server_failure_limit,
       requirepass: values.redis_requirepass,
     });
+  }
+
+  /**
+   * Returns true if the file says where the data is stored. Every file of Dynomite does, so
+   * Dynomite's defaults apply only to such files.
+   */
+  #namesStore(): boolean {
+    return ["data_store", ...BACKEND_KEYS].some((key) => this.#document.entries.has(key));
   }
 
   #checkMemcached(): void {

@@ -1,8 +1,12 @@
 // Diagnostics for configuration files. An error prevents the file from being used, and a warning
 // does not.
 
+import type { Logger } from "../base/logger.ts";
+
 /** A position in a text. Lines and columns start at 1. */
 export interface Position {
+  /** The file, in formats that can include other files. Defaults to the file that was loaded. */
+  readonly file?: string;
   readonly line: number;
   readonly column: number;
 }
@@ -17,6 +21,9 @@ export interface Diagnostic extends Position {
 
 /** The start of the file, where missing content is reported. */
 export const BEGINNING: Position = { line: 1, column: 1 };
+
+/** The `file` of a directive that was given as a flag. */
+export const COMMAND_LINE = "command line";
 
 /** Collects diagnostics. */
 export class Findings {
@@ -34,20 +41,41 @@ export class Findings {
     return this.#found.some(({ severity }) => severity === "error");
   }
 
-  /** Returns all diagnostics, in the order of the text. */
+  /** Returns all diagnostics, by file and in the order of its text. */
   all(): Diagnostic[] {
-    return this.#found.toSorted((a, b) => a.line - b.line || a.column - b.column);
+    const files = [...new Set(this.#found.map(({ file }) => file))];
+    const rank = ({ file }: Position) => files.indexOf(file);
+    return this.#found.toSorted(
+      (a, b) => rank(a) - rank(b) || a.line - b.line || a.column - b.column,
+    );
   }
 
   #add(severity: Diagnostic["severity"], at: Position, key: string | undefined, message: string) {
-    this.#found.push({ severity, line: at.line, column: at.column, key, message });
+    const { file, line, column } = at;
+    const found = { severity, line, column, key, message };
+    this.#found.push(file === undefined ? found : { ...found, file });
   }
 }
 
 /**
  * Formats a diagnostic as `file:line:column: error: …`, which editors and terminals make clickable.
  */
-export function formatDiagnostic(file: string, diagnostic: Diagnostic): string {
-  const { line, column, severity, message } = diagnostic;
-  return `${file}:${line}:${column}: ${severity}: ${message}`;
+export function formatDiagnostic(path: string, diagnostic: Diagnostic): string {
+  const { file = path, line, column, severity, message } = diagnostic;
+  const place = file === COMMAND_LINE ? file : `${file}:${line}:${column}`;
+  return `${place}: ${severity}: ${message}`;
+}
+
+/** Returns the message for an invalid file, with one line per error. */
+export function describeErrors(path: string, errors: readonly Diagnostic[]): string {
+  const count = errors.length === 1 ? "an error" : `${errors.length} errors`;
+  const lines = errors.map((error) => `\n  ${formatDiagnostic(path, error)}`);
+  return `the configuration file ${path} has ${count}:${lines.join("")}`;
+}
+
+/** Logs a warning with its position. */
+export function logDiagnostic(log: Logger, path: string, warning: Diagnostic): void {
+  const { file = path, line, column, key, message } = warning;
+  const place = file === COMMAND_LINE ? {} : { file, line, column };
+  log.warn(message, key === undefined ? place : { ...place, key });
 }

@@ -12,11 +12,14 @@ import { SEED_PROVIDERS } from "./seed-source.ts";
 import {
   address,
   addressOrOff,
+  bindHosts,
   choice,
   count,
   countSetting,
   hashTag,
   name,
+  permissions,
+  port,
   type Reader,
   seeds,
   server,
@@ -61,6 +64,11 @@ const ONE_CONNECTION =
 export const KEYS = {
   // The node and its clients.
   listen: { read: address() },
+  bind: { read: bindHosts() },
+  port: { read: port() },
+  tls_port: { read: port() },
+  unixsocket: { read: text() },
+  unixsocketperm: { read: permissions() },
   memcached_listen: { read: addressOrOff() },
   gossip_json_listen: { read: addressOrOff() },
   web_listen: { read: addressOrOff() },

@@ -10,6 +10,14 @@ import { parseSetting, SettingError } from "../base/settings/settings.ts";
 import { parseSeed, type Seed, shown, splitTokens } from "../ring/placement/seed.ts";
 import { checkName } from "../ring/placement/topology.ts";
 import type { UnixSocket } from "../store/backend-options.ts";
+import {
+  BIND_WANTED,
+  PERMISSIONS_WANTED,
+  PORT_WANTED,
+  parsePermissions,
+  parsePort,
+  splitBind,
+} from "./client-listeners.ts";
 import type { Findings, Position } from "./diagnostic.ts";
 import type { Value } from "./document.ts";
 
@@ -119,6 +127,32 @@ export function addressOrOff(): Reader<HostPort | "off"> {
     const found = textOf(value, reading);
     if (found === undefined) return undefined;
     return wordOf(found) === "off" ? "off" : addressOf(found, reading, ", or off");
+  };
+}
+
+/** Reads the hosts of `bind`, from a string or a list. */
+export function bindHosts(): Reader<readonly string[]> {
+  return (value, reading) => {
+    const found = value.kind === "list" ? textsOf(value, reading) : [textOf(value, reading)];
+    if (found.includes(undefined)) return undefined;
+    const text = found.map((one) => one?.text).join(" ");
+    return splitBind([text]) ?? refuse({ at: value.at, text }, reading, BIND_WANTED);
+  };
+}
+
+/** Reads the octal permissions of a file. */
+export function permissions(): Reader<number> {
+  return (value, reading) => {
+    const found = textOf(value, reading);
+    return found && (parsePermissions(found.text) ?? refuse(found, reading, PERMISSIONS_WANTED));
+  };
+}
+
+/** Reads a port, which may be 0. */
+export function port(): Reader<number> {
+  return (value, reading) => {
+    const found = textOf(value, reading);
+    return found && (parsePort(wordOf(found)) ?? refuse(found, reading, PORT_WANTED));
   };
 }
 
@@ -262,7 +296,7 @@ function addressOf(found: Placed, reading: Reading, also = ""): HostPort | undef
     findings.error(
       found.at,
       key,
-      `${key} cannot be a Unix socket in this version: give host:port, as in 127.0.0.1:8102${also}`,
+      `${key} cannot be a Unix socket: give host:port, as in 127.0.0.1:8102${also}. For Redis clients, there is the key unixsocket`,
     );
     return undefined;
   }

@@ -24,6 +24,7 @@ export function createNode(options: CreateEdgeNodeOptions): Promise<EdgeNode>;
  *
  * If startup fails, nothing is left running, and the promise rejects with a RingletError:
  * - BAD_SETTING (a SettingError): an option is unknown or invalid.
+ * - BAD_CONF_FILE: `confFile` cannot be read or has errors. The message names each file and line.
  * - LISTEN_* (a ListenError): the node cannot listen on an address.
  * - DATA_*, DISK_*, LMDB_MISSING: the data directory cannot be used.
  * - TLS_*: a certificate or key cannot be used.

@@ -21,6 +21,7 @@ describe("ringlet serve", () => {
   it("listens on loopback, serves no HTTP and logs at info when nothing is given", () => {
     expect(serve([])).toEqual({
       listeners: {},
+      warnings: [],
       stats: undefined,
       logLevel: "info",
       cluster: undefined,
@@ -35,6 +36,7 @@ describe("ringlet serve", () => {
         listeners: { listen: { host: "0.0.0.0", port: 7000 } },
         stats: { host: "::1", port: 9100 },
         logLevel: "debug",
+        warnings: [],
         cluster: undefined,
         settings: { maxMemoryBytes: 104_857_600, password: "--x", idleTimeoutSeconds: 5 },
       },
@@ -78,7 +80,10 @@ describe("ringlet serve", () => {
       const setting: Setting = SETTINGS[name];
       if (setting.flag === undefined) continue;
       const integer = setting.type === "integer" ? String(Math.min(100, setting.max)) : "";
-      const bytes = setting.type === "bytes" ? String(Math.max(2 * 1024 ** 2, setting.min)) : "";
+      const bytes =
+        setting.type === "bytes"
+          ? String(Math.min(Math.max(2 * 1024 ** 2, setting.min), setting.max))
+          : "";
       const text = { bytes, integer, boolean: "no", text: "x", choice: "" }[setting.type];
       const value = setting.type === "choice" ? setting.choices.at(-1)! : text;
       const byFlag = serve([`--${setting.flag}`, value]);
@@ -124,7 +129,7 @@ describe("a command line that is not understood gets one line that says what to 
       "there is no flag --maxmemoryPolicy. Did you mean --maxmemory-policy?",
     ],
     [["serve", "--password", "x"], "there is no flag --password. Did you mean --requirepass?"],
-    [["serve", "--dir", "x"], "there is no flag --dir. Did you mean --data?"],
+    [["redis.conf"], "there is no command redis.conf. Did you mean ringlet serve redis.conf?"],
     [["serve", "-p"], "there is no flag -p. ringlet serve --help all lists all flags"],
     [["stauts", "--stats", "a:1"], "there is no command stauts. Did you mean status?"],
     [

@@ -184,7 +184,7 @@ describe("the options of a node", () => {
 describe("a file that no node can start with gets", () => {
   it.each<[string[], string[], string]>([
     [
-      ["listen: a"],
+      ["listen: a", "data_store: 0"],
       [],
       "the configuration file node.yml has 2 errors:\n  node.yml:1:1: error: the pool p has no servers",
     ],
@@ -239,7 +239,8 @@ describe("--test-conf", () => {
   it.each([["--test-conf"], ["-t"]])("%s asks whether the file is right", (flag) => {
     expect(invoke(FILE, ["-c", "node.yml", flag])).toMatchObject({
       command: "test-conf",
-      confFile: { path: "node.yml", configuration: { pool: "p" }, warnings: [] },
+      confFile: { path: "node.yml", pool: "p" },
+      options: { warnings: [] },
     });
   });
 
@@ -260,7 +261,7 @@ describe("--test-conf", () => {
     ];
     const invocation = invoke(lines, ["-t", "-c", "node.yml"]);
     if (invocation.command !== "test-conf") throw new Error("not test-conf");
-    expect(invocation.confFile.warnings.map(({ key }) => key)).toEqual([
+    expect(invocation.options.warnings.map(({ key }) => key)).toEqual([
       "local_peer_connections",
       "backlog",
       "gos_interval",

@@ -45,6 +45,7 @@ describe("a configuration file", () => {
     expect(configuration).toEqual({
       pool: "dyn_o_mite",
       listen: { host: "127.0.0.1", port: 8102 },
+      listeners: {},
       statsListen: { host: "0.0.0.0", port: 22222 },
       logLevel: undefined,
       settings: {},
@@ -237,10 +238,11 @@ describe("a configuration file", () => {
       expect(key === undefined).toBe(setting.flag === undefined);
       if (key === undefined) continue;
       const integer = setting.type === "integer" ? String(Math.min(100, setting.max)) : "";
+      const bytes = setting.type === "bytes" ? String(Math.min(16 * 1024 ** 2, setting.max)) : "";
       const value =
         setting.type === "choice"
           ? setting.choices.at(-1)
-          : { bytes: "16mb", integer, boolean: "true", text: "x" }[setting.type];
+          : { bytes, integer, boolean: "true", text: "x" }[setting.type];
       expect(Object.keys(read(pool(`${key}: ${value}`)).settings)).toEqual([name]);
     }
     expect(read(pool("maxmemory: 1gb", "protected_mode: no")).settings).toEqual({
@@ -396,14 +398,14 @@ describe("of a configuration file is said:", () => {
     [pool("listen: a:65536"), ['f:2:11: error: listen cannot be "a:65536"']],
     [
       pool("listen: /run/l.sock"),
-      ["f:2:11: error: listen cannot be a Unix socket in this version"],
+      ["f:2:11: error: listen cannot be a Unix socket: give host:port"],
     ],
     [
       "p:\n  data_store: 2\n",
       ["f:1:1: error: the pool p has no listen: specify where clients connect"],
     ],
     [
-      "p:\n  listen: a:1\n",
+      "p:\n  listen: a:1\n  data_store: 0\n",
       ["f:1:1: error: the pool p has no servers: specify the redis server that keeps the data"],
     ],
     [

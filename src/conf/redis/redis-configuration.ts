@@ -1,0 +1,249 @@
+// Turns a redis.conf, and the flags of redis-server that follow it, into the options of a node.
+
+import type { LogLevel } from "../../base/logger.ts";
+import { nearest } from "../../base/nearest.ts";
+import { ownValue } from "../../base/own-value.ts";
+import { LISTEN_FLAGS } from "../../base/settings/listen-flags.ts";
+import { confKeyOf } from "../../base/settings/setting.ts";
+import { SETTINGS, type SettingValues, settingNames } from "../../base/settings/setting-table.ts";
+import { shown } from "../../ring/placement/seed.ts";
+import type { ListenerChoice } from "../client-listeners.ts";
+import { CLUSTER_FLAGS } from "../cluster-settings.ts";
+import type { ConfiguredEntry } from "../configuration.ts";
+import { COMMAND_LINE, type Diagnostic, Findings, type Position } from "../diagnostic.ts";
+import { overrideListeners } from "../listener-precedence.ts";
+import { type ConfFiles, type Directive, DirectiveReader } from "./directives.ts";
+import { DIRECTIVE_NAMES } from "./names.ts";
+import { BadValue, type DirectiveValues, SUPPORTED } from "./supported.ts";
+import { TUNING, UNSUPPORTED } from "./unsupported.ts";
+
+export interface RedisSources {
+  readonly file: { readonly path: string; readonly text: string } | undefined;
+  /** The directives that were given as flags, each as its words. They follow the file. */
+  readonly flags: readonly (readonly string[])[];
+  /** The listeners that Ringlet's own flags or options select. They override the directives. */
+  readonly listeners: ListenerChoice;
+}
+
+export interface RedisConfiguration {
+  readonly listeners: ListenerChoice;
+  readonly settings: Partial<SettingValues>;
+  /** The data directory, unless `data` names another. Undefined if persistence is off. */
+  readonly dataFolder: string | undefined;
+  /** Where Redis has stored its data. Undefined if nothing refers to Redis's files. */
+  readonly redisFiles: RedisFileNames | undefined;
+  readonly logLevel: LogLevel | undefined;
+  /** The absolute path of the log. Undefined for standard error. */
+  readonly logFile: string | undefined;
+  /** The effective directives, under the keys that they would have in a YAML file. */
+  readonly entries: ReadonlyMap<string, ConfiguredEntry>;
+  /** All errors and warnings. If there is an error, the other properties must not be used. */
+  readonly diagnostics: readonly Diagnostic[];
+}
+
+export type RedisFileNames = { readonly dir: string } & Pick<
+  DirectiveValues,
+  "dbfilename" | "appendonly" | "appenddirname" | "appendfilename"
+>;
+
+/** What Redis does if its file has no `bind` or no `port`. */
+const REDIS_DEFAULTS: ListenerChoice = { bind: ["*", "-::*"], port: 6379 };
+
+const TLS_FILES = ["tlsCertFile", "tlsKeyFile", "tlsCaFile"] as const;
+
+/** The maximum number of errors to report, in case the file is not a configuration at all. */
+const MAX_ERRORS = 20;
+
+/** Reads the directives. Never throws, whatever the input. */
+export function readRedisConfiguration(
+  sources: RedisSources,
+  files: ConfFiles,
+): RedisConfiguration {
+  const findings = new Findings();
+  const reader = new DirectiveReader(files, findings);
+  const { file, flags } = sources;
+  if (file !== undefined) reader.addFile(file.path, file.text);
+  for (const [i, words] of flags.entries()) {
+    reader.add(words, { file: COMMAND_LINE, line: i + 1, column: 1 });
+  }
+  const directives = new Directives(findings);
+  for (const directive of reader.directives) directives.apply(directive);
+
+  const { dir } = reader;
+  const whyNoDirectory = directives.values.dir && files.whyNoDirectory(dir);
+  if (whyNoDirectory) {
+    directives.refuse("dir", `cannot be used: ${whyNoDirectory}; create it, or correct the path`);
+  }
+  // Redis changes its working directory to `dir`, so its other paths are relative to `dir`.
+  for (const name of ["unixsocket", "logfile", ...TLS_FILES] as const) {
+    const path = directives.values[name];
+    if (path) directives.values[name] = files.resolve(dir, path);
+  }
+  const listeners = listenersOf(directives, sources);
+  // Redis serves TLS only on `tls-port`, whereas a certificate alone enables it in Ringlet.
+  if (!listeners.tlsPort) for (const name of TLS_FILES) directives.discard(name);
+  directives.summarize();
+
+  const { values } = directives;
+  const { dbfilename, appendonly, appenddirname, appendfilename } = values;
+  const usesFiles =
+    file !== undefined || Boolean(values.dir || dbfilename || appendonly || values.save);
+  const names = Object.entries({ dbfilename, appendonly, appenddirname, appendfilename });
+  return {
+    listeners,
+    settings: Object.fromEntries(
+      settingNames.filter((name) => name in values).map((name) => [name, values[name]]),
+    ),
+    dataFolder: usesFiles && isPersistent(values) ? files.resolve(dir, "ringlet") : undefined,
+    redisFiles: usesFiles
+      ? { dir, ...Object.fromEntries(names.filter(([, value]) => value !== undefined)) }
+      : undefined,
+    logLevel: values.logLevel,
+    logFile: values.logfile || undefined,
+    entries: directives.entries(),
+    diagnostics: limited(findings.all()),
+  };
+}
+
+/**
+ * Returns false if both of Redis's ways to persist are off. With `dir`, `appendonly no` must be
+ * explicit, because losing data is worse than storing it needlessly.
+ */
+function isPersistent({ save, appendonly, dir }: DirectiveValues): boolean {
+  return save !== false || (appendonly ?? dir !== undefined);
+}
+
+function listenersOf(directives: Directives, { file, listeners: given }: RedisSources) {
+  if (given.listen === false) return given;
+  const { bind, port, tlsPort, unixsocket, unixsocketperm } = directives.values;
+  const defaults = file === undefined || given.listen !== undefined ? {} : REDIS_DEFAULTS;
+  const written = overrideListeners(defaults, { bind, port, tlsPort, unixsocket, unixsocketperm });
+  const listeners = overrideListeners(written, given);
+  const hasOther = given.listen !== undefined || listeners.tlsPort || listeners.unixsocket;
+  if (port === 0 && given.port === undefined && !hasOther) {
+    directives.refuse("port", "0 leaves no listener: set a port, tls-port or unixsocket");
+  }
+  return listeners;
+}
+
+function limited(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
+  let errors = 0;
+  return diagnostics.filter(({ severity }) => severity !== "error" || ++errors <= MAX_ERRORS);
+}
+
+type ValueName = keyof DirectiveValues;
+
+/** Applies directives in order. A later directive replaces an earlier one, as in Redis. */
+class Directives {
+  readonly values: { -readonly [Name in ValueName]?: DirectiveValues[Name] } = {};
+  readonly #findings: Findings;
+  /** The directive that has set each value. */
+  readonly #sources = new Map<ValueName, Directive>();
+  /** The uses of each directive in UNSUPPORTED since it last had a harmless value. */
+  readonly #unsupported = new Map<string, Position[]>();
+  readonly #ignored = new Map<string, Position>();
+
+  constructor(findings: Findings) {
+    this.#findings = findings;
+  }
+
+  apply(directive: Directive): void {
+    const { name, values, at } = directive;
+    const unsupported = ownValue(UNSUPPORTED, name);
+    if (unsupported !== undefined) {
+      if (unsupported.harmless?.test(values.join(" "))) this.#unsupported.delete(name);
+      else if (this.#unsupported.has(name)) this.#unsupported.get(name)!.push(at);
+      else this.#unsupported.set(name, [at]);
+    } else if (TUNING.has(name)) this.#ignore(name, at);
+    else if (Object.hasOwn(SUPPORTED, name)) this.#read(directive);
+    else this.#findings.error(at, undefined, unknown(name));
+  }
+
+  /** Reports an error at the directive that has set a value. */
+  refuse(name: ValueName, why: string): void {
+    const { name: directive, at } = this.#sources.get(name)!;
+    this.#findings.error(at, directive, `${spelled(directive, at)} ${why}`);
+  }
+
+  /** Ignores a value, if it is set. */
+  discard(name: ValueName): void {
+    const source = this.#sources.get(name);
+    if (source === undefined) return;
+    this.#ignore(`${source.name} (without tls-port)`, source.at);
+    this.#sources.delete(name);
+    delete this.values[name];
+  }
+
+  /** Reports the directives that are not implemented. */
+  summarize(): void {
+    for (const [name, uses] of this.#unsupported) {
+      const { severity, advice } = UNSUPPORTED[name]!;
+      if (severity === "warning") {
+        const at = uses.at(-1)!;
+        this.#findings.warn(at, name, `${spelled(name, at)} has no effect: ${advice}`);
+        continue;
+      }
+      for (const at of uses) {
+        const message = `${spelled(name, at)} is not supported: ${advice}. Remove it to start without it`;
+        this.#findings.error(at, name, message);
+      }
+    }
+    const [first] = this.#ignored.values();
+    if (first === undefined) return;
+    const names = [...this.#ignored.keys()].join(", ");
+    this.#findings.warn(first, undefined, `these directives have no effect in Ringlet: ${names}`);
+  }
+
+  entries(): Map<string, ConfiguredEntry> {
+    return new Map(
+      [...this.#sources].map(([name, { at }]) => [
+        keyOf(name),
+        { ...at, written: JSON.stringify(this.values[name]) },
+      ]),
+    );
+  }
+
+  #read(directive: Directive): void {
+    const { name, values, at } = directive;
+    try {
+      const read = SUPPORTED[name]!(values, {
+        warn: (message) => this.#findings.warn(at, name, `${spelled(name, at)} ${message}`),
+        ignore: (part) => this.#ignore(`${name} (${part})`, at),
+      });
+      Object.assign(this.values, read);
+      for (const set of Object.keys(read)) this.#sources.set(set as ValueName, directive);
+    } catch (error) {
+      if (!(error instanceof BadValue)) throw error;
+      this.#findings.error(at, name, `${spelled(name, at)} ${error.message}`);
+    }
+  }
+
+  #ignore(name: string, at: Position): void {
+    if (!this.#ignored.has(name)) this.#ignored.set(name, at);
+  }
+}
+
+/** Returns the key under which a reload tracks a value. */
+function keyOf(name: ValueName): string {
+  const setting = settingNames.find((known) => known === name);
+  if (setting !== undefined) return confKeyOf(SETTINGS[setting])!;
+  return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+}
+
+function spelled(name: string, { file }: Position): string {
+  return file === COMMAND_LINE ? `--${name}` : name;
+}
+
+function unknown(name: string): string {
+  if ([...LISTEN_FLAGS, ...CLUSTER_FLAGS].some((flag) => flag.name === name)) {
+    return `${name} is not a directive of redis.conf: pass the flag --${name} after the file`;
+  }
+  // The rest of a word such as requirepass=… is omitted, because it may be a password.
+  const [start = "", separator] = /^([^:=]*)([:=])?/.exec(name)!.slice(1);
+  if (separator !== undefined && DIRECTIVE_NAMES.has(start)) {
+    return `write a space after ${start}, without "${separator}"`;
+  }
+  const near = nearest(start, DIRECTIVE_NAMES);
+  const remedy = near === undefined ? "remove it" : `write ${near}, or remove it`;
+  return `unknown directive ${shown(start)}: ${remedy}`;
+}

@@ -1,0 +1,195 @@
+// The directives of Redis 5 to 8 and Valkey that Ringlet does not implement.
+
+/** A directive that users must be told about individually. */
+export interface Unsupported {
+  /** An error stops the start, because running without the directive would be unsafe. */
+  readonly severity: "error" | "warning";
+  /** Matches the values with which Redis behaves as Ringlet does. They are accepted. */
+  readonly harmless?: RegExp;
+  /** Why the directive is not supported, and what to use instead. */
+  readonly advice: string;
+}
+
+const NO = /^no$/i;
+const EMPTY = /^$/;
+
+const REPLICA: Unsupported = {
+  severity: "error",
+  harmless: /^no one$/i,
+  advice:
+    "Ringlet cannot be a replica of a Redis server. To replicate between Ringlet nodes, use --peers. To copy the data once, use ringlet snapshot import",
+};
+
+const USERS: Unsupported = {
+  severity: "error",
+  harmless: EMPTY,
+  advice:
+    "Ringlet has no ACL users. Use requirepass for one password, or --ticket-keys for permissions per client",
+};
+
+const MIN_REPLICAS: Unsupported = {
+  severity: "error",
+  harmless: /^0$/,
+  advice:
+    "Ringlet has no Redis replicas to count. Use --peers, with which a write needs a majority of its replicas",
+};
+
+const CIPHERS: Unsupported = {
+  severity: "error",
+  harmless: EMPTY,
+  advice: "Ringlet uses the ciphers of Node.js. Set them with NODE_OPTIONS=--tls-cipher-list=…",
+};
+
+const PEER_TLS: Unsupported = {
+  severity: "warning",
+  harmless: NO,
+  advice: "to use TLS between the members of a cluster, set --peer-tls-cert-file",
+};
+
+export const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
+  replicaof: REPLICA,
+  slaveof: REPLICA,
+  user: USERS,
+  aclfile: USERS,
+  "tls-auth-clients-user": { ...USERS, harmless: /^off$/i },
+  "min-replicas-to-write": MIN_REPLICAS,
+  "min-slaves-to-write": MIN_REPLICAS,
+  "rename-command": {
+    severity: "error",
+    advice:
+      "the command would stay available under its own name. To restrict what clients can run, use --ticket-keys",
+  },
+  "cluster-enabled": {
+    severity: "error",
+    harmless: NO,
+    advice:
+      "Ringlet cannot join a Redis Cluster. Form a Ringlet cluster with --peers, and add the flag --cluster-enabled yes for cluster clients",
+  },
+  sentinel: {
+    severity: "error",
+    advice: "Ringlet is not a Sentinel. For automatic failover, form a cluster with --peers",
+  },
+  loadmodule: {
+    severity: "error",
+    advice:
+      "Ringlet cannot load modules. If your application uses the module's commands or data types, keep that data in Redis",
+  },
+  unixsocketgroup: {
+    severity: "error",
+    harmless: EMPTY,
+    advice: "put the socket into a directory that has this group and the setgid bit (chmod g+s)",
+  },
+  "tls-protocols": {
+    severity: "error",
+    harmless: /^$|^(?=.*TLSv1\.2)(?=.*TLSv1\.3)/i,
+    advice:
+      "Ringlet always accepts TLS 1.2 and 1.3. To accept fewer versions, terminate TLS in a proxy",
+  },
+  "tls-ciphers": CIPHERS,
+  "tls-ciphersuites": CIPHERS,
+  "tls-ca-cert-dir": {
+    severity: "error",
+    harmless: EMPTY,
+    advice: "put the certificates into one file, and name it with tls-ca-cert-file",
+  },
+  "tls-key-file-pass": {
+    severity: "error",
+    harmless: EMPTY,
+    advice: "decrypt the key with openssl pkey, and protect the file with its permissions",
+  },
+  "tls-replication": PEER_TLS,
+  "tls-cluster": PEER_TLS,
+  "tls-auto-reload-interval": {
+    severity: "warning",
+    harmless: /^0$/,
+    advice: "send SIGHUP to reload the certificates",
+  },
+  daemonize: {
+    severity: "warning",
+    harmless: NO,
+    advice: "Ringlet stays in the foreground. Use a service manager such as systemd",
+  },
+  pidfile: { severity: "warning", harmless: EMPTY, advice: "Ringlet writes no PID file" },
+  supervised: {
+    severity: "warning",
+    harmless: NO,
+    advice: "Ringlet does not notify a service manager. With systemd, use Type=exec",
+  },
+  "enable-debug-command": {
+    severity: "warning",
+    harmless: /^yes$/i,
+    advice: "DEBUG is always available, and has no subcommands that crash or stop the node",
+  },
+  databases: { severity: "warning", harmless: /^16$/, advice: "there are always 16 databases" },
+};
+
+/**
+ * The directives that tune parts of Redis that Ringlet does not have, or that matter only together
+ * with a directive in UNSUPPORTED. They are ignored, and named in one warning.
+ */
+export const TUNING: ReadonlySet<string> = new Set(
+  [
+    // The process and its threads.
+    `always-show-logo aof-rewrite-cpulist aof_rewrite_cpulist bgsave-cpulist bgsave_cpulist
+    bio-cpulist bio_cpulist crash-log-enabled crash-memcheck-enabled debug-context disable-thp
+    dynamic-hz enable-debug-assert enable-module-command
+    enable-protected-configs events-per-io-thread extended-redis-compatibility hash-seed hz
+    ignore-warnings import-mode io-threads io-threads-do-reads locale-collate lookahead
+    lua-replicate-commands oom-score-adj oom-score-adj-values prefetch-batch-max-size
+    proc-title-template server-cpulist server_cpulist set-proc-title shutdown-on-sigint
+    shutdown-on-sigterm shutdown-timeout use-exit-on-panic watchdog-period`,
+    // Connections.
+    `acl-pubsub-default availability-zone bind-source-addr client-default-resp
+    max-new-connections-per-cycle max-new-tls-connections-per-cycle maxmemory-clients mptcp
+    rdma-bind rdma-completion-vector rdma-port rdma-rx-size socket-mark-id tcp-backlog
+    tls-client-cert-file tls-client-key-file tls-client-key-file-pass tls-dh-params-file
+    tls-prefer-server-ciphers tls-session-cache-size tls-session-cache-timeout tls-session-caching
+    tracking-table-max-keys`,
+    // Logs and statistics.
+    `acllog-max-len commandlog-execution-slower-than commandlog-large-reply-max-len
+    commandlog-large-request-max-len commandlog-reply-larger-than commandlog-request-larger-than
+    commandlog-slow-execution-max-len hide-user-data-from-log key-memory-histograms
+    latency-monitor-threshold latency-tracking latency-tracking-info-percentiles log-format
+    log-timestamp-format slowlog-entry-max-argc slowlog-entry-max-string-len
+    slowlog-log-slower-than slowlog-max-len syslog-enabled syslog-facility syslog-ident`,
+    // Memory and encodings.
+    `active-defrag-cycle-max active-defrag-cycle-min active-defrag-cycle-us
+    active-defrag-ignore-bytes active-defrag-max-scan-fields active-defrag-threshold-lower
+    active-defrag-threshold-upper active-expire-effort activedefrag activerehashing
+    array-slice-size array-sparse-kmax array-sparse-kmin jemalloc-bg-thread lazyfree-lazy-eviction
+    lazyfree-lazy-expire lazyfree-lazy-server-del lazyfree-lazy-user-del lazyfree-lazy-user-flush
+    lfu-decay-time lfu-log-factor list-compress-depth list-max-ziplist-entries
+    list-max-ziplist-value maxmemory-eviction-tenacity maxmemory-samples stream-idmp-duration
+    stream-idmp-maxsize stream-node-max-bytes vset-force-single-threaded-execution`,
+    // RDB and append-only files.
+    `aof-disable-auto-gc aof-load-corrupt-tail-max-size aof-load-truncated
+    aof-rewrite-incremental-fsync aof-timestamp-enabled aof-use-rdb-preamble
+    auto-aof-rewrite-percentage key-load-delay loading-process-events-interval-bytes
+    no-appendfsync-on-rewrite rdb-del-sync-files rdb-key-save-delay rdb-save-incremental-fsync
+    rdb-version-check rdbchecksum rdbcompression sanitize-dump-payload stop-writes-on-bgsave-error`,
+    // Replication.
+    `dual-channel-replication-enabled masterauth masteruser min-replicas-max-lag min-slaves-max-lag
+    primaryauth primaryuser propagation-error-behavior repl-backlog-size repl-backlog-ttl
+    repl-disable-tcp-nodelay repl-diskless-load repl-diskless-sync repl-diskless-sync-delay
+    repl-diskless-sync-max-replicas repl-mptcp repl-ping-replica-period repl-ping-slave-period
+    repl-timeout replica-announce-ip replica-announce-port replica-announced
+    replica-full-sync-buffer-limit replica-ignore-disk-write-errors replica-ignore-maxmemory
+    replica-lazy-flush replica-priority replica-read-only replica-serve-stale-data
+    slave-announce-ip slave-announce-port slave-ignore-maxmemory slave-lazy-flush slave-priority
+    slave-read-only slave-serve-stale-data`,
+    // Redis Cluster.
+    `cluster-allow-pubsubshard-when-down cluster-allow-reads-when-down
+    cluster-allow-replica-migration cluster-announce-bus-port cluster-announce-client-ipv4
+    cluster-announce-client-ipv6 cluster-announce-client-port cluster-announce-client-tls-port
+    cluster-announce-hostname cluster-announce-human-nodename cluster-announce-ip
+    cluster-announce-port cluster-announce-tls-port cluster-blacklist-ttl
+    cluster-compatibility-sample-ratio cluster-config-file cluster-config-save-behavior
+    cluster-databases cluster-link-sendbuf-limit cluster-manual-failover-timeout
+    cluster-migration-barrier cluster-node-timeout cluster-ping-interval cluster-port
+    cluster-preferred-endpoint-type cluster-replica-no-failover cluster-replica-validity-factor
+    cluster-require-full-coverage cluster-slave-no-failover cluster-slave-validity-factor
+    cluster-slot-migration-handoff-max-lag-bytes cluster-slot-migration-log-max-len
+    cluster-slot-migration-write-pause-timeout cluster-slot-stats-enabled
+    slot-migration-max-failover-repl-bytes`,
+  ].flatMap((names) => names.split(/\s+/)),
+);
