@@ -11,8 +11,8 @@ import type {
   MemberConfiguration,
   PeerConfiguration,
 } from "../conf/configuration.ts";
+import { dnodeOf, securityOf } from "../conf/dynomite-links.ts";
 import { SEED_PROVIDERS, type SeedSource, seedSourceOf } from "../conf/seed-source.ts";
-import type { DnodeOptions } from "../link/dnode/dnode-options.ts";
 import {
   type ClusterOptions,
   DISTRIBUTIONS,
@@ -22,7 +22,7 @@ import {
 import { splitAddresses, splitPeers, splitSlices } from "../ring/placement/cluster-readers.ts";
 import { readPeerList } from "../ring/placement/peer-list.ts";
 import { splitSeeds } from "../ring/placement/seed.ts";
-import type { IncompleteCluster, SecurityFile } from "../runtime/node/complete-cluster.ts";
+import type { IncompleteCluster } from "../runtime/node/complete-cluster.ts";
 import {
   type Given,
   type GivenFlags,
@@ -140,21 +140,6 @@ function checkPeers(options: ClusterOptions): void {
     if (!(error instanceof RingletError)) throw error;
     throw new UsageError(error.message, { cause: error });
   }
-}
-
-function dnodeOf(peers: PeerConfiguration): DnodeOptions {
-  const { gossip, gossipIntervalMs, mbufSize, messageRate } = peers;
-  return {
-    gossipIntervalMs: gossip ? gossipIntervalMs : undefined,
-    farMessagesPerSecond: messageRate,
-    mbufBytes: mbufSize,
-  };
-}
-
-function securityOf(peers: PeerConfiguration | undefined): SecurityFile | undefined {
-  if (peers === undefined || peers.secureServerOption === "none") return undefined;
-  const { secureServerOption: option, pemKeyFile: keyFile, mbufSize: mbufBytes } = peers;
-  return { option, keyFile, mbufBytes };
 }
 
 /** Returns the advertised address given by Dynomite's environment variables, if any. */

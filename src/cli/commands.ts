@@ -53,6 +53,7 @@ export const COMMANDS = {
     examples: [
       "ringlet serve --listen 127.0.0.1:7000 --data ./data --maxmemory 1gb",
       "ringlet serve --tokens 0 --rack rack1 --dyn-listen 10.0.0.1:8101 \\\n    --dyn-seeds 10.0.0.2:8101:rack2:localdc:0 \\\n    --dyn-seeds 10.0.0.3:8101:rack3:localdc:0",
+      "ringlet serve redis.conf --port 7000",
       "ringlet serve --conf-file ringlet.yml",
     ],
   },

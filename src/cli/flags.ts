@@ -6,6 +6,7 @@ import { LISTEN_FLAGS, LOG_LEVEL, REDIS_LISTEN_FLAGS } from "../base/settings/li
 import type { Setting } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, settingNames } from "../base/settings/setting-table.ts";
 import { CLUSTER_FLAGS } from "../conf/cluster-settings.ts";
+import { REDIS_FLAGS } from "./redis-flags.ts";
 
 /** Flags of `ringlet serve` that are neither cluster flags nor settings. */
 export const SERVE_FLAGS = [
@@ -14,7 +15,7 @@ export const SERVE_FLAGS = [
     value: "path",
     short: "c",
     description:
-      "Configuration file in Dynomite's format. Flags and environment variables override it. SIGHUP reloads it.",
+      "Configuration file: a redis.conf, or YAML in Dynomite's format. The path can also follow `serve` directly. Flags and environment variables override it. SIGHUP reloads it.",
     default: "none",
   },
   {
@@ -22,13 +23,14 @@ export const SERVE_FLAGS = [
     value: "",
     short: "t",
     isSwitch: true,
-    description: "Validate the file given with --conf-file, and exit.",
+    description: "Validate the configuration file, and exit.",
     default: "off",
     flagOnly: true,
   },
   ...LISTEN_FLAGS,
   ...REDIS_LISTEN_FLAGS,
   LOG_LEVEL,
+  ...REDIS_FLAGS,
 ] as const satisfies readonly Flag[];
 
 /** Flags of `ringlet dev`. */

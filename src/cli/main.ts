@@ -67,12 +67,14 @@ async function run(invocation: Invocation): Promise<number> {
       process.exit(await serve(invocation.options));
       break;
     case "test-conf": {
-      const { path, configuration, warnings } = invocation.confFile;
+      const { path, pool } = invocation.confFile;
+      const { warnings } = invocation.options;
       const { checkFiles } = await import("./check-files.ts");
       await checkFiles(invocation.options);
       const lines = warnings.map((warning) => `${formatDiagnostic(path, warning)}\n`);
       process.stderr.write(lines.join(""));
-      process.stdout.write(`configuration file with pool '${configuration.pool}' is valid\n`);
+      const name = pool === undefined ? path : `with pool '${pool}'`;
+      process.stdout.write(`configuration file ${name} is valid\n`);
       return 0;
     }
     case "dev": {

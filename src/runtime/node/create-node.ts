@@ -157,7 +157,10 @@ export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | 
  * documents the errors. If startup fails, nothing is left running.
  */
 export async function createNode(options: CreateNodeOptions = {}): Promise<Node> {
-  const given = readNodeOptions(options);
+  const given =
+    options?.confFile === undefined
+      ? readNodeOptions(options)
+      : (await import("./conf-file-options.ts")).readWithConfFile(options);
   const { cluster } = given;
   if (cluster?.options.peers === undefined) return startNode(given);
   const { startWithPeers } = await import("./peers-node.ts");

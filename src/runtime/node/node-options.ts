@@ -9,6 +9,7 @@ import {
   callable,
   choice,
   group,
+  text,
 } from "../../base/options/readers.ts";
 import { type OptionNameOf, optionOf } from "../../base/settings/flag.ts";
 import { LISTEN_FLAGS } from "../../base/settings/listen-flags.ts";
@@ -69,6 +70,11 @@ export interface CreateNodeOptions extends SettingOptions, ListenerOptions, Clus
    * 127.0.0.1:8102. With `false`, the node opens no client port, and serves only this process.
    */
   readonly listen?: AddressOption | false | undefined;
+  /**
+   * The path of a configuration file: a redis.conf, or YAML. The other options override it. The
+   * file is read once, at the start.
+   */
+  readonly confFile?: string | undefined;
   /** The address for memcached clients. Disabled by default. */
   readonly memcachedListen?: AddressOption | undefined;
   /**
@@ -190,6 +196,7 @@ const READERS: OptionTable = {
     ]),
   ),
   ...LISTENER_READERS,
+  confFile: text,
   logLevel: choice(LOG_LEVELS),
   log: callable<Logger>("debug", "info", "warn", "error"),
   shutdown: callable(),

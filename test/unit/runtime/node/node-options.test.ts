@@ -6,6 +6,7 @@ import { SettingError } from "../../../../src/base/settings/setting-error.ts";
 import { SETTING_OF } from "../../../../src/base/settings/setting-options.ts";
 import { SETTINGS, settingNames } from "../../../../src/base/settings/setting-table.ts";
 import { FLAGS } from "../../../../src/cli/flags.ts";
+import { REDIS_FLAGS } from "../../../../src/cli/redis-flags.ts";
 import {
   type CreateNodeOptions,
   readNodeOptions,
@@ -34,7 +35,7 @@ function exampleOf(flag: string): unknown {
 
 describe("a node that a program makes", () => {
   it("takes every flag of the command line by its name in camel case", () => {
-    const ofTheCommand = ["conf-file", "test-conf"];
+    const ofTheCommand = ["test-conf", ...REDIS_FLAGS.map(({ name }) => name)];
     for (const { name } of FLAGS) {
       if (ofTheCommand.includes(name)) continue;
       const options = { tokens: "0", [optionOf(name)]: exampleOf(name) };
