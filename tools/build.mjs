@@ -18,6 +18,7 @@ import { availableParallelism } from "node:os";
 import { dirname, join, posix, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { COMMAND_SOURCES, HOST_FILE, KERNEL_FILE, makeCommands, STORE_FILE } from "./commands.mjs";
+import { copyDeclarations } from "./declarations.mjs";
 import { runTool, ToolError } from "./run-tool.mjs";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
@@ -159,6 +160,7 @@ function distPart() {
       "node_modules/typescript/package.json",
       "node_modules/rolldown/package.json",
       "tools/bundle.mjs",
+      "tools/declarations.mjs",
       ...files.map((file) => `build/${file}`),
     ],
     async make() {
@@ -166,6 +168,7 @@ function distPart() {
       for (const file of files) copyWhole(`build/${file}`, `dist/${file}`);
       await inlineModule("codec");
       removeOrphans();
+      copyDeclarations();
       // Import lazily, because nothing else in this file needs installed packages.
       const { joinModules } = await import("./bundle.mjs");
       await joinModules();
@@ -188,7 +191,7 @@ async function inlineModule(name) {
 /** Removes the compiler output of deleted sources, so that it does not end up in the package. */
 function removeOrphans() {
   for (const file of filesUnder("dist")) {
-    const stem = /^dist\/(?!lib\/)(.*?)(\.d\.ts|\.js)(\.map)?$/.exec(file)?.[1];
+    const stem = /^dist\/(?!lib\/|types\/)(.*?)(\.d\.ts|\.js)(\.map)?$/.exec(file)?.[1];
     if (stem !== undefined && !existsSync(join(root, `src/${stem}.ts`))) rmSync(join(root, file));
   }
 }

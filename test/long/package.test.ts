@@ -2,7 +2,7 @@
 // runtime.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -113,7 +113,7 @@ describe("createNode(), installed, passes its smoke test", () => {
       cwd: installed.folder,
       env: { ...process.env, ...env },
     });
-    expect(Number(stdout)).toBe(9 + 2 * 4);
+    expect(Number(stdout)).toBe(14 + 2 * 4);
   }
 
   it.for(NODE_MAJORS)("in Node.js %i", async (major, context) => {
@@ -169,15 +169,51 @@ describe("the package", () => {
       ...["bin/ringlet.mjs", "package.json"],
     ]);
     const compiled = installed.files.filter((file) => file.startsWith("dist/"));
-    const rest = compiled.filter((file) => !/\.(js|js\.map|d\.ts|wasm)$/.test(file));
+    const rest = compiled.filter((file) => !/\.(js|d\.ts|wasm)$/.test(file));
     expect(rest).toEqual(["dist/lua-licence.txt"]);
     expect(compiled).toContain("dist/codec.wasm");
     expect(compiled).toContain("dist/kernel.wasm");
     expect(compiled).toContain("dist/types.wasm");
   });
 
+  it("takes less than 10 MB, also in disk blocks of 4 KiB", () => {
+    const sizes = installed.files.map(
+      (file) => statSync(join(installed.folder, "node_modules/ringlet", file)).size,
+    );
+    const blocks = sizes.reduce((sum, size) => sum + Math.ceil(size / 4096), 0);
+    expect(blocks * 4096).toBeLessThan(10_000_000);
+  });
+
+  it("has stack traces that name functions and lead to readable code", async () => {
+    const program = `import { createNode } from "ringlet/node";
+      await createNode({ listen: 1.5 }).catch((error) => console.log(error.stack));`;
+    const { stdout } = await run(process.execPath, ["--input-type=module", "-e", program], {
+      cwd: installed.folder,
+    });
+    const [, url, line] = /at (?:async )?createNode\S* \((file:.*):(\d+):\d+\)/.exec(stdout)!;
+    const before = readFileSync(new URL(url!), "utf8").split("\n").slice(0, Number(line));
+    expect(before.at(-1)!.length).toBeLessThan(200);
+    expect(before.findLast((text) => text.startsWith("// dist/"))).toMatch(
+      / dist\/runtime\/node\//,
+    );
+  });
+
+  it("has every declaration file that its types refer to", async () => {
+    const manifest = readFileSync(join(ROOT, "package.json"), "utf8");
+    const entries = new Set(manifest.match(/dist\/types\/[^"]+/g));
+    const flags = ["--noEmit", "--strict", "--module", "nodenext", "--types", "node"];
+    const node = ["--typeRoots", join(ROOT, "node_modules/@types")];
+    const tsc = join(ROOT, "node_modules/typescript/bin/tsc");
+    await run(process.execPath, [tsc, ...flags, ...node, ...entries], {
+      cwd: join(installed.folder, "node_modules/ringlet"),
+    }).catch((error) => {
+      throw new Error(error.stdout);
+    });
+  });
+
   it.each([
-    ["the command", "cli/main.js", 15, ["@assemblyscript/loader"]],
+    // The command shares the library's files.
+    ["the command", "cli/main.js", 30, ["@assemblyscript/loader"]],
     ["ringlet/node", "lib/node.js", 15, ["@assemblyscript/loader"]],
   ])(
     "starts %s from few files, and loads other packages when they are used",
