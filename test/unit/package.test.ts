@@ -26,7 +26,7 @@ interface LockedPackage {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-const TOOLS = ["runtimes", "bundlers", "bundlers-full"].map(
+const TOOLS = ["api", "runtimes", "bundlers", "bundlers-full"].map(
   (name) => `tools/${name}/package-lock.json`,
 );
 
