@@ -41,37 +41,37 @@ const APART = {
   msgpack: "collections/codec/msgpack",
 };
 
-/**
- * Packages that the CLI loads lazily, because most nodes read no configuration file and accept no
- * WebSockets.
- */
-const LATE = ["ws", "yaml"];
+/** The package that the CLI loads lazily, because most nodes read no YAML file. */
+const LATE = "yaml";
+
+/** The id suffix of the CLI's copies of library modules. See loadLate(). */
+const COPY = "?command";
 
 /** The id prefix of the virtual modules that hold WebAssembly. */
 const WASM_PREFIX = "\0wasm:";
 
-/** Builds dist/lib/ and dist/cli/main.js from the compiler's output. */
+/**
+ * Builds dist/lib/ and the CLI from the compiler's output. The code is not minified and has no
+ * source maps, which would be twice its size. Stack traces show the original function names.
+ */
 export async function joinModules() {
-  // The CLI shares no chunks with the library, which omits the --help texts.
-  const first = [{ name: "shared", modules: importedBy("cli/main") }];
-  const command = await joined({ main: "cli/main" }, "cli/[name].js", first, [loadLate(LATE)]);
+  // The CLI shares the library's chunks, which omit the --help texts.
+  const help = await joined({ help: "cli/help" }, [], []);
   leaveOutHelp();
-  const plugins = [embedWasm(), importWsByCondition()];
+  const plugins = [loadLate(LATE), importHelp(), embedWasm(), importWsByCondition()];
   // The codec's bytes get their own chunk. In one of the node's chunks, they would make
   // ringlet/codec load the whole node.
   const files = [
     { name: "codec-wasm", modules: new Set([`${WASM_PREFIX}codec`]) },
     ...filesOfNode(),
   ];
-  const library = await joined({ ...EXPORTS, ...APART }, "lib/[name].js", files, plugins);
-  const chunks = [...library, ...command, await wsAsModule(), ...lmdbImporters()];
+  const code = await joined({ ...EXPORTS, ...APART, main: "cli/main" }, files, plugins);
+  const chunks = [...code, ...help, await wsAsModule(), ...lmdbImporters()];
   // Write shared chunks before entry points, so that an entry point never imports a missing file.
   for (const chunk of [...chunks].sort((a, b) => a.isEntry - b.isEntry)) {
-    // A file that only re-exports has no source map.
-    if (chunk.map !== null) writeWhole(`${chunk.fileName}.map`, chunk.map.toString());
     writeWhole(chunk.fileName, inLatin(importLmdbIndirectly(dropBareImports(chunk.code))));
   }
-  const made = new Set(chunks.flatMap(({ fileName }) => [fileName, `${fileName}.map`]));
+  const made = new Set(chunks.map(({ fileName }) => fileName));
   for (const name of readdirSync(join(dist, "lib"))) {
     if (!made.has(`lib/${name}`)) rmSync(join(dist, "lib", name));
   }
@@ -100,6 +100,22 @@ function importedBy(module) {
       if (name.startsWith(".")) found.add(join(dirname(file), name));
     }
   }
+  return found;
+}
+
+/** Returns those of `modules` that statically import a package, directly or indirectly. */
+function importersOf(name, modules) {
+  const imports = [...modules].flatMap((file) =>
+    Array.from(readFileSync(file, "utf8").matchAll(STATIC_IMPORT), ([, to]) => ({
+      file,
+      to: to.startsWith(".") ? join(dirname(file), to) : to,
+    })),
+  );
+  const found = new Set([name]);
+  for (const imported of found) {
+    for (const { file, to } of imports) if (to === imported) found.add(file);
+  }
+  found.delete(name);
   return found;
 }
 
@@ -148,18 +164,23 @@ function filesOfNode() {
   return [...files.values()].sort((a, b) => b.loading.length - a.loading.length);
 }
 
+/** Returns true for a module that only the CLI loads. */
+function isOfCli(id) {
+  return id.startsWith(join(dist, "cli", sep)) || id.endsWith(COPY);
+}
+
 /**
  * Bundles the modules into one file per entry point, one per named group in `groups`, and shared
  * chunks for the rest. Packages remain external.
  */
-async function joined(entries, entryFileNames, groups, plugins) {
+async function joined(entries, groups, plugins) {
   const bundle = await rolldown({
     input: Object.fromEntries(
       Object.entries(entries).map(([name, module]) => [name, join(dist, `${module}.js`)]),
     ),
     platform: "neutral",
     external: /\.wasm$/,
-    plugins: [readMaps(), ...plugins, keepPlaces(), leavePackages()],
+    plugins: [...plugins, keepPlaces(), leavePackages()],
     onLog(level, { code, message }) {
       // Ignore timing warnings. They only mean that the machine is busy.
       if (level === "warn" && code !== "PLUGIN_TIMINGS") throw new Error(message);
@@ -169,9 +190,8 @@ async function joined(entries, entryFileNames, groups, plugins) {
     const { output } = await bundle.generate({
       dir: dist,
       format: "esm",
-      sourcemap: true,
       comments: { jsdoc: false },
-      entryFileNames,
+      entryFileNames: ({ name }) => (name === "main" ? "cli/main.js" : "lib/[name].js"),
       chunkFileNames: "lib/[name]-[hash].js",
       codeSplitting: {
         groups: groups.map(({ name, modules }, at) => ({
@@ -211,10 +231,7 @@ function embedWasm() {
         imports.add(`import { ${name}Wasm } from ${JSON.stringify(WASM_PREFIX + name)};`);
         return `${name}Wasm()`;
       });
-      // The imports come last, so that the lines of the source map stay valid.
-      return imports.size === 0
-        ? undefined
-        : { code: [replaced, ...imports].join("\n"), map: null };
+      return imports.size === 0 ? undefined : [replaced, ...imports].join("\n");
     },
     resolveId: (specifier) => (specifier.startsWith(WASM_PREFIX) ? specifier : undefined),
     load(id) {
@@ -278,7 +295,6 @@ function lmdbImporters() {
   const importer = (fileName, comments) => ({
     fileName,
     code: `var name = "lmdb";\nexport const importLmdb = () => import(${comments} name);\n`,
-    map: null,
     isEntry: false,
   });
   const vite = "/* @vite-ignore */";
@@ -299,18 +315,14 @@ function dropBareImports(code) {
   return code.replace(/^import "\.\/[^"]+\.js";$/gm, "");
 }
 
-/**
- * Loads the compiler's source maps, so that stack traces point to the sources (node
- * --enable-source-maps).
- */
-function readMaps() {
+/** Makes the CLI import its help from the separate bundle that has the texts. */
+function importHelp() {
   return {
-    name: "read-maps",
-    load(id) {
-      if (!id.startsWith(dist)) return undefined;
-      const [code, url] = readFileSync(id, "utf8").split("\n//# sourceMappingURL=");
-      return url === undefined ? { code } : { code, map: readFileSync(`${id}.map`, "utf8") };
-    },
+    name: "import-help",
+    resolveId: (specifier, importer) =>
+      specifier === "./help.js" && isOfCli(importer)
+        ? { id: "../lib/help.js", external: "absolute" }
+        : undefined,
   };
 }
 
@@ -325,28 +337,38 @@ function keepPlaces() {
     transform(code, id) {
       if (!id.startsWith(dist) || !code.includes("import.meta.url")) return undefined;
       const path = relative(dist, id).split(sep).join("/");
-      return { code: code.replaceAll("import.meta.url", `__PLACE_OF__("${path}")`), map: null };
+      return code.replaceAll("import.meta.url", `__PLACE_OF__("${path}")`);
     },
     renderChunk(code, { fileName }) {
       if (!code.includes("__PLACE_OF__")) return undefined;
       const folder = posix.dirname(fileName);
       const urlOf = (_, path) =>
         `new URL(${JSON.stringify(posix.relative(folder, path))}, import.meta.url).href`;
-      return { code: code.replace(place, urlOf), map: null };
+      return code.replace(place, urlOf);
     },
   };
 }
 
-/** Replaces packages with proxies that load them on first use. */
-function loadLate(packages) {
+/**
+ * Replaces a package, for the CLI only, with proxies that load it on first use. Applications need
+ * a static import that their bundler can follow, so the CLI gets its own copies of the modules
+ * that import the package.
+ */
+function loadLate(name) {
+  const importers = importersOf(name, importedBy("cli/main"));
   const require = createRequire(import.meta.url);
-  const prefix = "\0late:";
+  const proxies = `\0late:${name}`;
   return {
     name: "load-late",
-    resolveId: (specifier) => (packages.includes(specifier) ? prefix + specifier : undefined),
+    resolveId(specifier, importer) {
+      if (importer === undefined || !isOfCli(importer)) return undefined;
+      if (specifier === name) return proxies;
+      const file = join(dirname(importer), specifier);
+      return importers.has(file) && !isOfCli(file) ? file + COPY : undefined;
+    },
     load(id) {
-      if (!id.startsWith(prefix)) return undefined;
-      const name = id.slice(prefix.length);
+      if (id.endsWith(COPY)) return readFileSync(id.slice(0, -COPY.length), "utf8");
+      if (id !== proxies) return undefined;
       const names = Object.keys(require(name)).filter((each) => /^[a-zA-Z]\w*$/.test(each));
       return [
         'import { createRequire } from "node:module";',
