@@ -19,13 +19,15 @@ export interface Command {
   readonly flags: readonly Flag[];
   /** The flags shown in the short help, for a command with many flags. */
   readonly first?: readonly string[];
+  /** The arguments in the first line of the help text, after the subcommands. Default: [flags]. */
+  readonly usage?: string;
   /** The subcommands. */
   readonly actions?: readonly string[];
   /** Whether the command also runs without a subcommand. */
   readonly runsWithoutAction?: boolean;
   /** Subcommands that also work as top-level commands, such as `ringlet leave`. */
   readonly shortcuts?: readonly string[];
-  /** The flag whose value can also be given as a positional argument after the subcommand. */
+  /** The flag whose value can also be given as a positional argument. */
   readonly takes?: string;
   /** Names that users might guess for this command. Used for suggestions. */
   readonly alsoCalled?: readonly string[];
@@ -39,22 +41,24 @@ export const COMMANDS = {
     flags: FLAGS,
     first: [
       "listen",
+      "bind",
       "data",
       "requirepass",
       "maxmemory",
       "conf-file",
+      "peers",
+      "strict",
+      "join",
       "stats-listen",
-      "tokens",
-      "rack",
-      "dyn-listen",
-      "dyn-seeds",
     ],
+    usage: "[redis.conf] [flags]",
     alsoCalled: ["start", "run", "server", "node"],
     examples: [
-      "ringlet serve --listen 127.0.0.1:7000 --data ./data --maxmemory 1gb",
-      "ringlet serve --tokens 0 --rack rack1 --dyn-listen 10.0.0.1:8101 \\\n    --dyn-seeds 10.0.0.2:8101:rack2:localdc:0 \\\n    --dyn-seeds 10.0.0.3:8101:rack3:localdc:0",
-      "ringlet serve redis.conf --port 7000",
-      "ringlet serve --conf-file ringlet.yml",
+      "ringlet serve --port 7000 --data ./data --maxmemory 1gb",
+      "ringlet serve redis.conf",
+      "# A cluster: on each machine, with RINGLET_CLUSTER_SECRET and\n  # RINGLET_REQUIREPASS set. Add --strict all for a strict cluster (Raft).",
+      "ringlet serve --bind 10.0.0.1 --peers 10.0.0.1,10.0.0.2,10.0.0.3 --data ./data",
+      "ringlet serve --bind 10.0.0.4 --join 10.0.0.1 --data ./data",
     ],
   },
   dev: {
@@ -78,6 +82,8 @@ export const COMMANDS = {
   status: {
     summary: "Show the health of a node or cluster, and its members.",
     flags: STATUS_FLAGS,
+    usage: "[address] [flags]",
+    takes: "node",
     alsoCalled: ["info", "health"],
     examples: [
       "ringlet status",
@@ -91,7 +97,7 @@ export const COMMANDS = {
     actions: ["status", "add", "remove", "lead", "recover"],
     examples: [
       "ringlet group status",
-      "ringlet group add --member localdc/rack4/0 --node 127.0.0.1:8102",
+      "ringlet group add --member localdc/rack4/0 --node 10.0.0.1",
     ],
   },
   member: {
@@ -99,10 +105,11 @@ export const COMMANDS = {
     flags: MEMBER_FLAGS,
     actions: ["status", "leave", "remove", "replace", "cancel"],
     shortcuts: ["leave", "remove", "replace"],
+    usage: "[member] [flags]",
     takes: "member",
     alsoCalled: ["decommission"],
     examples: [
-      "ringlet serve --join 10.0.0.1:8101 --dyn-listen 10.0.0.4:8101",
+      "ringlet serve --bind 10.0.0.4 --join 10.0.0.1",
       "ringlet member leave 10.0.0.4:8101",
       "ringlet member replace 10.0.0.3:8101 --by 10.0.0.5:8101",
       "ringlet member status --node 10.0.0.1",
@@ -111,7 +118,9 @@ export const COMMANDS = {
   repair: {
     summary: "Compare a node with its replicas and repair differences.",
     flags: REPAIR_FLAGS,
-    examples: ["ringlet repair --node 127.0.0.1:8102"],
+    usage: "[address] [flags]",
+    takes: "node",
+    examples: ["ringlet repair", "ringlet repair --node 10.0.0.1"],
   },
   snapshot: {
     summary: "Export or import a snapshot, an RDB file or an AOF.",
@@ -129,11 +138,13 @@ export const COMMANDS = {
       "recon-iv-file",
     ],
     actions: ["export", "import"],
+    usage: "[file] [flags]",
     takes: "file",
     alsoCalled: ["backup", "restore", "export", "import"],
     examples: [
-      "ringlet snapshot import dump.rdb --node 127.0.0.1:8102",
-      "ringlet snapshot import appendonlydir --node 127.0.0.1:8102",
+      "ringlet snapshot import dump.rdb",
+      "ringlet snapshot import appendonlydir --node 10.0.0.1",
+      "ringlet snapshot export dump.rdb redis://:password@10.0.0.1:8102",
       "ringlet snapshot export dump.rdb --target redis",
       "ringlet snapshot export --file a.snapshot --entropy-allow-plain yes",
       "ringlet snapshot import --file a.snapshot --entropy-allow-plain yes",

@@ -17,8 +17,13 @@ ${commands.join("")}
 Run ringlet <command> --help for the flags and examples of a command.
 
 Quick start:
-  ringlet serve          a standalone node for Redis clients on 127.0.0.1:8102
-  ringlet dev            a cluster of three nodes that replicate each other
+  ringlet serve             a standalone node on 127.0.0.1:8102
+  ringlet serve redis.conf  a node with the settings and data of your Redis
+  ringlet dev               a test cluster of three nodes on this machine
+  ringlet serve --bind 10.0.0.1 --peers 10.0.0.1,10.0.0.2,10.0.0.3 --data ./data
+                            a cluster member; run it on each machine, with
+                            RINGLET_CLUSTER_SECRET and RINGLET_REQUIREPASS set
+  ringlet status            the health of the node or cluster
 `;
 }
 
@@ -28,10 +33,11 @@ Quick start:
  */
 export function commandHelp(name: CommandName, isWhole: boolean): string {
   const command: Command = COMMANDS[name];
-  const { summary, flags, first, actions, examples } = command;
+  const { summary, flags, first, actions, examples, usage = "[flags]" } = command;
   const isShort = first !== undefined && !isWhole;
   const shown = isShort ? first.map((flag) => flags.find((one) => one.name === flag)!) : flags;
-  const action = actions === undefined ? "" : ` ${actions.join("|")}`;
+  const choices = actions?.join("|");
+  const action = command.runsWithoutAction === true ? `[${choices}]` : choices;
   const notes = [
     ...(isShort
       ? [
@@ -43,13 +49,13 @@ export function commandHelp(name: CommandName, isWhole: boolean): string {
       : []),
   ];
   return [
-    `ringlet ${name}${action} [flags]\n`,
+    `${["ringlet", name, action, usage].filter(Boolean).join(" ")}\n`,
     `${summary}\n`,
-    ...shown.map(flagText),
-    ...(notes.length === 0 ? [] : [`${notes.map((note) => wrap(note)).join("\n")}\n`]),
     "Examples:",
     ...examples.map((example) => `  ${example}`),
-    "",
+    "\nFlags:",
+    ...shown.map(flagText),
+    ...(notes.length === 0 ? [] : [`${notes.map((note) => wrap(note)).join("\n")}\n`]),
   ].join("\n");
 }
 

@@ -58,6 +58,10 @@ describe("--node", () => {
     expect(read(["status"], own)).toMatchObject({ password: "c" });
   });
 
+  it.each(["status", "repair"])("of ringlet %s can be a bare address", (command) => {
+    expect(read([command, "db1:7000"])).toMatchObject(at("db1", 7000));
+  });
+
   it("overrides RINGLET_STATS", () => {
     const invocation = readInvocation(["status", "--node", "a"], { RINGLET_STATS: "b:1" });
     expect(invocation).not.toHaveProperty("options.stats");
