@@ -35,7 +35,10 @@ describe("a node of ringlet serve", () => {
       ...["--slices", "r1:d1:5=18446744073709551615;r:d:1=1", "--slices", "r2:d1:7=3"],
       ...["--cluster-secret-file", "/run/secret", "--join", "a:1,b:2", "--join", "c:3"],
     ];
-    for (const { name } of CLUSTER_FLAGS) expect(args).toContain(`--${name}`);
+    // These flags cannot be combined with --tokens.
+    const derived = ["--peers", "a,b:2", "--replicas", "2"];
+    for (const { name } of CLUSTER_FLAGS) expect([...args, ...derived]).toContain(`--${name}`);
+    expect(cluster(derived)?.options).toMatchObject({ peers: ["a", "b:2"], replicas: 2 });
     expect(cluster(args)).toEqual({
       options: {
         name: "c",
@@ -67,13 +70,15 @@ describe("a node of ringlet serve", () => {
       "dyn-seed-provider": "florida_provider",
       "dns-server": "h:1",
       distribution: "vnode",
+      peers: "a,b",
+      replicas: "2",
     };
     const value = values[name] ?? "7";
-    const byFlag = cluster(["--tokens", "1", `--${name}`, value]);
+    const needed = { tokens: [], peers: [], replicas: ["--peers", "a,b"] }[name as string];
+    const others = needed ?? ["--tokens", "1"];
+    const byFlag = cluster([...others, `--${name}`, value]);
     expect(byFlag).toBeDefined();
-    expect(
-      cluster(["--tokens", "1"].slice(name === "tokens" ? 2 : 0), { [variableOf(name)]: value }),
-    ).toEqual(byFlag);
+    expect(cluster(others, { [variableOf(name)]: value })).toEqual(byFlag);
   });
 
   it("takes the secret from its variable, and from no flag", () => {
