@@ -89,7 +89,7 @@ export function readCommandLine(written: readonly string[]): CommandLine {
   if (command === "serve" && isPath(more[0]) && !flags.has("conf-file")) {
     flags.set("conf-file", more.splice(0, 1));
   }
-  const [action = "", value] = more;
+  const [action = "", value] = actions.length === 0 ? ["", ...more] : more;
   const isTaken = value !== undefined && takes !== undefined && !flags.has(takes);
   if (isTaken) flags.set(takes, [value]);
   const unexpected = more[(actions.length === 0 ? 0 : 1) + (isTaken ? 1 : 0)];
