@@ -4,6 +4,7 @@
 import { writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
+import { adaptersBench } from "./adapters.ts";
 import { antiEntropyBench } from "./anti-entropy.ts";
 import { aesBench } from "./codec-aes.ts";
 import { hashBench } from "./codec-hash.ts";
@@ -158,6 +159,9 @@ async function run(
       return memcachedBench(processes, options, say);
     case "members":
       return membersBench(options, say);
+    case "adapters":
+      say(name);
+      return adaptersBench(options);
     case "web-socket":
       return webSocketBench(processes, options, say);
     case "worker-start":

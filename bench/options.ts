@@ -26,6 +26,7 @@ export const SECTIONS = [
   "memcached",
   "members",
   "groups",
+  "adapters",
   "web-socket",
   "worker-start",
   "link-frames",
