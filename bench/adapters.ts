@@ -12,7 +12,8 @@ const COMMANDS_PER_TURN = 10_000;
 const WARM_UP_TURNS = 2;
 
 export async function adaptersBench(options: BenchOptions): Promise<BenchSection> {
-  const { createNode } = await load<typeof import("../dist/runtime/node/exports.js")>("lib/node.js");
+  const { createNode } =
+    await load<typeof import("../dist/runtime/node/exports.js")>("lib/node.js");
   const { ioredisOptions } =
     await load<typeof import("../dist/adapters/adapters.js")>("lib/adapters.js");
   const node = await createNode({ listen: "127.0.0.1:0" });

@@ -1,7 +1,9 @@
 // Bundles a module the way browser and Worker applications do, using the platform's export
 // conditions.
+import { builtinModules } from "node:module";
 import { basename, join, resolve } from "node:path";
 import { type Plugin, rolldown } from "rolldown";
+import { esmExternalRequirePlugin } from "rolldown/plugins";
 
 /**
  * Bundles `entry` into `outFile`, which must be in the same folder. Returns the WebAssembly modules
@@ -27,8 +29,15 @@ export async function bundle(
     input: entry,
     platform: "neutral",
     external: [/^node:/, /^cloudflare:/],
-    resolve: { conditionNames: [...conditions, "import", "default"] },
-    plugins: [leaveWasm],
+    resolve: {
+      conditionNames: [...conditions, "import", "default"],
+      mainFields: ["browser", "module", "main"],
+    },
+    // Workers with nodejs_compat can import the Node.js modules that CommonJS packages require().
+    plugins: [
+      leaveWasm,
+      conditions.includes("workerd") && esmExternalRequirePlugin({ external: [...builtinModules] }),
+    ],
   });
   try {
     const { output } = await build.write({ file: outFile, format: "esm", minify });

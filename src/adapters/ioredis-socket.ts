@@ -29,8 +29,8 @@ export class IoredisSocket extends Emitter {
   #isStreamPaused = false;
   #isDeliveryScheduled = false;
   #deliveries = 0;
-  /** Set when the node has closed the connection. The socket closes after the unread replies. */
-  #remoteEnd: { readonly error: Error | undefined } | undefined;
+  /** True once the stream has ended. The socket closes after the unread replies. */
+  #hasEnded = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(stream: ByteStream | Promise<ByteStream>) {
@@ -50,9 +50,10 @@ export class IoredisSocket extends Emitter {
     }
     this.#stream = stream;
     this.connecting = false;
-    const closed = (error?: Error) => {
+    // A lost connection is not an error event. ioredis reconnects, and reports if that fails.
+    const closed = () => {
       this.writable = false;
-      this.#remoteEnd ??= { error };
+      this.#hasEnded = true;
       this.#scheduleDelivery();
     };
     stream.start({
@@ -117,7 +118,7 @@ export class IoredisSocket extends Emitter {
       if (this.#isStreamPaused) this.#stream!.resume();
       this.#isStreamPaused = false;
     }
-    if (this.#remoteEnd && this.#unread.length === 0) this.destroy(this.#remoteEnd.error);
+    if (this.#hasEnded && this.#unread.length === 0) this.destroy();
   };
 
   /** An error in one of the application's listeners is an uncaught exception, as with TCP. */
@@ -142,7 +143,7 @@ export class IoredisSocket extends Emitter {
     return this;
   }
 
-  /** Sends the queued commands, and closes the socket after their replies. */
+  /** Sends the queued commands, and then ends the stream. */
   end(): this {
     if (this.connecting) return this.destroy();
     this.writable = false;

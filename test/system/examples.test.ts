@@ -23,6 +23,10 @@ it("examples/embed-ioredis.mjs uses an embedded node through ioredis, and exits"
   expect(await runExample("embed-ioredis")).toEqual(["[ 'ada', 'grace' ]"]);
 });
 
+it("examples/adapters.mjs uses two clients in memory, and exits", async () => {
+  expect(await runExample("adapters")).toEqual(["[ 'jobs', 'resize' ]", "1"]);
+});
+
 it("examples/cluster.mjs reads at a quorum with one node gone, and is refused with two gone", async () => {
   const lines = await runExample("cluster", String(await threePorts()));
   const events = lines.filter((line) => line.includes(" is "));
