@@ -38,6 +38,8 @@ export interface NodeParts {
   readonly log: Logger;
   /** The settings that differ from their defaults. */
   readonly settings: Partial<SettingValues>;
+  /** The values that the cluster supplies for the settings that `settings` omits. */
+  readonly defaults?: Partial<SettingValues> | undefined;
   /** Makes the node a cluster member; see membership(). If omitted, the node is standalone. */
   readonly cluster?: ((node: NodeConfig) => Membership) | undefined;
   /** Enables proxy mode; see proxyBackend(). If omitted, the node stores the data itself. */
@@ -121,7 +123,7 @@ export class RingletNode {
    */
   constructor(parts: NodeParts) {
     const { log, persistence } = parts;
-    const settings = new Settings(parts.settings);
+    const settings = new Settings(parts.settings, parts.defaults);
     this.settings = settings;
     this.log = log;
     this.share = parts.share;

@@ -20,12 +20,14 @@ it.for(["contacted", "joining"] as const)(
       ...(older === "joining" && released),
       flags: [
         ...["--listen", `127.0.0.1:${port}`, "--stats-listen", "127.0.0.1:0"],
-        ...["--cluster-name", "tested", "--dyn-listen", `127.0.0.1:${peerPort}`],
+        ...(older === "joining" ? ["--cluster-name", "tested"] : []),
+        ...["--dyn-listen", `127.0.0.1:${peerPort}`],
         ...["--join", `127.0.0.1:${contacted.peerPort}`],
       ],
     });
     await joining.start();
     await joining.ready();
     await (older === "joining" ? contacted : joining).logs(/older release.*without AUTH/);
+    if (older === "contacted") await joining.logs(/older release.*Pass --read-consistency/);
   },
 );

@@ -11,16 +11,23 @@ type MutableValues = { -readonly [N in SettingName]: SettingValues[N] };
 export class Settings {
   readonly #values: MutableValues;
   readonly #listeners = new Map<SettingName, ((value: never) => void)[]>();
+  readonly #defaults: Partial<SettingValues>;
 
-  /** `initial` overrides the defaults. Throws SettingError. */
-  constructor(initial: Partial<SettingValues> = {}) {
+  /** `initial` overrides `defaults`, which override the built-in defaults. Throws SettingError. */
+  constructor(initial: Partial<SettingValues> = {}, defaults: Partial<SettingValues> = {}) {
+    this.#defaults = defaults;
     const values: Record<string, unknown> = {};
     for (const name of settingNames) {
-      const value = initial[name] ?? SETTINGS[name].default;
+      const value = initial[name] ?? this.defaultOf(name);
       checkSetting(name, value);
       values[name] = value;
     }
     this.#values = values as MutableValues;
+  }
+
+  /** Returns the value that a setting has on this node if the user does not set it. */
+  defaultOf<N extends SettingName>(name: N): SettingValues[N] {
+    return this.#defaults[name] ?? (SETTINGS[name].default as SettingValues[N]);
   }
 
   get<N extends SettingName>(name: N): SettingValues[N] {

@@ -74,7 +74,7 @@ export class MemberRequests {
             settings,
           };
         throw refused(
-          `${name} is the address of a member that is up: give the new member a different address (--dyn-listen, --dyn-advertise)`,
+          `${name} is the address of a member that is up: give the new member a different address (--bind, --dyn-listen or --dyn-advertise)`,
         );
       }
       // Check for another change first. Its joining member may not be up yet, which is no reason to
