@@ -89,7 +89,7 @@ export class Reload {
     const values: { [N in SettingName]?: SettingValues[SettingName] } = {};
     for (const change of changes) {
       if (change.kind !== "setting") continue;
-      values[change.name] = wanted[change.name] ?? SETTINGS[change.name].default;
+      values[change.name] = wanted[change.name] ?? settings.defaultOf(change.name);
     }
     try {
       settings.setAll(values as Partial<SettingValues>);

@@ -269,8 +269,8 @@ async function startNode(given: NodeOptions): Promise<Node> {
     return nodeCommands;
   };
   try {
-    const withDefaults = await member?.meet(data?.persistence, settings);
-    node = new RingletNode({ ...parts, settings: withDefaults ?? settings });
+    const defaults = await member?.meet(data?.persistence, settings);
+    node = new RingletNode({ ...parts, defaults });
     commands = isLight ? { ...firstCommands, late: lateCommands(loadAll) } : await loadAll();
     if (node.settings.get("strictDatabases") === "") await data?.refuseStrict();
     else {

@@ -34,8 +34,8 @@ export interface MemberParts {
   readonly doors: MemberDoors;
   /**
    * Determines the topology before the node is created, from persisted state or by joining a
-   * cluster. Resolves to the node's settings: the `given` ones, and the cluster's values for the
-   * others. Rejects with RingletError CANNOT_JOIN or OTHER_CLUSTER.
+   * cluster. Resolves to the cluster's defaults, which apply to the settings that are not `given`.
+   * Rejects with RingletError CANNOT_JOIN or OTHER_CLUSTER.
    */
   meet(
     persistence: Persistence | undefined,
@@ -74,13 +74,13 @@ export async function memberOf(
     doors: memberDoors,
     meet: async (persistence, explicit) => {
       const isFromSeeds = (options.join ?? options.peers ?? persistence) === undefined;
-      if (isFromSeeds) return explicit;
+      if (isFromSeeds) return {};
       const { meetCluster } = await import("./meet-cluster.ts");
       const { peersStart } = cluster;
       const met = await meetCluster({ ...common, given: explicit, log, persistence, peersStart });
       persisted = met.persisted;
       if (persisted?.topology !== undefined) audiences[0] = persisted.topology.document.cluster;
-      return { ...met.defaults, ...explicit };
+      return met.defaults;
     },
     hasOthers: () =>
       options.join !== undefined || (options.peers ?? buildTopology(options).members).length > 1,
