@@ -86,7 +86,10 @@ export function readCommandLine(written: readonly string[]): CommandLine {
       directives.map((directive) => JSON.stringify(directive)),
     );
   }
-  if (command === "serve" && isPath(more[0]) && !flags.has("conf-file")) {
+  if (command === "serve" && isPath(more[0])) {
+    if (flags.has("conf-file") || isPath(more[1])) {
+      throw new UsageError("give one configuration file: a redis.conf can include other files");
+    }
     flags.set("conf-file", more.splice(0, 1));
   }
   const [action = "", value] = actions.length === 0 ? ["", ...more] : more;

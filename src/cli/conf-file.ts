@@ -46,7 +46,7 @@ function textOf(path: string, readFile: ReadFile): string {
     return readFile(path);
   } catch (error) {
     throw new UsageError(
-      `the configuration file ${path} cannot be read: ${whyNot(path, error)}; check the path given with --conf-file`,
+      `the configuration file ${path} cannot be read: ${whyNot(path, error)}; check the path`,
     );
   }
 }

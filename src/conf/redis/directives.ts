@@ -1,6 +1,6 @@
 // Reads the directives of a redis.conf in order, and follows `include`.
 
-import type { Findings, Position } from "../diagnostic.ts";
+import { COMMAND_LINE, type Findings, type Position } from "../diagnostic.ts";
 import { MAX_FILE_LENGTH } from "../document.ts";
 import { splitLine } from "./words.ts";
 
@@ -81,7 +81,10 @@ export class DirectiveReader {
       else this.#findings.error(at, "include", "include takes one path: quote a path with spaces");
       return;
     }
-    if (directive.name === "dir" && path) this.#dir = this.#files.resolve(this.#dir, path);
+    if (directive.name === "dir" && path) {
+      // A flag is relative to the shell's directory, so that `--dir .` overrides the file's `dir`.
+      this.#dir = this.#files.resolve(at.file === COMMAND_LINE ? "." : this.#dir, path);
+    }
     this.directives.push(directive);
   }
 

@@ -10,7 +10,13 @@ import { shown } from "../../ring/placement/seed.ts";
 import type { ListenerChoice } from "../client-listeners.ts";
 import { CLUSTER_FLAGS } from "../cluster-settings.ts";
 import type { ConfiguredEntry } from "../configuration.ts";
-import { COMMAND_LINE, type Diagnostic, Findings, type Position } from "../diagnostic.ts";
+import {
+  BEGINNING,
+  COMMAND_LINE,
+  type Diagnostic,
+  Findings,
+  type Position,
+} from "../diagnostic.ts";
 import { overrideListeners } from "../listener-precedence.ts";
 import { type ConfFiles, type Directive, DirectiveReader } from "./directives.ts";
 import { DIRECTIVE_NAMES } from "./names.ts";
@@ -62,7 +68,13 @@ export function readRedisConfiguration(
   const findings = new Findings();
   const reader = new DirectiveReader(files, findings);
   const { file, flags } = sources;
-  if (file !== undefined) reader.addFile(file.path, file.text);
+  if (file !== undefined) {
+    reader.addFile(file.path, file.text);
+    if (reader.directives.length === 0 && !findings.hasErrors) {
+      const message = "the file has no directives, so the defaults of Redis apply: is it complete?";
+      findings.warn({ ...BEGINNING, file: file.path }, undefined, message);
+    }
+  }
   for (const [i, words] of flags.entries()) {
     reader.add(words, { file: COMMAND_LINE, line: i + 1, column: 1 });
   }
@@ -184,7 +196,7 @@ class Directives {
         continue;
       }
       for (const at of uses) {
-        const message = `${spelled(name, at)} is not supported: ${advice}. Remove it to start without it`;
+        const message = `${spelled(name, at)} is not supported: ${advice}. To start anyway, remove ${spelled(name, at)}`;
         this.#findings.error(at, name, message);
       }
     }

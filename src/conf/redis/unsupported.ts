@@ -15,7 +15,7 @@ const EMPTY = /^$/;
 
 const REPLICA: Unsupported = {
   severity: "error",
-  harmless: /^no one$/i,
+  harmless: /^(no one)?$/i,
   advice:
     "Ringlet cannot be a replica of a Redis server. To replicate between Ringlet nodes, use --peers. To copy the data once, use ringlet snapshot import",
 };

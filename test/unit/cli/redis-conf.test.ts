@@ -37,7 +37,7 @@ describe("a redis.conf", () => {
       redisFiles: { dir: resolve() },
       stats: undefined,
       cluster: undefined,
-      warnings: [],
+      warnings: [{ message: expect.stringContaining("the file has no directives") }],
     });
   });
 
@@ -167,7 +167,7 @@ describe("a redis.conf", () => {
   });
 
   it("accepts the values with which those directives are off", () => {
-    const text = 'replicaof a 1\nreplicaof NO ONE\naclfile ""\nmin-replicas-to-write 0';
+    const text = 'replicaof a 1\nreplicaof NO ONE\nslaveof ""\naclfile ""\nmin-replicas-to-write 0';
     expect(warnings(`${text}\ncluster-enabled no\ntls-protocols "TLSv1.2 TLSv1.3"`)).toEqual([]);
   });
 
@@ -289,6 +289,10 @@ describe("the flags of redis-server", () => {
     }
   });
 
+  it("read a relative --dir from the current directory", () => {
+    expect(read(`dir "${dir}"`, "--dir", ".").redisFiles?.dir).toBe(resolve());
+  });
+
   it("replace one half of the address in a YAML file", () => {
     const path = write("node.yml", "listen: a:1\ntokens: 0\ndyn_listen: a:2");
     expect(serve([path, "--port", "3"]).listeners).toEqual({
@@ -304,6 +308,7 @@ describe("the flags of redis-server", () => {
   it.each([
     [["--appendonly", "maybe"], '--appendonly cannot be "maybe": give one of yes, no'],
     [["--replicaof", "a", "1"], "--replicaof is not supported"],
+    [["a.conf", "-c", "b.conf"], "give one configuration file"],
     [["--dir"], "--dir needs a value"],
     [["--bind"], "--bind needs a value"],
     [["--unixsocketperm", "999"], '--unixsocketperm cannot be "999"'],
