@@ -97,6 +97,8 @@ export function describeFailure(
 
 /** Returns the name of a node as it appears in logs. */
 export function nameOf({ datacenter, rack, tokens }: HelloFacts): string {
+  // A node that wants to join, or looks for its cluster, has no datacenter or rack yet.
+  if (datacenter === "" && rack === "") return "a starting node";
   return printable(`${datacenter}/${rack}/${tokens[0] ?? "no token"}`);
 }
 

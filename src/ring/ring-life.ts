@@ -30,6 +30,7 @@ export class RingLife {
   readonly #timers: Timer[] = [];
   #listener: Listener | undefined;
   #isClosed = false;
+  #isFounding = false;
 
   constructor(ring: Pick<RingDriver, "epoch" | "topology">, parts: RingParts, own: RingAssembly) {
     this.#ring = ring;
@@ -45,6 +46,14 @@ export class RingLife {
   /** True once close() has been called. */
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /** Starts the timeout of the wait for replicas. It starts only once the cluster has formed. */
+  #limitGathering(): void {
+    const { runtime, persisted } = this.#parts;
+    this.#isFounding = persisted?.founding?.waitsFor !== undefined;
+    if (this.#isFounding) return;
+    this.#timers.push(runtime.after(GATHERING_MS, () => this.#own.readiness.stopGathering()));
   }
 
   /** Starts listening for peers and dialling them. Resolves when the listener is open. */
@@ -63,8 +72,8 @@ export class RingLife {
       }),
       runtime.after(OTHER_DATACENTERS_MS, () => catchingUp.stopWaiting()),
       runtime.after(MEETING_MS, () => readiness.stopMeeting()),
-      runtime.after(GATHERING_MS, () => readiness.stopGathering()),
     );
+    this.#limitGathering();
     gossiping?.start();
   }
 
@@ -94,6 +103,7 @@ export class RingLife {
     const { hints, keeper, members, peers, readiness, turns } = this.#own;
     kernel.ringSetClock(this.#parts.runtime.monotonic());
     if (kernel.expireSlots() !== 0) turns.touch();
+    if (this.#isFounding) this.#limitGathering();
     if (readiness.isStarting || readiness.isGathering) {
       readiness.considerPeers();
       readiness.publish();

@@ -39,6 +39,7 @@ export interface ReportedRing {
   readonly isFenced: boolean;
   readonly isGathering: boolean;
   readonly awaitsLater: boolean;
+  readonly isFounding?: boolean;
   readonly isCutOff: boolean;
   readonly gossip: Pick<Gossip, "isJoining" | "stateOf"> | undefined;
   /** True while the node copies writes that it may have missed, whether or not it is fenced. */
@@ -143,6 +144,10 @@ export class RingReport implements RingView {
 
   get isJoining(): boolean {
     return this.#ring.gossip?.isJoining === true;
+  }
+
+  get isFounding(): boolean {
+    return this.#ring.isFounding === true;
   }
 
   get awaitsLater(): boolean {

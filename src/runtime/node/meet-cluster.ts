@@ -78,7 +78,7 @@ export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> 
   const persisted = { topology: stored, votes };
   if (options.peers === undefined) return { persisted, defaults: defaults ?? {} };
   compareWithList(options, stored!.document, parts.log);
-  return { persisted, defaults: { ...PEERS_DEFAULTS, ...defaults } };
+  return { persisted, defaults: defaults ?? PEERS_DEFAULTS };
 }
 
 async function join(parts: MeetClusterParts, members: readonly HostPort[]): Promise<Joined> {

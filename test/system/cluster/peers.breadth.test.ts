@@ -85,6 +85,15 @@ describe.each([false, true])("with a data directory: %s", (isDurable) => {
   });
 });
 
+it("has all data types as soon as it is ready, also if the last node starts late", async () => {
+  const cluster = await peersCluster(3, false);
+  const nodes = [await cluster.start(0, upTo(3)), await cluster.start(1, upTo(3))];
+  const pushed = nodes.map((node) => node.ready().then(() => node.execute(["RPUSH", "list", "x"])));
+  await until(() => [0, 1].every((n) => cluster.logOf(n).includes("ready() is still waiting")));
+  await cluster.start(2, upTo(3));
+  expect((await Promise.all(pushed)).sort()).toEqual([1, 2]);
+});
+
 it("moves a cluster from seeds to --peers, and keeps its layout", async () => {
   const cluster = await peersCluster(2, true);
   const dynSeeds = cluster.addresses.map((address, n) => `${address}:r${n}:localdc:7`);

@@ -24,9 +24,9 @@ it("starts a durable cluster with a password from one list, in any order", async
   };
   const [one, two, three] = await Promise.all([start(1), start(2), start(3)]);
   await until(async () => (await one.client.set("{a}:1", "x").catch(String)) === "OK");
-  expect(await one.client.config("GET", "*-consistency")).toEqual(
-    expect.arrayContaining(["read-consistency", "dc_quorum", "write-consistency"]),
-  );
+  for (const name of ["read-consistency", "write-consistency"]) {
+    expect(await one.client.config("GET", name)).toEqual([name, "dc_quorum"]);
+  }
   await until(async () => (await three.client.get("{a}:1").catch(String)) === "x");
   await until(async () => (await two.client.get("{a}:1").catch(String)) === "x");
   for (const { client } of [one, two, three]) client.disconnect();
@@ -66,6 +66,10 @@ it("forms no cluster from lists that differ, and forms one once they are correct
   await expect(majority[0]!.ready({ timeoutMs: 300 })).rejects.toThrow(
     `waiting for ${cluster.addresses[2]}`,
   );
+  // A StatefulSet that starts its pods in order must go on to the missing node.
+  expect(majority[1]!.served.node.ring!.awaitsLater).toBe(true);
+  const status = await runRinglet(["status", "--node", majority[0]!.url]);
+  expect(status.stdout).toMatch(/^Unavailable: the cluster has not formed yet/);
   await stop(majority);
 
   const nodes = await cluster.startAll([0, 1, 3]);
