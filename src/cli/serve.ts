@@ -50,10 +50,7 @@ export async function serve(options: ServeOptions): Promise<number> {
   warnOfOpenEntropy(options, log);
   hangUp.begin(filesOf(node, reload, log));
 
-  const stopOnLeave = () => node.served.node.ring?.keeper.onLeave(() => stop.request(LEFT));
-  stopOnLeave();
-  // A node that waits for --peers restarts with a new ring if it has to join a cluster.
-  if (node.served.node.ring?.isFounding) node.ready().then(stopOnLeave, () => {});
+  whenLeft(node, () => stop.request(LEFT));
 
   const reason = await Promise.race([stop.requested, node.closed]);
   // The node has logged why it closed.
@@ -84,6 +81,19 @@ export async function serve(options: ServeOptions): Promise<number> {
 const TRAPPED = 1;
 const STOPPED = "stopped";
 const LEFT = "it has left the cluster";
+
+/** Calls `listener` when the node has left its cluster. */
+function whenLeft(node: Node, listener: () => void): void {
+  let watched = node.served.node.ring;
+  watched?.keeper.onLeave(listener);
+  if (watched?.isFounding !== true) return;
+  // A node that waits for --peers restarts with a new ring if it has to join a cluster.
+  node.onMember(() => {
+    if (node.served.node.ring === watched) return;
+    watched = node.served.node.ring;
+    watched?.keeper.onLeave(listener);
+  });
+}
 
 /** Returns a reload function for each kind of file that the node was started with. */
 function filesOf(node: Node, reload: Reload | undefined, log: Logger): (() => void)[] {

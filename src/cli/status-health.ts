@@ -26,6 +26,7 @@ export function healthText([verdict, explanation]: Health, paint: Paint): string
 
 /** Returns the most serious finding about the cluster, as the queried node sees it. */
 export function clusterHealth(ring: RingDescription): Health {
+  if (ring.founding) return ["Unavailable", "the cluster has not formed yet"];
   return unavailable(ring) ?? degraded(ring) ?? catchingUp(ring) ?? healthy(ring);
 }
 

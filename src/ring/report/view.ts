@@ -133,6 +133,8 @@ export interface RingView {
    * StatefulSet do.
    */
   readonly awaitsLater: boolean;
+  /** True while the node waits for the other nodes of `--peers` to form a cluster. */
+  readonly isFounding?: boolean;
   /** True if the node uses gossip and has not discovered another member yet. */
   readonly isJoining: boolean;
   /** True if the node cannot reach a quorum of replicas for any range. */
@@ -177,6 +179,8 @@ export interface RingDescription {
   readonly coordinating: boolean;
   /** The reason why the node does not coordinate requests. Empty if it does. */
   readonly refusal: string;
+  /** Present while the node waits for the other nodes of `--peers` to form a cluster. */
+  readonly founding?: true;
   /**
    * The reason why the node rejects writes while still coordinating. Empty if it accepts writes.
    */
@@ -302,6 +306,7 @@ export function describeRing(view: RingView): RingDescription {
     distribution: topology.distribution,
     coordinating: view.refusal === undefined,
     refusal: view.refusal ?? "",
+    ...(view.isFounding && { founding: true }),
     writeRefusal: view.writeRefusal ?? "",
     fenced: view.isFenced,
     withoutQuorum: shareOfKeys(view.placement, ({ local }) => {

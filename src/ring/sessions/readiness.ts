@@ -83,6 +83,8 @@ export class Readiness {
    * later ones. This is false until the node has had time to find the running members.
    */
   get awaitsLater(): boolean {
+    // A new cluster has no links until its last member has started.
+    if (this.#parts.foundingWaitsFor() !== undefined) return true;
     const { ring, peers } = this.#parts;
     const { members, self } = ring.topology;
     const own = ring.sets.filter(({ local }) => local.includes(self));
