@@ -1,0 +1,39 @@
+# Build from the root of the repository:
+#   docker build --file deploy/Dockerfile --tag ringlet .
+# Run a cluster member, or omit --peers for a standalone node:
+#   docker run --env RINGLET_REQUIREPASS --env RINGLET_CLUSTER_SECRET --volume ringlet:/data \
+#     --network host ringlet serve --peers 10.0.0.1,10.0.0.2,10.0.0.3
+# See docs/deployment.md.
+
+FROM node:24-bookworm-slim AS build
+WORKDIR /src
+COPY package.json package-lock.json .npmrc asconfig.json tsconfig.json LICENSE ./
+COPY bin bin
+COPY tools tools
+COPY assembly assembly
+COPY src src
+# Packing builds the package. Its dependencies are the versions in the lock file.
+RUN node tools/setup.mjs \
+  && npm pack --silent \
+  && tar -xzf ringlet-*.tgz \
+  && npm prune --omit=dev --ignore-scripts \
+  && mv node_modules package/
+
+FROM node:24-bookworm-slim
+COPY --from=build /src/package /opt/ringlet
+RUN ln -s /opt/ringlet/bin/ringlet.mjs /usr/local/bin/ringlet \
+  && install -d -o 1000 -g 1000 /data
+# The base image's user "node". Kubernetes needs a number to verify that the user is not root.
+USER 1000:1000
+WORKDIR /data
+VOLUME /data
+ENV RINGLET_BIND=0.0.0.0 \
+  RINGLET_DATA=/data \
+  RINGLET_STATS_LISTEN=127.0.0.1:22222
+# Redis clients, and other members.
+EXPOSE 8102 8101
+# A node opens its ports after it has loaded its data, which can take minutes.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=10m \
+  CMD ["node", "-e", "fetch('http://' + process.env.RINGLET_STATS_LISTEN + '/readyz').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
+ENTRYPOINT ["ringlet"]
+CMD ["serve"]

@@ -1,0 +1,39 @@
+# Three cluster members on one machine, for Redis clients on ports 8102, 8103 and 8104.
+# Set RINGLET_REQUIREPASS and RINGLET_CLUSTER_SECRET in the environment or in deploy/.env, then run:
+#   docker compose --file deploy/compose.yaml up --build --wait
+# See docs/deployment.md.
+name: ringlet
+
+x-member: &member
+  build:
+    context: ..
+    dockerfile: deploy/Dockerfile
+  # For strict databases, add "--strict", "all" before the first start.
+  command: ["serve", "--peers", "ringlet1,ringlet2,ringlet3"]
+  environment:
+    RINGLET_REQUIREPASS: ${RINGLET_REQUIREPASS:?set it to the password for clients}
+    RINGLET_CLUSTER_SECRET: ${RINGLET_CLUSTER_SECRET:?set it to at least 16 random characters}
+  restart: unless-stopped
+  # Longer than --drain-timeout-ms.
+  stop_grace_period: 30s
+  read_only: true
+  cap_drop: [ALL]
+
+services:
+  ringlet1:
+    <<: *member
+    ports: ["127.0.0.1:8102:8102"]
+    volumes: ["data1:/data"]
+  ringlet2:
+    <<: *member
+    ports: ["127.0.0.1:8103:8102"]
+    volumes: ["data2:/data"]
+  ringlet3:
+    <<: *member
+    ports: ["127.0.0.1:8104:8102"]
+    volumes: ["data3:/data"]
+
+volumes:
+  data1:
+  data2:
+  data3:

@@ -1,0 +1,96 @@
+# A cluster of three members. Before you apply this file, set the image, and create a Secret named
+# "ringlet" with the keys "password" and "cluster". See docs/kubernetes.md.
+
+# Gives each pod a stable DNS name, such as ringlet-0.ringlet-peers.
+apiVersion: v1
+kind: Service
+metadata: { name: ringlet-peers }
+spec:
+  clusterIP: None
+  # Members must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: { app: ringlet }
+  ports: [{ name: peers, port: 8101 }]
+---
+# For clients. Routes only to members that are ready.
+apiVersion: v1
+kind: Service
+metadata: { name: ringlet }
+spec:
+  selector: { app: ringlet }
+  ports: [{ name: redis, port: 8102 }]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: ringlet }
+spec:
+  serviceName: ringlet-peers
+  replicas: 3
+  # A member is ready only when a majority is running, so the pods must start together.
+  podManagementPolicy: Parallel
+  selector: { matchLabels: { app: ringlet } }
+  template:
+    metadata: { labels: { app: ringlet } }
+    spec:
+      # Longer than --drain-timeout-ms.
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      # Kubernetes would otherwise set variables such as RINGLET_PORT.
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: { matchLabels: { app: ringlet } }
+      containers:
+        - name: ringlet
+          # Replace this with the image that you built from deploy/Dockerfile and pushed.
+          image: registry.example/ringlet
+          args:
+            - serve
+            - --peers
+            - ringlet-0.ringlet-peers,ringlet-1.ringlet-peers,ringlet-2.ringlet-peers
+            - --stats-listen
+            - 0.0.0.0:22222
+          env:
+            - name: RINGLET_REQUIREPASS
+              valueFrom: { secretKeyRef: { name: ringlet, key: password } }
+            - name: RINGLET_CLUSTER_SECRET
+              valueFrom: { secretKeyRef: { name: ringlet, key: cluster } }
+          ports:
+            - { name: redis, containerPort: 8102 }
+            - { name: peers, containerPort: 8101 }
+            - { name: stats, containerPort: 22222 }
+          # Allows an hour for loading the data.
+          startupProbe:
+            httpGet: { path: /healthz, port: 22222 }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 1800
+          readinessProbe:
+            httpGet: { path: /readyz, port: 22222 }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          livenessProbe:
+            httpGet: { path: /healthz, port: 22222 }
+            periodSeconds: 10
+            timeoutSeconds: 5
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts: [{ name: data, mountPath: /data }]
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: ringlet }
+spec: { maxUnavailable: 1, selector: { matchLabels: { app: ringlet } } }

@@ -1,0 +1,22 @@
+// Generates the API reference, as `npm run api` does.
+import { execFile } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { expect, it } from "vitest";
+import { requirePackages } from "../system/programs.ts";
+
+it("has a page for each entry point, and for each value that ringlet/node exports", async (context) => {
+  const tool = requirePackages(context, "api");
+  await promisify(execFile)(process.execPath, [join(tool, "generate.mjs")]);
+  const output = join(tool, "../../build/api");
+  expect(readdirSync(join(output, "modules")).sort()).toEqual(
+    ["adapters", "codec", "collections", "node", "sim", "web", "workers"].map(
+      (name) => `ringlet_${name}.html`,
+    ),
+  );
+  const page = readFileSync(join(output, "modules/ringlet_node.html"), "utf8");
+  const names = Object.keys(await import("../../src/runtime/node/exports.ts"));
+  expect(names).toContain("createNode");
+  expect(names.filter((name) => !page.includes(`id="${name.toLowerCase()}"`))).toEqual([]);
+});
