@@ -31,7 +31,7 @@ export async function loadFiles(
   const { log } = served.node;
   const codec = loadCodec();
   const client = new ClientConnections({ ...served.clientParts(codec), name: "import" }).open({});
-  const node = new NodeConnection(client, "this node", progressIn(log));
+  const node = new NodeConnection(client, "the node", progressIn(log));
   try {
     await served.dispatcher.strict?.group.whenReady();
     if (record?.isUnfinished) {
@@ -55,7 +55,7 @@ export async function loadFiles(
       record === undefined
         ? "Persistence is off, so every start imports these files again."
         : "Later starts load the node's own data directory instead.";
-    log.info(`The node ${summary}. ${afterwards}`);
+    log.info(`The import is complete: ${summary}. ${afterwards}`);
     return true;
   } finally {
     node.close();
