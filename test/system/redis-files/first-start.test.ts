@@ -17,6 +17,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import type { RedisFiles } from "../../../src/runtime/node/redis-files/option.ts";
+import { runRinglet, startNode } from "../harness.ts";
 import { temporaryFolder } from "../restartable-server.ts";
 import { until } from "../until.ts";
 import { contentsOf } from "./contents.ts";
@@ -128,6 +129,23 @@ describe("the first start", () => {
       expect(fingerprintOf(dir)).toEqual(before);
     },
   );
+
+  it("from a redis.conf exits on a damaged file, and keeps a complete import after a kill", async () => {
+    const dir = await withDump(["RPUSH list a b"], temporaryFolder(), "my data.rdb");
+    const [confFile, dump] = [join(dir, "redis.conf"), join(dir, "my data.rdb")];
+    writeFileSync(confFile, `dir "${dir}"\ndbfilename "my data.rdb"\nappendfsync no\n`);
+    const bytes = readFileSync(dump);
+    writeFileSync(dump, bytes.subarray(0, -3));
+    const refused = await runRinglet(["serve", confFile, "--listen", `${HOST}:0`]);
+    expect([refused.code, refused.stdout]).toEqual([2, ""]);
+    expect(refused.stderr).toContain(`ringlet: ${dump} was not imported`);
+    writeFileSync(dump, bytes);
+    const served = await startNode({ flags: [confFile] });
+    await runLines(connect(served.port), "RPUSH list c");
+    await served.stop("SIGKILL");
+    await using node = await createNode({ confFile, listen: `${HOST}:0` });
+    expect(await connect(node.address.port).client.lrange("list", 0, -1)).toEqual(["a", "b", "c"]);
+  });
 
   it("never starts empty beside the kind of file that appendonly does not select", async () => {
     expect(await startOnce(await withDump(["SET rdb 1"]), { appendonly: true })).toEqual({

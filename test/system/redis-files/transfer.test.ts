@@ -15,13 +15,16 @@ import { contentsOf } from "./contents.ts";
 import { connect, exportFrom, HOST, runLines, runSnapshot, startStandalone } from "./servers.ts";
 
 /** Runs `ringlet snapshot` in this process. Returns its summary, and what a terminal receives. */
-async function onTerminal(...args: string[]) {
+async function onTerminal(args: string[], onWrite = (_text: string) => {}) {
   const invocation = readInvocation(["snapshot", ...args], {});
   if (invocation.command !== "snapshot") throw new Error("not a snapshot command");
   vi.stubEnv("TERM", "xterm");
   onTestFinished(() => void vi.unstubAllEnvs());
   let shown = "";
-  const write = (text: string) => (shown += text);
+  const write = (text: string) => {
+    shown += text;
+    onWrite(text);
+  };
   return { summary: await snapshot(invocation.options, { isTTY: true, write }), shown };
 }
 
@@ -93,10 +96,10 @@ describe("progress", () => {
     await runLines(node, "SET a 1", "SET b 2");
     const args = [join(temporaryFolder(), "a.rdb"), "--node", `${HOST}:${node.port}`];
     const erase = "\r\x1b[K";
-    expect((await onTerminal("export", ...args)).shown).toBe(
+    expect((await onTerminal(["export", ...args])).shown).toBe(
       `${erase}exporting: 2 of 2 keys (100%)${erase}`,
     );
-    const { shown } = await onTerminal("import", ...args);
+    const { shown } = await onTerminal(["import", ...args]);
     expect(shown).toContain(`${erase}checking the file: `);
     expect([shown.includes("\n"), shown.endsWith(erase)]).toEqual([false, true]);
   });
@@ -123,11 +126,12 @@ describe("an import into strict databases", () => {
       const [reply] = await cluster.members[0]!.send(["SENTINEL", "GET-MASTER-ADDR-BY-NAME", "m"]);
       return cluster.members.find(({ port }) => reply!.includes(`\r\n${port}\r\n`))!;
     };
-    const importThrough = async (port: number, offsets: number[], act: () => Promise<boolean>) =>
-      (await onTerminal("import", path, "--node", await startProxy(port, offsets, act))).shown;
+    const importThrough = async (proxy: Promise<string>, onWrite?: (text: string) => void) =>
+      (await onTerminal(["import", path, "--node", await proxy], onWrite)).shown;
 
-    let leader = await findLeader();
-    const follower = cluster.members.find((member) => member !== leader)!;
+    await connect(cluster.members[0]!.port).client.set("first", "replaced");
+    const oldLeader = await findLeader();
+    const follower = cluster.members.find((member) => member !== oldLeader)!;
     const reader = connect(follower.port);
     /** Returns the data, and removes it. */
     const takeContents = async () => {
@@ -137,25 +141,31 @@ describe("an import into strict databases", () => {
     };
 
     const cuts = [500_000, 2_300_000, 4_700_000];
-    expect(await importThrough(follower.port, cuts, async () => true)).toContain("was lost");
+    expect(await importThrough(startProxy(follower.port, cuts, async () => true))).toContain(
+      "was lost",
+    );
     expect(await takeContents()).toEqual(contents);
 
-    const setTimeoutMs = (ms: number) => reader.client.config("SET", "request-timeout-ms", ms);
+    // The majority returns only after the import has seen an error. The commands that were in
+    // flight then have an unknown outcome, and may still be applied.
+    const others = cluster.members.filter((member) => member !== follower);
     const pause = async () => {
-      // With a short timeout, commands fail during the election instead of waiting for its end.
-      await setTimeoutMs(150);
-      leader.pause();
+      for (const member of others) member.pause();
       return false;
     };
-    expect(await importThrough(follower.port, [1_500_000], pause)).toContain("CLUSTERDOWN");
-    leader.goOn();
-    await setTimeoutMs(5000);
+    const resume = (text: string) => {
+      if (text.startsWith("waiting")) for (const member of others) member.goOn();
+    };
+    const shown = await importThrough(startProxy(follower.port, [1_500_000], pause), resume);
+    expect(shown).toContain("CLUSTERDOWN");
     expect(await takeContents()).toEqual(contents);
 
     await cluster.ready();
-    leader = await findLeader();
+    const leader = await findLeader();
     const kill = () => leader.kill().then(() => true);
-    expect(await importThrough(leader.port, [2_500_000], kill)).toContain("continuing through");
+    expect(await importThrough(startProxy(leader.port, [2_500_000], kill))).toContain(
+      "continuing through",
+    );
     const survivor = cluster.members.find(({ runs }) => runs)!;
     expect(await contentsOf(connect(survivor.port))).toEqual(contents);
   });
