@@ -1,0 +1,163 @@
+/** Assembles and starts the node of a Durable Object, with its data in the object's storage. */
+
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import type { SettingValues } from "../../base/settings/setting-table.ts";
+import { type MemoryShare, SharedMemory } from "../../base/shared-memory.ts";
+import { RINGLET_VERSION } from "../../base/version.ts";
+import { CommandClient } from "../../client/command-client.ts";
+import type { ClientCodec } from "../../codec/client-codec.ts";
+import { instantiate } from "../../codec/instance.ts";
+import { ServedNode, type ServedNodeParts } from "../../doors/served-node.ts";
+import type { WebDoor } from "../../doors/web/door.ts";
+import { listenWeb } from "../../doors/web/listen.ts";
+import { type NodeParts, RingletNode } from "../../node/node.ts";
+import { persistOn } from "../../node/open-disk-table.ts";
+import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
+import { allCommands } from "../../server/all-commands.ts";
+import { logSkippedKeys } from "../../server/tickets/keys.ts";
+import { Tickets } from "../../server/tickets/tickets.ts";
+import type { KernelExports } from "../../store/kernel/kernel.ts";
+import type { ByteStream } from "../../transport/stream.ts";
+import { webRuntime } from "../web/web-runtime.ts";
+import { loadClientCodec } from "./client-codec.ts";
+import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
+import type { ObjectState } from "./platform.ts";
+import { SqlDisk } from "./sql-disk.ts";
+import { SqlPersistence } from "./sql-persistence.ts";
+
+/**
+ * The memory budget of all objects in this isolate, whatever their class. The platform terminates
+ * all of them if the isolate's limit is exceeded.
+ */
+const ISOLATE = new SharedMemory();
+
+/** The additional parts of a ring member. */
+export interface MemberParts {
+  /** The name of the cluster. */
+  readonly name: string | undefined;
+  readonly cluster: NodeParts["cluster"];
+  readonly doors: ServedNodeParts["member"];
+  readonly codec: ClientCodec;
+  /** Accepts a connection from another member. */
+  readonly accept: (stream: ByteStream) => void;
+}
+
+/**
+ * Defaults that differ from other runtimes, because an object has only 128 MB of memory and a
+ * Worker is publicly reachable.
+ */
+const DEFAULTS: Partial<SettingValues> = {
+  ceilingBytes: 64 * 1024 ** 2,
+  hintBytes: 16 * 1024 ** 2,
+  diskReserveBytes: 64 * 1024,
+  requireEncryption: true,
+};
+
+export interface ObjectParts {
+  readonly options: NodeObjectOptions;
+  /** The kernel with all data types for a standalone node, or the ring kernel for a member. */
+  readonly kernel: WebAssembly.Module;
+  /** Undefined for a standalone node. */
+  readonly member?: MemberParts;
+  /** The factory for Raft groups. Undefined if collections are disabled. */
+  readonly groups: NodeParts["groups"];
+}
+
+export interface Running {
+  readonly member: MemberParts | undefined;
+  readonly door: WebDoor;
+  readonly client: CommandClient;
+  readonly maxBodyBytes: () => number;
+  readonly share: MemoryShare;
+}
+
+/**
+ * Starts the node. `stopped` is called if the node closes after a kernel trap, so that the next
+ * request can restart it.
+ */
+export async function start(
+  { storage }: ObjectState,
+  { options, member, groups, kernel }: ObjectParts,
+  stopped: () => void,
+): Promise<Running> {
+  const { ticketKeys, log, isolateMemoryBytes, settings } = readObjectOptions(options);
+  const codec = member?.codec ?? loadClientCodec();
+  const tickets =
+    ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, member?.name, log);
+  const share = ISOLATE.join(isolateMemoryBytes, () => RUNTIME.monotonic());
+  const make = () =>
+    new RingletNode({
+      runtime: RUNTIME,
+      kernel: instantiate<KernelExports>(kernel),
+      log,
+      share,
+      groups,
+      settings: { ...DEFAULTS, ...settings },
+      table: persistOn(new SqlDisk(storage)),
+      persistence: new SqlPersistence(storage),
+      cluster: member?.cluster,
+    });
+  let node: RingletNode;
+  try {
+    node = make();
+  } catch (error) {
+    share.leave();
+    throw error;
+  }
+  const served = new ServedNode({
+    node,
+    facts: FACTS,
+    commands: allCommands,
+    tickets,
+    member: member?.doors,
+  });
+  try {
+    await node.start();
+    const door = await new Promise<WebDoor>((resolve, reject) => {
+      const listen = async (opened: WebDoor) => {
+        resolve(opened);
+        return NOWHERE;
+      };
+      listenWeb(served, listen, codec).catch(reject);
+    });
+    const maxBodyBytes = () => node.settings.get("webMessageBytes");
+    const client = new CommandClient(served.clientParts(codec));
+    node.traps.onTrap(() => void served.close().then(stopped, stopped));
+    return { member, door, client, maxBodyBytes, share };
+  } catch (error) {
+    await served.close();
+    throw node.traps.failure ?? error;
+  }
+}
+
+async function ticketsOf(
+  keys: string,
+  cluster = DEFAULT_CLUSTER_NAME,
+  log: Logger,
+): Promise<Tickets> {
+  const tickets = new Tickets({ subtle: crypto.subtle, audiences: [cluster] });
+  logSkippedKeys(await tickets.useKeys(keys), log);
+  return tickets;
+}
+
+const RUNTIME: Runtime = {
+  ...webRuntime,
+  endOfTurn: (task) => {
+    setImmediate(task);
+  },
+  nextTurn: (task) => {
+    setImmediate(task);
+  },
+};
+
+/** A placeholder listener, because a Durable Object has no listen address. */
+const NOWHERE = { host: "", port: 0, close: async () => {} };
+
+const FACTS = {
+  version: RINGLET_VERSION,
+  platform: "Workers",
+  processId: 0,
+  residentBytes: () => 0,
+  cpuSeconds: () => ({ user: 0, system: 0 }),
+};
