@@ -63,3 +63,4 @@ export type {
   SnapshotReceiver,
 } from "./snapshot-channel.ts";
 export { receiveSnapshots, sendSnapshot } from "./snapshots.ts";
+export type { NodeReadyOptions } from "./until-ready.ts";
