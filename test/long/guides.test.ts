@@ -88,9 +88,21 @@ it("docs/bundlers.md: a reloaded module reuses its node", async (context) => {
   const [module] = blocksOf("docs/bundlers.md", "One node per process");
   writeFileSync(join(shell.folder, "node.mjs"), module!.text);
   const reload = `
-    const first = await (await import("./node.mjs?first")).getNode();
-    const second = await (await import("./node.mjs?second")).getNode();
+    const first = (await import("./node.mjs?first")).node;
+    const second = (await import("./node.mjs?second")).node;
     console.log(first === second); // true
     await first.close();`;
   await expectDocumentedOutput(shell, reload.replace(/^ +/gm, ""));
+});
+
+it("docs/bundlers.md: the workers of node:cluster share the node of their primary", async (context) => {
+  const [example] = blocksOf("docs/bundlers.md", "Several processes");
+  expect(await projectWith(context, "packages").program(example!.text)).toBe("3\n");
+});
+
+it("docs/embedding.md: the examples of commands print what they say", async (context) => {
+  const shell = new PageShell(requireProgram(context, "redis-cli"));
+  for (const heading of ["Text and JSON", "Transactions"]) {
+    await expectDocumentedOutput(shell, blocksOf("docs/embedding.md", heading)[0]!.text);
+  }
 });

@@ -210,8 +210,12 @@ function inUse(directory: string, owner?: Probe): RingletError {
     owner?.state === "silent"
       ? "a node that does not answer (it is stopped or busy)"
       : `a running node${isKnown ? ` (process ${owner.text})` : ""}`;
+  const hint =
+    isKnown && owner.text === String(process.pid)
+      ? ". The node runs in this process: if a development server reloads the module that creates it, use sharedNode() instead of createNode()"
+      : "";
   return new RingletError(
     "DATA_IN_USE",
-    `${directory} is in use by ${who}; nothing was changed. Stop that node, or give each node its own directory`,
+    `${directory} is in use by ${who}; nothing was changed. Stop that node, or give each node its own directory${hint}`,
   );
 }

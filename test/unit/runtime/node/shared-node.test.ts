@@ -44,7 +44,8 @@ it("leaves the data directory to the server in the helper processes of Next.js",
   await using server = await createNode(options);
   await server.set("key", "value");
   vi.stubEnv("IS_NEXT_WORKER", "true");
-  await expect(sharedNode(options)).rejects.toThrow(data);
+  await expect(sharedNode(options)).rejects.toMatchObject({ code: "DATA_IN_USE" });
+  await expect(createNode(options)).rejects.toThrow("use sharedNode() instead of createNode()");
   for (const [name, value] of [
     ["NEXT_PHASE", "phase-production-build"],
     ["NODE_ENV", "development"],
