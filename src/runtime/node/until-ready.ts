@@ -13,6 +13,7 @@ import {
 } from "../../client/call-options.ts";
 import type { RingletNode } from "../../node/node.ts";
 import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
+import { placeName } from "../../ring/placement/member.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { StrictMember } from "../../strict/member.ts";
 import { warnVisibly } from "./visible-warning.ts";
@@ -89,7 +90,7 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
       if (isClosed) return closedError();
       const now = performance.now();
       if (strict?.own.needsRecovery !== true) hadMajorityAt = now;
-      if (now - hadMajorityAt >= CONFIRM_MS) return lostMajority(strict!);
+      if (now - hadMajorityAt >= CONFIRM_MS) return lostMajority(parts);
       const failure = permanentFailure(parts);
       if (failure !== undefined) return failure;
       const { kind, reason } = delayOf(parts);
@@ -126,11 +127,8 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
 
 const OPTIONS = { ...READY_OPTIONS, timeoutMs: readNumber };
 
-const lostMajority = (strict: StrictMember): RingletError =>
-  new RingletError(
-    "STRICT_NO_MAJORITY",
-    `the node cannot become ready: ${strict.own.unavailableReason}`,
-  );
+const lostMajority = (parts: ReadyParts): RingletError =>
+  new RingletError("STRICT_NO_MAJORITY", `the node cannot become ready: ${strictReasonOf(parts)}`);
 
 /** Returns the error for a node that cannot become ready without a restart, if this is one. */
 function permanentFailure({ node, strict }: ReadyParts): RingletError | undefined {
@@ -141,11 +139,22 @@ function permanentFailure({ node, strict }: ReadyParts): RingletError | undefine
   return failure === undefined ? undefined : new RingletError("STRICT_FAILED", failure);
 }
 
-function delayOf({ node: { ring }, strict }: ReadyParts): Delay {
+/** Returns why the strict databases have no leader, with the address of each member that it names. */
+function strictReasonOf({ node, strict }: ReadyParts): string | undefined {
+  const members = node.ring?.topology.members ?? [];
+  return strict?.unavailableReason?.replace(/[^\s,]+\/[^\s,.]+/g, (name) => {
+    const member = members.find((one) => placeName(one) === name);
+    return member === undefined ? name : `${name} (${formatHostPort(member.address)})`;
+  });
+}
+
+function delayOf(parts: ReadyParts): Delay {
+  const { strict } = parts;
+  const { ring } = parts.node;
   const delay = ring && ringDelayOf(ring);
   if (delay !== undefined) return delay;
   if (strict?.isReady !== false) return { kind: "ring", reason: "the node is starting" };
-  const reason = strict.unavailableReason;
+  const reason = strictReasonOf(parts);
   return reason === undefined
     ? { kind: "copying", reason: "the node is copying the strict databases from the other members" }
     : { kind: "strict", reason: [reason, ring && unreachableIn(ring)].filter(Boolean).join(". ") };

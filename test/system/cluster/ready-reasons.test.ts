@@ -81,7 +81,7 @@ it.concurrent("rejects after a strict majority has restarted without disks", asy
   await Promise.all(nodes.slice(1).map((node) => node.close()));
   const restarted = await Promise.all([start(1), start(2)]);
   const message = expect.stringMatching(
-    /restarted without the log.*Run `ringlet group recover --group strict` at localdc\/r0\/0/,
+    /restarted without the log.*Run `ringlet group recover --group strict` at localdc\/r0\/0 \(127/,
   );
   for (const node of restarted) {
     await expect(node.ready()).rejects.toMatchObject({ code: "STRICT_NO_MAJORITY", message });
