@@ -49,7 +49,8 @@ it.for([5, 6])("has examples that type-check with ioredis %i", async (version, c
     ioredisOptions(8104);`,
   ];
   for (const [i, text] of examples.entries()) writeFileSync(join(shell.folder, `${i}.mts`), text);
-  const flags = "--noEmit --strict --exactOptionalPropertyTypes --skipLibCheck --types node";
+  const flags = "--noEmit --strict --exactOptionalPropertyTypes --skipLibCheck";
+  const types = `--types node --typeRoots '${MODULES}@types'`;
   const tsc = `node '${MODULES}typescript/bin/tsc' ${flags} --target es2023 --module preserve`;
-  expect(await shell.run(`${tsc} *.mts`)).toBe("");
+  expect(await shell.run(`${tsc} ${types} *.mts`)).toBe("");
 });

@@ -34,7 +34,7 @@ it.for([
 
 it("docs/cluster.md: three members that are set up by hand find each other", async (context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
-  const [setUp, status] = blocksOf("docs/cluster.md", "Set up your own");
+  const [setUp, status] = blocksOf("docs/cluster.md", "Assigning racks and tokens yourself");
   const log = await shell.start(setUp!.text);
   await shell.listens(7201);
   let printed = "";

@@ -98,6 +98,7 @@ describe("a member of a set that starts its members in the order of their names"
       hasTriedAll: () => true,
       hasLeft: () => false,
       formatAwaitsMembers: () => false,
+      foundingWaitsFor: () => undefined,
     });
     const reach = (...numbers: number[]) => {
       for (const { member: other } of peers.all) {
