@@ -177,6 +177,13 @@ export interface CommandFacts {
   /** The command is read-only, and its reply depends on the time even if no key expires. */
   readonly readsClock?: true;
   /**
+   * The reason why an offline page cannot queue the command, or a function that finds the reason in
+   * the lower-case arguments. Not needed if the flags give a reason (replayable.ts).
+   */
+  readonly notReplayable?:
+    | string
+    | ((word: (index: number) => string | undefined) => string | undefined);
+  /**
    * Puts the command into Redis's @dangerous category, which also has all commands with the `admin`
    * flag. Such commands can slow a node down or expose much data.
    */

@@ -21,6 +21,11 @@ export const copy: Command = {
     ["OW", "update"],
   ],
   redisServer: { notInRing: { ...ONE_DATABASE, option: "db" } },
+  notReplayable: (word) => {
+    let at = 3;
+    while (word(at) === "replace") at++;
+    return word(at) === "db" ? "a page has only one database" : undefined;
+  },
   group: "generic",
   since: "6.2.0",
   complexity: "O(N), N being the length of a string or the number of elements",

@@ -12,6 +12,7 @@ export const move: Command = {
   keys: ONE_KEY,
   keyFlags: [["RW", "access", "update"]],
   redisServer: { notInRing: ONE_DATABASE },
+  notReplayable: "a page has only one database",
   group: "generic",
   since: "1.0.0",
   complexity: "O(1); for a string O(N), N being its length",

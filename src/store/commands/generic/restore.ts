@@ -11,6 +11,7 @@ export const restore: Command = {
   keys: ONE_KEY,
   keyFlags: [["OW", "update"]],
   dynomite: { takes: [4, 4] },
+  notReplayable: "a page cannot read DUMP payloads",
   group: "generic",
   since: "2.6.0",
   complexity: "O(N), N being the length of a string or the number of elements",

@@ -12,6 +12,7 @@ export const spop: Command = {
   keys: ONE_KEY,
   keyFlags: [["RW", "access", "delete"]],
   dynomite: { takes: [2, 3] },
+  notReplayable: "the server would pop other members than the page; use SREM",
   group: "set",
   since: "1.0.0",
   complexity: "O(N), N being the number of members that are removed",

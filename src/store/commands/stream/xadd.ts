@@ -11,6 +11,10 @@ export const xadd: Command = {
     "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
   flags: ["write", "denyoom", "fast"],
   keys: ONE_KEY,
+  notReplayable: (word) =>
+    word(idIndex(word)) === "*"
+      ? "the server would generate another ID than the page; give an explicit ID, or use a list"
+      : undefined,
   group: "stream",
   since: "5.0.0",
   complexity: "O(1), and O(N) to trim N entries",
@@ -19,3 +23,13 @@ export const xadd: Command = {
   ring: { needsAllTypes: true },
   run: needsAllTypes("streams"),
 };
+
+/** Returns the index of the entry's ID, which follows the options. */
+function idIndex(word: (index: number) => string | undefined): number {
+  for (let at = 2; ; at++) {
+    const option = word(at) ?? "";
+    if (option === "maxlen" || option === "minid") at += /^[=~]$/.test(word(at + 1) ?? "") ? 2 : 1;
+    else if (option === "limit") at++;
+    else if (option !== "nomkstream") return at;
+  }
+}

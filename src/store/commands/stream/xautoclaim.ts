@@ -16,6 +16,7 @@ export const xautoclaim: Command = {
   flags: ["write", "fast"],
   keys: ONE_KEY,
   keyFlags: [["RW", "access", "update"]],
+  notReplayable: "its effect depends on the time at which it runs",
   group: "stream",
   since: "6.2.0",
   complexity: "O(1) if COUNT is small",

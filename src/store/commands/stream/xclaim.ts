@@ -18,6 +18,7 @@ export const xclaim: Command = {
   flags: ["write", "fast"],
   keys: ONE_KEY,
   keyFlags: [["RW", "access", "update"]],
+  notReplayable: "its effect depends on the time at which it runs",
   group: "stream",
   since: "5.0.0",
   complexity: "O(log(N)) for each entry, N being those that are pending",
