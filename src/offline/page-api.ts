@@ -1,0 +1,132 @@
+/** The public interface of an offline page. */
+import type { RingletError } from "../base/errors.ts";
+import type { As, AsBytes, ReadyOptions, SetConditions } from "../client/call-options.ts";
+import type { CommandArgument } from "../client/pipelined-client.ts";
+import type { Reply } from "../client/plain-reply.ts";
+import type { TextReply } from "../client/reply-format.ts";
+import type { Commands } from "../client/transaction.ts";
+
+/**
+ * The state of a page.
+ *
+ * - "offline": there is no connection. The page works locally and keeps trying to connect.
+ * - "syncing": the page is connected and is fetching the changes that it missed.
+ * - "online": the page receives changes as they happen.
+ * - "failed": the page has lost its local storage. It refuses writes until it is opened again.
+ * - "closed": close() was called.
+ */
+export type PageState = "offline" | "syncing" | "online" | "failed" | "closed";
+
+/** A write that the page had accepted, and that was then rolled back. */
+export interface RejectedWrite {
+  /** Identifies the rejection in all tabs and across reloads. */
+  readonly id: string;
+  /** The command, or the commands of a transaction. Arguments that are valid UTF-8 are strings. */
+  readonly commands: readonly (readonly (string | Uint8Array)[])[];
+  /** The reason, such as NOPERM, WRONGTYPE, OOM, DEVICE_FORGOTTEN or STORE_DELETED. */
+  readonly error: RingletError;
+}
+
+/** Options for the set() of a page. */
+export interface PageSetOptions {
+  /** The key's time to live, in ms. The server counts it from the arrival of the write. */
+  readonly expiresInMs?: number;
+  /** Preserves the key's current time to live (KEEPTTL). */
+  readonly keepTtl?: boolean;
+}
+
+type Key = CommandArgument;
+type Command = readonly CommandArgument[];
+type SetGet = PageSetOptions & SetConditions & { readonly get: true };
+type Conditional = { readonly nx: boolean } | { readonly xx: boolean };
+
+/**
+ * A local copy of the keys under some prefixes, which accepts writes while offline.
+ *
+ * Reads are local and include the page's own writes. A write resolves when it is stored durably in
+ * the page. Its reply is provisional: the server runs the command again, exactly once, on its own
+ * data. Every `on…` method returns a function that removes the listener.
+ */
+export interface OfflinePage extends AsyncDisposable {
+  readonly state: PageState;
+  /** The reason why the page is offline or has failed, if it is known. */
+  readonly error: RingletError | undefined;
+  /** The number of writes of all tabs that the server has not confirmed yet. */
+  readonly pending: number;
+  /** The rejected writes that have not been dismissed, oldest first. They survive a reload. */
+  readonly rejected: readonly RejectedWrite[];
+
+  /** Returns the value of a string key, or undefined if the key does not exist. */
+  get(key: Key, options: As<"text">): Promise<string | undefined>;
+  get<T = unknown>(key: Key, options: As<"json">): Promise<T | undefined>;
+  get(key: Key, options?: AsBytes): Promise<Uint8Array | undefined>;
+
+  /**
+   * Sets a string key. With `get`, returns the previous value. With `nx` or `xx`, returns true if
+   * the key was set in the page.
+   */
+  set(key: Key, value: Key, options: SetGet & As<"text">): Promise<string | undefined>;
+  set<T = unknown>(key: Key, value: Key, options: SetGet & As<"json">): Promise<T | undefined>;
+  set(key: Key, value: Key, options: SetGet & AsBytes): Promise<Uint8Array | undefined>;
+  set(key: Key, value: Key, options: PageSetOptions & Conditional): Promise<boolean>;
+  set(key: Key, value: Key, options?: PageSetOptions): Promise<void>;
+
+  /** Deletes one or more keys and returns how many existed in the page. */
+  del(keys: Key | readonly Key[]): Promise<number>;
+
+  /**
+   * Runs a Redis command on the page's keys. If the call rejects, nothing was changed or queued.
+   *
+   * Rejects with a RingletError that has one of these codes:
+   * - The first word of an error reply, such as WRONGTYPE or ERR.
+   * - NOT_REPLAYABLE: the command would not have the same effect on the server.
+   * - OUTSIDE_PREFIXES: a key does not start with one of the page's prefixes.
+   * - TOO_MANY_PENDING, TOO_LONG: the queue of writes is full, or the write is too large.
+   * - STORE_FULL, STORE_DELETED, STORE_FAILED: the write could not be stored.
+   * - BAD_ARGUMENT, CLOSED.
+   */
+  execute(command: Command, options: As<"text">): Promise<TextReply>;
+  execute<T = unknown>(command: Command, options: As<"json">): Promise<T>;
+  execute(command: Command, options?: AsBytes): Promise<Reply>;
+
+  /** Runs a read-only command synchronously, for rendering. Throws the errors of execute(). */
+  read(command: Command, options: As<"text">): TextReply;
+  read<T = unknown>(command: Command, options: As<"json">): T;
+  read(command: Command, options?: AsBytes): Reply;
+
+  /**
+   * Runs commands atomically, in the page and later on the server. They count as one write. As in
+   * Redis, a command that fails has a RingletError as its reply, and the other commands still run.
+   */
+  transaction(commands: Commands, options: As<"text">): Promise<TextReply[]>;
+  transaction<T extends readonly unknown[] = unknown[]>(
+    commands: Commands,
+    options: As<"json">,
+  ): Promise<T>;
+  transaction(commands: Commands, options?: AsBytes): Promise<Reply[]>;
+
+  /** Reports keys that may have changed, through this tab, another tab, the server or expiry. */
+  onChange(listener: (keys: readonly string[]) => void): () => void;
+  /** Reports each change of `state` or `error`. */
+  onState(listener: (state: PageState, error: RingletError | undefined) => void): () => void;
+  /** Reports each change of `pending`. */
+  onPending(listener: (pending: number) => void): () => void;
+  /** Reports each rejected write, starting with those that are already in `rejected`. */
+  onRejected(listener: (write: RejectedWrite) => void): () => void;
+  /** Removes a write from `rejected` in all tabs. Call it when the user has been informed. */
+  dismiss(write: RejectedWrite | string): Promise<void>;
+
+  /**
+   * Resolves when the page is online and has no pending writes. Keeps waiting while the server is
+   * unreachable. Rejects with `error` if the server refuses the page, or with the signal's reason.
+   */
+  synced(options?: ReadyOptions): Promise<void>;
+
+  /** Closes this tab's page. Pending writes stay stored, and are sent by the next page. */
+  close(): Promise<void>;
+  /**
+   * Deletes the local data and closes the page, for example at logout. Rejects with PENDING_WRITES
+   * if there are pending writes, unless `discardPending` is true.
+   */
+  destroy(options?: { readonly discardPending?: boolean }): Promise<void>;
+}

@@ -1,0 +1,107 @@
+/** The options of an offline page, and their validation. */
+
+import { RingletError } from "../base/errors.ts";
+import { type OptionReader, type OptionTable, readOptions } from "../base/options/options.ts";
+import {
+  passwordOf,
+  type SizeOption,
+  size,
+  text,
+  texts,
+  wholeNumber,
+} from "../base/options/readers.ts";
+import { SettingError } from "../base/settings/setting-error.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
+
+export interface OfflinePageOptions {
+  /**
+   * The server's WebSocket address: `ws://host:port`, or `wss://host:port` for TLS. For a strict
+   * database, list several members. If one is unreachable, the page tries the next.
+   */
+  readonly connect: string | URL | readonly string[];
+  /** The page holds every key that starts with one of these prefixes. "" selects all keys. */
+  readonly prefixes: string | readonly string[];
+  /**
+   * A ticket (JWT) or the server's password. A function is called for each new connection, so it
+   * can fetch a new ticket. Default: none.
+   */
+  readonly password?: string | (() => string | Promise<string>) | undefined;
+  /**
+   * The name of the page's local storage. Tabs with the same name share their data and one
+   * connection. Use a different name for each user and each server. Default: "ringlet".
+   */
+  readonly name?: string | undefined;
+  /** The database number on the server, from 0 to 15. Default: 0. */
+  readonly database?: number | undefined;
+  /** The maximum serialized size of the keys under the prefixes. Default: "32mb". */
+  readonly maxBytes?: SizeOption | undefined;
+  /** The maximum number of writes that the server has not confirmed. Default: 10,000. */
+  readonly maxPendingWrites?: number | undefined;
+}
+
+/** Validated OfflinePageOptions. */
+export interface PageOptions {
+  readonly addresses: readonly string[];
+  /** Sorted. No prefix starts with another one. */
+  readonly prefixes: readonly string[];
+  readonly password: () => string | Promise<string>;
+  readonly name: string;
+  readonly database: number;
+  readonly maxBytes: number;
+  readonly maxPendingWrites: number;
+}
+
+/**
+ * Validates the options of an offline page. `others` holds the runtime's additional options. Throws
+ * RingletError BAD_SETTING or BAD_URL.
+ */
+export function readPageOptions(options: unknown, others: OptionTable = {}): PageOptions {
+  const read = readOptions({ ...others, ...READERS }, options, NAMING);
+  const { connect: addresses = [], prefixes = [] } = read;
+  if (addresses.length === 0) {
+    throw new SettingError("connect", "the server's address is required, as in wss://host:port");
+  }
+  if (prefixes.length === 0) {
+    throw new SettingError("prefixes", 'at least one key prefix is required, as in ["todo:"]');
+  }
+  for (const address of addresses) {
+    if (URL.canParse(address) && /^wss?:$/.test(new URL(address).protocol)) continue;
+    throw new RingletError(
+      "BAD_URL",
+      `${address} is not a valid server address: use ws://host:port or wss://host:port`,
+    );
+  }
+  const pattern = prefixes.find((prefix) => prefix.endsWith("*"));
+  if (pattern !== undefined) {
+    const advice = `use ${JSON.stringify(pattern.replace(/\*+$/, ""))}`;
+    throw new SettingError("prefixes", `a prefix is not a pattern, so omit the *: ${advice}`);
+  }
+  const distinct = [...new Set(prefixes)].sort();
+  return {
+    addresses,
+    prefixes: distinct.filter((a) => !distinct.some((b) => a !== b && a.startsWith(b))),
+    password: read.password ?? (() => ""),
+    name: read.name ?? "ringlet",
+    database: read.database ?? 0,
+    maxBytes: read.maxBytes ?? 32 * MIB,
+    maxPendingWrites: read.maxPendingWrites ?? 10_000,
+  };
+}
+
+const MIB = 1024 * 1024;
+
+/** Accepts a URL object, a string or an array of strings. */
+const urls: OptionReader<readonly string[]> = (value, at) =>
+  texts(value instanceof URL ? value.href : value, at);
+
+const READERS = {
+  connect: urls,
+  prefixes: texts,
+  password: passwordOf,
+  name: text,
+  database: wholeNumber(0, DATABASES - 1),
+  maxBytes: size(1024, 256 * MIB),
+  maxPendingWrites: wholeNumber(1, 100_000),
+} as const;
+
+const NAMING = { alsoCalled: { url: "connect", prefix: "prefixes", ticket: "password" } } as const;
