@@ -20,6 +20,7 @@ export const LAYERS = [
   "client",
   "node",
   "edge",
+  "offline",
   "scripts",
   "strict",
   "server",
