@@ -14,16 +14,20 @@ const FIRST_BYTES = 6 * 1024 * 1024;
 const SILENT_MS = 15_000;
 
 export class SharedMemory {
-  readonly #shares = new Set<MemoryShare>();
+  readonly #shares = new Map<unknown, MemoryShare>();
 
   /**
    * Adds a node. `limitBytes` is the total budget as this node sees it, and `now` is a monotonic
-   * clock in ms. Throws RingletError MEMORY_SHARED if too little memory is left.
+   * clock in ms. A node replaces an earlier node with the same `id`, which must have stopped. Throws
+   * RingletError MEMORY_SHARED if too little memory is left.
    */
-  join(limitBytes: number, now: () => number): MemoryShare {
+  join(limitBytes: number, now: () => number, id: string | symbol = Symbol()): MemoryShare {
+    this.#shares.delete(id);
     const share = new MemoryShare(limitBytes, now, {
       others: () => this.#bytesBeside(share, now()),
-      leave: () => void this.#shares.delete(share),
+      leave: () => {
+        if (this.#shares.get(id) === share) this.#shares.delete(id);
+      },
     });
     const taken = this.#bytesBeside(share, now());
     if (taken + FIRST_BYTES > limitBytes) {
@@ -32,14 +36,14 @@ export class SharedMemory {
         `nothing was started: ${this.#shares.size} nodes share the memory of this isolate and use ${taken} of ${limitBytes} bytes (isolateMemoryBytes). Try again after some have stopped, or lower maxMemoryBytes`,
       );
     }
-    this.#shares.add(share);
+    this.#shares.set(id, share);
     return share;
   }
 
   #bytesBeside(share: MemoryShare, now: number): number {
     let bytes = 0;
-    for (const other of this.#shares) {
-      if (now - other.heardAt > SILENT_MS) this.#shares.delete(other);
+    for (const [id, other] of this.#shares) {
+      if (now - other.heardAt > SILENT_MS) this.#shares.delete(id);
       else if (other !== share) bytes += other.bytes;
     }
     return bytes;

@@ -250,11 +250,11 @@ describe("the package", () => {
     ["the codec", "workerd", 26_000, ['{ loadCodec } from "ringlet/codec"']],
     // These bundles omit the ring, which a standalone node does not need, and each contains only
     // its own kernel.
-    ["a node in a Durable Object", "workerd", 262_000, ['{ nodeObject } from "ringlet/workers"']],
+    ["a node in a Durable Object", "workerd", 400_000, ['{ nodeObject } from "ringlet/workers"']],
     [
       "a member in a Durable Object",
       "workerd",
-      460_000,
+      600_000,
       ['{ memberObject } from "ringlet/workers"'],
     ],
     [

@@ -1,7 +1,7 @@
 /** The options of a node in a Durable Object, and their validation. */
 import { type Logger, SILENT } from "../../base/logger.ts";
 import { readOptions } from "../../base/options/options.ts";
-import { callable, type SizeOption, size, text } from "../../base/options/readers.ts";
+import { callable, type SizeOption, size, text, truth } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import {
   SETTING_READERS,
@@ -25,6 +25,8 @@ export interface NodeObjectOptions extends Omit<SettingOptions, "ticketKeys"> {
    * object starts. Default: 96 MiB.
    */
   readonly isolateMemoryBytes?: SizeOption | undefined;
+  /** Whether the object runs Lua scripts and functions. Default: true. */
+  readonly scripts?: boolean | undefined;
   /** Receives the node's log messages. You can pass `console`. By default, nothing is logged. */
   readonly log?: Logger | undefined;
 }
@@ -36,6 +38,7 @@ const READERS = {
   ...SETTING_READERS,
   ticketKeys: text,
   isolateMemoryBytes: size(16 * MIB, 4096 * MIB),
+  scripts: truth,
   log: callable<Logger>("debug", "info", "warn", "error"),
 } as const;
 
@@ -47,6 +50,7 @@ export function readObjectOptions(given: unknown) {
   const {
     ticketKeys,
     log = SILENT,
+    scripts = true,
     isolateMemoryBytes = DEFAULT_ISOLATE_BYTES,
     ...others
   } = readOptions(READERS, given);
@@ -64,5 +68,5 @@ export function readObjectOptions(given: unknown) {
       "a Durable Object has no strict databases; nothing was started. Remove this option, or run the members on Node.js, Deno or Bun",
     );
   }
-  return { ticketKeys, log, isolateMemoryBytes, settings };
+  return { ticketKeys, log, scripts, isolateMemoryBytes, settings };
 }
