@@ -21,6 +21,7 @@ import type { KernelExports } from "../../store/kernel/kernel.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { loadClientCodec } from "./client-codec.ts";
+import { commandsWithLua, persistLua } from "./lua.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
 import type { ObjectState } from "./platform.ts";
 import { SqlDisk } from "./sql-disk.ts";
@@ -50,6 +51,7 @@ export interface MemberParts {
 const DEFAULTS: Partial<SettingValues> = {
   ceilingBytes: 64 * 1024 ** 2,
   hintBytes: 16 * 1024 ** 2,
+  scriptMemoryBytes: 16 * 1024 ** 2,
   diskReserveBytes: 64 * 1024,
   requireEncryption: true,
 };
@@ -77,15 +79,16 @@ export interface Running {
  * request can restart it.
  */
 export async function start(
-  { storage }: ObjectState,
+  { id, storage }: ObjectState,
   { options, member, groups, kernel }: ObjectParts,
   stopped: () => void,
 ): Promise<Running> {
-  const { ticketKeys, log, isolateMemoryBytes, settings } = readObjectOptions(options);
+  const { ticketKeys, log, scripts, isolateMemoryBytes, settings } = readObjectOptions(options);
   const codec = member?.codec ?? loadClientCodec();
   const tickets =
     ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, member?.name, log);
-  const share = ISOLATE.join(isolateMemoryBytes, () => RUNTIME.monotonic());
+  const share = ISOLATE.join(isolateMemoryBytes, () => RUNTIME.monotonic(), id.toString());
+  const persistence = new SqlPersistence(storage);
   const make = () =>
     new RingletNode({
       runtime: RUNTIME,
@@ -95,7 +98,7 @@ export async function start(
       groups,
       settings: { ...DEFAULTS, ...settings },
       table: persistOn(new SqlDisk(storage)),
-      persistence: new SqlPersistence(storage),
+      persistence,
       cluster: member?.cluster,
     });
   let node: RingletNode;
@@ -108,11 +111,12 @@ export async function start(
   const served = new ServedNode({
     node,
     facts: FACTS,
-    commands: allCommands,
+    commands: scripts ? commandsWithLua(node) : allCommands,
     tickets,
     member: member?.doors,
   });
   try {
+    await persistLua(served.dispatcher.scripts, persistence);
     await node.start();
     const door = await new Promise<WebDoor>((resolve, reject) => {
       const listen = async (opened: WebDoor) => {

@@ -5,6 +5,7 @@
 
 /** The first argument of a Durable Object's constructor. */
 export interface ObjectState {
+  readonly id: { toString(): string };
   readonly storage: ObjectStorage;
 }
 
