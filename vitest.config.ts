@@ -20,6 +20,9 @@ const isBreadth = (path: string) => path.endsWith(".breadth.test.ts");
 const SYSTEM_SERIAL = serialIn("test/system");
 const LONG_SERIAL = serialIn("test/long");
 
+/** Long tests that use only virtual time. CI runs them on the processor time that others leave. */
+const SIMULATED = ["test/long/sim-*.test.ts", "test/long/{*-histories,convergence}.test.ts"];
+
 const COMMON = {
   setupFiles: ["test/setup.ts"],
   testTimeout: 120_000,
@@ -78,7 +81,20 @@ export default defineConfig({
         },
       },
       ...projectsOf("system", "test/system/**/*.test.ts", SYSTEM_SERIAL, { isolate: false }),
-      ...projectsOf("long", "test/long/**/*.test.ts", LONG_SERIAL),
+      ...projectsOf("long", "test/long/**/*.test.ts", LONG_SERIAL, {
+        exclude: [BREADTH, ...SIMULATED],
+      }),
+      {
+        test: {
+          ...COMMON,
+          name: "long-simulated",
+          include: SIMULATED,
+          exclude: [BREADTH],
+          // At the lowest priority, a test may have to wait for the processor for many minutes.
+          testTimeout: 3_600_000,
+          hookTimeout: 3_600_000,
+        },
+      },
       ...projectsOf("breadth", BREADTH, [...SYSTEM_SERIAL, ...LONG_SERIAL].filter(isBreadth), {
         env: { RINGLET_BREADTH: "true" },
         exclude: [],

@@ -14,7 +14,7 @@ it("are linearizable, and end well", async () => {
     const { problems } = await runGroup({ seed: String(seed) });
     expect(problems, `seed ${seed}`).toEqual([]);
   }
-}, 120_000);
+});
 
 it("are linearizable while members join and leave, and end with voters in all racks", async () => {
   const met = new Set<string>();
@@ -24,14 +24,14 @@ it("are linearizable while members join and leave, and end with voters in all ra
     for (const fault of faults.keys()) met.add(fault);
   }
   expect([...met]).toEqual(expect.arrayContaining(["join", "leave", "remove"]));
-}, 120_000);
+});
 
 it("without disks begin anew only where nobody has the log, and end well", async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const { problems } = await runGroupInMemory({ seed: String(seed) });
     expect(problems, `seed ${seed}`).toEqual([]);
   }
-}, 120_000);
+});
 
 /** Rules that are broken on purpose, each with a seed that shows it. */
 const BROKEN: Record<string, Change & { readonly seed: string; readonly changes?: boolean }> = {
@@ -96,7 +96,7 @@ describe("show that", () => {
     const mutant = await mutants.load(change, "sim/group/memory-run.ts");
     const { problems } = await (mutant.runGroupInMemory as typeof runGroupInMemory)({ seed });
     expect(problems.join()).toContain("started a new log at");
-  }, 120_000);
+  });
 
   it("a state is offered again that a leader sent while the link was opening", async () => {
     const seed = "2413";

@@ -56,4 +56,4 @@ it(`repeats no reply to INCR in ${RESTARTS} restarts of the executor`, async () 
     expect(report.operations.filter(({ outcome }) => outcome === "unknown")).not.toEqual([]);
     restarts += report.sometimes.of(EXECUTOR_CRASHED);
   }
-}, 600_000);
+});

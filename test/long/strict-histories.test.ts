@@ -39,7 +39,7 @@ it("are linearizable while members join and leave, and end equal", async () => {
     for (const change of changes.keys()) met.add(change);
   }
   expect([...met]).toEqual(expect.arrayContaining(["join", "leave", "remove"]));
-}, 240_000);
+});
 
 it("are linearizable, and end equal", async () => {
   let taken = 0;
@@ -55,7 +55,7 @@ it("are linearizable, and end equal", async () => {
   }
   // Members have lacked what was gone from the log.
   expect(taken).toBeGreaterThan(0);
-}, 240_000);
+});
 
 it("are linearizable with scripts, and end equal", async () => {
   for (let seed = 1000; seed < 1000 + 2 * RUNS; seed++) {
@@ -63,14 +63,14 @@ it("are linearizable with scripts, and end equal", async () => {
     const { problems } = await runStrict({ ...options, addScripts, durationMs: SHORT_MS });
     expect(problems, `seed ${seed}`).toEqual([]);
   }
-}, 240_000);
+});
 
 it("are linearizable with hashes, lists and transactions while clocks jump and disks are full", async () => {
   for (let seed = 1000; seed < 1000 + RUNS; seed++) {
     const options = { seed: String(seed), makeKernel: loadTypes, durable: true, isWide: true };
     expect((await runStrict(options)).problems, `seed ${seed}`).toEqual([]);
   }
-}, 240_000);
+});
 
 it("keep the replies of scripts that see what differs between members", async () => {
   for (let seed = 1000; seed < 1000 + RUNS; seed++) {
@@ -78,7 +78,7 @@ it("keep the replies of scripts that see what differs between members", async ()
     const { problems } = await runStrict({ ...options, ...LEDGER });
     expect(problems, `seed ${seed}`).toEqual([]);
   }
-}, 240_000);
+});
 
 it("show that log version 1 lets such scripts make members differ", async () => {
   const run = await runStrict({ seed: "1000", makeKernel: loadTypes, ...LEDGER, maxLogVersion: 1 });
