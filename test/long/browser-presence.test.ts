@@ -3,28 +3,24 @@
 import { createReadStream } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { join, normalize } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { startNode } from "../system/harness.ts";
 import { requireProgram } from "../system/programs.ts";
 import { CuttableProxy } from "../system/proxy.ts";
 import { until } from "../system/until.ts";
-import { installPackage } from "./package/installed.ts";
+import { packagedFiles } from "./package/installed.ts";
 import { launchChromium, type Page } from "./package/page.ts";
 import { RUNTIMES, requireRuntime } from "./package/runtimes.ts";
 
-/** Serves the files of the installed package, as any file server would; resolves to its origin. */
+/** Serves the files of the package, as any file server would; resolves to its origin. */
 async function serveFiles(): Promise<string> {
-  const installed = installPackage();
-  onTestFinished(() => installed.remove());
-  const root = join(installed.folder, "node_modules/ringlet");
+  const files = packagedFiles();
   const server = createServer(({ url = "/" }, response) => {
-    const path = normalize(new URL(url, "http://any").pathname);
-    const file = join(root, path.endsWith("/") ? `${path}index.html` : path);
-    response.setHeader("content-type", file.endsWith(".js") ? "text/javascript" : "text/html");
-    createReadStream(file)
-      .on("error", () => response.writeHead(404).end())
-      .pipe(response);
+    const path = new URL(url, "http://any").pathname.replace(/\/$/, "/index.html").slice(1);
+    const file = files.get(path);
+    response.setHeader("content-type", path.endsWith(".js") ? "text/javascript" : "text/html");
+    if (file === undefined) response.writeHead(404).end();
+    else createReadStream(file).pipe(response);
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   onTestFinished(() => void server.close());
@@ -66,13 +62,16 @@ it("tabs see each other come and go, and one that has slept comes back", async (
   await sees(grace, "Ada", "Grace");
 
   const devtools = await grace.context().newCDPSession(grace);
-  await devtools.send("Page.setWebLifecycleState", { state: "frozen" });
+  // Chromium does not freeze a visible tab, and all of Playwright's tabs are visible. The debugger
+  // stops the timers just as a suspended computer does.
+  await devtools.send("Debugger.enable", {});
+  await grace.evaluate("void setTimeout(() => { debugger; })");
   proxy.pass("nothing");
   await sees(ada, "Ada");
   const joan = await open("Joan", port!);
   await sees(ada, "Ada", "Joan");
 
-  await devtools.send("Page.setWebLifecycleState", { state: "active" });
+  await devtools.send("Debugger.disable", {});
   await sees(grace, "Ada", "Grace", "Joan");
   await sees(ada, "Ada", "Grace", "Joan");
 

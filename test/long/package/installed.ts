@@ -33,6 +33,12 @@ export function installPackage(): InstalledPackage {
   };
 }
 
+/** Returns the files that the package contains, as a map from their names in it to their paths. */
+export function packagedFiles(): Map<string, string> {
+  const [{ files }] = JSON.parse(npm(ROOT, "pack", "--json", "--dry-run"));
+  return new Map(files.map(({ path }: { path: string }) => [path, join(ROOT, path)]));
+}
+
 /**
  * Copies a module of test/smoke next to the installed package, with entry points that call its
  * `smoke()` with `args` in each runtime.
