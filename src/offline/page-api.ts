@@ -12,7 +12,8 @@ import type { Commands } from "../client/transaction.ts";
  * - "offline": there is no connection. The page works locally and keeps trying to connect.
  * - "syncing": the page is connected and is fetching the changes that it missed.
  * - "online": the page receives changes as they happen.
- * - "failed": the page has lost its local storage. It refuses writes until it is opened again.
+ * - "failed": the page can no longer use its local storage. It refuses writes, and must be
+ *   opened again.
  * - "closed": close() was called.
  */
 export type PageState = "offline" | "syncing" | "online" | "failed" | "closed";
@@ -21,10 +22,18 @@ export type PageState = "offline" | "syncing" | "online" | "failed" | "closed";
 export interface RejectedWrite {
   /** Identifies the rejection in all tabs and across reloads. */
   readonly id: string;
-  /** The command, or the commands of a transaction. Arguments that are valid UTF-8 are strings. */
+  /**
+   * The command, or the write commands of a transaction. Arguments that are valid UTF-8 are
+   * strings. The list is empty if the commands were deleted with the page's storage.
+   */
   readonly commands: readonly (readonly (string | Uint8Array)[])[];
-  /** The reason, such as NOPERM, WRONGTYPE, OOM, DEVICE_FORGOTTEN or STORE_DELETED. */
+  /** The reason, such as NOPERM, WRONGTYPE, TOO_LONG, DEVICE_FORGOTTEN or STORE_DELETED. */
   readonly error: RingletError;
+  /**
+   * The number of commands that the server has applied nevertheless. As in Redis, a command that
+   * fails in a transaction does not undo the other commands.
+   */
+  readonly succeeded: number;
 }
 
 /** Options for the set() of a page. */
@@ -49,7 +58,7 @@ type Conditional = { readonly nx: boolean } | { readonly xx: boolean };
  */
 export interface OfflinePage extends AsyncDisposable {
   readonly state: PageState;
-  /** The reason why the page is offline or has failed, if it is known. */
+  /** Why the page is offline or has failed, or why the server cannot accept writes for now. */
   readonly error: RingletError | undefined;
   /** The number of writes of all tabs that the server has not confirmed yet. */
   readonly pending: number;

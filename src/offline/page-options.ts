@@ -11,6 +11,7 @@ import {
   wholeNumber,
 } from "../base/options/readers.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
+import { MAX_PAGE_PREFIXES } from "../store/changes/sync-protocol.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 
 export interface OfflinePageOptions {
@@ -33,7 +34,7 @@ export interface OfflinePageOptions {
   readonly name?: string | undefined;
   /** The database number on the server, from 0 to 15. Default: 0. */
   readonly database?: number | undefined;
-  /** The maximum serialized size of the keys under the prefixes. Default: "32mb". */
+  /** The maximum memory that the keys under the prefixes may use. Default: "32mb". */
   readonly maxBytes?: SizeOption | undefined;
   /** The maximum number of writes that the server has not confirmed. Default: 10,000. */
   readonly maxPendingWrites?: number | undefined;
@@ -70,6 +71,9 @@ export function readPageOptions(options: unknown, others: OptionTable = {}): Pag
       "BAD_URL",
       `${address} is not a valid server address: use ws://host:port or wss://host:port`,
     );
+  }
+  if (prefixes.length > MAX_PAGE_PREFIXES) {
+    throw new SettingError("prefixes", `expected at most ${MAX_PAGE_PREFIXES} prefixes`);
   }
   const pattern = prefixes.find((prefix) => prefix.endsWith("*"));
   if (pattern !== undefined) {
