@@ -33,7 +33,10 @@ export function atLevel(log: Logger, first: LogLevel): Logger & { readonly level
   const pass =
     (kind: Exclude<LogLevel, "silent">): Logger["info"] =>
     (message, fields) => {
-      if (LOG_LEVELS.indexOf(kind) >= LOG_LEVELS.indexOf(level)) log[kind](message, fields);
+      if (LOG_LEVELS.indexOf(kind) < LOG_LEVELS.indexOf(level)) return;
+      // The console would print an undefined argument.
+      if (fields === undefined) log[kind](message);
+      else log[kind](message, fields);
     };
   return {
     debug: pass("debug"),
