@@ -93,7 +93,11 @@ ringlet: # the pool name, which can be any word
   # web_origins: "" # origins allowed to use web_listen, such as https://example.org,https://example.com, or *
   # web_message_bytes: 1mb
 
-  # --- Cluster placement. A node without tokens is standalone -------------------------------------
+  # --- Cluster placement. A node without peers or tokens is standalone ----------------------------
+
+  # All members. Ringlet derives the racks and tokens from them, so remove tokens and rack.
+  # peers: 10.0.0.1,10.0.0.2,10.0.0.3
+  # replicas: 3
 
   tokens: "0" # (D) one, or several separated by commas
   rack: rack1 # (D) localrack

@@ -56,7 +56,7 @@ export function readCluster(
   const member: Partial<MemberConfiguration> = conf?.member ?? {};
   const secret = given.variable(SECRET_VARIABLE);
   const join = given.all(flag("join")).flatMap(({ value }) => splitAddresses(value));
-  const hasPeers = last("peers") !== undefined;
+  const hasPeers = (last("peers") ?? member.peers) !== undefined;
   const replicas = last("replicas");
   if (replicas !== undefined && !hasPeers) {
     throw new UsageError(`${replicas.from} applies only with --peers: give --peers too`);
@@ -113,8 +113,10 @@ export function readCluster(
     ...either("advertise", "dyn-advertise", advertised ?? member.advertise, readHostPort),
     seeds: several("dyn-seeds", member.seeds, splitSeeds),
     ...(join.length === 0 ? {} : { join }),
-    ...(hasPeers && { peers: several("peers", undefined, splitPeers) }),
-    ...(replicas && { replicas: readNumber(replicas, 1, MAX_REPLICAS) }),
+    ...(hasPeers && { peers: several("peers", member.peers, splitPeers) }),
+    ...either("replicas", "replicas", member.replicas, (found) =>
+      readNumber(found, 1, MAX_REPLICAS),
+    ),
     ...either("hash", "hash", member.hash, ({ value }) => value as HashName),
     ...either("hashTag", "hash-tag", member.hashTag, asWritten),
     ...either("distribution", "distribution", member.distribution, readDistribution),
@@ -122,7 +124,8 @@ export function readCluster(
     ...(secret === undefined ? {} : { secret: secret.value }),
     ...(conf === undefined ? {} : { version1: dnodeOf(conf.peers) }),
   };
-  if (hasPeers) checkPeers(options);
+  // The caller checks a list from the file, so that the error has its line.
+  if (last("peers") !== undefined) checkPeers(options);
   const hasListen = last("dyn-listen") !== undefined || member.listen !== undefined;
   return {
     options,

@@ -17,6 +17,7 @@ import type { Configuration, ConfiguredEntry } from "../conf/configuration.ts";
 import type { Diagnostic } from "../conf/diagnostic.ts";
 import { isFromFlag } from "../conf/node-configuration.ts";
 import type { RedisFileNames } from "../conf/redis/redis-configuration.ts";
+import { readPeerList } from "../ring/placement/peer-list.ts";
 import { buildTopology } from "../ring/placement/topology.ts";
 import type { IncompleteCluster } from "../runtime/node/complete-cluster.ts";
 import type { BackendOptions } from "../store/backend-options.ts";
@@ -202,10 +203,12 @@ function checkCluster(
   overridden: ReadonlySet<string>,
 ): void {
   try {
+    if (cluster.options.peers !== undefined) readPeerList(cluster.options);
     buildTopology(cluster.options);
   } catch (error) {
     if (!(error instanceof RingletError)) throw error;
-    const key = error.code === "BAD_SLICES" ? "slices" : "dyn_seeds";
+    const members = cluster.options.peers === undefined ? "dyn_seeds" : "peers";
+    const key = error.code === "BAD_SLICES" ? "slices" : members;
     const entry = overridden.has(key) ? undefined : configuration.entries.get(key);
     if (entry === undefined) throw new UsageError(error.message, { cause: error });
     const { line, column } = entry;

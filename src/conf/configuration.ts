@@ -51,7 +51,9 @@ export interface MemberConfiguration {
   readonly clusterName: string | undefined;
   readonly datacenter: string | undefined;
   readonly rack: string | undefined;
-  /** Undefined if the file configures a standalone node. */
+  readonly peers: readonly string[] | undefined;
+  readonly replicas: number | undefined;
+  /** Undefined if the file configures a standalone node, or has `peers`. */
   readonly tokens: readonly string[] | undefined;
   readonly listen: HostPort | undefined;
   readonly advertise: HostPort | undefined;
@@ -208,11 +210,14 @@ class ConfigurationBuilder {
   #member(): MemberConfiguration {
     const values = this.#values;
     this.#checkTokens();
-    if (!this.#has("tokens")) this.#refuseWithoutTokens();
+    const isMember = this.#has("tokens") || this.#has("peers") || this.#given.has("join");
+    if (!isMember) this.#refuseWithoutTokens();
     return {
       clusterName: values.cluster_name,
       datacenter: values.datacenter,
       rack: values.rack,
+      peers: values.peers,
+      replicas: values.replicas,
       tokens: values.tokens?.map(({ text }) => text),
       listen: values.dyn_listen,
       advertise: values.dyn_advertise,
@@ -335,7 +340,7 @@ class ConfigurationBuilder {
   #refuseWithoutTokens(): void {
     const secured = (this.#values.secure_server_option ?? "none") !== "none";
     for (const key of [
-      ...(["dyn_seeds", "dyn_advertise", "slices", "cluster_secret_file"] as const),
+      ...(["dyn_seeds", "dyn_advertise", "slices", "cluster_secret_file", "replicas"] as const),
       ...(secured ? (["secure_server_option"] as const) : []),
     ]) {
       const entry = this.#document.entries.get(key);
@@ -343,7 +348,9 @@ class ConfigurationBuilder {
       this.#findings.error(
         entry.at,
         key,
-        `${key} is for members of a cluster: give tokens too, as in tokens: '0'`,
+        key === "replicas"
+          ? "replicas applies only with peers: give peers too"
+          : `${key} is for members of a cluster: give tokens too, as in tokens: '0'`,
       );
     }
   }

@@ -7,7 +7,7 @@ import { confKeyOf } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, settingNames } from "../base/settings/setting-table.ts";
 import { HASH_NAMES } from "../codec/hash.ts";
 import { SECURE_SERVER_OPTIONS } from "../link/dnode/peer-security.ts";
-import { DISTRIBUTIONS } from "../ring/placement/cluster-options.ts";
+import { DISTRIBUTIONS, MAX_REPLICAS } from "../ring/placement/cluster-options.ts";
 import { SEED_PROVIDERS } from "./seed-source.ts";
 import {
   address,
@@ -18,6 +18,7 @@ import {
   countSetting,
   hashTag,
   name,
+  peers,
   permissions,
   port,
   type Reader,
@@ -94,6 +95,8 @@ export const KEYS = {
   },
 
   // The node's position in the cluster.
+  peers: { read: peers() },
+  replicas: { read: count({ max: MAX_REPLICAS }) },
   tokens: { read: tokens() },
   cluster_name: { read: name("cluster") },
   datacenter: { read: name("datacenter") },

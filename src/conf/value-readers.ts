@@ -7,6 +7,7 @@ import { nearestOf } from "../base/nearest.ts";
 import { type Setting, wantedBy } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, type SettingValues } from "../base/settings/setting-table.ts";
 import { parseSetting, SettingError } from "../base/settings/settings.ts";
+import { splitPeers } from "../ring/placement/cluster-readers.ts";
 import { parseSeed, type Seed, shown, splitTokens } from "../ring/placement/seed.ts";
 import { checkName } from "../ring/placement/topology.ts";
 import type { UnixSocket } from "../store/backend-options.ts";
@@ -137,6 +138,14 @@ export function bindHosts(): Reader<readonly string[]> {
     if (found.includes(undefined)) return undefined;
     const text = found.map((one) => one?.text).join(" ");
     return splitBind([text]) ?? refuse({ at: value.at, text }, reading, BIND_WANTED);
+  };
+}
+
+/** Reads the entries of `peers`, from a string or a list. */
+export function peers(): Reader<readonly string[]> {
+  return (value, reading) => {
+    const found = value.kind === "list" ? textsOf(value, reading) : [textOf(value, reading)];
+    return found.flatMap((one) => splitPeers(one?.text ?? ""));
   };
 }
 

@@ -96,7 +96,8 @@ function clusterOf(
   bind: readonly string[] | undefined,
 ): unknown {
   const flat = CLUSTER_FLAGS.filter(({ name }) => optionOf(name) in given);
-  const isMember = member.tokens !== undefined || flat.length > 0 || given.cluster !== undefined;
+  const isMember =
+    (member.tokens ?? member.peers) !== undefined || flat.length > 0 || given.cluster !== undefined;
   if (!isMember) return undefined;
   const { clusterName, listen, advertise, seeds, slices, ...sameNames } = member;
   const nested = defined(given.cluster);

@@ -50,6 +50,8 @@ describe("a configuration file", () => {
       logLevel: undefined,
       settings: {},
       member: {
+        peers: undefined,
+        replicas: undefined,
         clusterName: undefined,
         datacenter: undefined,
         rack: undefined,
