@@ -9,7 +9,7 @@ import { shareOfKeys } from "../placement/placement.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { isMajority } from "../quorum/levels.ts";
 import type { TopologyDocument } from "./document.ts";
-import { refused } from "./edits.ts";
+import { refused, TemporaryRefusal } from "./edits.ts";
 import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
 import { knowsChanges } from "./knows-changes.ts";
 import type { TopologyAnswers } from "./messages.ts";
@@ -52,7 +52,9 @@ export class ChangeChecks {
       const name = memberName(member);
       if (isDynomite) throw refused(`${name} is a Dynomite node, which has a fixed member list`);
       if (session === undefined) {
-        throw refused(`${name} is down: start it again, or use ringlet member remove or replace`);
+        throw new TemporaryRefusal(
+          `${name} is down: start it again, or use ringlet member remove or replace`,
+        );
       }
       if (!knowsChanges(session)) {
         throw refused(`${name} runs a release with a fixed member list: upgrade it first`);

@@ -26,6 +26,16 @@ const MAX_DOCUMENT_LENGTH = 2_000_000;
 
 export const refused = (message: string): RingletError => new RingletError("RING_REFUSED", message);
 
+/** A refusal that ends when a member restarts, or when the cluster notices a restart. */
+export class TemporaryRefusal extends RingletError {
+  constructor(message: string) {
+    super("RING_REFUSED", message);
+  }
+}
+
+/** The code with which a joining node receives a TemporaryRefusal. */
+export const REFUSED_FOR_NOW = "RING_REFUSED_FOR_NOW";
+
 /**
  * Returns version 0, the document of a cluster whose membership has never changed. It is the same
  * on all members, except for the addresses.

@@ -10,6 +10,7 @@ import type { LinkSession } from "../../link/link.ts";
 import { LinkRequests } from "../../link/requests.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import { readDocument } from "./document.ts";
+import { REFUSED_FOR_NOW } from "./edits.ts";
 import { decodeAnswer, encodeMessage, type JoinRequest, type TopologyAnswers } from "./messages.ts";
 import type { PersistedTopology } from "./persisted.ts";
 import { type SharedSettings, sharedAmong } from "./shared-settings.ts";
@@ -69,7 +70,7 @@ export async function joinCluster(parts: JoinerParts): Promise<Joined> {
       const isBusy = error.code === "RING_BUSY" || error.code === "RING_UNDECIDED";
       if (isBusy) heardAt = runtime.monotonic();
       const isOver = runtime.monotonic() - heardAt > PATIENT_MS;
-      if (error.code === "RING_REFUSED" || isOver) {
+      if (error.code === "RING_REFUSED" || error.code === REFUSED_FOR_NOW || isOver) {
         throw new RingletError("CANNOT_JOIN", `${at} did not admit this node: ${error.message}`, {
           cause: error,
         });
@@ -81,6 +82,12 @@ export async function joinCluster(parts: JoinerParts): Promise<Joined> {
     await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
   }
 }
+
+/** Returns true for an error of joinCluster() that ends without a change of this node's options. */
+export const isRefusedForNow = (error: unknown): error is RingletError =>
+  error instanceof RingletError &&
+  error.cause instanceof RingletError &&
+  error.cause.code === REFUSED_FOR_NOW;
 
 async function askOne(parts: JoinerParts, member: HostPort): Promise<Joined> {
   const { runtime, joining } = parts;

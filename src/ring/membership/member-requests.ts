@@ -8,7 +8,14 @@ import { addressKey, formatHostPort, type HostPort, parseAddress } from "../../b
 import type { Member } from "../placement/topology.ts";
 import { ChangeChecks } from "./checks.ts";
 import { STEPS, type TopologyDocument } from "./document.ts";
-import { changeText, refused, requireQuiet, withoutChange } from "./edits.ts";
+import {
+  changeText,
+  REFUSED_FOR_NOW,
+  refused,
+  requireQuiet,
+  TemporaryRefusal,
+  withoutChange,
+} from "./edits.ts";
 import { forecastText } from "./forecast.ts";
 import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
 import type {
@@ -42,7 +49,7 @@ export class MemberRequests {
 
   /**
    * Admits a new member, or a member that has lost its state. Resolves to the member's index and
-   * the topology. Rejects with RING_BUSY or RING_REFUSED.
+   * the topology. Rejects with RING_BUSY, RING_REFUSED or RING_REFUSED_FOR_NOW.
    */
   async join({
     requiresAuth,
@@ -73,7 +80,7 @@ export class MemberRequests {
             membersRequireAuth,
             settings,
           };
-        throw refused(
+        throw new TemporaryRefusal(
           `${name} is the address of a member that is up: give the new member a different address (--bind, --dyn-listen or --dyn-advertise)`,
         );
       }
@@ -88,6 +95,7 @@ export class MemberRequests {
       if (error instanceof RingletError && error.code === "RING_REFUSED") {
         this.#parts.log.warn(`${name} is refused as a member: ${error.message}.`);
       }
+      if (error instanceof TemporaryRefusal) throw new RingletError(REFUSED_FOR_NOW, error.message);
       throw error;
     }
   }

@@ -9,7 +9,7 @@ import type { Logger } from "../../base/logger.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import type { TopologyDocument } from "../../ring/membership/document.ts";
 import { foundingTopology, type Verdict, verdictOn } from "../../ring/membership/founding.ts";
-import type { Joined } from "../../ring/membership/joiner.ts";
+import { isRefusedForNow, type Joined } from "../../ring/membership/joiner.ts";
 import { PeerSurvey } from "../../ring/membership/peer-survey.ts";
 import {
   keepSharedSettings,
@@ -40,8 +40,6 @@ const FIRST_REPORT_MS = 2000;
 const REPORT_MS = 30_000;
 /** The delay between attempts to join while a member is down, in ms. */
 const RETRY_MS = 1000;
-/** Matches the refusals of a join that end when members restart or notice a restart. */
-const TEMPORARY_REFUSAL = /is down: start it again|is the address of a member that is up/;
 
 export interface MetPeers extends Joined {
   /** Set if the topology is provisional. */
@@ -117,7 +115,7 @@ export async function meetPeers(parts: MeetClusterParts, join: Join): Promise<Me
         compareWithList(options, joined.topology.document, log);
         return joined;
       } catch (error) {
-        if (!(error instanceof RingletError && TEMPORARY_REFUSAL.test(error.message))) throw error;
+        if (!isRefusedForNow(error)) throw error;
         if (error.message !== waitedFor) {
           log.warn("Waiting to join the cluster.", { reason: error.message });
         }
