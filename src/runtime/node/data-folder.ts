@@ -154,8 +154,10 @@ async function openLocked(
   const disk = new DiskFolder(folder, syncedTransaction(path));
   await disk.sync(LMDB_FILE);
   const wasMarked = await persistence.get(MARK.key);
+  if (isFirst) await persistence.write([{ kind: "put", ...CREATED }], false);
+  const isUnused = wasMarked === undefined && (await persistence.get(CREATED.key)) !== undefined;
   // Without a manifest, only the marker record shows that table files are missing.
-  if (!isFirst && found.state === "none" && persistedFiles(disk.names()).length === 0) {
+  if (!isUnused && found.state === "none" && persistedFiles(disk.names()).length === 0) {
     const mayContinue = wasMarked === undefined || hasOthers || acceptsLoss;
     if (!mayContinue) await persistence.close();
     reportMissingTable(folder, log, mayContinue);
@@ -235,6 +237,8 @@ function noteTransaction(folder: string): Promise<void> {
 
 /** The LMDB record which indicates that the directory also has table files. */
 const MARK = { key: Uint8Array.of(AREA.identity), value: Uint8Array.of(2) };
+/** Without MARK, this record indicates that every start failed before it created table files. */
+const CREATED = { key: Uint8Array.of(AREA.identity, 0xff), value: Uint8Array.of(1) };
 
 /**
  * Creates a directory and its parents. mkdirSync() with `recursive` is avoided, because it never
