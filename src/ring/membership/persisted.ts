@@ -61,6 +61,13 @@ export const keepSharedSettings = (
   settings: SharedSettings,
 ): Promise<void> => write(persistence, SETTINGS, settings);
 
+/** Deletes the topology and the settings that the cluster supplied. */
+export const forgetTopology = (persistence: Persistence): Promise<void> =>
+  persistence.write(
+    [DOCUMENT, SETTINGS].map((key) => ({ kind: "delete", key })),
+    true,
+  );
+
 async function read(persistence: Persistence, key: Uint8Array): Promise<unknown> {
   const value = await persistence.get(key);
   if (value === undefined || value.length < SUM_BYTES) return undefined;

@@ -84,6 +84,12 @@ export function findAt<One extends { readonly address: HostPort }>(
 }
 
 function parsePeer(entry: string): ListedPeer {
+  // Do not show a URL, which may hold a password.
+  if (entry.includes("://")) {
+    throw badPeers(
+      `--peers takes no URLs: write host[:port][@zone], where the port is the one for members (${DEFAULT_PEER_PORT} by default)`,
+    );
+  }
   const [place = "", zone, ...rest] = entry.toLowerCase().split("@");
   const address =
     parseHostPort(place) ??

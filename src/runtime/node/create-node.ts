@@ -283,6 +283,9 @@ async function startNode(given: NodeOptions): Promise<Node> {
     }
   } catch (error) {
     await node?.close();
+    const isForeign = error instanceof RingletError && /^DATA_(FOREIGN|HASH)$/.test(error.code);
+    // Report the original error, and release the directory, even if the disk fails now.
+    if (isForeign) await member?.undoMeet().catch(() => {});
     await data?.close();
     throw node?.traps.failure ?? error;
   }

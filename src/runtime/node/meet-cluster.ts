@@ -18,6 +18,7 @@ import { Settings } from "../../base/settings/settings.ts";
 import type { ClusterParts } from "../../node/membership.ts";
 import { type Joined, joinCluster } from "../../ring/membership/joiner.ts";
 import {
+  forgetTopology,
   keepSharedSettings,
   keepTopology,
   readSharedSettings,
@@ -43,6 +44,8 @@ export interface MetCluster {
   readonly persisted: ClusterParts["persisted"];
   /** The values for the settings that the user has not set. */
   readonly defaults: SharedSettings;
+  /** Deletes what this start has stored. Omitted if the membership was stored before. */
+  readonly undo?: (() => Promise<void>) | undefined;
 }
 
 export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> {
@@ -63,7 +66,8 @@ export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> 
       await keepSharedSettings(persistence, settings);
       await keepTopology(persistence, topology);
     }
-    return { persisted: { topology, votes, founding }, defaults: settings };
+    const undo = persistence && (() => forgetTopology(persistence));
+    return { persisted: { topology, votes, founding }, defaults: settings, undo };
   }
   const defaults = persistence && (await readSharedSettings(persistence));
   // A member that has joined takes the name from its data directory.
@@ -110,10 +114,12 @@ async function join(parts: MeetClusterParts, members: readonly HostPort[]): Prom
       agreed,
     },
   });
-  for (const warning of warningsAbout(joined, given, agreed)) {
+  // A member of an older release does not report its consistency levels.
+  const fallback = options.peers === undefined ? {} : PEERS_DEFAULTS;
+  for (const warning of warningsAbout(joined, given, agreed, fallback)) {
     warnVisibly(log, "RINGLET_JOIN", warning);
   }
-  return joined;
+  return { ...joined, settings: { ...fallback, ...joined.settings } };
 }
 
 /** Returns the address at which the other members will reach this node. */
@@ -137,12 +143,13 @@ function* warningsAbout(
   { topology: { document, self }, settings }: Joined,
   given: Partial<SettingValues>,
   agreed: AgreedOptions,
+  fallback: SharedSettings,
 ): Iterable<string> {
   const conflict = conflictOf(agreed, document, settings);
   if (conflict !== undefined) yield `${capitalised(conflict)}.`;
   const { readConsistency, writeConsistency } = { ...settings, ...given };
   if (readConsistency === undefined || writeConsistency === undefined) {
-    yield `The member that admitted this node runs an older release, which does not report its settings. This node reads at ${readConsistency ?? "dc_one"} and writes at ${writeConsistency ?? "dc_one"}. Pass --read-consistency and --write-consistency as on the other members, and also --counters and the --group flags if they have any.`;
+    yield `The member that admitted this node runs an older release, which does not report its settings. This node reads at ${readConsistency ?? fallback.readConsistency ?? "dc_one"} and writes at ${writeConsistency ?? fallback.writeConsistency ?? "dc_one"}. Pass --read-consistency and --write-consistency as on the other members, and also --counters and the --group flags if they have any.`;
   }
   const { address } = document.members.find(({ index }) => index === self)!;
   if (isLoopback(address.host) && document.members.some((one) => !isLoopback(one.address.host))) {
@@ -160,6 +167,7 @@ function addressOf(text: string): HostPort {
   if (address !== undefined && address.port !== 0) return address;
   throw new RingletError(
     "CANNOT_JOIN",
-    `${text} is not a valid member address: use host or host:port, where the port is that of the member's --dyn-listen (${DEFAULT_PEER_PORT} by default)`,
+    // Do not show a URL, which may hold a password.
+    `${text.includes("://") ? "a URL" : text} is not a valid member address: use host or host:port, where the port is that of the member's --dyn-listen (${DEFAULT_PEER_PORT} by default)`,
   );
 }

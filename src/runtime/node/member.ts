@@ -41,6 +41,11 @@ export interface MemberParts {
     persistence: Persistence | undefined,
     given: Partial<SettingValues>,
   ): Promise<Partial<SettingValues>>;
+  /**
+   * Deletes the membership that meet() has just stored. Call it if the data directory turns out to
+   * belong to another node, which could otherwise no longer start from it.
+   */
+  undoMeet(): Promise<void>;
   /** Returns true if the cluster has other members. Throws the same errors as buildTopology(). */
   hasOthers(): boolean;
 }
@@ -64,6 +69,7 @@ export async function memberOf(
   const tls = peerTls(settings, log);
   const transport = await transportOf(settings, tls);
   let persisted: ClusterParts["persisted"];
+  let undo: (() => Promise<void>) | undefined;
   const common = { options, transport, crypto: nodeLinkCrypto, codec };
   const audiences = [options.name ?? DEFAULT_CLUSTER_NAME];
   return {
@@ -78,10 +84,11 @@ export async function memberOf(
       const { meetCluster } = await import("./meet-cluster.ts");
       const { peersStart } = cluster;
       const met = await meetCluster({ ...common, given: explicit, log, persistence, peersStart });
-      persisted = met.persisted;
+      ({ persisted, undo } = met);
       if (persisted?.topology !== undefined) audiences[0] = persisted.topology.document.cluster;
       return met.defaults;
     },
+    undoMeet: async () => undo?.(),
     hasOthers: () =>
       options.join !== undefined || (options.peers ?? buildTopology(options).members).length > 1,
   };

@@ -1,9 +1,10 @@
 // Clusters that are started with --peers: the first start, a longer list, and wrong lists.
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
+import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { freePorts } from "../cluster-harness.ts";
 import { runRinglet, startNode } from "../harness.ts";
 import { until } from "../until.ts";
@@ -96,4 +97,65 @@ it("joins new nodes to a stopped cluster, even if they are a majority and start 
   expect(rackSizes(added[1]!)).toEqual([1, 1, 1]);
   await expectKeys(added[0]!);
   expect(await added[1]!.execute(["EXISTS", "lock"], { database: 1 })).toBe(1);
+});
+
+it("reads peers and replicas from a YAML file, in the CLI and in createNode()", async () => {
+  const addresses = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const root = mkdtempSync(join(tmpdir(), "ringlet-peers-"));
+  onTestFinished(() => rmSync(root, { recursive: true, maxRetries: 5 }));
+  const secretFile = join(root, "secret");
+  writeFileSync(secretFile, "a secret of the cluster\n");
+  const fileWith = (n: number, lines: string) => {
+    const path = join(root, `${n}.yml`);
+    const own = `port: 0\ndyn_listen: ${addresses[n]}\n`;
+    writeFileSync(path, `${own}cluster_secret_file: ${secretFile}\n${lines}\n`);
+    return path;
+  };
+  const check = (lines: string, ...flags: string[]) =>
+    runRinglet(["serve", fileWith(0, lines), "--test-conf", ...flags]);
+  expect(await check("", "--peers", addresses.join())).toMatchObject({ code: 0 });
+  expect(await check("peers: a,b,A")).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/0\.yml:4:1: error: peers: .*duplicate entry for a:8101/),
+  });
+
+  const asText = fileWith(0, `replicas: 1\npeers: ${addresses.join(", ")}`);
+  await startNode({ flags: ["--conf-file", asText] });
+  const asList = fileWith(1, `replicas: 1\npeers:\n  - ${addresses.join("\n  - ")}`);
+  const node = await createNode({ confFile: asList });
+  onTestFinished(() => node.close());
+  await node.ready();
+  expect(rackSizes(node)).toEqual([2]);
+});
+
+it("leaves the directory of a member with seeds usable when --peers refuses it", async () => {
+  const cluster = await peersCluster(2, true);
+  const withTokens = () => cluster.start(0, [], { peers: undefined, rack: "old", tokens: "7" });
+  const before = await withTokens();
+  await before.ready();
+  await writeKeys(before);
+  await before.close();
+
+  await cluster.start(1, [0, 1]);
+  await expect(cluster.start(0, [0, 1])).rejects.toMatchObject({ code: "DATA_FOREIGN" });
+  const after = await withTokens();
+  await after.ready();
+  await expectKeys(after);
+});
+
+it("reports no missing data files after a first start that was refused", async () => {
+  const cluster = await peersCluster(2, true);
+  const first = await cluster.start(0, [0, 1]);
+  await expect(cluster.start(1, [0, 1], { replicas: 1 })).rejects.toThrow("--replicas differs");
+  await settled([first, await cluster.start(1, [0, 1])]);
+  expect(cluster.logOf(1)).not.toContain("missing");
+});
+
+it.each(["--peers", "--join"])("does not show the password of a URL in %s", async (flag) => {
+  const { code, stderr } = await runRinglet([
+    ...["serve", "--port", "0", flag, "redis://:hunter2@127.0.0.1:1"],
+  ]);
+  expect(code).toBe(2);
+  expect(stderr).toContain("URL");
+  expect(stderr).not.toContain("hunter2");
 });
