@@ -16,7 +16,7 @@ import { type ChangeCursor, ChangeLog, type ChangePlace } from "./log.ts";
 export interface ChangeStreamsParts {
   /** Undefined if there is no table yet. See moveTo(). */
   readonly store: EmbeddedStore | undefined;
-  readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "randomBytes">;
+  readonly runtime: Pick<Runtime, "every" | "endOfTurn" | "randomBytes">;
   /** Returns the size limit of the change log, in bytes. */
   readonly maxBytes: () => number;
 }
@@ -84,7 +84,8 @@ export class ChangeStreams implements FeedListener {
     if (!this.#all.delete(follower)) return;
     for (const keys of follower.followed) this.#followers.remove(follower, keys);
     if (this.#all.size !== 0) return;
-    this.#lingering = this.#parts.runtime.after(LINGER_MS, () => this.#end());
+    // A periodic timer, because those do not keep a Durable Object from hibernating.
+    this.#lingering = this.#parts.runtime.every(LINGER_MS, () => this.#end());
   }
 
   /**
@@ -130,6 +131,7 @@ export class ChangeStreams implements FeedListener {
   }
 
   #end(): void {
+    this.#lingering?.cancel();
     this.#lingering = undefined;
     this.#run = "";
     this.#store?.changes.follow(undefined);
