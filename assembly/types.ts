@@ -38,7 +38,7 @@ export * from "./kernel/type-exports";
 export { collectionTakeOut } from "./kernel/types/ranges";
 export { collectionTake } from "./kernel/disk/restore-elements";
 
-export { contentDigest, contentPlan, contentWorkLeft } from "./kernel/types/content-digest";
+export { contentDigest, contentPlan, contentWorkLeft, recordDigest } from "./kernel/types/content-digest";
 export { leastLikedRecord } from "./kernel/table/policies";
 export { holdExpiry, setEvicting } from "./kernel/table/entries";
 export { tableDeepen } from "./kernel/table/table-grow";

@@ -12,7 +12,9 @@ export const LOG_VERSION = {
    * STORE commands always stage their result. Range bounds and geo options are checked strictly.
    */
   deterministicScripts: 2,
+  /** The state includes the devices of offline pages, and transactions can carry their writes. */
+  offlineDevices: 3,
 } as const;
 
 /** The newest log version that this release can apply. */
-export const LATEST_LOG_VERSION: number = LOG_VERSION.deterministicScripts;
+export const LATEST_LOG_VERSION: number = LOG_VERSION.offlineDevices;

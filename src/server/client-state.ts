@@ -6,6 +6,7 @@ import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
 import type { Subscriber } from "./messages/subscriber.ts";
+import type { PageFeed } from "./offline/page-feed.ts";
 import type { Following } from "./pushes/change-pushes.ts";
 import type { FollowedMachines } from "./pushes/followed-machines.ts";
 import { isOfAllKeys } from "./tickets/grant.ts";
@@ -55,6 +56,8 @@ export class ClientState implements Client {
   writeSeries: WriteSeries | undefined;
   /** The state machines that the client follows (RINGLET COLLECTION). Created on first use. */
   followed: FollowedMachines | undefined;
+  /** The pushes to an offline page (RINGLET SYNC), if any. */
+  pageFeed: PageFeed | undefined;
   /** The client's Pub/Sub subscriptions. Created on first use. */
   subscriber: Subscriber | undefined;
   /** The name of the write series if all databases are strict. Every member stores that series. */
@@ -108,6 +111,7 @@ export class ClientState implements Client {
     // RESP2 has no push messages other than Pub/Sub.
     if (protocol === 2) {
       this.follow(undefined);
+      this.pageFeed?.stop();
       this.followed?.leaveAll();
     }
     this.#writeFlags();

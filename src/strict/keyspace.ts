@@ -22,6 +22,7 @@ import type { EndedTransaction, RunQueued } from "../engine/transaction.ts";
 import { EntropyError } from "../entropy/entropy-error.ts";
 import type { ScriptMonitors } from "../scripts/script-host.ts";
 import type { Arguments } from "../store/arguments.ts";
+import type { DeviceStep } from "../store/changes/devices.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
 import { CommandError, type CommandFacts } from "../store/commands/command.ts";
@@ -198,6 +199,24 @@ export class StrictKeyspace implements Keyspace {
     isRead: boolean,
   ): Promise<Uint8Array> {
     return this.#proposals.perform(proposalOf(client, encodeRequest(words), isRead));
+  }
+
+  /**
+   * Runs a step of an offline page's device through the log, with the commands of its write.
+   * Resolves to the reply once this member has applied the step.
+   */
+  async runForDevice(
+    client: ProposalClient,
+    device: DeviceStep,
+    words: readonly (readonly Uint8Array[])[],
+  ): Promise<Uint8Array> {
+    const { database } = device;
+    const commands = words.map((args) => ({ database, request: encodeRequest(args) }));
+    try {
+      return joined((await this.#transactions.run(client, { device, commands }))!);
+    } catch (error) {
+      return this.#proposals.errorReplies(error, 1);
+    }
   }
 
   get series(): StrictSeries | undefined {

@@ -12,10 +12,12 @@ import type { CommandTable } from "../engine/command-table.ts";
 import type { FeedOutcome } from "../engine/kernel-driver.ts";
 import { DedupTable, type Turn } from "../group/dedup-table.ts";
 import type { LogIndex } from "../raft/position.ts";
+import { DeviceTable, devicesOf } from "../store/changes/devices.ts";
 import type { Database } from "../store/database.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
+import { splitFrames } from "../store/replication/state-frames.ts";
 import { TablePages } from "../store/replication/table-pages.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
 import {
@@ -344,7 +346,9 @@ export class StrictMachine {
     head.list(scripts?.remembered ?? []).list(scripts?.libraries.codes ?? []);
     head.bytes(runner.numbered.encode());
     if (store.logVersion === LOG_VERSION.initial) return head.done();
-    return head.u32(store.logVersion).list(this.unlogged.encode(this.#index)).done();
+    head.u32(store.logVersion).list(this.unlogged.encode(this.#index));
+    if (store.logVersion >= LOG_VERSION.offlineDevices) head.list(devicesOf(store).snapshot());
+    return head.done();
   }
 
   /** Loads a persisted state. Without parts, the state at `index` is empty. */
@@ -398,6 +402,8 @@ export class StrictMachine {
       if (head.isAtEnd) return;
       live.store.logVersion = knownLogVersion(head.u32());
       unlogged = head.list();
+      if (head.isAtEnd) return;
+      for (const frame of head.list().flatMap(splitFrames)) devicesOf(live.store).load(frame);
     };
     return {
       take: (part) => {
@@ -446,6 +452,8 @@ export class StrictMachine {
     const { makeKernel, table, log, ceilingBytes, maxBulkBytes, addScripts } = this.#parts;
     const store = new EmbeddedStore(makeKernel(), secret, { ceilingBytes, maxBulkBytes });
     store.logVersion = LOG_VERSION.initial;
+    // The devices need no journal, because they are in the header of every snapshot.
+    store.devices = new DeviceTable();
     // The proposing member has already checked argument lengths against its own limit.
     store.types.readAnyLength();
     // A fixed seed makes SCAN cursors valid on every member.

@@ -9,6 +9,7 @@ import { type FeedOutcome, KernelDriver, type LaterReply } from "../engine/kerne
 import { runCommand } from "../engine/run-command.ts";
 import { SlicedReply } from "../engine/sliced-reply.ts";
 import type { Arguments } from "../store/arguments.ts";
+import { devicesOf } from "../store/changes/devices.ts";
 import { CommandError, wrongArity } from "../store/commands/command.ts";
 import { replyNothing } from "../store/commands/waiting.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -188,8 +189,11 @@ export class ProposalRunner {
     transaction: StrictTransaction,
     take: TakeReply,
   ): RunSteps<void> {
-    const { watched, commands, watch, release, once, resume } = transaction;
-    const before = once && this.numbered.replyTo(once.series, once.number);
+    const { watched, commands, watch, release, once, resume, device } = transaction;
+    const devices = devicesOf(this.#store);
+    const before = device
+      ? devices.begin(device)
+      : once && this.numbered.replyTo(once.series, once.number);
     if (resume !== undefined || before !== undefined) {
       take(encodeReplies([before ?? this.#resume(resume!)]));
       return;
@@ -206,7 +210,8 @@ export class ProposalRunner {
       return;
     }
     // A remembered reply is part of the state, so it must not depend on this member's settings.
-    const collector = new ReplyCollector(once ? MAX_REPLY_BYTES : this.#store.replyLimitBytes);
+    const limitBytes = once || device ? MAX_REPLY_BYTES : this.#store.replyLimitBytes;
+    const collector = new ReplyCollector(limitBytes);
     const replies: Uint8Array[] = [];
     for (const { database, request } of commands) {
       yield* this.#feedAll(proposal, database, request, collector.take, collector);
@@ -214,6 +219,10 @@ export class ProposalRunner {
     }
     // A transaction that only claims its number has no commands, so its reply is empty.
     if (once !== undefined) this.numbered.remember(once.series, once.number, joined(replies));
+    if (device !== undefined) {
+      devices.finish(device, replies);
+      replies.unshift(TEXT.encode(`*${replies.length}\r\n`));
+    }
     take(encodeReplies(replies));
   }
 

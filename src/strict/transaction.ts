@@ -10,13 +10,16 @@
  *                1: the number and series of a write that runs at most once
  *                2: the series to resume, and the series to start if that one is unknown
  *                3: the number and member of a client with a blocking command
+ *                4: the step of an offline page's device, from log version 3 on
  *
  * The result is a 0 byte if a watched key has changed and nothing ran. Otherwise it is a 1 byte and
- * a list: the reply to each command or, for `watch`, the versions of the keys.
+ * a list: the reply to each command or, for `watch`, the versions of the keys. For a device, the
+ * list has the parts of one reply.
  */
 import { FieldReader, FieldWriter } from "../base/fields.ts";
 import type { NumberedWrite } from "../engine/client.ts";
 import type { WatchedKey } from "../engine/transaction.ts";
+import type { DeviceStep } from "../store/changes/devices.ts";
 import type { WaiterId } from "./waiting-lines.ts";
 import type { PlacedKey } from "./watches.ts";
 
@@ -30,6 +33,8 @@ export interface StrictTransaction {
   readonly resume?: { readonly name: string; readonly fresh: string } | undefined;
   /** See WaitingLines. Members that do not know this field still run the command. */
   readonly waiter?: WaiterId | undefined;
+  /** See DeviceTable. */
+  readonly device?: DeviceStep | undefined;
 }
 
 export function encodeTransaction({
@@ -40,6 +45,7 @@ export function encodeTransaction({
   once,
   resume,
   waiter,
+  device,
 }: Partial<StrictTransaction>): Uint8Array {
   const writer = new FieldWriter().u32(watched.length);
   for (const { database, key, version } of watched) writer.u8(database).bytes(key).text(version);
@@ -52,6 +58,7 @@ export function encodeTransaction({
   if (once !== undefined) writer.u8(1).integer(once.number).text(once.series);
   else if (resume !== undefined) writer.u8(2).text(resume.name).text(resume.fresh);
   else if (waiter !== undefined) writer.u8(3).integer(waiter.number).text(waiter.member);
+  else if (device !== undefined) writeDeviceStep(writer.u8(4), device);
   return writer.done();
 }
 
@@ -78,10 +85,29 @@ export function decodeTransaction(bytes: Uint8Array): StrictTransaction {
       const number = reader.integer();
       return { ...all, waiter: { number, member: reader.text() } };
     }
+    case 4:
+      return { ...all, device: readDeviceStep(reader) };
     default:
       return all;
   }
 }
+
+function writeDeviceStep(writer: FieldWriter, step: DeviceStep): void {
+  const { id, owner, database, number, confirmed, isNew, refusal, limits } = step;
+  writer.text(id).text(owner).u8(database).integer(number).integer(confirmed);
+  writer.u8(Number(isNew)).bytes(refusal).u32(limits.perSubject).u32(limits.total);
+}
+
+const readDeviceStep = (reader: FieldReader): DeviceStep => ({
+  id: reader.text(),
+  owner: reader.text(),
+  database: reader.u8(),
+  number: reader.integer(),
+  confirmed: reader.integer(),
+  isNew: reader.u8() === 1,
+  refusal: reader.bytes(),
+  limits: { perSubject: reader.u32(), total: reader.u32() },
+});
 
 /** Encodes the result of a transaction. Undefined means that a watched key has changed. */
 export function encodeReplies(replies: readonly Uint8Array[] | undefined): Uint8Array {

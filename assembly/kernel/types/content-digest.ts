@@ -68,6 +68,16 @@ export function collectionDigest(record: u32, hash: u64): u64 {
   return sum;
 }
 
+/**
+ * Returns the digest of a record's key, value and expiry, for offline pages. It depends neither on
+ * the stamp nor on the table's secret, so it is the same on every node and after a restart.
+ */
+export function recordDigest(record: u32): u64 {
+  const hash = hashBytes(recordKey(record), recordKeyLength(record), mix(recordExpiry(record) + 1));
+  if (recordFlags(record) & FLAG_OBJECT) return hash + collectionDigest(record, hash);
+  return hashBytes(recordValue(record), recordValueLength(record), hash);
+}
+
 function beginDigest(): void {
   isPlanning = false;
   workLeft = i64.MAX_VALUE;

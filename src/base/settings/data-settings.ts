@@ -41,6 +41,28 @@ export const DATA_SETTINGS = {
     description:
       "Size of the buffer of recent key changes for change streams (RINGLET CHANGES). A client that lags further behind must read its keys again.",
   },
+  offlineDevices: {
+    type: "integer",
+    default: 32,
+    min: 1,
+    max: 100_000,
+    unit: "",
+    flag: "offline-devices",
+    atRunTime: true,
+    description:
+      "Maximum number of devices with offline pages for one ticket subject. A further device replaces the subject's device that has not written for the longest time.",
+  },
+  offlineDevicesTotal: {
+    type: "integer",
+    default: 10_000,
+    min: 1,
+    max: 100_000,
+    unit: "",
+    flag: "offline-devices-total",
+    atRunTime: true,
+    description:
+      "Maximum number of devices with offline pages for all clients together. A further device replaces a device of the subject that has the most.",
+  },
   rewriteMinBytes: {
     type: "bytes",
     default: 64 * MIB,

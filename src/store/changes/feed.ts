@@ -129,6 +129,19 @@ export class ChangeFeed {
     this.#told += frame.length;
   }
 
+  /**
+   * Appends a host frame to the disk entry that has the changes of the running command. Does
+   * nothing without a disk. Unlike put(), it does not call the listener, which skips the frame later.
+   */
+  putWithChanges(frame: Uint8Array): void {
+    if (!this.#isKept) return;
+    const { kernel, memory } = this.#store;
+    kernel.changesGather();
+    const room = kernel.changesRoom(frame.length) >>> 0;
+    if (room === 0) this.#isShort = true;
+    else memory.bytes.set(frame, room);
+  }
+
   /** False if a change is missing from the collected frames for lack of memory. */
   get isComplete(): boolean {
     return !this.#isShort;

@@ -42,7 +42,7 @@ it.each([0, 1, 2])("the switch waits while member %i postpones it", async (index
   expect(versionsOf(cluster)).toEqual([1, 1, 1]);
   isPostponed = false;
   await cluster.advance(3000);
-  expect(versionsOf(cluster)).toEqual([2, 2, 2]);
+  expect(versionsOf(cluster)).toEqual(Array(3).fill(LATEST_LOG_VERSION));
 });
 
 it.each([true, false])(
@@ -55,7 +55,7 @@ it.each([true, false])(
     restart(seat);
     await cluster.ready();
     expect(seat.member.takenStates).toBe(durable ? 0 : 1);
-    expect(seat.machine.logVersion).toBe(2);
+    expect(seat.machine.logVersion).toBe(LATEST_LOG_VERSION);
   },
 );
 
@@ -66,7 +66,7 @@ it("a member that comes back as an older release is named, and its writes are re
   restart(old, { maxLogVersion: 1 });
   await cluster.until(() => leader.logged.length !== 0);
   expect(leader.logged).toEqual([
-    expect.stringMatching(`^${old.node.name} is refused .* supports log version 1, .* version 2`),
+    expect.stringMatching(`^${old.node.name} is refused .* supports log version 1, .* version 3`),
   ]);
   expect(await cluster.run(old, "SET", "k", "v")).toMatch(/^-/);
   expect(await cluster.run(leader, "GET", "k")).toBe("$-1");

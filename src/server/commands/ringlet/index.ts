@@ -15,6 +15,7 @@ import { resume } from "./resume.ts";
 import { ring } from "./ring.ts";
 import { snapshot } from "./snapshot.ts";
 import { status } from "./status.ts";
+import { sync, syncAck, syncWrite } from "./sync.ts";
 
 export const ringletCommand: SessionCommand = container(
   {
@@ -39,5 +40,8 @@ export const ringletCommand: SessionCommand = container(
     ring,
     snapshot,
     status,
+    sync,
+    syncAck,
+    syncWrite,
   ],
 );

@@ -1,0 +1,149 @@
+// RINGLET SYNC, SYNC-ACK and SYNC-WRITE: the commands of offline pages. docs/internals/offline.md
+// describes the protocol.
+
+import { LOG_VERSION } from "../../../base/log-version.ts";
+import { errorText } from "../../../engine/error-text.ts";
+import type { LaterReply } from "../../../engine/kernel-driver.ts";
+import type { Arguments } from "../../../store/arguments.ts";
+import type { DeviceStep } from "../../../store/changes/devices.ts";
+import {
+  DIGEST_BYTES,
+  MAX_PAGE_KEYS,
+  MAX_PAGE_PREFIXES,
+  SYNC_ERROR,
+} from "../../../store/changes/sync-protocol.ts";
+import { CommandError } from "../../../store/commands/command.ts";
+import type { PageShare } from "../../offline/catch-up.ts";
+import { openDevice, readCount, readStep, requireSync } from "../../offline/device-steps.ts";
+import { runDeviceWrite } from "../../offline/device-write.ts";
+import { PageFeed } from "../../offline/page-feed.ts";
+import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET } from "./family.ts";
+
+const DIGESTS = 5;
+const FIRST_PREFIX = 6;
+/** The most memory that the keys of a page may take, whatever limit the page asks for. */
+const MAX_PAGE_BYTES = 256 * 1024 * 1024;
+
+const SYNC = { ...RINGLET, flags: [...RINGLET.flags, "no_multi"] } as const;
+
+const prefixesOf = (args: Arguments): string[] =>
+  Array.from({ length: args.length - FIRST_PREFIX }, (_, at) => args.text(FIRST_PREFIX + at));
+
+export const sync: SessionCommand = subcommand(
+  SYNC,
+  {
+    name: "sync",
+    ofConnection: true,
+    isAllowed: ({ read }, args) => prefixesOf(args).every((prefix) => read.hasAllFrom(prefix)),
+    arity: -7,
+    syntax: "device <NEW | confirmed:integer> max-bytes:integer digests prefix [prefix ...]",
+    since: "1.0.0",
+    logVersion: LOG_VERSION.offlineDevices,
+    complexity: "O(N) where N is the number of keys in the database.",
+    summary: "Starts sending the keys under the prefixes, and their changes, to an offline page.",
+  },
+  (call) => {
+    const { host, session, args } = call;
+    session.pageFeed?.stop();
+    requireSync(call);
+    const refusal = host.state.refusal(false);
+    if (refusal !== undefined) throw new CommandError(`ERR ${refusal}`);
+    const isNew = args.word(3) === "new";
+    const confirmed = isNew ? 0 : readCount(call, 3, "the confirmed number", 0);
+    const step = { ...readStep(call), isNew, confirmed };
+    return open({ host, session }, step, readShare(call), readDigests(args));
+  },
+);
+
+function readShare(call: SessionCall): PageShare {
+  const { session, args } = call;
+  if (args.length - FIRST_PREFIX > MAX_PAGE_PREFIXES) {
+    throw new CommandError(
+      `${SYNC_ERROR.tooLarge} a page may have at most ${MAX_PAGE_PREFIXES} prefixes`,
+    );
+  }
+  const maxBytes = Math.min(readCount(call, 4, "max-bytes", 1), MAX_PAGE_BYTES);
+  return { database: session.database, prefixes: prefixesOf(args), maxBytes };
+}
+
+function readDigests(args: Arguments): Uint8Array {
+  const count = args.size(DIGESTS) / DIGEST_BYTES;
+  if (!Number.isInteger(count)) {
+    throw new CommandError(`ERR each digest must have ${DIGEST_BYTES} bytes`);
+  }
+  if (count > MAX_PAGE_KEYS) {
+    throw new CommandError(`${SYNC_ERROR.tooLarge} a page may hold at most ${MAX_PAGE_KEYS} keys`);
+  }
+  return args.bytes(DIGESTS);
+}
+
+async function open(
+  { host, session }: Pick<SessionCall, "host" | "session">,
+  step: DeviceStep,
+  share: PageShare,
+  digests: Uint8Array,
+): LaterReply {
+  const { runtime, settings, log } = host;
+  const { ticket } = session;
+  try {
+    await openDevice({ host, session }, step);
+    if (host.clients.get(session.id) === undefined) return () => {};
+    if (session.ticket !== ticket) {
+      throw new CommandError("NOAUTH the ticket has expired; no key was sent");
+    }
+    const start = { ...share, device: step.id, reported: step.confirmed };
+    const feed = new PageFeed(host, session, start);
+    const obsolete = await feed.catchUp(digests);
+    return (reply) => {
+      reply.array(4);
+      reply.integer(Math.floor(runtime.now()));
+      reply.integer(feed.applied);
+      reply.bulk(obsolete);
+      // Half of a request is left for the protocol's framing of many short arguments.
+      const maxRequestBytes = Math.floor(settings.get("maxRequestBytes") / 2);
+      reply.integer(Math.min(settings.get("maxBulkBytes"), maxRequestBytes));
+    };
+  } catch (error) {
+    session.pageFeed?.stop();
+    const text = errorText(error, { command: "ringlet|sync", log });
+    return (reply) => reply.error(text);
+  }
+}
+
+export const syncAck: SessionCommand = subcommand(
+  SYNC,
+  {
+    name: "sync-ack",
+    // An acknowledgement has no retry, so it must not fail while a script runs.
+    flags: [...SYNC.flags, "allow_busy"],
+    ofConnection: true,
+    isForAnyTicket: true,
+    arity: 2,
+    since: "1.0.0",
+    summary: "Allows the next push of RINGLET SYNC.",
+  },
+  ({ session, reply }) => {
+    session.pageFeed?.acknowledge();
+    reply.ok();
+    return undefined;
+  },
+);
+
+export const syncWrite: SessionCommand = subcommand(
+  SYNC,
+  {
+    name: "sync-write",
+    flags: ["write", ...SYNC.flags],
+    ofConnection: true,
+    // Each command of the write is checked against the ticket.
+    isForAnyTicket: true,
+    arity: -5,
+    syntax: "device number:integer confirmed:integer [count arg [arg ...]]",
+    since: "1.0.0",
+    logVersion: LOG_VERSION.offlineDevices,
+    complexity: "Depends on the commands.",
+    summary: "Runs a numbered write of an offline page atomically and exactly once.",
+  },
+  runDeviceWrite,
+);

@@ -1,0 +1,105 @@
+/** Finds the keys in which an offline page differs from the server, by comparing digests. */
+import { latin1 } from "../../base/latin1.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import { DIGEST_BYTES, MAX_PAGE_KEYS, SYNC_ERROR } from "../../store/changes/sync-protocol.ts";
+import { CommandError } from "../../store/commands/command.ts";
+import type { Database, Entry } from "../../store/database.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { Slicer } from "../../store/slices/slicer.ts";
+import type { Steps } from "../../store/slices/steps.ts";
+
+/** The keys that a page holds. */
+export interface PageShare {
+  readonly database: number;
+  /** One character per byte. */
+  readonly prefixes: readonly string[];
+  /** The limit for the memory of all keys under the prefixes. */
+  readonly maxBytes: number;
+}
+
+export interface Differences {
+  /** The keys that the page lacks or holds with other contents, with one character per byte. */
+  readonly keys: string[];
+  /** The concatenated digests of the page that match no key. */
+  readonly obsolete: Uint8Array;
+}
+
+/** How long to wait for a script whose writes are not final yet, in ms. */
+export const HELD_MS = 10;
+/** The work of one step of the scan, in bytes that are hashed. A visited key counts as 256. */
+const STEP_WORK = 64 * 1024;
+const KEY_WORK = 256;
+
+/** Returns the memory that an entry counts with against a page's limit. */
+export const sizeOf = (database: Database, entry: Entry): number =>
+  database.recordBytes(entry) + database.objectBytes(entry);
+
+/** Returns the digest of a key and its contents. It is the same on every node and after a restart. */
+export const digestOf = (store: EmbeddedStore, entry: Entry): bigint =>
+  BigInt.asUintN(64, store.types.recordDigest(entry));
+
+export function encodeDigests(digests: readonly bigint[]): Uint8Array {
+  const data = new DataView(new ArrayBuffer(digests.length * DIGEST_BYTES));
+  for (const [at, digest] of digests.entries()) data.setBigUint64(at * DIGEST_BYTES, digest, true);
+  return new Uint8Array(data.buffer);
+}
+
+/**
+ * Scans the database in time slices. Keys that change meanwhile may be missed, so the caller must
+ * already follow the changes. The scan ends early once `isWanted` returns false. Rejects with
+ * CommandError TOOLARGE.
+ */
+export async function findDifferences(
+  { store, runtime }: { readonly store: EmbeddedStore; readonly runtime: Runtime },
+  share: PageShare,
+  digests: Uint8Array,
+  isWanted: () => boolean,
+): Promise<Differences> {
+  const unmatched = new Set<bigint>();
+  const data = new DataView(digests.buffer, digests.byteOffset, digests.length);
+  for (let at = 0; at < digests.length; at += DIGEST_BYTES) {
+    unmatched.add(data.getBigUint64(at, true));
+  }
+  const database = store.databases[share.database]!;
+  const keys: string[] = [];
+  const total = { keys: 0, bytes: 0 };
+
+  /** Compares one entry, and returns the work that this took. */
+  const visit = (entry: Entry): number => {
+    const key = latin1(database.keyView(entry));
+    if (!share.prefixes.some((prefix) => key.startsWith(prefix))) return KEY_WORK;
+    const bytes = sizeOf(database, entry);
+    total.bytes += bytes;
+    if (++total.keys > MAX_PAGE_KEYS) throw tooLarge(`${MAX_PAGE_KEYS} keys`);
+    if (total.bytes > share.maxBytes) throw tooLarge(`${share.maxBytes} bytes`);
+    if (unmatched.size === 0 || !unmatched.delete(digestOf(store, entry))) keys.push(key);
+    return KEY_WORK + bytes;
+  };
+
+  const isHeld = () => store.changes.isHeld;
+
+  function* scan(): Steps {
+    for (let cursor = 0; isWanted(); yield) {
+      if (isHeld()) continue;
+      for (let work = 0; work < STEP_WORK; work += KEY_WORK) {
+        const { entries, next } = database.walk(cursor);
+        for (const entry of entries) work += visit(entry);
+        if (next === 0) return;
+        cursor = next;
+      }
+    }
+  }
+
+  // The scan only reads, and must leave the clock of a strict database to its log.
+  const slicer = new Slicer(runtime, { setNow: () => {}, afterCommand: () => {} });
+  const steps = scan();
+  while (!(await slicer.next(steps, isHeld))) {
+    if (isHeld()) await new Promise<void>((resolve) => runtime.after(HELD_MS, resolve));
+  }
+  return { keys, obsolete: encodeDigests([...unmatched]) };
+}
+
+const tooLarge = (limit: string): CommandError =>
+  new CommandError(
+    `${SYNC_ERROR.tooLarge} the keys under the page's prefixes exceed its limit of ${limit}; no key was sent. Use narrower prefixes, or raise the page's limit`,
+  );
