@@ -4,6 +4,7 @@ import { RingletError } from "../base/errors.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
 import { UNKNOWN } from "../base/outcome-texts.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";
+import type { DeviceTable } from "./changes/devices.ts";
 import { ChangeFeed } from "./changes/feed.ts";
 import type { CommandWatch } from "./command-watch.ts";
 import type { CounterKeys } from "./counter-keys.ts";
@@ -72,6 +73,8 @@ export class EmbeddedStore implements Table {
   /** The changes to the table, for persistence and change streams. */
   readonly changes: ChangeFeed;
   readonly fieldEvents = new FieldEvents(this);
+  /** The devices of offline pages. Undefined until devicesOf() is called. */
+  devices: DeviceTable | undefined;
   /** The keys that are declared counters. Undefined if there are none. */
   counters: CounterKeys | undefined;
   /**

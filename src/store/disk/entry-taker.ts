@@ -2,6 +2,7 @@
  * Applies the entries of data files to a table, and records the file metadata that they contain.
  */
 import { decodeWrite, FRAME_BYTES, frameHead } from "../../link/frame.ts";
+import { DEVICE_FRAME, devicesOf } from "../changes/devices.ts";
 import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { AUX_PART, RESTORE } from "../kernel/kernel-disk.ts";
 import { applyFrame } from "../replication/apply.ts";
@@ -118,6 +119,7 @@ export class EntryTaker {
     const { type, aux } = frameHead(frame);
     if (type === FILE_FRAME.facts) this.facts = readFacts(frame);
     else if (type === FILE_FRAME.end) this.isEnded = true;
+    else if (type === DEVICE_FRAME) devicesOf(store).load(frame);
     else if (aux === AUX_PART) takeChangedHash(store, decodeWrite(frame));
     else if (applyFrame(store, frame) === "noMemory") throw store.outOfMemory();
   }

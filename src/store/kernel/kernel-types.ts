@@ -213,6 +213,8 @@ export interface TypesKernelExports extends StreamKernelExports {
   contentPlan(database: number, first: bigint, since: bigint, work: number, area: number): bigint;
   /** Returns the work that contentPlan() has not used. */
   contentWorkLeft(): number;
+  /** Returns the digest of the key, value and expiry of an entry, without its stamp. */
+  recordDigest(entry: number): bigint;
   /** Returns the digest of the keys and values in a slice. */
   contentDigest(database: number, first: bigint, last: bigint, since: bigint, area: number): bigint;
   /** Returns the hash of a key, for awaitHash(). */
