@@ -10,7 +10,7 @@ import type { Disk } from "../store/disk/disk.ts";
 import type { LoadLimits } from "../store/disk/entry-taker.ts";
 import { FOUNDING_NODE, type Owner } from "../store/disk/files.ts";
 import { storedRingFormat } from "../store/disk/manifest.ts";
-import { PersistedTable } from "../store/disk/persisted-table.ts";
+import { PersistedTable, type PersistedTableParts } from "../store/disk/persisted-table.ts";
 import type { Restored } from "../store/disk/restore.ts";
 import type { MemberFacts } from "../store/disk/table-files.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -52,7 +52,16 @@ export const persistOn =
   (node: Keeping): PersistedStore =>
     openTable(disk, node);
 
-function openTable(disk: Disk, parts: Keeping): PersistedStore {
+/** The choices of a runtime whose storage is not an ordinary directory. */
+export interface TableOptions extends Pick<PersistedTableParts, "singleFile"> {
+  /** The time by which expiry is judged while loading, in ms since the epoch. */
+  readonly loadAt?: number | undefined;
+  /** The memory that loading may take, in bytes. By default, it follows from the node's limits. */
+  readonly maxLoadBytes?: number;
+}
+
+/** Loads the table, and persists it from then on. Throws as the factory of persistOn() does. */
+export function openTable(disk: Disk, parts: Keeping, options: TableOptions = {}): PersistedStore {
   const { runtime, log, settings, makeStore } = parts;
   const { topology, isBackedUp = false, isFounding = false } = parts.member ?? {};
   const owner = ownerOf(topology, isFounding);
@@ -64,7 +73,8 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
     log,
     makeStore,
     isBackedUp,
-    limits: loadLimits(parts),
+    limits: loadLimits(parts, options.maxLoadBytes),
+    loadAt: options.loadAt,
     acceptsLoss: settings.get("acceptDataLoss"),
   });
   const ms = Math.round(runtime.monotonic() - startedAt);
@@ -84,6 +94,7 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
       fsync: () => settings.get("fsync"),
       minChangedBytes: () => settings.get("rewriteMinBytes"),
       reserveBytes: settings.get("diskReserveBytes"),
+      singleFile: options.singleFile,
     },
     restored,
     member,
@@ -96,12 +107,12 @@ function openTable(disk: Disk, parts: Keeping): PersistedStore {
  * it is loaded, because the table file and the later changes overlap in time, and the memory layout
  * differs. Only data that cannot have been written under the configured limits is rejected.
  */
-function loadLimits({ settings, share }: Keeping): LoadLimits {
+function loadLimits({ settings, share }: Keeping, maxBytes: number | undefined): LoadLimits {
   const ceilingBytes = settings.get("ceilingBytes");
   const sharedBytes = share?.linearBudget(0) ?? Number.POSITIVE_INFINITY;
   return {
     usualBytes: 0.875 * Math.min(ceilingBytes, sharedBytes),
-    maxBytes: Math.min(3 * ceilingBytes, 1.25 * sharedBytes),
+    maxBytes: maxBytes ?? Math.min(3 * ceilingBytes, 1.25 * sharedBytes),
   };
 }
 

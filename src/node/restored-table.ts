@@ -21,6 +21,8 @@ export interface TableParts {
   readonly isBackedUp: boolean;
   /** True if the node should start with whatever data is still readable. */
   readonly acceptsLoss: boolean;
+  /** The time by which expiry is judged, in ms since the epoch. Default: the present. */
+  readonly loadAt?: number | undefined;
 }
 
 export interface RestoredTable {
@@ -60,9 +62,9 @@ function salvagedTable(parts: TableParts, reason: string): RestoredTable {
   return { store, restored };
 }
 
-function emptyStore({ makeStore, runtime }: TableParts): EmbeddedStore {
+function emptyStore({ makeStore, runtime, loadAt }: TableParts): EmbeddedStore {
   const store = makeStore();
-  store.setNow(runtime.now());
+  store.setNow(Math.min(runtime.now(), loadAt ?? Number.POSITIVE_INFINITY));
   return store;
 }
 

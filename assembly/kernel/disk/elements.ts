@@ -181,6 +181,53 @@ export function putWhole(at: u32, bytes: u32, record: u32): void {
   else putLeaf(to, value, value + recordValueLength(record), kind, MIDDLE);
 }
 
+// ---- Slices: several AUX_WHOLE frames with the same stamp, which are combined when loaded ----
+
+/** The state of walkSlice(): the number of the next leaf, and the size of the frame so far. */
+let sliceLeaf: u32 = 0;
+let sliceLength: u32 = 0;
+
+/**
+ * Returns the size of a frame with the leaves from number `first` on, which ends as soon as it has
+ * `enough` bytes. Returns 0 if there is no such leaf.
+ */
+export function sliceBytes(record: u32, first: u32, enough: u32): u32 {
+  if (!isLargeAt(record)) return first == 0 ? wholeBytes(record) : 0;
+  const head = writeBytes(recordKeyLength(record), HEAD_BYTES);
+  walkSlice(record, first, head + enough, 0);
+  return sliceLength == head ? 0 : sliceLength;
+}
+
+/** Writes the frame that sliceBytes() has measured. Returns the number of the next leaf. */
+export function putSlice(at: u32, bytes: u32, record: u32, first: u32): u32 {
+  if (!isLargeAt(record)) {
+    putWhole(at, bytes, record);
+    return 1;
+  }
+  putHead(at, record, AUX_WHOLE);
+  store<u32>(at, bytes);
+  walkSlice(record, first, bytes, at);
+  return sliceLeaf;
+}
+
+/** Measures the leaves of a slice, and writes them to `frame` unless that is 0. */
+function walkSlice(record: u32, first: u32, enough: u32, frame: u32): void {
+  const value = recordValue(record);
+  sliceLeaf = 0;
+  sliceLength = writeBytes(recordKeyLength(record), HEAD_BYTES);
+  walkLeaves(load<u32>(value, 8), load<u32>(value, 8 + TREE_HEIGHT), kindOf(record), first, enough, frame);
+}
+
+function walkLeaves(block: u32, height: u32, kind: u32, first: u32, enough: u32, frame: u32): void {
+  if (height != 0) {
+    for (let index: u32 = 0; index < childCount(block) && sliceLength < enough; index++) {
+      walkLeaves(childAt(block, index), height - 1, kind, first, enough, frame);
+    }
+  } else if (sliceLeaf++ >= first) {
+    sliceLength = frame == 0 ? sliceLength + treeBytes(block, 0, kind) : putTree(frame + sliceLength, block, 0, kind) - frame;
+  }
+}
+
 function treeBytes(block: u32, height: u32, kind: u32): u32 {
   if (height == 0) return leafBytes(block + LEAF_AT, block + load<u32>(block), kind);
   let bytes: u32 = 0;

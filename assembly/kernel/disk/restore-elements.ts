@@ -6,13 +6,14 @@ import { forgetReaders, mark } from "../collections/readers";
 import { kindOf } from "../collections/shape";
 import { setNewExpiry } from "../collections/element";
 import { keyHash } from "../records/key-hash";
-import { FLAG_OBJECT, recordFlags, recordNode, recordStamp } from "../records/record";
+import { FLAG_OBJECT, recordExpiry, recordFlags, recordNode, recordStamp } from "../records/record";
 import { frameDatabase, frameExpiryAndNode, frameKey, frameKeyLength, frameNode, frameStamp, frameValue, frameValueLength, isNewer } from "../ring/links/frames";
 import { recordStampWith } from "../table/digests";
 import { drop } from "../table/entries";
 import { expiryPlace } from "../table/lone-entries";
 import { makeRoom } from "../table/room";
-import { MARK_VOLATILE, slotRecord, slotSet, tableFind } from "../table/table";
+import { DATABASES, MARK_VOLATILE, slotMarks, slotRecord, slotSet, tableFind, tableVolatile } from "../table/table";
+import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "../table/table-walk";
 import { create, enlarge, fit, isLarge, kind, openRecord, record, removeKey, setFlags, size } from "../types/collection";
 import { noteAdded } from "../types/encoding";
 import { markFields } from "../table/expired-fields";
@@ -33,6 +34,38 @@ export const TAKEN_BROKEN: i32 = 3;
 /** The key already holds the same value. */
 export const TAKEN_EQUAL: i32 = 4;
 
+/** True between deferExpiry() and dropDeferred(). */
+let defersExpiry: bool = false;
+/** True if a collection has been loaded although its expiry had passed. */
+let hasDeferred: bool = false;
+
+/**
+ * Loads large collections even if their expiry has passed, until dropDeferred(). A later frame may
+ * extend or remove the expiry, and has only the changed elements.
+ */
+export function deferExpiry(): void {
+  defersExpiry = true;
+  hasDeferred = false;
+}
+
+/** Drops the collections that are still expired after all frames have been loaded. */
+export function dropDeferred(): void {
+  defersExpiry = false;
+  if (!hasDeferred) return;
+  for (let database: u32 = 0; database < DATABASES; database++) {
+    if (tableVolatile(database) == 0) continue;
+    let hash: u32 = 0;
+    do {
+      const first = tableSweep(database, hash);
+      for (let slot = first; slot < first + (SWEEP_SLOTS << 3); slot += 8) {
+        // Dropping moves another entry into this slot.
+        while (slotMarks(slot) & MARK_VOLATILE && recordExpiry(slotRecord(slot)) - 1 < expiredUpTo) drop(database, slot);
+      }
+      hash = tableSweepNext(database, hash);
+    } while (hash != 0);
+  }
+}
+
 /** Applies a WRITE frame whose `aux` is AUX_WHOLE or AUX_CHANGED. Returns a TAKEN_ result. */
 export function takeElements(frame: u32, hash: u32): i32 {
   const database = frameDatabase(frame);
@@ -52,6 +85,11 @@ export function takeElements(frame: u32, hash: u32): i32 {
   const isWhole = <u32>load<u16>(frame, 6) == AUX_WHOLE;
   const ofKind = <u32>load<u8>(value);
   const isNumbered = load<u8>(value, 2) != 0;
+  let hasExpired = expiry != 0 && expiry <= expiredUpTo;
+  if (hasExpired && defersExpiry && isNumbered) {
+    hasDeferred = true;
+    hasExpired = false;
+  }
   if (held != 0) {
     if (isNewer(recordStamp(held), recordNode(held), frameStamp(frame), frameNode(frame))) return TAKEN_STALE;
     // Parts with the same stamp are combined. A newer whole collection replaces the old one.
@@ -60,13 +98,13 @@ export function takeElements(frame: u32, hash: u32): i32 {
     const isAnew = isWhole && (!isSameStamp || (ofKind == LIST && !isNumbered));
     const isOther = !(recordFlags(held) & FLAG_OBJECT) || kindOf(held) != ofKind;
     if (isSameStamp && isAnew && !isOther) return TAKEN_EQUAL;
-    if (isOther || isAnew || (expiry != 0 && expiry <= expiredUpTo)) {
+    if (isOther || isAnew || hasExpired) {
       drop(database, slot);
       held = 0;
     }
   }
   // Changes to a collection that has been deleted or has expired are ignored.
-  if ((held == 0 && !isWhole) || (expiry != 0 && expiry <= expiredUpTo)) return TAKEN;
+  if ((held == 0 && !isWhole) || hasExpired) return TAKEN;
   if (ofKind < HASH || ofKind > STREAM) return TAKEN_BROKEN;
   openRecord(held, database, hash, key, keyLength);
   // The numbers of a list are changed in place below, which would disturb readers.

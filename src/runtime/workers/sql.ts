@@ -18,12 +18,20 @@ export function run(
   }
 }
 
-/** Runs `task` atomically. Throws RingletError DISK_FULL or DISK_FAILED. */
+/** Runs `task` atomically. Throws its errors, and RingletError DISK_FULL or DISK_FAILED. */
 export function transaction(storage: ObjectStorage, task: () => void): void {
+  let taskError: unknown;
   try {
-    storage.transactionSync(task);
+    storage.transactionSync(() => {
+      try {
+        task();
+      } catch (error) {
+        taskError = error;
+        throw error;
+      }
+    });
   } catch (cause) {
-    throw reasonOf(cause);
+    throw taskError ?? reasonOf(cause);
   }
 }
 
@@ -33,7 +41,6 @@ export function transaction(storage: ObjectStorage, task: () => void): void {
 export const HELD_BACK = async (): Promise<void> => {};
 
 function reasonOf(cause: unknown): RingletError {
-  if (cause instanceof RingletError) return cause;
   const reason = cause instanceof Error ? cause.message : String(cause);
   return /SQLITE_FULL|full/.test(reason)
     ? new RingletError(

@@ -51,6 +51,16 @@ export class EntryTaker {
     this.#limits = limits;
   }
 
+  /** Call before loading files: a later entry may extend an expiry that has passed by now. */
+  beginFiles(): void {
+    if (!this.#store.hasRingKernel) this.#store.types.deferExpiry();
+  }
+
+  /** Call after the last file. Drops the collections whose expiry was not extended. */
+  endFiles(): void {
+    if (!this.#store.hasRingKernel) this.#store.types.dropDeferred();
+  }
+
   /**
    * Loads entries until the reader has no further whole one. Stops early at an entry that is
    * malformed or whose offset is in `skipped`, and returns that offset. Throws OutOfMemory and

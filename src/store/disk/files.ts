@@ -62,6 +62,16 @@ export interface Facts extends Owner {
   readonly since: string | undefined;
   /** A digest that identifies the member's ranges. */
   readonly ranges: string | undefined;
+  /** Set only in a single file (single-file.ts), which starts with a snapshot. */
+  readonly snapshot?: SnapshotFacts | undefined;
+}
+
+export interface SnapshotFacts {
+  /** The size of the snapshot. It is 0 in the metadata before the snapshot. */
+  readonly bytes: number;
+  /** The memory that the table used, and its number of keys. */
+  readonly usedBytes: number;
+  readonly keys: number;
 }
 
 export interface PersistedFile {

@@ -19,11 +19,12 @@ import { DRAFT_END, type Facts } from "./files.ts";
 
 export const MANIFEST = "manifest";
 /**
- * The newest directory version, which is used once a member has switched to a newer ring format.
- * Version 1 has no manifest. A release refuses to open a directory with a version that it does not
- * know.
+ * The newest directory version, which stores the table in a single file. Version 1 has no manifest.
+ * A release refuses to open a directory with a version that it does not know.
  */
-const FOLDER_VERSION = 4;
+const FOLDER_VERSION = 5;
+/** The version of a directory whose member has switched to a newer ring format. */
+const RING_FORMAT_VERSION = 4;
 /** The version of a folder that stores collections by element, and has no `ringFormat`. */
 const ELEMENTS_VERSION = 3;
 /** The version of a directory that has neither collections stored by element nor a `ringFormat`. */
@@ -45,6 +46,8 @@ export interface TableContents {
   readonly power: string | undefined;
   /** True if the files may contain collections that are stored by element. */
   readonly hasElements?: boolean | undefined;
+  /** True if the table is stored in a single file (single-file.ts). */
+  readonly isSingle?: boolean | undefined;
 }
 
 export interface RecordsContents {
@@ -187,7 +190,7 @@ export class Manifest {
     if (disk.names().includes(draft)) disk.remove(draft);
     const file = disk.create(draft);
     try {
-      file.append(lineOf({ version: versionOf(this.#contents!), ...this.#contents }));
+      file.append(manifestLine(this.#contents!));
       for (const growth of this.#growths) file.append(lineOf(growth));
       await file.sync();
     } finally {
@@ -220,9 +223,14 @@ const MOST_GROWTHS = 600;
 
 /** Returns the lowest version that describes a folder, so that older releases can open it. */
 function versionOf({ ringFormat, table }: Contents): number {
-  if (ringFormat !== undefined) return FOLDER_VERSION;
+  if (table?.isSingle === true) return FOLDER_VERSION;
+  if (ringFormat !== undefined) return RING_FORMAT_VERSION;
   return table?.hasElements === true ? ELEMENTS_VERSION : PLAIN_VERSION;
 }
+
+/** Encodes the first line of a manifest. */
+export const manifestLine = (contents: Contents): Uint8Array =>
+  lineOf({ version: versionOf(contents), ...contents });
 
 function lineOf(facts: object): Uint8Array {
   const text = JSON.stringify(facts);

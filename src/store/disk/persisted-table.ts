@@ -1,7 +1,7 @@
 /**
  * Persists a table. Each change is appended to a log file before it becomes visible outside the
  * node. From time to time the whole table is written to a new file, so that the earlier log files
- * can be removed.
+ * can be removed. On a disk with transactions, a single file holds both (single-file.ts).
  *
  * The store's change feed (changes/feed.ts) collects the changes. Before any output leaves the
  * node, flush() writes all changes of the current event loop turn in one call.
@@ -22,6 +22,7 @@ import type { Settling } from "./held-stream.ts";
 import { putValuesIn } from "./host-values.ts";
 import { Reserve } from "./reserve.ts";
 import type { Restored } from "./restore.ts";
+import type { SingleFile } from "./single-file.ts";
 import { type MemberFacts, TableFiles } from "./table-files.ts";
 import { writeWholeTable } from "./table-writer.ts";
 import { Waiting } from "./waiting.ts";
@@ -41,11 +42,15 @@ export interface PersistedTableParts {
   readonly fsync: () => FsyncMode;
   /**
    * The table is rewritten when the changes exceed both this size and the size of the last table
-   * file.
+   * file, or half the size of the snapshot in a single file.
    */
   readonly minChangedBytes: () => number;
   /** The disk space that is reserved for the last changes before a disk fills up, in bytes. */
   readonly reserveBytes: number;
+  /** Opens the single file that is used instead of separate table and changes files. */
+  readonly singleFile?:
+    | ((parts: PersistedTableParts, restored: Restored, member: MemberFacts) => SingleFile)
+    | undefined;
 }
 
 /** The sync interval of the "everysec" mode, in ms. */
@@ -57,7 +62,7 @@ const PAGE_PAUSE_MS = 1;
 
 export class PersistedTable implements Settling {
   readonly #parts: PersistedTableParts;
-  readonly #files: TableFiles;
+  readonly #files: TableFiles | SingleFile;
   readonly #reserve: Reserve;
   readonly #waiting = new Waiting();
   #timer: Timer | undefined;
@@ -119,7 +124,9 @@ export class PersistedTable implements Settling {
       releaseReserve: () => this.#reserve.release(),
     };
     store.kernel.reserveForDisk();
-    this.#files = new TableFiles(own, restored, member);
+    this.#files =
+      parts.singleFile?.(parts, restored, member) ?? new TableFiles(own, restored, member);
+    if (this.#files.isSingle && this.#files.needsSnapshot) this.#gap = "open";
     if (!store.changes.keep()) throw store.outOfMemory();
     store.changes.onRelease(() => this.#settle());
   }
@@ -127,22 +134,27 @@ export class PersistedTable implements Settling {
   /** Resolves when the first changes file is durable. Rejects with RingletError DISK_FAILED. */
   async begin(): Promise<void> {
     this.#timer = this.#parts.runtime.every(SYNC_MS, () => this.#tick());
-    await this.#files.begin();
+    const files = this.#files;
+    await files.begin();
     // If the manifest cannot be written now, it is written with the next table file.
-    await this.#files.list().catch((error: unknown) => {
-      const reason = textOf(error);
-      this.#parts.log.warn(
-        "Could not write the data manifest. The node will retry at the next rewrite of its data files.",
-        { reason },
-      );
-      this.#files.tellFacts();
-    });
+    if (!files.isSingle) {
+      await files.list().catch((error: unknown) => {
+        const reason = textOf(error);
+        this.#parts.log.warn(
+          "Could not write the data manifest. The node will retry at the next rewrite of its data files.",
+          { reason },
+        );
+        files.tellFacts();
+      });
+    }
     if (this.#mustRewrite) {
       this.#parts.log.error("Rewriting the data files.", {
         reason: "its files were damaged",
       });
       this.writeTable().catch(() => {});
     }
+    // If the first snapshot fails, the node serves reads, and retries.
+    if (files.isSingle && files.needsSnapshot) await this.writeTable().catch(() => {});
     if (!this.#reserve.fill()) this.#refuse("there is not enough free disk space");
   }
 
@@ -167,6 +179,7 @@ export class PersistedTable implements Settling {
       this.#isScheduled = true;
       this.#parts.runtime.endOfTurn(() => {
         this.#isScheduled = false;
+        this.#snapshotIfDue();
         this.#settle();
       });
     }
@@ -221,10 +234,17 @@ export class PersistedTable implements Settling {
       this.#openGap();
       return false;
     }
+    const files = this.#files;
+    if (files.isSingle && files.isRedundant()) return changes.forget();
     const bytes = kernel.changesSeal(this.#files.changes.synced) >>> 0;
     const address = (kernel.changesFrames() >>> 0) - ENTRY_HEADER_BYTES;
     if (!this.#append(store.memory.bytes.subarray(address, address + bytes))) return false;
     changes.taken();
+    if (files.isSingle) {
+      files.noteStored();
+      // The timer may never run, because a Durable Object can sleep after each write.
+      if (this.#isRewriteDue(0)) this.writeTable().catch(() => {});
+    }
     return true;
   }
 
@@ -345,18 +365,59 @@ export class PersistedTable implements Settling {
 
   #tick(): void {
     if (this.#isClosed) return;
-    const { store, runtime, fsync, minChangedBytes } = this.#parts;
-    this.#files.noteLength();
+    const { store, fsync } = this.#parts;
+    const files = this.#files;
+    if (!files.isSingle) files.noteLength();
     if (store.refusal !== undefined) this.#recover();
     else if (this.flush() && (fsync() !== "no" || this.#files.changes.mustSync)) this.#sync();
-    const isLong = this.#changedBytes > Math.max(minChangedBytes(), this.#tableBytes);
-    const isOfOtherMode = this.#files.changes.isSafe !== this.#isSafe;
-    if ((isLong || isOfOtherMode) && runtime.monotonic() >= this.#notBefore) {
-      this.writeTable().catch(() => {});
-    }
+    if (!files.isSingle && this.#isRewriteDue(0)) this.writeTable().catch(() => {});
   }
 
   // ---- Rewriting the table ----
+
+  /** Returns true if the table should be rewritten, given `pendingBytes` of further changes. */
+  #isRewriteDue(pendingBytes: number): boolean {
+    const files = this.#files;
+    const minBytes = this.#parts.minChangedBytes();
+    const changedBytes = this.#changedBytes + pendingBytes;
+    const tableBytes = this.#tableBytes;
+    // A single file is loaded at every wake, so it is kept closer to the size of the data.
+    const isDue = files.isSingle
+      ? changedBytes > Math.max(minBytes, tableBytes / 2) ||
+        (tableBytes > minBytes && files.hasShrunk)
+      : changedBytes > Math.max(minBytes, tableBytes) || files.changes.isSafe !== this.#isSafe;
+    return isDue && this.#parts.runtime.monotonic() >= this.#notBefore;
+  }
+
+  /** Writes a snapshot in place of the pending changes, if one would be due right after them. */
+  #snapshotIfDue(): void {
+    const files = this.#files;
+    const { kernel, changes } = this.#parts.store;
+    if (!files.isSingle || this.#mustHoldPages || this.#gap !== "none") return;
+    if (kernel.changesWait() === 0) return;
+    changes.gather();
+    if (!this.#completeFrames() || files.isRedundant()) return;
+    if (!this.#isRewriteDue(ENTRY_HEADER_BYTES + (kernel.changesGather() >>> 0))) return;
+    try {
+      this.#writeSnapshot(files);
+    } catch (error) {
+      // The changes are appended instead. That starts another attempt, which logs its failure.
+      if (!(error instanceof RingletError) || error instanceof KernelTrap) throw error;
+    }
+  }
+
+  /** Replaces the single file, which then has all changes. */
+  #writeSnapshot(file: SingleFile): void {
+    const { store, runtime } = this.#parts;
+    store.changes.gather();
+    this.#tableBytes = file.writeSnapshot();
+    store.changes.gather();
+    store.changes.forget();
+    this.#changedBytes = 0;
+    this.#gap = "none";
+    this.counters.tableWrittenAt = runtime.now();
+    this.counters.tableIsWell = true;
+  }
 
   get isWritingTable(): boolean {
     return this.#writingTable !== undefined;
@@ -391,9 +452,12 @@ export class PersistedTable implements Settling {
     const { runtime, log } = this.#parts;
     try {
       do {
-        await this.#writeTable().catch((error: unknown) => {
-          if (error !== OVERTAKEN) throw error;
-        });
+        const files = this.#files;
+        await (files.isSingle ? this.#replaceFile(files) : this.#writeTable(files)).catch(
+          (error: unknown) => {
+            if (error !== OVERTAKEN) throw error;
+          },
+        );
         this.flush();
       } while (this.#gap === "open");
       this.counters.tableIsWell = true;
@@ -418,23 +482,31 @@ export class PersistedTable implements Settling {
     }
   }
 
-  async #writeTable(): Promise<void> {
+  async #replaceFile(file: SingleFile): Promise<void> {
+    // The caller may be in the middle of a command, or hold a view of the kernel's memory.
+    await Promise.resolve();
+    while (this.#mustHoldPages) await this.#pause();
+    this.#writeSnapshot(file);
+  }
+
+  async #writeTable(files: TableFiles): Promise<void> {
     const { disk, store, runtime } = this.#parts;
     const before = this.#changedBytes;
     const wasDoubtful = this.#isDoubtful;
-    await this.#files.turnOver({
+    await files.turnOver({
       flush: () => this.flush() || this.#gap === "open",
       isDoubtful: () => this.#isDoubtful,
     });
     while (this.#mustHoldPages) await this.#pause();
-    const { number } = this.#files.changes;
+    const { number } = files.changes;
     const write = async (pause?: () => Promise<void>) => {
-      const { facts } = this.#files;
-      const bytes = await writeWholeTable({ store, disk, facts, pause }, number);
-      await this.#files.tableWritten(number, bytes);
+      const { facts } = files;
+      const syncChanges = pause && (() => this.#syncForTable());
+      const bytes = await writeWholeTable({ store, disk, facts, pause, syncChanges }, number);
+      await files.tableWritten(number, bytes);
       this.#tableBytes = bytes;
     };
-    if (this.#gap === "open") await this.#closeGap(write);
+    if (this.#gap === "open") await this.#closeGap(files, write);
     else await write(() => this.#betweenPages());
     this.#changedBytes -= before;
     if (wasDoubtful) this.#isDoubtful = false;
@@ -444,11 +516,11 @@ export class PersistedTable implements Settling {
   /**
    * `write` copies the table as it is now. Later changes stay in memory until that copy is safe.
    */
-  async #closeGap(write: () => Promise<void>): Promise<void> {
+  async #closeGap(files: TableFiles, write: () => Promise<void>): Promise<void> {
     // Discards the recorded changes, which the copy contains.
     this.flush();
     this.#gap = "closing";
-    this.#files.tellFacts();
+    files.tellFacts();
     const release = this.#waiting.endRound();
     try {
       await write();
@@ -470,6 +542,11 @@ export class PersistedTable implements Settling {
     while (this.#mustHoldPages);
     this.flush();
     if (this.#gap === "open") throw OVERTAKEN;
+  }
+
+  async #syncForTable(): Promise<void> {
+    if (await this.#sync()) return;
+    throw new RingletError("DISK_FAILED", "the changes could not be synced");
   }
 
   /** True if the table may contain data that must not reach the disk yet. */
@@ -522,7 +599,7 @@ export class PersistedTable implements Settling {
     await this.#writingTable?.catch(() => {});
     try {
       const isKept = await this.sync();
-      if (isKept) {
+      if (isKept && !this.#files.isSingle) {
         this.#parts.store.changes.put(endFrame());
         if (this.flush()) await this.#sync();
       }

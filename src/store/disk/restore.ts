@@ -54,7 +54,10 @@ export function restoreTable(
 ): Restored {
   const room = new EntryRoom(store);
   return loadWithoutCeiling(store.kernel, () => {
-    const restored = new Restoring(store, disk, own, room, new EntryTaker(store, limits)).run(log);
+    const taker = new EntryTaker(store, limits);
+    taker.beginFiles();
+    const restored = new Restoring(store, disk, own, room, taker).run(log);
+    taker.endFiles();
     room.release();
     return restored;
   });
@@ -110,6 +113,8 @@ class Restoring {
     const last = changes.at(-1);
     const { facts, isEnded } = this.#taker;
     const isSafe = facts?.isSafe === true;
+    const snapshotBytes = facts?.snapshot?.bytes;
+    if (snapshotBytes === 0) throw this.#corrupt(last!, before);
     return {
       facts: last === undefined ? undefined : facts,
       isWhole: (isEnded || isSafe || this.#hadPower) && !this.#lacksEarlier,
@@ -117,8 +122,8 @@ class Restoring {
       records: this.#store.kernel.restoredRecords(),
       before,
       unused,
-      tableBytes,
-      changedBytes,
+      tableBytes: snapshotBytes ?? tableBytes,
+      changedBytes: changedBytes - (snapshotBytes ?? 0),
     };
   }
 
@@ -212,7 +217,9 @@ class Restoring {
     const required = Math.min(this.#required.get(file.name) ?? 0, size);
     if (position < required) throw this.#corrupt(file, position);
     if (position === (end ?? size)) return position;
-    if (reader.wasWhole(this.#hadPower)) throw this.#corrupt(file, position);
+    // A single file is written in transactions, so it never has a torn write.
+    const isSingle = this.#taker.facts?.snapshot !== undefined;
+    if (isSingle || reader.wasWhole(this.#hadPower)) throw this.#corrupt(file, position);
     this.#taker.isEnded = false;
     if (end !== undefined && this.#taker.facts?.isSafe !== true) this.#lacksEarlier = true;
     log.warn(

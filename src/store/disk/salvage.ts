@@ -51,6 +51,7 @@ function loadReadable(
 ): Salvaged | undefined {
   const room = new EntryRoom(store);
   const taker = new EntryTaker(store, limits);
+  taker.beginFiles();
   const losses: string[] = [];
   const files = persistedFiles(disk.names());
   let changedBytes = 0;
@@ -73,6 +74,7 @@ function loadReadable(
       return undefined;
     }
   }
+  taker.endFiles();
   room.release();
   const last = files.at(-1);
   const restored: Restored = {

@@ -42,6 +42,7 @@ export interface Flushing {
 }
 
 export class TableFiles {
+  readonly isSingle = false;
   readonly #parts: TableFilesParts;
   readonly #room: EntryRoom;
   readonly #listed: ListedFiles;

@@ -4,14 +4,15 @@
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { DATABASES } from "../kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../kernel/kernel-ring.ts";
-import { TablePages } from "../replication/table-pages.ts";
+import { recordSlices } from "../replication/record-frames.ts";
+import { type PageOptions, TablePages } from "../replication/table-pages.ts";
 import { withoutCeiling } from "./ceiling.ts";
 import type { Disk, DiskFile } from "./disk.ts";
 import { EntryRoom } from "./entries.ts";
 import { draftName, endFrame, fileName, HEAD } from "./files.ts";
 
 /** The size of a page, in bytes. */
-const PAGE_BYTES = 256 * 1024;
+export const PAGE_BYTES = 256 * 1024;
 
 export interface TableWriterParts {
   readonly store: EmbeddedStore;
@@ -23,6 +24,8 @@ export interface TableWriterParts {
    * Undefined: all pages are written before writeWholeTable() returns its promise.
    */
   readonly pause: (() => Promise<void>) | undefined;
+  /** Makes the changes durable that were made during the pauses. The pages are useless without. */
+  readonly syncChanges?: (() => Promise<void>) | undefined;
 }
 
 /**
@@ -39,6 +42,7 @@ export async function writeWholeTable(parts: TableWriterParts, number: number): 
     file = disk.create(draft);
     const bytes = await writePages(parts, file, room);
     await file.sync();
+    await parts.syncChanges?.();
     disk.rename(draft, fileName("table", number));
     await disk.syncNames();
     return bytes;
@@ -63,29 +67,53 @@ async function writePages(
     file.append(entry);
     bytes += entry.length;
   };
+  file.append(new TextEncoder().encode(HEAD));
+  write([facts]);
+  for (const parts of tablePages(store, "whole")) {
+    for (const part of parts) if (part.length !== 0) write([part]);
+    if (pause === undefined) continue;
+    // Free the buffer during the pause, because clients may need the memory of a long entry.
+    room.release();
+    await pause();
+  }
+  write([endFrame()]);
+  return bytes + HEAD.length;
+}
+
+/**
+ * Reads the whole table, and yields the parts of one page at a time. Each part consists of complete
+ * frames. If large `collections` are read "in slices", they take little memory, but the table must
+ * not change between two pages. Throws OutOfMemory.
+ */
+export function* tablePages(
+  store: EmbeddedStore,
+  collections: "whole" | "in slices",
+): Generator<readonly Uint8Array[]> {
+  // The records of offline devices are read in one step, and carry the revision that they include.
+  if (store.devices !== undefined) yield store.devices.snapshot();
+  const { kernel } = store;
+  const large: { database: number; key: Uint8Array }[] = [];
+  const pageOptions: PageOptions = {
+    since: 0n,
+    until: LATEST_STAMP,
+    link: ANY_LINK,
+    pageBytes: PAGE_BYTES,
+    isForDisk: true,
+    // TablePages itself slices the collections of a ring.
+    ...(collections === "in slices" &&
+      !store.hasRingKernel && { onLarge: (database, key) => void large.push({ database, key }) }),
+  };
   const pages = withoutCeiling(kernel, () => new TablePages(store, PAGE_BYTES));
   try {
-    file.append(new TextEncoder().encode(HEAD));
-    write([facts]);
-    const pageOptions = {
-      since: 0n,
-      until: LATEST_STAMP,
-      link: ANY_LINK,
-      pageBytes: PAGE_BYTES,
-      isForDisk: true,
-    };
     for (let place = { database: 0, cursor: 0 }; place.database < DATABASES; ) {
       const page = withoutCeiling(kernel, () => pages.read(place, pageOptions));
       place = page.next;
-      for (const part of page.parts) if (part.length !== 0) write([part]);
-      if (pause === undefined) continue;
-      // Free the buffer during the pause, because clients may need the memory of a long entry.
-      room.release();
-      await pause();
+      yield page.parts;
+      for (const { database, key } of large.splice(0)) {
+        for (const slice of recordSlices(store, database, key, PAGE_BYTES)) yield [slice];
+      }
     }
-    write([endFrame()]);
   } finally {
     pages.release();
   }
-  return bytes + HEAD.length;
 }

@@ -61,6 +61,8 @@ export const ENTRY_MARK = 0x544e4552;
  * node.
  */
 export const AUX_PART = 3;
+/** The record was removed without a tombstone. */
+export const AUX_GONE = 2;
 /** The removed record was a tombstone. */
 export const AUX_FORGOTTEN = 4;
 /** The record was evicted because of the memory limit. */

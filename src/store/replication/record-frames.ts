@@ -73,12 +73,43 @@ export function recordFrames(
 
 /** Encodes the live elements of a collection without their stamps. Throws OutOfMemory. */
 export function elementFrame(store: EmbeddedStore, entry: Entry): Uint8Array {
-  const { kernel, memory, types } = store;
+  const { types } = store;
   const bytes = types.collectionFrameBytes(entry) >>> 0;
+  return encoded(store, bytes, (area) => types.collectionFrame(area, bytes, entry));
+}
+
+/**
+ * Yields the frames of a record of a standalone node for its disk. A collection takes one frame for
+ * about every `sliceBytes`, and must not change in between. Throws OutOfMemory.
+ */
+export function* recordSlices(
+  store: EmbeddedStore,
+  database: number,
+  key: Uint8Array,
+  sliceBytes: number,
+): Generator<Uint8Array> {
+  const { types } = store;
+  const find = () => peekRecord(store, database, store.place(key));
+  if (find() === 0 || !store.databases[database]!.isObject(find())) {
+    yield* recordFrames(store, database, key);
+    return;
+  }
+  for (let leaf = 0; ; ) {
+    const bytes = types.collectionSliceBytes(find(), leaf, sliceBytes) >>> 0;
+    if (bytes === 0) return;
+    yield encoded(store, bytes, (area) => {
+      leaf = types.collectionSlice(area, bytes, find(), leaf) >>> 0;
+    });
+  }
+}
+
+/** Returns a copy of the `bytes` bytes that `encode` writes to a temporary area of the kernel. */
+function encoded(store: EmbeddedStore, bytes: number, encode: (area: number) => void): Uint8Array {
+  const { kernel, memory } = store;
   const pages = Math.ceil(bytes / PAGE_BYTES);
   const area = kernel.takePages(pages, 1) >>> 0;
   if (area === 0) throw store.outOfMemory();
-  types.collectionFrame(area, bytes, entry);
+  encode(area);
   const frame = memory.bytes.slice(area, area + bytes);
   kernel.freePages(area, pages);
   return frame;

@@ -64,7 +64,10 @@ export interface PageOptions {
   readonly isForDisk?: boolean;
   /** True if the parts are needed only until the next page is read. */
   readonly isBrief?: boolean;
-  /** Receives the keys of the collections above WHOLE_STATE_BYTES, which are then left out. */
+  /**
+   * Receives the keys of the collections above WHOLE_STATE_BYTES, which are then left out. On a
+   * standalone node, it receives the keys of all records that the kernel's walk leaves to the host.
+   */
   readonly onLarge?: (database: number, key: Uint8Array) => void;
 }
 
@@ -172,13 +175,13 @@ export class TablePages {
     const read = store.hasRingKernel
       ? scanState(store, database, key, slice, { since, until, maxBytes })
       : undefined;
-    if (read?.next === undefined) {
-      for (const part of read ? [read.bytes] : recordFrames(store, database, key)) add(page, part);
-      return [];
-    }
-    if (onLarge !== undefined) {
+    if (onLarge !== undefined && (read?.next !== undefined || !store.hasRingKernel)) {
       onLarge(database, key.slice());
       page.bytes += WHOLE_STATE_BYTES;
+      return [];
+    }
+    if (read?.next === undefined) {
+      for (const part of read ? [read.bytes] : recordFrames(store, database, key)) add(page, part);
       return [];
     }
     add(page, read.bytes);

@@ -1,0 +1,49 @@
+/** Persists the table of a node in the SQLite storage of its Durable Object. */
+import { RING_FORMAT } from "../../base/ring-format.ts";
+import { type Keeping, openTable, type PersistedStore } from "../../node/open-disk-table.ts";
+import { persistedFiles } from "../../store/disk/files.ts";
+import { storedRingFormat } from "../../store/disk/manifest.ts";
+import { SingleFile } from "../../store/disk/single-file.ts";
+import type { ObjectStorage } from "./platform.ts";
+import { SqlDisk } from "./sql-disk.ts";
+
+/** The memory that the objects of an isolate can use without reaching the platform's limit. */
+const SAFE_ISOLATE_BYTES = 96 * 1024 ** 2;
+
+/**
+ * Returns the factory for `NodeParts.table`. It throws the same errors as that of persistOn(). Keys
+ * that have expired by `loadAt`, in ms since the epoch, are not loaded. The default is the present.
+ */
+export const persistInObject =
+  (storage: ObjectStorage, loadAt?: number) =>
+  (node: Keeping): PersistedStore => {
+    const disk = new SqlDisk(storage);
+    const opened = openTable(disk, node, {
+      loadAt,
+      maxLoadBytes: maxLoadBytes(node),
+      singleFile: mayRollBack(disk, node)
+        ? undefined
+        : (parts, restored, member) => new SingleFile({ ...parts, disk }, restored, member),
+    });
+    disk.finishReading();
+    return opened;
+  };
+
+/**
+ * Returns true if the storage must stay readable for earlier releases, which need separate files. A
+ * member can be rolled back until its cluster has switched to a newer ring format.
+ */
+function mayRollBack(disk: SqlDisk, { settings, member }: Keeping): boolean {
+  if (disk.hasSingleFile || storedRingFormat(disk) > RING_FORMAT.initial) return false;
+  if (settings.get("formatUpgrade") === "postpone") return true;
+  return member !== undefined && persistedFiles(disk.names()).length !== 0;
+}
+
+/**
+ * Returns the memory that loading may take. It does not shrink with the configured limits, so that
+ * an object whose limits were lowered still starts, and its data can be read or deleted.
+ */
+function maxLoadBytes({ share }: Keeping): number {
+  if (share === undefined) return 1.25 * SAFE_ISOLATE_BYTES;
+  return 1.25 * (share.linearBudget(0) + Math.max(0, SAFE_ISOLATE_BYTES - share.limitBytes));
+}

@@ -1,0 +1,108 @@
+// Runs test/smoke/worker-log in workerd, with this build or an earlier release.
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { TestContext } from "vitest";
+import type { Command, Send } from "../../fill.ts";
+import { freePorts } from "../../system/cluster-harness.ts";
+import type { RingletProcess } from "../../system/harness.ts";
+import { until } from "../../system/until.ts";
+import { releasedMain } from "./released.ts";
+import { workerStarter } from "./workerd.ts";
+
+const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
+
+export type Release = "4dfb69c" | "1eb10f76" | "this build";
+
+/** The steps of a request, in the order in which they run. */
+export interface Steps {
+  /** SQL to run in the object's storage. */
+  readonly query?: string;
+  /** True if the object is stopped without notice, so that the first command starts it again. */
+  readonly crash?: boolean;
+  /**
+   * Strikes after that many SQL statements have written. "error" fails one statement, and "full"
+   * fails all of them until the next request.
+   */
+  readonly fault?: { readonly kind: "crash" | "error" | "full"; readonly after: number };
+  readonly commands?: readonly Command[];
+  /** True if the commands are sent together. Otherwise each waits for the previous reply. */
+  readonly atOnce?: boolean;
+}
+
+export interface Outcome {
+  /** The replies as text. Errors start with "-". */
+  readonly replies: readonly string[];
+  /** The result of the query. */
+  readonly found: readonly Record<string, number>[];
+  /** The number of rows that Cloudflare would bill as written. */
+  readonly rows: number;
+  /** True if the fault has struck. */
+  readonly hasFailed: boolean;
+}
+
+export interface ProbedObject {
+  run(steps: Steps): Promise<Outcome>;
+  /** Sends commands together. */
+  readonly send: Send;
+}
+
+export class ProbedWorker {
+  readonly #folder = mkdtempSync(join(tmpdir(), "ringlet-probed-"));
+  #running: RingletProcess | undefined;
+  port = 0;
+
+  get pid(): number | undefined {
+    return this.#running?.process.pid;
+  }
+
+  /** Kills the Worker if it is running, and starts `release` with the same storage. */
+  async start(context: TestContext, release: Release = "this build"): Promise<void> {
+    await this.#kill();
+    const root = release === "this build" ? ROOT : join(releasedMain(context, release), "../../..");
+    const project = mkdtempSync(join(this.#folder, "project-"));
+    cpSync(join(ROOT, "test/smoke/worker-log"), project, { recursive: true });
+    mkdirSync(join(project, "node_modules"));
+    symlinkSync(root, join(project, "node_modules/ringlet"));
+    [this.port] = (await freePorts(1)) as [number];
+    const options = { script: join(project, "worker.mjs"), port: this.port, folder: this.#folder };
+    const running = (await workerStarter(context, options))();
+    this.#running = running;
+    const isUp = () =>
+      this.object("none")
+        .run({})
+        .then(Boolean, () => false);
+    await until(isUp, () => running.stderr);
+  }
+
+  /** Returns an object, which is a ring member if its name starts with "member". */
+  object(name: string, options: object = {}): ProbedObject {
+    const cluster = {
+      rack: "rack1",
+      tokens: "0",
+      advertise: { host: "127.0.0.1", port: 1 },
+      secret: "a-secret-of-at-least-32-characters",
+    };
+    const all = { ...(name.startsWith("member") && { cluster }), ...options };
+    const run = async (steps: Steps) => {
+      const answer = await fetch(`http://127.0.0.1:${this.port}/?object=${name}`, {
+        method: "POST",
+        body: JSON.stringify({ options: all, ...steps }),
+      });
+      if (!answer.ok) throw new Error(`${await answer.text()}\n${this.#running?.stderr}`);
+      return (await answer.json()) as Outcome;
+    };
+    return { run, send: async (commands) => (await run({ commands, atOnce: true })).replies };
+  }
+
+  async close(): Promise<void> {
+    await this.#kill();
+    rmSync(this.#folder, { recursive: true, force: true });
+  }
+
+  async #kill(): Promise<void> {
+    this.#running?.process.kill("SIGKILL");
+    await this.#running?.ended;
+  }
+}
