@@ -20,7 +20,8 @@ export { bytesOf as collectionBytes, collectionCopy, copyDrop, copyEnd, copyLeav
 export { forgetOpen as collectionForget } from "./types/gone-members";
 export { findFrom as listSearch } from "./commands/list-search";
 export { insertElement as listInsert, removeElement as listRemove } from "./types/lists";
-export { putWhole as collectionFrame, wholeBytes as collectionFrameBytes } from "./disk/elements";
+export { putSlice as collectionSlice, putWhole as collectionFrame, sliceBytes as collectionSliceBytes, wholeBytes as collectionFrameBytes } from "./disk/elements";
+export { deferExpiry, dropDeferred } from "./disk/restore-elements";
 export { settle as collectionSettle } from "./types/collection";
 export { fieldExpire, fieldExpiry } from "./types/fields";
 export { createStream as streamMake, putEntry as streamPut, rankOfName as streamRank, removeFrom as streamRemove } from "./types/streams";

@@ -12,7 +12,6 @@ import { ServedNode, type ServedNodeParts } from "../../doors/served-node.ts";
 import type { WebDoor } from "../../doors/web/door.ts";
 import { listenWeb } from "../../doors/web/listen.ts";
 import { type NodeParts, RingletNode } from "../../node/node.ts";
-import { persistOn } from "../../node/open-disk-table.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import { allCommands } from "../../server/all-commands.ts";
 import { logSkippedKeys } from "../../server/tickets/keys.ts";
@@ -24,8 +23,8 @@ import { loadClientCodec } from "./client-codec.ts";
 import { commandsWithLua, persistLua } from "./lua.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
 import type { ObjectState } from "./platform.ts";
-import { SqlDisk } from "./sql-disk.ts";
 import { SqlPersistence } from "./sql-persistence.ts";
+import { persistInObject } from "./sql-table.ts";
 
 /**
  * The memory budget of all objects in this isolate, whatever their class. The platform terminates
@@ -53,6 +52,7 @@ const DEFAULTS: Partial<SettingValues> = {
   hintBytes: 16 * 1024 ** 2,
   scriptMemoryBytes: 16 * 1024 ** 2,
   diskReserveBytes: 64 * 1024,
+  rewriteMinBytes: 256 * 1024,
   requireEncryption: true,
 };
 
@@ -97,7 +97,7 @@ export async function start(
       share,
       groups,
       settings: { ...DEFAULTS, ...settings },
-      table: persistOn(new SqlDisk(storage)),
+      table: persistInObject(storage),
       persistence,
       cluster: member?.cluster,
     });

@@ -207,6 +207,18 @@ export interface TypesKernelExports extends StreamKernelExports {
   collectionFrameBytes(record: number): number;
   collectionFrame(to: number, bytes: number, record: number): void;
   /**
+   * Measure and write a frame with the leaves of a collection from number `leaf` on, until it has
+   * `enough` bytes. The size is 0 after the last leaf. Writing returns the number of the next leaf.
+   */
+  collectionSliceBytes(record: number, leaf: number, enough: number): number;
+  collectionSlice(to: number, bytes: number, record: number, leaf: number): number;
+  /**
+   * Between these calls, large collections are loaded even if their expiry has passed, because a
+   * later frame may extend it. The second call drops those that are still expired.
+   */
+  deferExpiry(): void;
+  dropDeferred(): void;
+  /**
    * Returns the last position of a slice that takes about `work`: see
    * assembly/kernel/types/content-digest.ts.
    */
