@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { WebSocket, WebSocketServer } from "ws";
 import { CLOSINGS, type ClosingReason } from "../../transport/closing.ts";
+import { dialByPort } from "../../transport/https-port.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { PeerAddress } from "../../transport/transport.ts";
 import {
@@ -73,11 +74,18 @@ function turnAway(socket: Duplex, status: string, reason: string): void {
  * Opens a WebSocket to the path "/" of an address. `timeoutMs` covers connecting and the handshake.
  * Rejects with the error from ws or node:net.
  */
-export function openWebSocket(
+export function openWebSocket(address: PeerAddress, timeoutMs: number): Promise<WebSocketStream> {
+  const deadline = performance.now() + timeoutMs;
+  const remainingMs = () => Math.max(1, Math.ceil(deadline - performance.now()));
+  return dialByPort(address.port, (isTls) => connect(isTls ? "wss" : "ws", address, remainingMs()));
+}
+
+function connect(
+  scheme: "ws" | "wss",
   { host, port }: PeerAddress,
   timeoutMs: number,
 ): Promise<WebSocketStream> {
-  const webSocket = new WebSocket(`ws://${hostPort(host, port)}/`, {
+  const webSocket = new WebSocket(`${scheme}://${hostPort(host, port)}/`, {
     handshakeTimeout: timeoutMs,
     perMessageDeflate: false,
     maxPayload: MESSAGE_BYTES,

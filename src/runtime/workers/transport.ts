@@ -4,10 +4,13 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
+import { dialByPort } from "../../transport/https-port.ts";
 import type { ByteStream, Listener } from "../../transport/stream.ts";
 import type { PeerAddress, Transport } from "../../transport/transport.ts";
 import type { WorkerResponse } from "./platform.ts";
 import { opened } from "./socket.ts";
+
+const IP_HINT = ". On Cloudflare, a Worker cannot connect to an IP address: use a host name";
 
 export class WorkerTransport implements Transport {
   #accept: ((stream: ByteStream) => void) | undefined;
@@ -17,12 +20,16 @@ export class WorkerTransport implements Transport {
     const given = new AbortController();
     const timer = setTimeout(() => given.abort(), timeoutMs);
     try {
-      const { status, webSocket } = (await fetch(`http://${at}/`, {
-        headers: { upgrade: "websocket" },
-        signal: given.signal,
-      })) as WorkerResponse;
-      if (webSocket !== null) return opened(webSocket, at);
-      throw new RingletError("DIAL_FAILED", `${at} accepts no WebSockets (HTTP status ${status})`);
+      return await dialByPort(address.port, async (isTls) => {
+        const { status, webSocket } = (await fetch(`${isTls ? "https" : "http"}://${at}/`, {
+          headers: { upgrade: "websocket" },
+          signal: given.signal,
+        })) as WorkerResponse;
+        if (webSocket !== null) return opened(webSocket, at);
+        const hint = /^(?:\[|[\d.]+:)/.test(at) ? IP_HINT : "";
+        const message = `${at} accepts no WebSockets (HTTP status ${status})${hint}`;
+        throw new RingletError("DIAL_FAILED", message);
+      });
     } catch (cause) {
       if (cause instanceof RingletError) throw cause;
       throw given.signal.aborted
