@@ -1,15 +1,16 @@
-// BITOP AND | OR | XOR | NOT destination key [key ...]
+// BITOP AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE destination key [key ...]
 
+import { LOG_VERSION } from "../../../base/log-version.ts";
 import type { Computation } from "../../slices/computation.ts";
 import { type Call, type Command, CommandError, syntaxError } from "../command.ts";
 import { type CommandKeys, lookThrough } from "../long-look.ts";
 import { findString } from "../string-value.ts";
-import { combine, type Operation, type Span } from "./combine.ts";
+import { BASIC_OPERATIONS, combine, type Operation, SET_OPERATIONS, type Span } from "./combine.ts";
 
 export const bitop: Command = {
   name: "bitop",
   arity: -4,
-  syntax: "<AND | OR | XOR | NOT> destkey key [key ...]",
+  syntax: "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
   flags: ["write", "denyoom"],
   keys: { first: 2, last: -1, step: 1 },
   keyFlags: [
@@ -67,9 +68,15 @@ function combineInSteps(call: Call, operation: Operation): void {
 
 const MIN_STEP_BYTES = 16 * 1024;
 
-function readOperation({ args }: Call): Operation {
-  const name = args.size(1) <= 3 ? args.word(1) : "";
-  if (name !== "and" && name !== "or" && name !== "xor" && name !== "not") throw syntaxError();
+function readOperation({ args, store }: Call): Operation {
+  const word = args.size(1) <= 5 ? args.word(1) : "";
+  const newer = store.logVersion < LOG_VERSION.offlineDevices ? [] : SET_OPERATIONS;
+  const name = [...BASIC_OPERATIONS, ...newer].find((known) => known === word);
+  if (name === undefined) throw syntaxError();
+  if ((name === "diff" || name === "diff1" || name === "andor") && args.length === 4) {
+    const shown = name.toUpperCase();
+    throw new CommandError(`ERR BITOP ${shown} must be called with at least two source keys.`);
+  }
   if (name === "not" && args.length !== 4) {
     throw new CommandError("ERR BITOP NOT must be called with a single source key.");
   }

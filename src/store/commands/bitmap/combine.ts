@@ -7,7 +7,18 @@ export interface Span {
   readonly length: number;
 }
 
-export type Operation = "and" | "or" | "xor" | "not";
+/**
+ * The operations of Redis 8.2, which compare the first source with the others:
+ * - "diff": the bits of the first source that no other source has.
+ * - "diff1": the bits of any other source that the first source does not have.
+ * - "andor": the bits of the first source that some other source has.
+ * - "one": the bits that exactly one source has.
+ */
+export const SET_OPERATIONS = ["diff", "diff1", "andor", "one"] as const;
+export const BASIC_OPERATIONS = ["and", "or", "xor", "not"] as const;
+
+type BasicOperation = (typeof BASIC_OPERATIONS)[number];
+export type Operation = BasicOperation | (typeof SET_OPERATIONS)[number];
 
 const BLOCK_BYTES = 16 * 1024;
 
@@ -26,18 +37,47 @@ export function combine(
   const block = new Int32Array(words);
   const other = new Int32Array(words);
   for (let at = 0; at < result.length; at += BLOCK_BYTES) {
-    load(block, memory, sources[0]!, start + at);
-    if (operation === "not") combineBlocks(operation, block, block);
-    for (let i = 1; i < sources.length; i++) {
-      load(other, memory, sources[i]!, start + at);
-      combineBlocks(operation, block, other);
+    const loadSource = (into: Int32Array, i: number) => load(into, memory, sources[i]!, start + at);
+    if (isBasic(operation)) {
+      loadSource(block, 0);
+      if (operation === "not") combineBlocks(operation, block, block);
+      for (let i = 1; i < sources.length; i++) {
+        loadSource(other, i);
+        combineBlocks(operation, block, other);
+      }
+    } else {
+      // `block` collects the bits of the other sources, and `repeated` the bits of several of them.
+      const repeated = new Int32Array(words);
+      block.fill(0);
+      for (let i = 1; i < sources.length; i++) {
+        loadSource(other, i);
+        for (let j = 0; j < words; j++) repeated[j]! |= block[j]! & other[j]!;
+        combineBlocks("or", block, other);
+      }
+      loadSource(other, 0);
+      const compare = COMPARISONS[operation];
+      for (let j = 0; j < words; j++) block[j] = compare(other[j]!, block[j]!, repeated[j]!);
     }
     const length = Math.min(result.length - at, BLOCK_BYTES);
     result.set(new Uint8Array(block.buffer, 0, length), at);
   }
 }
 
-function combineBlocks(operation: Operation, block: Int32Array, other: Int32Array): void {
+const isBasic = (operation: Operation): operation is BasicOperation => !(operation in COMPARISONS);
+
+const COMPARISONS: Readonly<
+  Record<
+    Exclude<Operation, BasicOperation>,
+    (first: number, others: number, repeated: number) => number
+  >
+> = {
+  diff: (first, others) => first & ~others,
+  diff1: (first, others) => ~first & others,
+  andor: (first, others) => first & others,
+  one: (first, others, repeated) => (first ^ others) & ~repeated,
+};
+
+function combineBlocks(operation: BasicOperation, block: Int32Array, other: Int32Array): void {
   const length = block.length;
   switch (operation) {
     case "and":

@@ -128,6 +128,21 @@ describe("BITPOS", () => {
 });
 
 describe("BITOP", () => {
+  test.each([
+    ["DIFF", "\x80\xff"],
+    ["DIFF1", "\x0e\0"],
+    ["ANDOR", "\x70\0"],
+    ["ONE", "\x86\xff"],
+  ])("%s compares the first source with the others", (operation, expected) => {
+    // The result replaces a source, and is longer than one block.
+    const padding = "\0".repeat(20_000);
+    run("mset", "a", `${padding}\xf0\xff`, "b", `${padding}\x5c`, "c", `${padding}\x3a`);
+    expect(run("bitop", operation, "b", "a", "b", "none", "c")).toBe(20_002);
+    expect(run("get", "b")).toBe(padding + expected);
+    const error = `ERR BITOP ${operation} must be called with at least two source keys.`;
+    expect(run("bitop", operation, "k", "a")).toEqual(operation === "ONE" ? 20_002 : { error });
+  });
+
   test("combines strings as if the short ones ended in zeros", () => {
     run("mset", "a", "\x0f\xff\x33", "b", "\x3c");
     expect([run("bitop", "and", "k", "a", "b"), run("get", "k")]).toEqual([3, "\x0c\0\0"]);

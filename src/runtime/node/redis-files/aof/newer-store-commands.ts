@@ -1,7 +1,6 @@
-// Forms of BITOP, ZUNIONSTORE, ZINTERSTORE and GEOSEARCHSTORE that Redis 8 or Valkey 9 have added,
+// Forms of ZUNIONSTORE, ZINTERSTORE and GEOSEARCHSTORE that Redis 8 or Valkey 9 have added,
 // for the staging node only. Servers log these commands as they are, not their results.
 
-import { bitop } from "../../../../store/commands/bitmap/bitop.ts";
 import { type Call, type Command, CommandError } from "../../../../store/commands/command.ts";
 import { readPlace } from "../../../../store/commands/geo/coordinates.ts";
 import { geosearchstore } from "../../../../store/commands/geo/geosearchstore.ts";
@@ -17,49 +16,8 @@ import {
 import { zunionstore } from "../../../../store/commands/sorted-set/zunionstore.ts";
 import { combine, type Source } from "../../../../store/commands/sources.ts";
 import { writing } from "../../../../store/commands/store-result.ts";
-import { bytesOf, findString } from "../../../../store/commands/string-value.ts";
 import type { Member } from "../../../../store/elements.ts";
 import { KIND } from "../../../../store/kernel/kernel-types.ts";
-
-/**
- * Computes a byte of the result. `others`: the bits that are set in any source after the first.
- * `repeated`: the bits that are set in more than one of those sources.
- */
-type BitOperation = (first: number, others: number, repeated: number) => number;
-
-const BIT_OPERATIONS: ReadonlyMap<string, BitOperation> = new Map<string, BitOperation>([
-  ["diff", (first, others) => first & ~others],
-  ["diff1", (first, others) => ~first & others],
-  ["andor", (first, others) => first & others],
-  ["one", (first, others, repeated) => (first ^ others) & ~repeated],
-]);
-
-function runBitop(call: Call): void {
-  const { args, database, reply } = call;
-  const operation = BIT_OPERATIONS.get(args.word(1));
-  if (operation === undefined) {
-    bitop.run(call);
-    return;
-  }
-  const sources = Array.from({ length: args.length - 3 }, (_, index) => {
-    const entry = findString(call, 3 + index);
-    return entry === 0 ? new Uint8Array(0) : bytesOf(database, entry).slice();
-  });
-  const result = new Uint8Array(sources.reduce((most, { length }) => Math.max(most, length), 0));
-  const [first, ...rest] = sources;
-  for (let at = 0; at < result.length; at++) {
-    let others = 0;
-    let repeated = 0;
-    for (const source of rest) {
-      repeated |= others & (source[at] ?? 0);
-      others |= source[at] ?? 0;
-    }
-    result[at] = operation(first![at] ?? 0, others, repeated);
-  }
-  if (result.length === 0) database.remove(call.key(2));
-  else database.set(call.key(2), result);
-  reply.integer(result.length);
-}
 
 /** AGGREGATE COUNT is SUM with every score taken as 1. See rewrite.ts for the names. */
 function counting(name: string, operation: SortedSetOperation): Command {
@@ -130,7 +88,6 @@ function isInside({ longitude, latitude }: Place, vertices: readonly Place[]): b
 
 /** A command here replaces the node's command of the same name. */
 export const newerStoreCommands: readonly Command[] = [
-  { ...bitop, run: runBitop },
   { ...geosearchstore, run: runGeosearchstore },
   counting("zunionstore-count", union),
   counting("zinterstore-count", intersection),
