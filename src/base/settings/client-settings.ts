@@ -286,7 +286,7 @@ export const CLIENT_SETTINGS = {
   },
   webMessageBytes: {
     type: "bytes",
-    default: MIB,
+    default: 16 * MIB,
     min: 64 * 1024,
     max: 512 * MIB,
     flag: "web-message-bytes",

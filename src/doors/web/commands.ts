@@ -10,6 +10,7 @@ import { EVENT_STREAM_TYPE, EventStream, isSubscription } from "./event-stream.t
 import { errorJson, JSON_TYPE, type ReplyFormat, type WebBody } from "./formats.ts";
 import { type JsonCommand, readCommand, readCommands } from "./json-command.ts";
 import { pathCommand, type Target } from "./path-command.ts";
+import { asOneCommand, scanWithTypes, withoutTypeOption } from "./typed-scan.ts";
 import { type BatchKind, whyUnanswerable } from "./unanswerable.ts";
 import type { WrittenReply } from "./written-reply.ts";
 
@@ -105,8 +106,18 @@ async function runAll(
   commands: readonly JsonCommand[],
   format: ReplyFormat,
 ): Promise<WebAnswer> {
-  const replies = commands.map((command) => answerable(client, command, "pipeline", format));
-  return { status: 200, type: format.type, body: format.all(await Promise.all(replies)) };
+  const hasTransaction = commands.some(([name]) => /^multi$/i.test(String(name)));
+  const replies: (RespValue | WrittenReply)[][] = [];
+  let pending: Promise<RespValue | WrittenReply>[] = [];
+  for (const command of hasTransaction ? commands.map(asOneCommand) : commands) {
+    pending.push(answerable(client, command, "pipeline", format));
+    if (withoutTypeOption(command) === undefined) continue;
+    // The types of the scanned keys must be read before the next command changes them.
+    replies.push(await Promise.all(pending));
+    pending = [];
+  }
+  replies.push(await Promise.all(pending));
+  return { status: 200, type: format.type, body: format.all(replies.flat()) };
 }
 
 async function runTransaction(
@@ -118,7 +129,9 @@ async function runTransaction(
     const reason = whyUnanswerable(command, "transaction");
     if (reason !== undefined) return answer({ type: "error", text: reason }, format);
   }
-  const queued = [["MULTI"], ...commands].map((command) => reply(client, command));
+  const queued = [["MULTI"], ...commands.map(asOneCommand)].map((command) =>
+    reply(client, command),
+  );
   const [result] = await Promise.all([reply(client, ["EXEC"]), ...queued]);
   // EXEC reports only that some command could not be queued, so return that command's own error.
   const refused = (await Promise.all(queued)).find(({ type }) => type === "error");
@@ -134,6 +147,8 @@ function answerable(
 ): Promise<RespValue | WrittenReply> {
   const reason = whyUnanswerable(command, batchKind);
   if (reason !== undefined) return Promise.resolve({ type: "error", text: reason });
+  const scan = withoutTypeOption(command);
+  if (scan !== undefined) return scanWithTypes(scan, (each) => reply(client, each));
   return new Promise((resolve, reject) => {
     const made = (written: WrittenReply) => resolve(written);
     client.send(command, resolve, reject, { maker, made });

@@ -15,6 +15,7 @@ import { RepeatedLog } from "../../link/repeated-log.ts";
 import { CLOSINGS, type ClosingReason } from "../../transport/closing.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { HttpClient, HttpRefusal } from "../http/stats.ts";
+import { readBody } from "./body.ts";
 import { failure, pageAt, reply, type WebAnswer } from "./commands.ts";
 import { DisconnectProbe } from "./disconnect-probe.ts";
 import { errorJson, formatOf, JSON_TYPE } from "./formats.ts";
@@ -27,6 +28,8 @@ export interface WebDoorParts {
   readonly codec: ClientCodec;
   /** The size limits of a command. */
   readonly limits: RequestLimits;
+  /** The size limit of a request body, which also applies if its length is not declared. */
+  readonly maxBodyBytes: number;
   readonly log: Logger;
   /** Returns true if clients need neither a password nor a ticket. */
   readonly isOpen: () => boolean;
@@ -85,7 +88,7 @@ export class WebDoor {
       return this.refuse({ status: 415, reason }, origin);
     }
     try {
-      const commands = read(target, await bodyOf(request));
+      const commands = read(target, await bodyOf(request, this.#parts.maxBodyBytes));
       const { codec, settings, runtime } = this.#parts;
       const format = formatOf(target, headers, codec, settings.get("outputLimitBytes") || Infinity);
       const { remoteAddress, openPipe } = client;
@@ -235,11 +238,13 @@ function targetOf(url: string): string {
  * Reads the request body. The body of a GET or HEAD has already been dropped at this point, so such
  * a request is refused if it had one.
  */
-async function bodyOf(request: Request): Promise<Uint8Array> {
+async function bodyOf(request: Request, maxBytes: number): Promise<Uint8Array> {
   const { method, headers } = request;
   const isSent = headers.has("transfer-encoding") || Number(headers.get("content-length")) > 0;
   if ((method === "GET" || method === "HEAD") && isSent) {
     throw new RingletError("BAD_REQUEST", `${method} has no body: send it with POST or PUT`);
   }
-  return new Uint8Array(await request.arrayBuffer());
+  const body = await readBody(request, maxBytes);
+  if (body !== undefined) return body;
+  throw new RingletError("TOO_LONG", `the body is longer than ${maxBytes} bytes`);
 }

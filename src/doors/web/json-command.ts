@@ -39,6 +39,11 @@ function commandsOf(value: unknown): readonly JsonCommand[] {
 }
 
 function commandOf(command: unknown): JsonCommand {
+  if (Array.isArray(command) && command.includes(null)) {
+    throw badBody(
+      `commands of text and numbers, but argument ${command.indexOf(null)} of a command is null. JSON also turns undefined, NaN and Infinity into null: write an infinite score as "+inf" or "-inf"`,
+    );
+  }
   if (!Array.isArray(command) || command.length === 0 || !command.every(isArgument)) {
     throw badBody('a command as an array of text and numbers: ["SET","key","value"]');
   }

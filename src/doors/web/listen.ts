@@ -42,6 +42,7 @@ function webDoor(served: ServedNode, codec: ClientCodec, isTrusted: boolean): We
     runtime,
     codec,
     limits,
+    maxBodyBytes: isTrusted ? Infinity : settings.get("webMessageBytes"),
     accept: (stream) => served.accept(stream, isTrusted),
     isOpen: () => dispatcher.access.isOpen,
   });

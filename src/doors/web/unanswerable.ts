@@ -39,6 +39,7 @@ export function whyUnanswerable(command: JsonCommand, batchKind: BatchKind): str
   return batchKind === "transaction" ? undefined : whyTooLong(command.map(wordOf));
 }
 
-function wordOf(argument: CommandArgument = ""): string {
+/** Returns an argument in lower case, for comparison with keywords. */
+export function wordOf(argument: CommandArgument = ""): string {
   return (argument instanceof Uint8Array ? latin1(argument) : String(argument)).toLowerCase();
 }

@@ -23,6 +23,17 @@ export const MAX_CONNECTIONS = 256;
 /** The timeout for receiving a request with a body, in ms. */
 export const BODY_TIMEOUT_MS = 30_000;
 
+/**
+ * Bodies arrive before their client is authenticated. Beyond the first SMALL_BODY_BYTES of each,
+ * all incomplete bodies of a server may use LARGE_BODIES_BYTES together.
+ */
+const SMALL_BODY_BYTES = 1024 ** 2;
+const LARGE_BODIES_BYTES = 256 * 1024 ** 2;
+const NO_MEMORY: HttpRefusal = {
+  status: 503,
+  reason: "too many large request bodies are arriving at once; try again",
+};
+
 /** The fraction of the connection limit above which idle keep-alive connections are closed. */
 const FULL_SHARE = 0.75;
 
@@ -59,8 +70,9 @@ export async function listenHttp(
   const { tls, maxBodyBytes = 0, maxConnections = MAX_CONNECTIONS } = options;
   const { refuse = refuseAsText } = options;
   const { server, release } = makeServer(options);
+  const budget = { freeBytes: Math.max(LARGE_BODIES_BYTES, 2 * maxBodyBytes) };
   const listener = (incoming: IncomingMessage, outgoing: ServerResponse) => {
-    const parts = { tls, maxBodyBytes, refuse };
+    const parts = { tls, maxBodyBytes, refuse, budget };
     answer(handler, incoming, outgoing, parts).catch(() => outgoing.destroy());
   };
   server.on("request", listener);
@@ -133,14 +145,14 @@ async function answer(
   handler: HttpHandler,
   incoming: IncomingMessage,
   outgoing: ServerResponse,
-  { tls, maxBodyBytes, refuse }: AnswerParts,
+  { tls, maxBodyBytes, refuse, budget }: AnswerParts,
 ): Promise<void> {
   const waits = incoming.headers.expect !== undefined;
   const refusal = distrust(incoming, tls) ?? refusalOf(incoming, maxBodyBytes);
   if (waits && refusal === undefined) outgoing.writeContinue();
-  const body = refusal === undefined ? await bodyOf(incoming, maxBodyBytes) : undefined;
-  if (refusal !== undefined || body === undefined) {
-    const response = refuse(refusal ?? tooLong(maxBodyBytes), incoming.headers.origin ?? null);
+  const body = refusal ?? (await bodyOf(incoming, maxBodyBytes, budget));
+  if ("reason" in body) {
+    const response = refuse(body, incoming.headers.origin ?? null);
     // A client that is already sending a body can keep its connection: the body is discarded, and
     // the client then reads the response.
     if (waits) response.headers.set("connection", "close");
@@ -227,24 +239,46 @@ interface AnswerParts {
   readonly tls: TlsOptions | undefined;
   readonly maxBodyBytes: number;
   readonly refuse: Refuse;
+  /** The memory that the large bodies of all requests may still use while they arrive. */
+  readonly budget: { freeBytes: number };
 }
 
 /**
- * Reads the request body. Resolves to undefined if it exceeds `maxBytes`, and discards the rest.
+ * Reads the request body. If it exceeds `maxBytes` or the budget, resolves to a refusal and discards
+ * the rest.
  */
 function bodyOf(
   incoming: IncomingMessage,
   maxBytes: number,
-): Promise<Uint8Array<ArrayBuffer> | undefined> {
+  budget: AnswerParts["budget"],
+): Promise<Uint8Array<ArrayBuffer> | HttpRefusal> {
   return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = [];
+    let chunks: Buffer[] | undefined = [];
     let length = 0;
+    let charged = 0;
+    const release = () => {
+      budget.freeBytes += charged;
+      charged = 0;
+      chunks = undefined;
+    };
     incoming.on("data", (chunk: Buffer) => {
+      if (chunks === undefined) return;
       length += chunk.length;
-      if (length <= maxBytes) chunks.push(chunk);
-      else resolve(undefined);
+      const charge = length > SMALL_BODY_BYTES ? chunk.length : 0;
+      if (length > maxBytes || charge > budget.freeBytes) {
+        resolve(length > maxBytes ? tooLong(maxBytes) : NO_MEMORY);
+        release();
+        return;
+      }
+      budget.freeBytes -= charge;
+      charged += charge;
+      chunks.push(chunk);
     });
-    incoming.on("end", () => resolve(Buffer.concat(chunks)));
+    incoming.on("end", () => {
+      resolve(Buffer.concat(chunks ?? []));
+      release();
+    });
+    incoming.on("close", release);
     incoming.on("error", reject);
   });
 }
