@@ -14,4 +14,8 @@ export type {
   NodeObjectClass,
   NodeObjectOptions,
 } from "./node-object.ts";
+export { type NodeStub, objectClient } from "./object-client.ts";
+export { type ShardedClient, type ShardOptions, shardedClient } from "./shards/client.ts";
+export type { ObjectNamespace } from "./shards/objects.ts";
+export type { ShardBy } from "./shards/plan.ts";
 export { nodeObject } from "./standalone-object.ts";

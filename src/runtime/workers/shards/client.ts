@@ -1,0 +1,94 @@
+/** Implements shardedClient(), which spreads keys over a fixed number of Durable Objects. */
+import { readOptions } from "../../../base/options/options.ts";
+import {
+  callable,
+  type SizeOption,
+  size,
+  text,
+  wholeNumber,
+} from "../../../base/options/readers.ts";
+import { CLIENT_SETTINGS } from "../../../base/settings/client-settings.ts";
+import { SettingError } from "../../../base/settings/setting-error.ts";
+import type { CommandArgument } from "../../../client/pipelined-client.ts";
+import type { ClientCodec } from "../../../codec/client-codec.ts";
+import { loadClientCodec } from "../client-codec.ts";
+import type { NodeObject } from "../node-object.ts";
+import { clientOver } from "../object-client.ts";
+import { answerSharded } from "./http.ts";
+import { callShards } from "./methods.ts";
+import { type ObjectNamespace, ShardObjects } from "./objects.ts";
+import { Planner, type ShardBy } from "./plan.ts";
+
+/** The options of shardedClient(). */
+export interface ShardOptions {
+  /** The number of objects, from 1 to 256. It cannot change after the first command. */
+  readonly shards: number;
+  /** The name of the first object. The others are named "NAME/1" and so on. Default: "main". */
+  readonly name?: string | undefined;
+  /**
+   * Returns the text that is hashed instead of a key. Keys with the same text can be used together
+   * in scripts and transactions. The result for a stored key must never change.
+   */
+  readonly shardBy?: ShardBy | undefined;
+  /** The maximum size of an HTTP request body. Each shard also applies its own. Default: 16 MiB. */
+  readonly webMessageBytes?: SizeOption | undefined;
+}
+
+/** The methods of a Durable Object, for a store that consists of several objects. */
+export interface ShardedClient extends NodeObject {
+  /**
+   * Returns the single object that owns a key, for example to open a WebSocket to it. Use it only
+   * for keys of that shard, because other keys that it stores cannot be found.
+   */
+  shard(key: CommandArgument): NodeObject;
+}
+
+/**
+ * Returns a client that spreads keys over several Durable Objects by their Redis Cluster hash slot.
+ * It runs in the Worker and has no state. Throws RingletError BAD_SETTING.
+ *
+ * ```js
+ * export const Store = nodeObject((env) => ({ password: env.PASSWORD }));
+ * export default { fetch: (request, env) => shardedClient(env.STORE, { shards: 4 }).fetch(request) };
+ * ```
+ *
+ * @param namespace The binding of a class from nodeObject().
+ */
+export function shardedClient(namespace: ObjectNamespace, options: ShardOptions): ShardedClient {
+  // Every property of a stub is a function, so only the missing fetch() identifies a namespace.
+  const { getByName, fetch } = (namespace ?? {}) as { getByName?: unknown; fetch?: unknown };
+  if (typeof getByName !== "function" || fetch !== undefined) {
+    throw new SettingError("namespace", "expected a Durable Object binding, such as env.STORE");
+  }
+  const limit = CLIENT_SETTINGS.webMessageBytes;
+  const readers = {
+    shards: wholeNumber(1, 256),
+    name: text,
+    shardBy: callable<ShardBy>(),
+    webMessageBytes: size(limit.min, limit.max),
+  };
+  const { shards, name = "main", shardBy, webMessageBytes } = readOptions(readers, options ?? {});
+  if (shards === undefined) {
+    throw new SettingError("shards", "set the number of objects, as in { shards: 4 }");
+  }
+  const planner = new Planner(shards, shardBy);
+  const objects = new ShardObjects(namespace, name, shards);
+  const maxBodyBytes = webMessageBytes ?? limit.default;
+  // Most requests go to one shard unchanged, and need no codec.
+  let loaded: ClientCodec | undefined;
+  const codec = () => (loaded ??= loadClientCodec());
+  const parts = { planner, objects, codec, maxBodyBytes };
+  return {
+    ...clientOver(
+      (method, args) => callShards(parts, method, args),
+      (request) => answerSharded(parts, request),
+    ),
+    shard(key) {
+      const shard = planner.shardOfKey(key);
+      return clientOver(
+        (method, args) => objects.call(shard, method, args),
+        (request) => objects.fetch(shard, () => new Request(request.clone())),
+      );
+    },
+  };
+}

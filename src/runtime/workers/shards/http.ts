@@ -1,0 +1,221 @@
+/**
+ * Serves the HTTP API of a sharded store. Every shard receives the client's own headers and checks
+ * them itself, so the Worker knows no password.
+ */
+import { RingletError } from "../../../base/errors.ts";
+import { plainReply, type Reply } from "../../../client/plain-reply.ts";
+import type { ClientCodec } from "../../../codec/client-codec.ts";
+import type { RespValue } from "../../../codec/resp-value.ts";
+import { readBody } from "../../../doors/web/body.ts";
+import { failure, pageAt } from "../../../doors/web/commands.ts";
+import { isSubscription } from "../../../doors/web/event-stream.ts";
+import { errorJson, formatOf, JSON_TYPE, type ReplyFormat } from "../../../doors/web/formats.ts";
+import { readTarget } from "../../../doors/web/path-command.ts";
+import { mergeEventStreams } from "./events.ts";
+import type { Shards } from "./methods.ts";
+import { bytesOf, FIRST_SHARD, mergeReplies, type Plan, textOf, type Words } from "./plan.ts";
+
+export interface HttpParts extends Shards {
+  readonly codec: () => ClientCodec;
+  readonly maxBodyBytes: number;
+}
+
+const NO_SOCKETS =
+  "a WebSocket reaches only one shard. Send commands over HTTP, or pass the request to shard(key).fetch()";
+
+export async function answerSharded(parts: HttpParts, request: Request): Promise<Response> {
+  if (request.headers.has("upgrade")) return refusal(400, NO_SOCKETS);
+  const body = await readBody(request, parts.maxBodyBytes);
+  if (body === undefined) {
+    return refusal(413, `the body is longer than ${parts.maxBodyBytes} bytes (webMessageBytes)`);
+  }
+  return new ShardedRequest(parts, request, body).answer();
+}
+
+function refusal(status: number, reason: string): Response {
+  const headers = { "content-type": JSON_TYPE };
+  return new Response(errorJson(`ERR nothing was run: ${reason}`), { status, headers });
+}
+
+/** The response of one shard to its commands. */
+interface ShardAnswer {
+  readonly response: Response;
+  readonly replies: readonly RespValue[];
+}
+
+class ShardedRequest {
+  readonly #parts: HttpParts;
+  readonly #request: Request;
+  readonly #body: Uint8Array<ArrayBuffer>;
+  readonly #url: URL;
+  readonly #target: ReturnType<typeof readTarget>;
+
+  constructor(parts: HttpParts, request: Request, body: Uint8Array<ArrayBuffer>) {
+    this.#parts = parts;
+    this.#request = request;
+    this.#body = body;
+    this.#url = new URL(request.url);
+    this.#target = readTarget(this.#url.pathname + this.#url.search);
+  }
+
+  async answer(): Promise<Response> {
+    const { planner, codec } = this.#parts;
+    const { path } = this.#target;
+    const { methods, read } = pageAt(this.#target);
+    let commands: readonly Words[];
+    let format: ReplyFormat;
+    try {
+      if (!methods.includes(this.#request.method)) return this.#forward(FIRST_SHARD);
+      commands = read(this.#target, this.#body);
+      const writeReply: ClientCodec["writeReply"] = (...args) => codec().writeReply(...args);
+      format = formatOf(this.#target, this.#request.headers, { writeReply }, Infinity);
+    } catch {
+      // A shard describes what is wrong with the request.
+      return this.#forward(FIRST_SHARD);
+    }
+    if (isSubscription(path.slice(1).split("/"))) {
+      return mergeEventStreams(planner.count, (shard) => this.#forward(shard));
+    }
+    const isPipeline = path === "/pipeline";
+    if (path === "/multi-exec" || (isPipeline && commands.some(beginsTransaction))) {
+      try {
+        return this.#forward(planner.shardOfTransaction(commands));
+      } catch (error) {
+        return this.#run([refused(error)], format, false);
+      }
+    }
+    const plans = commands.map((command) => {
+      try {
+        return planner.plan(command);
+      } catch (error) {
+        return refused(error);
+      }
+    });
+    const { shard } = plans[0]!.parts[0]!;
+    const isWhole = plans.every(({ parts, merge }) => !merge && parts[0]!.shard === shard);
+    return isWhole ? this.#forward(shard) : this.#run(plans, format, isPipeline);
+  }
+
+  /** Passes the unchanged request to one shard. */
+  #forward(shard: number): Promise<Response> {
+    const { url, method, headers, signal } = this.#request;
+    const body = this.#body.length === 0 ? null : this.#body;
+    return this.#parts.objects.fetch(
+      shard,
+      () => new Request(url, { method, headers, signal, body }),
+    );
+  }
+
+  /** Sends each shard its parts of the commands in one request, and combines the replies. */
+  async #run(plans: readonly Plan[], format: ReplyFormat, isPipeline: boolean): Promise<Response> {
+    const batches = new Map<number, Words[]>();
+    const places = plans.map(({ parts }) =>
+      parts.map(({ shard, command }) => {
+        if (!batches.has(shard)) batches.set(shard, []);
+        return { shard, index: batches.get(shard)!.push(command) - 1 };
+      }),
+    );
+    const asked = [...batches].map(
+      async ([shard, batch]) => [shard, await this.#ask(shard, batch, isPipeline)] as const,
+    );
+    const answers = new Map(await Promise.all(asked));
+    const responses = [...answers.values()].map(({ response }) => response);
+    const accepted = responses.find(({ ok }) => ok);
+    if (accepted === undefined) return responses[0]!;
+    const replies = plans.map(({ merge }, i) => {
+      const own = places[i]!.map(({ shard, index }) => answers.get(shard)!.replies[index]!);
+      return merge === undefined ? own[0]! : respValue(mergeReplies(merge, own.map(plainReply)));
+    });
+    const only = replies[0]!;
+    const { status, type, body } =
+      !isPipeline && only.type === "error"
+        ? failure(only.text)
+        : {
+            status: 200,
+            type: format.type,
+            body: isPipeline ? format.all(replies) : format.one(only),
+          };
+    // The shard's headers say which web pages may read the response.
+    const headers = new Headers(accepted.headers);
+    headers.delete("content-length");
+    headers.set("content-type", type!);
+    return new Response(body, { status, headers });
+  }
+
+  /** Runs commands on one shard. If the shard fails as a whole, each command gets that error. */
+  async #ask(shard: number, batch: readonly Words[], isPipeline: boolean): Promise<ShardAnswer> {
+    let response: Response;
+    try {
+      response = await this.#parts.objects.fetch(shard, () => this.#requestFor(batch, isPipeline));
+      if (response.ok) {
+        const bytes = new Uint8Array(await response.arrayBuffer());
+        const { values } = this.#parts.codec().parseReplies(bytes);
+        if (values.length === batch.length) return { response, replies: values };
+        throw new Error("its response is incomplete, and the commands may have been run");
+      }
+    } catch (error) {
+      const text = `ERR shard ${shard} has failed: ${(error as Error).message}`;
+      response = Response.json({ error: text }, { status: 503 });
+    }
+    const body = await response.text();
+    const { error: text } = JSON.parse(body) as { error: string };
+    const replies = batch.map(() => ({ type: "error", text }) as const);
+    return { response: new Response(body, response), replies };
+  }
+
+  /**
+   * Builds a request of the same kind as the client's, so that the shard applies the same rules. It
+   * asks for RESP, which preserves binary values and large integers.
+   */
+  #requestFor(batch: readonly Words[], isPipeline: boolean): Request {
+    const { method, signal } = this.#request;
+    const headers = new Headers(this.#request.headers);
+    for (const name of ["content-length", "transfer-encoding", "upstash-encoding"]) {
+      headers.delete(name);
+    }
+    headers.set("upstash-response-format", "resp2");
+    const { origin } = this.#url;
+    const { path, token } = this.#target;
+    const query = token === undefined ? "" : `?_token=${percentEncoded(token)}`;
+    if (["/", "/pipeline", "/multi-exec"].includes(path)) {
+      const body = JSON.stringify(isPipeline ? batch : batch[0]);
+      const url = `${origin}${isPipeline ? "/pipeline" : "/"}${query}`;
+      return new Request(url, { method, headers, signal, body });
+    }
+    const [command] = batch as [Words];
+    const body = command.at(-1) === this.#body ? this.#body : null;
+    const segments = (body === null ? command : command.slice(0, -1)).map(percentEncoded);
+    return new Request(`${origin}/${segments.join("/")}${query}`, {
+      method: method === "HEAD" ? "GET" : method,
+      headers,
+      signal,
+      body,
+    });
+  }
+}
+
+const beginsTransaction = ([name]: Words): boolean => /^(?:multi|watch)$/i.test(textOf(name));
+
+/**
+ * Plans the error reply for a command that cannot run. It asks a shard first, so that a client with
+ * a wrong password gets the usual error, and a web page gets the headers that it needs.
+ */
+function refused(error: unknown): Plan {
+  if (!(error instanceof RingletError)) throw error;
+  const reply =
+    error.code === "CROSSSLOT" ? error : new RingletError("ERR", `ERR ${error.message}`);
+  return { parts: [{ shard: FIRST_SHARD, command: ["PING"] }], merge: () => reply };
+}
+
+const percentEncoded = (word: unknown): string =>
+  Array.from(bytesOf(word), (byte) => `%${byte.toString(16).padStart(2, "0")}`).join("");
+
+/** Converts a merged reply back to RESP2. */
+function respValue(reply: Reply): RespValue {
+  if (reply === null) return { type: "null" };
+  if (reply instanceof RingletError) return { type: "error", text: reply.message };
+  if (reply instanceof Uint8Array) return { type: "bulk", bytes: reply };
+  if (typeof reply === "string") return { type: "simple", text: reply };
+  if (Array.isArray(reply)) return { type: "array", items: reply.map(respValue) };
+  return { type: "integer", value: reply as number | bigint };
+}

@@ -1,0 +1,232 @@
+/** Decides which shards run a command, and how their replies are combined. */
+import { RingletError } from "../../../base/errors.ts";
+import { fromLatin1, latin1 } from "../../../base/latin1.ts";
+import type { CommandArgument } from "../../../client/pipelined-client.ts";
+import type { Reply } from "../../../client/plain-reply.ts";
+import { CommandTable, fitsArity } from "../../../engine/command-table.ts";
+import { keySlot, SLOTS } from "../../../server/clustering/key-slot.ts";
+import { sessionCommands } from "../../../server/session-commands.ts";
+import type { KeyRange } from "../../../store/commands/command.ts";
+import { commands } from "../../../store/commands/commands.ts";
+import { patternIndexes } from "../../../store/commands/generic/sort-patterns.ts";
+
+export type Words = readonly CommandArgument[];
+
+/** Maps a key to the text whose hash slot decides its shard. */
+export type ShardBy = (key: string) => string;
+
+export interface Part {
+  readonly shard: number;
+  readonly command: Words;
+}
+
+export interface Plan {
+  readonly parts: readonly Part[];
+  /** Combines the replies to the parts. Undefined if the only part is the command itself. */
+  readonly merge?: Merge;
+}
+
+/** Receives no errors. See mergeReplies(). */
+type Merge = (replies: readonly Reply[]) => Reply;
+
+/** The shard that runs commands without keys, such as PING and PUBLISH. */
+export const FIRST_SHARD = 0;
+
+const first: Merge = ([reply]) => reply!;
+const sum: Merge = (replies) => (replies as number[]).reduce((total, count) => total + count);
+
+/** The commands that run on every shard. */
+const ON_ALL: ReadonlyMap<string, Merge> = new Map<string, Merge>([
+  ["dbsize", sum],
+  ["keys", (replies) => (replies as Reply[][]).flat()],
+  [
+    "randomkey",
+    (replies) => {
+      const keys = replies.filter((key) => key !== null);
+      return keys[Math.floor(Math.random() * keys.length)] ?? null;
+    },
+  ],
+  [
+    "script|exists",
+    (replies) => {
+      const lists = replies as number[][];
+      return lists[0]!.map((_, i) => Math.min(...lists.map((list) => list[i]!)));
+    },
+  ],
+  ...[
+    ...["flushall", "flushdb", "swapdb", "script|load", "script|flush"],
+    ...["function|load", "function|delete", "function|flush", "function|restore"],
+    ...["config|set", "config|resetstat"],
+    // In a pipeline, these commands affect the commands that follow them on every shard.
+    ...["select", "auth", "hello", "reset"],
+  ].map((name) => [name, first] as const),
+]);
+
+export class Planner {
+  readonly count: number;
+  readonly #shardBy: ShardBy | undefined;
+  readonly #table = new CommandTable(commands, sessionCommands);
+
+  constructor(count: number, shardBy: ShardBy | undefined) {
+    this.count = count;
+    this.#shardBy = shardBy;
+  }
+
+  /** Returns the shard of a key. Shards own equal, consecutive ranges of hash slots. */
+  shardOfKey(key: CommandArgument): number {
+    return this.#shardOfSlot(this.#slot(key));
+  }
+
+  /** Plans one command. Throws RingletError CROSSSLOT, or BAD_SETTING if `shardBy` fails. */
+  plan(command: Words): Plan {
+    const row = this.#rowOf(command);
+    const merge = ON_ALL.get(row?.fullName ?? "");
+    if (merge !== undefined) {
+      const parts = Array.from({ length: this.count }, (_, shard) => ({ shard, command }));
+      return { parts, merge };
+    }
+    if (row?.fullName === "scan") return this.#scan(command);
+    const kind = row?.facts.ring?.merge;
+    const isSplit = kind === "sum" || kind === "items" || kind === "ok";
+    if (isSplit) return this.#split(command, row!.facts.keys.step, kind);
+    return { parts: [{ shard: this.#shardOfAll(this.#keysOf(command)), command }] };
+  }
+
+  /**
+   * Returns the shard that runs a transaction. Throws RingletError CROSSSLOT unless all its keys,
+   * including the `watched` keys, have the same hash slot.
+   */
+  shardOfTransaction(transaction: readonly Words[], watched: Words = []): number {
+    for (const command of transaction) {
+      const name = this.#rowOf(command)?.fullName ?? "";
+      if (name !== "select" && (name === "scan" || ON_ALL.has(name))) {
+        const shown = name.replace("|", " ").toUpperCase();
+        throw crossSlot(`${shown} runs on all shards, but a transaction runs on one`);
+      }
+    }
+    return this.#shardOfAll([...watched, ...transaction.flatMap((each) => this.#keysOf(each))]);
+  }
+
+  /** Splits MGET, MSET, DEL and similar commands, whose keys are independent of each other. */
+  #split(command: Words, step: number, kind: "sum" | "items" | "ok"): Plan {
+    if ((command.length - 1) % step !== 0) return { parts: [{ shard: FIRST_SHARD, command }] };
+    const groups = new Map<number, { command: CommandArgument[]; positions: number[] }>();
+    for (let at = 1; at < command.length; at += step) {
+      const shard = this.shardOfKey(command[at]!);
+      const group = groups.get(shard) ?? { command: [command[0]!], positions: [] };
+      groups.set(shard, group);
+      group.command.push(...command.slice(at, at + step));
+      group.positions.push(at - 1);
+    }
+    const parts = [...groups].map(([shard, group]) => ({ shard, command: group.command }));
+    if (parts.length === 1) return { parts };
+    const inOrder: Merge = (replies) => {
+      const items = new Array<Reply>(command.length - 1);
+      for (const [part, { positions }] of [...groups.values()].entries()) {
+        for (const [i, at] of positions.entries()) items[at] = (replies[part] as Reply[])[i]!;
+      }
+      return items;
+    };
+    return { parts, merge: { sum, items: inOrder, ok: first }[kind] };
+  }
+
+  /** Scans one shard after another. A cursor is the shard's own cursor × `count` + the shard. */
+  #scan(command: Words): Plan {
+    const text = textOf(command[1]);
+    // Leave an invalid cursor for a shard to report.
+    if (!/^\d{1,20}$/.test(text)) return { parts: [{ shard: FIRST_SHARD, command }] };
+    const count = BigInt(this.count);
+    const [shard, own] = [BigInt(text) % count, BigInt(text) / count];
+    const merge: Merge = ([reply]) => {
+      const [cursor, keys] = reply as [Uint8Array, Reply];
+      const ownNext = BigInt(latin1(cursor));
+      const next = ownNext === 0n ? (shard + 1n) % count : ownNext * count + shard;
+      return [fromLatin1(String(next)), keys];
+    };
+    const words = [command[0]!, String(own), ...command.slice(2)];
+    return { parts: [{ shard: Number(shard), command: words }], merge };
+  }
+
+  /** Returns the row of a valid command. A shard reports the errors of other commands. */
+  #rowOf(command: Words) {
+    if (!Array.isArray(command)) return undefined;
+    const parent = this.#table.get(textOf(command[0]).toLowerCase());
+    const row = parent?.subcommands?.get(textOf(command[1]).toLowerCase()) ?? parent;
+    return row !== undefined && fitsArity(row.facts, command.length) ? row : undefined;
+  }
+
+  #keysOf(command: Words): Words {
+    const row = this.#rowOf(command);
+    if (row === undefined) return [];
+    const indexes = row.findKeys?.(command.map(textOf)) ?? indexesIn(row.facts.keys, command);
+    const keys = indexes.filter((at) => at < command.length).map((at) => command[at]!);
+    if (row.keyspace?.patterns === undefined) return keys;
+    // The keys that a pattern of SORT names have a known slot only if it has a fixed hash tag.
+    const patterns = patternIndexes(command.map(textOf)).map((at) => command[at]!);
+    if (patterns.every((pattern) => /^[^*{]*\{[^*}]+\}/.test(textOf(pattern)))) {
+      return [...keys, ...patterns];
+    }
+    throw crossSlot("the BY and GET patterns of SORT need the {hash tag} of the sorted key");
+  }
+
+  #shardOfAll(keys: Words): number {
+    const slots = new Set(keys.map((key) => this.#slot(key)));
+    if (slots.size > 1) throw crossSlot("give the keys the same {hash tag}, or set shardBy");
+    const [slot] = slots;
+    return slot === undefined ? FIRST_SHARD : this.#shardOfSlot(slot);
+  }
+
+  #shardOfSlot(slot: number): number {
+    return Math.floor((slot * this.count) / SLOTS);
+  }
+
+  #slot(key: CommandArgument): number {
+    const bytes = bytesOf(key);
+    if (this.#shardBy === undefined) return keySlot(bytes);
+    let routed: unknown;
+    try {
+      routed = this.#shardBy(UTF8.decode(bytes));
+    } catch (cause) {
+      throw new RingletError("BAD_SETTING", `nothing was run: shardBy threw ${cause}`, { cause });
+    }
+    if (typeof routed === "string") return keySlot(TEXT.encode(routed));
+    const message = `nothing was run: shardBy must return a string, not ${typeof routed}`;
+    throw new RingletError("BAD_SETTING", message);
+  }
+}
+
+/** Returns the reply to a planned command, which is an error if any part has failed. */
+export function mergeReplies(merge: Merge, replies: readonly Reply[]): Reply {
+  const errors = replies.filter((reply) => reply instanceof RingletError);
+  const [error] = errors;
+  if (error === undefined) return merge(replies);
+  if (errors.length === replies.length) return error;
+  const note = `the command failed on ${errors.length} of ${replies.length} shards, and has run on the others`;
+  return new RingletError(error.code, `${error.message} (${note})`, { cause: error });
+}
+
+function indexesIn({ first, last, step }: KeyRange, command: Words): number[] {
+  const indexes: number[] = [];
+  const end = last < 0 ? command.length + last : last;
+  for (let at = first; first !== 0 && at <= end; at += step) indexes.push(at);
+  return indexes;
+}
+
+export const crossSlot = (remedy: string): RingletError =>
+  new RingletError(
+    "CROSSSLOT",
+    `CROSSSLOT Keys in request don't hash to the same slot, so nothing was run: ${remedy}`,
+  );
+
+const TEXT = new TextEncoder();
+const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** Returns the bytes that a shard receives for an argument. */
+export function bytesOf(word: unknown): Uint8Array {
+  if (word instanceof ArrayBuffer) return new Uint8Array(word);
+  if (!ArrayBuffer.isView(word)) return TEXT.encode(String(word));
+  return new Uint8Array(word.buffer, word.byteOffset, word.byteLength);
+}
+
+export const textOf = (word: unknown): string =>
+  typeof word === "string" ? word : UTF8.decode(bytesOf(word));

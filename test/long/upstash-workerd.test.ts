@@ -1,0 +1,291 @@
+// Upstash's packages, objectClient() and shardedClient() with Durable Objects in workerd.
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { Redis } from "@upstash/redis";
+import { afterAll, describe, expect, it, type TestContext } from "vitest";
+import { WebSocket } from "ws";
+import { loadPackage } from "../system/adapters/nodes.ts";
+import { SCANNED, scanWithTypes, walk } from "../system/adapters/upstash-calls.ts";
+import { LIMITS_SEEN } from "../system/adapters/upstash-limits.ts";
+import { freePorts } from "../system/cluster-harness.ts";
+import type { RingletProcess } from "../system/harness.ts";
+import { until } from "../system/until.ts";
+import { workerStarter } from "./package/workerd.ts";
+
+const root = fileURLToPath(new URL("../../", import.meta.url));
+const folder = mkdtempSync(join(tmpdir(), "ringlet-upstash-"));
+const running = new Set<RingletProcess>();
+
+async function stop(worker: RingletProcess): Promise<void> {
+  worker.process.kill("SIGKILL");
+  await worker.ended;
+  running.delete(worker);
+}
+
+afterAll(async () => {
+  await Promise.all([...running].map(stop));
+  rmSync(folder, { recursive: true });
+});
+
+/** Copies a Worker next to the packages that it imports, and starts it. */
+async function startWorker(context: TestContext, path: string, env = {}) {
+  loadPackage(context, "@upstash/ratelimit");
+  const project = mkdtempSync(join(folder, "project-"));
+  for (const copied of [path, "test/system/adapters"]) {
+    cpSync(join(root, copied), join(project, copied), { recursive: true });
+  }
+  mkdirSync(join(project, "node_modules"));
+  symlinkSync(root, join(project, "node_modules/ringlet"));
+  const packages = join(root, "tools/packages/node_modules/@upstash");
+  symlinkSync(packages, join(project, "node_modules/@upstash"));
+  const [port] = (await freePorts(1)) as [number];
+  const script = join(project, path, "worker.mjs");
+  const launch = await workerStarter(context, { script, port, folder: join(project, "out") }, env);
+  const url = `http://127.0.0.1:${port}`;
+  const start = async () => {
+    const worker = launch();
+    running.add(worker);
+    const answers = () => fetch(`${url}/ready/0/ping`).then(Boolean, () => false);
+    await until(answers, () => worker.stderr);
+    return worker;
+  };
+  let worker = await start();
+  const restart = async () => {
+    await stop(worker);
+    worker = await start();
+  };
+  return { url, restart };
+}
+
+let shared: ReturnType<typeof startWorker> | undefined;
+
+/** Returns clients for a store of the shared Worker. 0 shards means an object without shards. */
+async function open(context: TestContext, name: string, shards: number) {
+  shared ??= startWorker(context, "test/smoke/worker-upstash");
+  const { url: origin, restart } = await shared;
+  const url = `${origin}/${name}/${shards}`;
+  const send = (path: string, init: RequestInit = {}) =>
+    fetch(url + path, { ...init, headers: { authorization: "Bearer secret", ...init.headers } });
+  const post = async (path: string, body: unknown, headers = {}) => {
+    const response = await send(path, { method: "POST", body: JSON.stringify(body), headers });
+    return [response.status, await response.json()];
+  };
+  const check = async (path: string) => (await fetch(`${origin}/check/${path}`)).json();
+  return { url, send, post, check, restart, redis: new Redis({ url, token: "secret" }) };
+}
+
+const error = (pattern: RegExp) => ({ error: expect.stringMatching(pattern) });
+const KEYS = Array.from({ length: 300 }, (_, i) => `key:${i}`);
+
+it("examples/worker-upstash limits visitors and serves the REST API", async (context) => {
+  const { url } = await startWorker(context, "examples/worker-upstash", { TOKEN: "token" });
+  const statuses: number[] = [];
+  for (let i = 0; i < 6; i++) statuses.push((await fetch(`${url}/limited`)).status);
+  expect(statuses).toEqual([200, 200, 200, 200, 200, 429]);
+  expect(await new Redis({ url, token: "token" }).keys("*")).toEqual(["@upstash/ratelimit:local"]);
+  await expect(new Redis({ url, token: "wrong" }).keys("*")).rejects.toThrow(/WRONGPASS/);
+});
+
+describe("one object", () => {
+  it("runs every method and limiter, inside the Worker and over HTTP", async (context) => {
+    const { redis, check } = await open(context, "outside", 0);
+    expect(await check("upstash")).toEqual({
+      differences: [],
+      scanned: SCANNED,
+      limits: LIMITS_SEEN,
+    });
+    expect(await walk(redis)).toEqual([]);
+    expect(await scanWithTypes(redis)).toEqual(SCANNED);
+    const replies = await Promise.all(KEYS.map((key) => redis.set(key, "x".repeat(10_000))));
+    expect(new Set(replies)).toEqual(new Set(["OK"]));
+  });
+
+  it("cancels the blocking command of a Worker that has exited", async (context) => {
+    const { redis, check } = await open(context, "left", 0);
+    expect(await check("leave")).toBe("left");
+    await expect.poll(() => redis.exec(["INFO", "clients"])).toContain("blocked_clients:0");
+  });
+});
+
+it.for([0, 4])(
+  "keeps error codes and signals over RPC, with %i shards",
+  async (shards, context) => {
+    const { check } = await open(context, "calls", 0);
+    expect(await check(`calls/${shards}`)).toEqual({
+      aborted: ["ABORTED", "enough"],
+      left: 1,
+      notSent: "NOT_SENT",
+      unaborted: "text",
+      thrown: "WRONGTYPE",
+      nested: ["WRONGTYPE"],
+      badJson: ["BAD_JSON", "text"],
+      badSignal: "BAD_ARGUMENT",
+      badValue: "BAD_ARGUMENT",
+      conflict: "CONFLICT",
+      isOwnError: true,
+    });
+  },
+);
+
+describe("shards", () => {
+  it("run every method and limiter", async (context) => {
+    const { redis, check } = await open(context, "together", 4);
+    expect(await walk(redis)).toEqual([]);
+    expect(await check("limits")).toEqual({
+      spread: Array(4).fill([true, false, true]).flat(),
+      tagged: LIMITS_SEEN,
+    });
+  });
+
+  it("have the methods of an object", async (context) => {
+    const { check } = await open(context, "methods", 4);
+    // The slots of the keys are 15495, 3300, 7365 and 7920.
+    expect(await check("methods")).toEqual({
+      counts: [1, 1, 2],
+      values: [3, null, 4, 1],
+      otherDatabase: 0,
+      crossed: "CROSSSLOT",
+      watched: "CROSSSLOT",
+      deleted: 2,
+      changed: "SHARDS_CHANGED",
+      unsharded: expect.stringContaining("shards: 4"),
+      noCount: "BAD_SETTING",
+      stub: "BAD_SETTING",
+    });
+  });
+
+  it("split commands and pipelines, and scan every key", async (context) => {
+    const { redis, post, send } = await open(context, "split", 4);
+    await redis.mset(Object.fromEntries(KEYS.map((key, i) => [key, i])));
+    expect(await redis.mget(...KEYS, "missing")).toEqual([...KEYS.keys(), null]);
+    expect(await Promise.all(KEYS.map((key) => redis.incr(key)))).toEqual(
+      KEYS.map((_, i) => i + 1),
+    );
+    expect([await redis.dbsize(), await redis.exists(...KEYS, KEYS[0]!)]).toEqual([300, 301]);
+    expect((await redis.keys("key:*")).sort()).toEqual(KEYS.toSorted());
+    const scanned = new Set<string>();
+    let cursor = "0";
+    do {
+      const [next, found] = await redis.scan(cursor, { count: 20, withType: true });
+      for (const { key, type } of found) scanned.add(`${key} ${type}`);
+      cursor = next;
+    } while (cursor !== "0");
+    expect(scanned).toEqual(new Set(KEYS.map((key) => `${key} string`)));
+
+    const large = "9007199254740993";
+    const pipeline = [["SELECT", 1], ["MSET", "a", large, "b", 2], ["INCR", "a"], ["DBSIZE"]];
+    const replies = await send("/pipeline", { method: "POST", body: JSON.stringify(pipeline) });
+    expect(await replies.text()).toBe(
+      '[{"result":"OK"},{"result":"OK"},{"result":9007199254740994},{"result":2}]',
+    );
+    await send("/mset/a/%ff/b", { method: "POST", body: new Uint8Array([254]) });
+    const encoded = await send("/mget/a/b", { headers: { "upstash-encoding": "base64" } });
+    expect(await encoded.json()).toEqual({ result: ["/w==", "/g=="] });
+    expect(await post("/", ["MSET", "a", 1, "b"])).toEqual([400, error(/wrong number/)]);
+    expect(await post("/", ["SCAN", "x"])).toEqual([400, error(/invalid cursor/)]);
+    expect(await post("/", {})).toEqual([400, error(/the body must be/)]);
+    expect([await redis.flushall(), await redis.randomkey()]).toEqual(["OK", null]);
+  });
+
+  it("refuse keys of different slots, and run nothing of such a command", async (context) => {
+    const { post } = await open(context, "crossed", 4);
+    const crossed = error(/^CROSSSLOT/);
+    for (const command of [
+      ["MSETNX", "a", 1, "b", 2],
+      ["EVAL", "return 1", 2, "a", "b"],
+      ["ZUNIONSTORE", "a", 1, "b"],
+      ["XREAD", "STREAMS", "a", "b", 0, 0],
+      ["SORT", "a", "BY", "weight:*"],
+    ]) {
+      expect(await post("/", command)).toEqual([400, crossed]);
+    }
+    const writes = [
+      ["INCR", "a"],
+      ["INCR", "b"],
+    ];
+    expect(await post("/multi-exec", writes)).toEqual([400, crossed]);
+    expect(await post("/multi-exec", [["FLUSHALL"]])).toEqual([400, crossed]);
+    expect(await post("/pipeline", [["MULTI"], ...writes, ["EXEC"]])).toEqual([400, crossed]);
+    expect(await post("/pipeline", [["RENAME", "a", "b"], ...writes])).toEqual([
+      200,
+      [crossed, { result: 1 }, { result: 1 }],
+    ]);
+    expect(await post("/", ["SORT", "{a}list", "BY", "{a}:*"])).toEqual([200, { result: [] }]);
+  });
+
+  it("check the password and the origin on every shard", async (context) => {
+    const { url, post, send, redis } = await open(context, "guarded", 4);
+    await redis.mset({ a: 1, b: 2 });
+    const commands = [["GET", "a"], ["DEL", "a", "b"], ["FLUSHALL"], ["RENAME", "a", "b"]];
+    for (const authorization of ["", "Bearer wrong"]) {
+      for (const command of commands) {
+        expect(await post("/", command, { authorization })).toEqual([
+          401,
+          error(/^(NOAUTH|WRONGPASS)/),
+        ]);
+      }
+      expect((await send("/subscribe/news", { headers: { authorization } })).status).toBe(401);
+    }
+    expect(await post("/pipeline", commands, { authorization: "" })).toEqual([
+      200,
+      commands.map(() => error(/^NOAUTH/)),
+    ]);
+    expect((await send("/flushall", { headers: { referer: "https://example.org/" } })).status).toBe(
+      403,
+    );
+    expect(await (await fetch(`${url}/mget/a/b?_token=secret`)).json()).toEqual({
+      result: ["1", "2"],
+    });
+  });
+
+  it("deliver the messages of every shard once, and take WebSockets one by one", async (context) => {
+    const { url, redis } = await open(context, "messages", 4);
+    const subscriber = redis.subscribe("news");
+    const seen: unknown[] = [];
+    subscriber.on("subscribe", (count) => seen.push(count));
+    subscriber.on("message", ({ message }) => seen.push(message));
+    await expect.poll(() => seen).toEqual([1]);
+    expect(await redis.publish("news", "plain")).toBe(1);
+    await expect.poll(() => seen).toEqual([1, "plain"]);
+    await redis.eval("return redis.call('PUBLISH', 'news', 'script')", ["a"], []);
+    await expect.poll(() => seen).toEqual([1, "plain", "script"]);
+    await subscriber.unsubscribe();
+    await expect.poll(() => redis.publish("news", "anyone?")).toBe(0);
+
+    const connect = (headers: Record<string, string>) =>
+      new Promise((resolve) => {
+        const socket = new WebSocket(`${url}/client`, { headers });
+        socket.on("open", () => socket.send(Buffer.from("AUTH secret\r\n")));
+        socket.on("error", ({ message }) => resolve(message));
+        socket.on("message", (reply) => {
+          resolve(String(reply));
+          socket.terminate();
+        });
+      });
+    expect(await connect({})).toMatch(/400/);
+    expect(await connect({ "shard-key": "a" })).toBe("+OK\r\n");
+  });
+
+  it("refuse another number of shards, also after a restart", async (context) => {
+    const { redis, restart } = await open(context, "fixed", 2);
+    await redis.mset({ a: 1, b: 2 });
+    await (await open(context, "single", 0)).redis.set("a", 1);
+    await restart();
+    const refused = [409, error(/^SHARDS_CHANGED/)];
+    for (const shards of [0, 1, 3, 8]) {
+      const { post } = await open(context, "fixed", shards);
+      for (const command of [
+        ["GET", "a"],
+        ["SET", "b", 0],
+        ["MGET", "a", "b"],
+      ]) {
+        expect(await post("/", command)).toEqual(refused);
+      }
+    }
+    expect(await redis.mget("a", "b")).toEqual([1, 2]);
+    expect(await (await open(context, "single", 4)).post("/", ["GET", "a"])).toEqual(refused);
+    expect(await (await open(context, "single", 1)).redis.get("a")).toBe(1);
+  });
+});
