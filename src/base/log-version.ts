@@ -12,7 +12,10 @@ export const LOG_VERSION = {
    * STORE commands always stage their result. Range bounds and geo options are checked strictly.
    */
   deterministicScripts: 2,
-  /** The state includes the devices of offline pages, and transactions can carry their writes. */
+  /**
+   * The state includes the devices of offline pages, and transactions can carry their writes. BITOP
+   * has the operations DIFF, DIFF1, ANDOR and ONE.
+   */
   offlineDevices: 3,
 } as const;
 

@@ -5,10 +5,12 @@
 
 import { DurableObject } from "cloudflare:workers";
 import type { CommandMethods } from "../../client/command-client.ts";
+import { type CallOutcome, type ObjectCall, serveCall } from "./object-calls.ts";
 import { type MemberParts, type ObjectParts, type Running, start } from "./object-node.ts";
 import type { NodeObjectOptions } from "./object-options.ts";
 import { answer } from "./object-requests.ts";
 import type { ObjectState } from "./platform.ts";
+import { ShardRecord } from "./shards/record.ts";
 
 export type { MemberParts, NodeObjectOptions };
 
@@ -30,9 +32,10 @@ export type NodeObjectClass<Env> = new (state: ObjectState, env: Env) => NodeObj
 export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObjectClass<Env> {
   return class extends DurableObject<Env> implements NodeObject {
     #running: Promise<Running> | undefined;
+    readonly #shard = new ShardRecord(this.ctx.storage.sql);
 
     async fetch(request: Request): Promise<Response> {
-      return answer(await this.#node(), request);
+      return this.#shard.refuse(request) ?? answer(await this.#node(), request);
     }
 
     get(...args: unknown[]) {
@@ -55,8 +58,21 @@ export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObje
       return this.#call("transaction", args);
     }
 
-    /** Forwards a call to the client. NodeObject declares the types of each overload. */
+    /** Receives the calls of objectClient() and shardedClient(). */
+    ringletCall(call: ObjectCall): Promise<CallOutcome> {
+      const isMember = async () => (await this.#node()).member !== undefined;
+      const run = (method: keyof CommandMethods, args: unknown[]) => this.#run(method, args);
+      return serveCall({ shard: this.#shard, run, isMember }, call);
+    }
+
+    /** Runs a call of the stub's own methods. NodeObject declares the types of each overload. */
     async #call(method: keyof CommandMethods, args: unknown[]): Promise<never> {
+      this.#shard.check(undefined);
+      return this.#run(method, args);
+    }
+
+    /** Forwards a call to the client. */
+    async #run(method: keyof CommandMethods, args: unknown[]): Promise<never> {
       const { client } = await this.#node();
       return Reflect.apply(client[method], client, args) as never;
     }
