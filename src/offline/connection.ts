@@ -61,6 +61,8 @@ export class Connection {
   #onlineSince: number | undefined;
   #pingedAt = 0;
   #clockOrigin: number;
+  /** The last confirmed write at the previous check, if writes were pending. */
+  #awaited: number | undefined;
   #isClosed = false;
 
   constructor(parts: ConnectionParts) {
@@ -115,7 +117,10 @@ export class Connection {
     this.#clockOrigin = origin;
     if (this.#session === undefined) return;
     if (wasSet) this.#session.resync();
-    if (wasSet || monotonic - this.#pingedAt >= PING_MS) this.probe();
+    const { confirmed, last } = this.#parts.ledger.facts;
+    const isStalled = confirmed === this.#awaited;
+    this.#awaited = confirmed === last ? undefined : confirmed;
+    if (wasSet || isStalled || monotonic - this.#pingedAt >= PING_MS) this.probe();
   }
 
   #connect(): void {

@@ -13,6 +13,8 @@ import type { PageStore } from "./platform.ts";
 import { type RecordChanges, SharedRecords } from "./shared-records.ts";
 
 export interface PageFacts {
+  /** The path of the server's address, which may select a Durable Object. Hosts may change. */
+  readonly path: string;
   readonly database: number;
   /** The prefixes of the tab that was opened last, with one character per byte. */
   readonly prefixes: readonly string[];
@@ -67,7 +69,7 @@ export interface Commit {
 }
 
 /** What a tab needs from the store. */
-export type Scope = Pick<PageFacts, "database" | "prefixes" | "subject">;
+export type Scope = Pick<PageFacts, "path" | "database" | "prefixes" | "subject">;
 
 export interface LedgerParts {
   readonly store: PageStore;
@@ -111,6 +113,7 @@ export class Ledger {
   readonly #parts: LedgerParts;
   readonly #records: SharedRecords;
   #facts: PageFacts | undefined;
+  #keyBytes = 0;
 
   constructor(parts: LedgerParts) {
     this.#parts = parts;
@@ -125,6 +128,11 @@ export class Ledger {
   /** True if the store has been read and contains a page. */
   get exists(): boolean {
     return this.#facts !== undefined;
+  }
+
+  /** The size of the confirmed keys' names and images. */
+  get keyBytes(): number {
+    return this.#keyBytes;
   }
 
   refresh(): Promise<void> {
@@ -162,10 +170,10 @@ export class Ledger {
         } satisfies PageFacts);
         return;
       }
-      if (facts.database !== scope.database) {
+      if (facts.path !== scope.path || facts.database !== scope.database) {
         throw new RingletError(
           "STORE_MISMATCH",
-          `the page's storage holds keys of database ${facts.database}: use another "name" option for database ${scope.database}; nothing was changed`,
+          `the page's storage holds keys of database ${facts.database} at the path ${facts.path}: use another "name" option for database ${scope.database} at ${scope.path}; nothing was changed`,
         );
       }
       const { prefixes } = scope;
@@ -312,7 +320,10 @@ export class Ledger {
       if (name === FACTS) this.#facts = value as PageFacts;
       else if (name[0] === KEY) {
         const key = value as ConfirmedKey | undefined;
-        if (key?.digest === this.keys.get(rest)?.digest) continue;
+        const old = this.keys.get(rest);
+        if (key?.digest === old?.digest) continue;
+        if (old !== undefined) this.#keyBytes -= rest.length + old.image.length;
+        if (key !== undefined) this.#keyBytes += rest.length + key.image.length;
         assign(this.keys, rest, key);
         this.#parts.keyChanged(rest);
       } else if (name[0] === WRITE) {

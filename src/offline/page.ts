@@ -34,8 +34,8 @@ import { Tickets } from "./tickets.ts";
 
 /**
  * Opens a page from its store, without waiting for the network. Rejects with RingletError
- * OTHER_USER, STORE_MISMATCH, STORE_FULL or STORE_FAILED. The page closes the platform's store and
- * channel when it closes or cannot be opened.
+ * OTHER_USER, STORE_MISMATCH, STORE_TOO_NEW, STORE_FULL or STORE_FAILED. The page closes the
+ * platform's store and channel when it closes or cannot be opened.
  */
 export async function openOfflinePage(
   platform: PagePlatform,
@@ -57,9 +57,14 @@ const TICKET_WAIT_MS = 1000;
 /** The interval between checks for expired keys, in ms. */
 const EXPIRE_MS = 1000;
 /** The errors after which this tab must not use the store. */
-const FATAL: ReadonlySet<string> = new Set(["STORE_DELETED", "STORE_MISMATCH", "OTHER_USER"]);
-/** The errors of the page itself that a later connection may not have. */
-const TEMPORARY: ReadonlySet<string> = new Set(["DEVICE_FORGOTTEN", "NO_PASSWORD"]);
+const FATAL: ReadonlySet<string> = new Set([
+  "STORE_DELETED",
+  "STORE_MISMATCH",
+  "STORE_TOO_NEW",
+  "OTHER_USER",
+]);
+/** Further error codes that a later connection may not get. */
+const TEMPORARY = /^(?:DIAL_\w+|DEVICE_FORGOTTEN|NO_PASSWORD)$/;
 
 const FORMAT_OPTIONS = { as: EXECUTE_OPTIONS.as };
 const { expiresInMs, keepTtl, nx, xx, get } = SET_OPTIONS;
@@ -127,7 +132,8 @@ class Page {
         void identified.then(resolve).then(() => timer.cancel());
       });
     }
-    const scope = { database: options.database, prefixes: this.#prefixes, subject };
+    const path = new URL(options.addresses[0]!).pathname;
+    const scope = { path, database: options.database, prefixes: this.#prefixes, subject };
     await ledger.open(scope, () => lostWrites(witness.read()));
     store.onDeleted(() => this.#fail(storeDeleted()));
     identified.then(() => ledger.checkSubject(subject)).catch((error) => this.#failIfFatal(error));
@@ -336,7 +342,7 @@ class Page {
   #connectionChanged({ state, error }: ConnectionStatus, isNews: boolean): void {
     this.#become(state, error);
     const isRefused = state === "offline" && error !== undefined && isPermanent(error);
-    if (isNews && isRefused && !TEMPORARY.has(error.code)) callEach(this.#waiting, error);
+    if (isNews && isRefused && !TEMPORARY.test(error.code)) callEach(this.#waiting, error);
     this.#report();
   }
 

@@ -35,7 +35,8 @@ export interface PageStore {
    *
    * If the call rejects, nothing was changed. It rejects with the error that `body` threw, or with
    * RingletError STORE_FULL (the quota is used up), STORE_DELETED (the store was deleted while it
-   * was open) or STORE_FAILED (any other reason; a later call may succeed).
+   * was open), STORE_TOO_NEW (a newer version has upgraded it) or STORE_FAILED (any other reason;
+   * a later call may succeed).
    */
   transact<T>(
     mode: "read" | "write",

@@ -9,7 +9,12 @@ import type { CommandArgument, PipelinedClient } from "../client/pipelined-clien
 import { plainReply, replyError } from "../client/plain-reply.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import { Backoff } from "../link/backoff.ts";
-import { DIGEST_BYTES, SYNC_ERROR, SYNC_TOPIC } from "../store/changes/sync-protocol.ts";
+import {
+  DIGEST_BYTES,
+  MAX_PAGE_KEYS,
+  SYNC_ERROR,
+  SYNC_TOPIC,
+} from "../store/changes/sync-protocol.ts";
 import { type ConfirmedKey, type Ledger, lastSendable } from "./ledger.ts";
 import { deviceForgotten, otherUser, plainError } from "./page-errors.ts";
 import type { PagePlatform } from "./platform.ts";
@@ -174,7 +179,7 @@ export class Session {
       this.#acknowledge();
       return;
     }
-    const { ledger, id, runtime } = this.#parts;
+    const { ledger, id, runtime, maxBytes } = this.#parts;
     const clockOffset = time - runtime.now();
     const rejected = new Map();
     for (let at = 0; at < failures.length; at += 3) {
@@ -185,9 +190,13 @@ export class Session {
     this.#step(async () => {
       await ledger.commit(id, { keys, applied, rejected, clockOffset });
       this.#acknowledge();
-      if (this.#isOnline) return;
-      this.#isOnline = true;
-      this.#report();
+      if (!this.#isOnline) {
+        this.#isOnline = true;
+        this.#report();
+      } else if (ledger.keyBytes > maxBytes || ledger.keys.size > MAX_PAGE_KEYS) {
+        // The server checks the total size only when a page synchronizes.
+        this.resync();
+      }
     });
   }
 

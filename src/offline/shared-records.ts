@@ -109,7 +109,7 @@ export class SharedRecords {
     if (head === undefined || head.revision === seen?.revision) return;
     if (head.format !== FORMAT) {
       throw new RingletError(
-        "STORE_FAILED",
+        "STORE_TOO_NEW",
         "the page's storage was written by a newer version of Ringlet: reload the page; nothing was changed",
       );
     }
