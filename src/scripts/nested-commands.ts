@@ -162,7 +162,7 @@ export class NestedCommands {
     const args = this.#takeIn(count, request, bytes);
     const known = this.#find(args);
     if (known === undefined) return COMMAND_WORK;
-    return workOf(known.command, args, this.#store.databases[this.rights.database]!);
+    return workOf(known.command, args, this.#store, this.rights.database);
   }
 
   /** Frees the kernel memory that this object holds. */
