@@ -3,14 +3,14 @@
 //
 //   64 KiB    the header (u32 fields, below), the batch (32 entries of 16 bytes at offset 256,
 //             32 hashes and 32 slots), and the marks (at offset 4096)
-//   512 KiB   the argument index
+//   512 KiB   the argument index (320 KiB in a small kernel)
 //   256 KiB   the output
-//   256 KiB   the input
+//   256 KiB   the input (64 KiB in a small kernel)
 //
 // The kernel and the host communicate through the header. The host reads its fields after each
 // return, and writes CTX_OUT_LENGTH.
 
-import { freePages, PAGE_BYTES, takePages } from "./memory/pages";
+import { freePages, isSmall, PAGE_BYTES, takePages } from "./memory/pages";
 import { takePagesForHost } from "./table/room";
 import { OUTPUT_BYTES } from "./commands/get";
 
@@ -100,30 +100,40 @@ export const BATCH_ARGC: u32 = 4;
 export const BATCH_COMMAND: u32 = 8;
 export const BATCH_END: u32 = 12;
 
-const INDEX_BYTES: u32 = 512 * 1024;
-/** The number of arguments that a context's index holds. */
-export const INDEX_ENTRIES: u32 = INDEX_BYTES >> 3;
+/** Returns the number of arguments that a context's index holds. Each takes 8 bytes. */
+// @ts-ignore: decorator
+@inline
+export function indexEntries(): u32 {
+  return isSmall() ? 40 * 1024 : 64 * 1024;
+}
+
 /**
  * The maximum number of arguments of an inline command. The index always has space for one such
  * command.
  */
 export const INLINE_ARGUMENTS: u32 = 32769;
-/** The size of the input region. Longer input is placed in temporary pages. */
-export const INPUT_BYTES: u32 = 256 * 1024;
-const CONTEXT_PAGES: u32 = 1 + ((INDEX_BYTES + OUTPUT_BYTES + INPUT_BYTES) >> 16);
+
+/** Returns the size of the input region. Longer input is placed in temporary pages. */
+function inputBytes(): u32 {
+  return isSmall() ? 64 * 1024 : 256 * 1024;
+}
+
+function contextPages(): u32 {
+  return 1 + (((indexEntries() << 3) + OUTPUT_BYTES + inputBytes()) >> 16);
+}
 
 /** Allocates a context and returns its address, or 0 at the memory ceiling. */
 export function contextOpen(): u32 {
-  const context = takePages(CONTEXT_PAGES, 1);
+  const context = takePages(contextPages(), 1);
   if (context == 0) return 0;
   memory.fill(context, 0, PAGE_BYTES);
   const index = context + PAGE_BYTES;
-  const output = index + INDEX_BYTES;
+  const output = index + (indexEntries() << 3);
   store<u32>(context, index, CTX_INDEX);
   store<u32>(context, output, CTX_OUTPUT);
   store<u32>(context, OUTPUT_BYTES, CTX_OUTPUT_BYTES);
   store<u32>(context, output + OUTPUT_BYTES, CTX_INPUT);
-  store<u32>(context, INPUT_BYTES, CTX_INPUT_BYTES);
+  store<u32>(context, inputBytes(), CTX_INPUT_BYTES);
   return context;
 }
 
@@ -131,7 +141,7 @@ export function contextOpen(): u32 {
 export function contextClose(context: u32): void {
   releaseBigInput(context);
   releaseBigIndex(context);
-  freePages(context, CONTEXT_PAGES);
+  freePages(context, contextPages());
 }
 
 /**
@@ -140,7 +150,7 @@ export function contextClose(context: u32): void {
  */
 export function inputReserve(context: u32, bytes: u32): u32 {
   releaseBigInput(context);
-  if (bytes <= INPUT_BYTES) return load<u32>(context, CTX_INPUT);
+  if (bytes <= inputBytes()) return load<u32>(context, CTX_INPUT);
   const pages = (bytes + PAGE_BYTES - 1) >> 16;
   const address = takePagesForHost(pages);
   if (address == 0) return 0;

@@ -51,7 +51,7 @@ import {
   CTX_STATUS,
   CTX_TAKEN,
   CTX_WANTED,
-  INDEX_ENTRIES,
+  indexEntries,
   INLINE_ARGUMENTS,
   releaseBigIndex,
 } from "./context";
@@ -218,7 +218,7 @@ function parseBatch(context: u32, connection: u32, unauthenticated: bool): void 
   const index = load<u32>(context, CTX_INDEX);
   let at = load<u32>(context, CTX_PARSED);
   let argv = index;
-  let room = INDEX_ENTRIES;
+  let room = indexEntries();
   let count: u32 = 0;
   let entry = context + CTX_BATCH;
   let status = REQUEST_COMPLETE;

@@ -1,11 +1,15 @@
 // The buffer that collects change frames (changes.ts). It reserves space for an entry header
 // (entry.ts) before the frames.
 
-import { freePages, liftCeiling, PAGE_BYTES, reservePages, takePages } from "../memory/pages";
+import { freePages, isSmall, liftCeiling, PAGE_BYTES, reservePages, takePages } from "../memory/pages";
 import { ENTRY_HEADER_BYTES } from "./entry";
 
 /** Size of the region in pages while few changes are buffered. */
 const USUAL_PAGES: u32 = 16;
+
+function usualPages(): u32 {
+  return isSmall() ? 1 : USUAL_PAGES;
+}
 
 let region: u32 = 0;
 let pages: u32 = 0;
@@ -25,7 +29,7 @@ export function regionInit(): void {
 
 /** Allocates the region if necessary. Returns false at the memory ceiling. */
 export function regionOpen(): bool {
-  return region != 0 || enlarge(USUAL_PAGES);
+  return region != 0 || enlarge(usualPages());
 }
 
 export function regionClose(): void {
@@ -69,13 +73,13 @@ export function takeLost(): u32 {
 export function forgetFrames(): void {
   framesLength = 0;
   hasGap = false;
-  if (pages <= USUAL_PAGES) return;
+  if (pages <= usualPages()) return;
   // Do not hold on to the extra pages that a single turn needed.
-  const usual = takeRegion(USUAL_PAGES);
+  const usual = takeRegion(usualPages());
   if (usual == 0) return;
   freePages(region, pages);
   region = usual;
-  pages = USUAL_PAGES;
+  pages = usualPages();
 }
 
 /**

@@ -12,6 +12,8 @@
 // earlier, which leaves a reserve for persistence. If the reserve is too small, persistence lifts
 // the ceiling (liftCeiling()), because the alternative is to lose acknowledged data.
 
+import { RING } from "../features";
+
 export const PAGE_BYTES: u32 = 65536;
 /** The number of pages that wasm32 can address, minus a margin so that addresses never overflow. */
 export const MAX_PAGES: u32 = 65520;
@@ -50,6 +52,23 @@ let firstPage: u32 = 0;
 let hint: u32 = 0;
 /** The number of allocated pages. */
 export let takenPages: u32 = 0;
+
+let hasStartedSmall: bool = false;
+
+/**
+ * Makes a standalone kernel use as little memory as its data allows, because it shares an isolate
+ * with many others. Its buffers and its first segment are smaller, and its memory grows in small
+ * steps. Call this before pagesInit().
+ */
+export function startSmall(): void {
+  hasStartedSmall = true;
+}
+
+// @ts-ignore: decorator
+@inline
+export function isSmall(): bool {
+  return !RING && hasStartedSmall;
+}
 
 /** Initializes the allocator with all memory after the static data, up to `ceilingBytes`. */
 export function pagesInit(ceilingBytes: u32): void {
@@ -166,7 +185,7 @@ function take(page: u32, count: u32): u32 {
     const least = min(max(have, FIRST_GROW_PAGES), GROW_PAGES);
     // The memory grows beyond the ceiling only when it has to, and then in small steps.
     const most = needed <= ceilingPages + 1 ? ceilingPages + 1 - have : min(have >> 5, MAX_PAGES + 1 - have);
-    const step = max(min(max(have >> 3, least), most), grow);
+    const step = max(min(isSmall() ? have >> 4 : max(have >> 3, least), most), grow);
     if (memory.grow(step) < 0 && memory.grow(grow) < 0) return 0;
   }
   memory.fill(pageMap + page, 1, count);

@@ -5,10 +5,12 @@
 // MAX_SMALL_BYTES gets its own pages. A standalone node first tries to reuse the space of a dead
 // record of the same size (places.ts).
 //
+// The first segment of a small kernel (see startSmall()) is short: it has only SHORT_PAGES.
+//
 // Records move only in compact() (compaction.ts), which the kernel calls between commands.
 // Addresses are therefore stable within a command.
 
-import { freePages, hasPages, PAGE_BYTES, takePages } from "../memory/pages";
+import { freePages, hasPages, isSmall, PAGE_BYTES, takePages } from "../memory/pages";
 import { RING } from "../features";
 import { loneTaken } from "./lone-record";
 import { forgetPlaces, leavePlace, placesInit, takePlace } from "./places";
@@ -18,6 +20,7 @@ const SEGMENT_PAGES: u32 = 16;
 export const SEGMENT_BYTES: u32 = SEGMENT_PAGES << 16;
 /** Larger records get their own pages. */
 const MAX_SMALL_BYTES: u32 = 256 * 1024;
+const SHORT_PAGES: u32 = MAX_SMALL_BYTES >> 16;
 /**
  * The free bytes that the head must have beyond a request, because the size of a command's writes
  * is not always known exactly.
@@ -31,6 +34,9 @@ export const segmentUsed: usize = memory.data(4096 * 4, 16);
 /** The segment that records are appended to (0 if none), and the address of its next record. */
 export let head: u32 = 0;
 let headNext: u32 = 0;
+let headEnd: u32 = 0;
+/** The short segment, or 0 if there is none. */
+let short: u32 = 0;
 /**
  * A free segment that only compaction may use, or 0. Without it, full memory could not be
  * compacted.
@@ -57,6 +63,7 @@ export function arenaInit(): void {
   memory.fill(segmentUsed, 0, 4096 * 4);
   head = 0;
   headNext = 0;
+  short = 0;
   reserve = 0;
   victim = 0;
   appended = 0;
@@ -85,7 +92,7 @@ export function arenaTake(size: u32): u32 {
 @inline
 export function arenaHasRoom(bytes: u32): bool {
   if (bytes > MAX_SMALL_BYTES) return hasPages((bytes + PAGE_BYTES - 1) >> 16, 1);
-  if (head != 0 && headNext + bytes + HEAD_MARGIN_BYTES <= head + SEGMENT_BYTES) return true;
+  if (head != 0 && headNext + bytes + HEAD_MARGIN_BYTES <= headEnd) return true;
   return hasPages(SEGMENT_PAGES, SEGMENT_PAGES);
 }
 
@@ -93,7 +100,7 @@ function takeSmall(size: u32, compacting: bool): u32 {
   let record: u32 = RING ? 0 : takePlace(size);
   if (record == 0) {
     record = headNext;
-    if (head == 0 || record + size > head + SEGMENT_BYTES) {
+    if (head == 0 || record + size > headEnd) {
       if (!openSegment(compacting)) return 0;
       record = headNext;
     }
@@ -115,17 +122,22 @@ function noteSize(record: u32, size: u32): void {
 }
 
 function openSegment(compacting: bool): bool {
-  let segment = takePages(SEGMENT_PAGES, SEGMENT_PAGES);
+  const isShort = isSmall() && segments == 0 && reserve == 0;
+  const pages = isShort ? SHORT_PAGES : SEGMENT_PAGES;
+  let segment = takePages(pages, SEGMENT_PAGES);
   if (segment == 0) {
     if (!compacting || reserve == 0) return false;
     segment = reserve;
     reserve = 0;
+  } else if (isShort) {
+    short = segment;
   } else if (reserve == 0) {
     reserve = takePages(SEGMENT_PAGES, SEGMENT_PAGES);
   }
   if (head != 0) sealHead();
   head = segment;
   headNext = segment;
+  headEnd = segment + (pages << 16);
   store<u32>(segmentLive + (segment >> 20 << 2), 0);
   segments++;
   return true;
@@ -153,7 +165,10 @@ function closeSegment(segment: u32): void {
   if (!RING) forgetPlaces(segment, SEGMENT_BYTES);
   const index = segment >> 20 << 2;
   store<u32>(segmentUsed + index, 0);
-  if (reserve == 0) reserve = segment;
+  if (segment == short) {
+    freePages(segment, SHORT_PAGES);
+    short = 0;
+  } else if (reserve == 0) reserve = segment;
   else freePages(segment, SEGMENT_PAGES);
   segments--;
 }
