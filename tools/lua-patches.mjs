@@ -250,4 +250,6 @@ checkUnpackRange(lua);
 reserveParameters(lua);
 noteObservations(lua);
 keepRemovedKeys(lua);
+// The host chooses the size of the stack and grows the memory (src/scripts/lua-instance.ts).
+lua.setInitialPages(1);
 writeFileSync(to, lua.toBytes());

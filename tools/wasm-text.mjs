@@ -26,6 +26,11 @@ export class WasmText {
     this.#head = this.#head.replace("\n (import ", () => `\n${text}\n (import `);
   }
 
+  /** Sets the initial size of the memory, in pages. */
+  setInitialPages(pages) {
+    this.#head = this.#head.replace(/(\n \(memory \$\S+ )\d+/, `$1${pages}`);
+  }
+
   /** Adds functions. */
   define(text) {
     this.#functions.set(text, text);

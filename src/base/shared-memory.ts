@@ -2,57 +2,95 @@
  * A memory budget shared by several nodes, in which each node may use what the others leave free. A
  * node checks the budget before doing any work, so two nodes never claim the same bytes. A node
  * that stops reporting is assumed to have exited.
+ *
+ * The Lua interpreters of other nodes do not limit a node, because an idle interpreter can be
+ * rebuilt. They are released, least recently used first, when the total exceeds the budget.
  */
 import { RingletError } from "./errors.ts";
 
-/** The memory that a node needs to start. */
-const FIRST_BYTES = 6 * 1024 * 1024;
+/** The memory that a node needs to start, to run a script, and to accept its first writes. */
+const FIRST_BYTES = 8 * 1024 * 1024;
 /**
- * A node that has not reported for this many ms is assumed to have exited. Running nodes report
- * every 100 ms.
+ * A node that has not reported for this many ms is assumed to have exited. The platform removes an
+ * idle Durable Object after 10 s without telling it, and an object that stays awake reports often.
  */
 const SILENT_MS = 15_000;
 
 export class SharedMemory {
-  readonly #shares = new Map<unknown, MemoryShare>();
+  readonly #shares = new Map<string | symbol, MemoryShare>();
 
   /**
    * Adds a node. `limitBytes` is the total budget as this node sees it, and `now` is a monotonic
-   * clock in ms. A node replaces an earlier node with the same `id`, which must have stopped. Throws
-   * RingletError MEMORY_SHARED if too little memory is left.
+   * clock in ms. A node replaces an earlier node with the same `id`, which must have stopped.
+   * Throws RingletError MEMORY_SHARED if too little memory is left.
    */
   join(limitBytes: number, now: () => number, id: string | symbol = Symbol()): MemoryShare {
-    this.#shares.delete(id);
+    const shares = this.#shares;
+    shares.delete(id);
+    let hasLeft = false;
     const share = new MemoryShare(limitBytes, now, {
       others: () => this.#bytesBeside(share, now()),
+      report: () => {
+        if (!hasLeft && !shares.has(id)) shares.set(id, share);
+        this.#releaseInterpreters(share);
+      },
       leave: () => {
-        if (this.#shares.get(id) === share) this.#shares.delete(id);
+        hasLeft = true;
+        if (shares.get(id) === share) shares.delete(id);
       },
     });
     const taken = this.#bytesBeside(share, now());
     if (taken + FIRST_BYTES > limitBytes) {
       throw new RingletError(
         "MEMORY_SHARED",
-        `nothing was started: ${this.#shares.size} nodes share the memory of this isolate and use ${taken} of ${limitBytes} bytes (isolateMemoryBytes). Try again after some have stopped, or lower maxMemoryBytes`,
+        `nothing was started: ${shares.size} nodes share the memory of this isolate and use ${taken} of ${limitBytes} bytes (isolateMemoryBytes). Try again after some have stopped, or lower maxMemoryBytes`,
       );
     }
-    this.#shares.set(id, share);
+    shares.set(id, share);
     return share;
   }
 
   #bytesBeside(share: MemoryShare, now: number): number {
     let bytes = 0;
     for (const [id, other] of this.#shares) {
+      if (other === share) continue;
       if (now - other.heardAt > SILENT_MS) this.#shares.delete(id);
-      else if (other !== share) bytes += other.bytes;
+      else bytes += other.bytes;
     }
     return bytes;
+  }
+
+  /** Releases the interpreters of nodes other than `share` until the total is within the budget. */
+  #releaseInterpreters(share: MemoryShare): void {
+    for (;;) {
+      let total = 0;
+      let oldest: MemoryShare | undefined;
+      for (const each of this.#shares.values()) {
+        const { interpreterBytes } = each;
+        total += each.bytes + interpreterBytes;
+        if (each === share || interpreterBytes === 0) continue;
+        if (oldest === undefined || each.heardAt < oldest.heardAt) oldest = each;
+      }
+      if (total <= share.limitBytes || oldest === undefined) return;
+      oldest.releaseInterpreter();
+    }
   }
 }
 
 interface Neighbours {
   others(): number;
+  report(): void;
   leave(): void;
+}
+
+/** The memory of a node's scripts. No other node may run while one of these scripts is running. */
+export interface ScriptMemory {
+  /** The size of the source code of the cached scripts and the libraries. */
+  readonly codeBytes: number;
+  /** The size of the interpreter's linear memory, or 0 if there is no interpreter. */
+  readonly interpreterBytes: number;
+  /** Discards the interpreter. The next script creates a new one. */
+  releaseInterpreter(): void;
 }
 
 /** One node's share of the budget. */
@@ -65,6 +103,7 @@ export class MemoryShare {
   /** The size of values stored on the host, and of client buffers. */
   #valueBytes = 0;
   #clientBytes = 0;
+  #scripts: ScriptMemory | undefined;
   heardAt: number;
 
   /** Use SharedMemory.join() instead. */
@@ -75,8 +114,10 @@ export class MemoryShare {
     this.heardAt = now();
   }
 
+  /** The memory that the node cannot release, which is everything except its interpreter. */
   get bytes(): number {
-    return this.#linearBytes() + this.#valueBytes + this.#clientBytes;
+    const codeBytes = this.#scripts?.codeBytes ?? 0;
+    return this.#linearBytes() + this.#valueBytes + this.#clientBytes + codeBytes;
   }
 
   /** Sets the function that measures the node's linear memory. */
@@ -91,7 +132,9 @@ export class MemoryShare {
   linearBudget(valueBytes: number): number {
     this.heardAt = this.#now();
     this.#valueBytes = valueBytes;
-    return Math.max(0, this.#left + this.#linearBytes());
+    const budget = Math.max(0, this.#left + this.#linearBytes());
+    this.#neighbours.report();
+    return budget;
   }
 
   /** Records the total size of the node's client buffers. */
@@ -104,12 +147,30 @@ export class MemoryShare {
     return Math.max(0, this.#left + this.#clientBytes);
   }
 
+  /** Counts the memory of the node's scripts from now on. */
+  holdForScripts(scripts: ScriptMemory): void {
+    this.#scripts = scripts;
+  }
+
+  get interpreterBytes(): number {
+    return this.#scripts?.interpreterBytes ?? 0;
+  }
+
+  /** The current limit for the interpreter's linear memory. */
+  get interpreterBudget(): number {
+    return Math.max(0, this.#left + this.interpreterBytes);
+  }
+
+  releaseInterpreter(): void {
+    this.#scripts?.releaseInterpreter();
+  }
+
   /** Releases the share when the node closes. */
   leave(): void {
     this.#neighbours.leave();
   }
 
   get #left(): number {
-    return this.limitBytes - this.#neighbours.others() - this.bytes;
+    return this.limitBytes - this.#neighbours.others() - this.bytes - this.interpreterBytes;
   }
 }

@@ -44,6 +44,8 @@ const MAX_BYTES = 64 * 1024 * 1024;
 
 export class Libraries {
   readonly #lua: LuaRunner;
+  readonly #maxBytes: number;
+  #bytes = 0;
   #libraries = new Map<string, Library>();
   /** All functions by lower-case name. Function names are case-insensitive. */
   #functions = new Map<string, LibraryFunction>();
@@ -56,16 +58,27 @@ export class Libraries {
   /** Resolves when the last change has been persisted. Undefined if nothing was persisted yet. */
   persisted: Promise<void> | undefined;
 
-  constructor(lua: LuaRunner) {
+  constructor(lua: LuaRunner, maxBytes = MAX_BYTES) {
     this.#lua = lua;
+    this.#maxBytes = maxBytes;
+  }
+
+  /** The total size of the source code. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   get size(): number {
     return this.#remembered.length + this.#libraries.size;
   }
 
+  /** The number of functions. It omits restored libraries that cannot be loaded at the moment. */
   get functionCount(): number {
-    this.#recall();
+    try {
+      this.#recall();
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+    }
     return this.#functions.size;
   }
 
@@ -96,7 +109,7 @@ export class Libraries {
   adopt(codes: readonly Uint8Array[]): Rejected[] {
     const loaded = new Map([...this.#libraries.values()].map((each) => [each.code, each]));
     if (codes.length === loaded.size && codes.every((code) => loaded.has(code))) return [];
-    const all = new Union();
+    const all = new Union(this.#maxBytes);
     const rejected: Rejected[] = [];
     for (const [index, code] of codes.entries()) {
       let library = loaded.get(code);
@@ -117,13 +130,14 @@ export class Libraries {
   /** Restores previously loaded libraries. They are loaded into Lua when one is first needed. */
   remember(codes: readonly Uint8Array[]): void {
     this.#remembered = codes.map((code) => code.slice());
+    this.#bytes = codes.reduce((sum, code) => sum + code.length, 0);
   }
 
   #recall(): void {
     if (this.#remembered.length === 0) return;
-    const codes = this.#remembered;
+    // Loading can fail for lack of memory. The libraries must then remain for the next attempt.
+    this.#setAll(this.#remembered.map((code) => this.#read(code)));
     this.#remembered = [];
-    this.#setAll(codes.map((code) => this.#read(code)));
   }
 
   /** Looks up a function. Throws CommandError if it does not exist. */
@@ -216,13 +230,14 @@ export class Libraries {
   }
 
   #setAll(libraries: readonly Library[]): void {
-    const all = new Union();
+    const all = new Union(this.#maxBytes);
     for (const library of libraries) all.add(library);
     const { functions } = all;
     for (const [key, each] of this.#functions) {
       if (functions.get(key) !== each) this.#lua.forget(each);
     }
     this.#functions = functions;
+    this.#bytes = all.bytes;
     this.#libraries = new Map(libraries.map((library) => [library.name, library]));
   }
 
@@ -271,19 +286,24 @@ export class Libraries {
 class Union {
   readonly libraries: Library[] = [];
   readonly functions = new Map<string, LibraryFunction>();
-  #bytes = 0;
+  readonly #maxBytes: number;
+  bytes = 0;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
 
   /** Throws CommandError, and adds nothing, if a function exists or the size limit is exceeded. */
   add(library: Library): void {
     for (const [key, { name }] of library.functions) {
       if (this.functions.has(key)) throw new CommandError(`ERR Function ${name} already exists`);
     }
-    if (this.#bytes + library.code.length > MAX_BYTES) {
+    if (this.bytes + library.code.length > this.#maxBytes) {
       throw new CommandError(
-        `ERR the libraries of a node have ${MAX_BYTES} bytes at most together; nothing was changed`,
+        `ERR the libraries of a node have ${this.#maxBytes} bytes at most together; nothing was changed`,
       );
     }
-    this.#bytes += library.code.length;
+    this.bytes += library.code.length;
     this.libraries.push(library);
     for (const [key, each] of library.functions) this.functions.set(key, each);
   }

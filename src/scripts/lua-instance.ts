@@ -4,6 +4,7 @@
  * instantiates both modules and provides their imports.
  */
 import { KernelMemory } from "../store/kernel/memory.ts";
+import type { IsolateLimits } from "./isolate-limits.ts";
 import { PRELUDE } from "./prelude.ts";
 
 export interface LuaModules {
@@ -199,6 +200,16 @@ const GC = { collect: 2 } as const;
 /** The address of the constants of scripts.wasm, in the part of Lua's C stack that is used last. */
 const CONSTANTS_AT = 32768;
 
+/** The address of the word that holds the end of the C heap. The heap starts after the stack. */
+const HEAP_END_AT = 26556;
+/**
+ * The end of the C stack in an isolate, in place of 4 MiB. Lua allows 225 nested C calls and syntax
+ * levels together, and none of them takes more than 2 KiB.
+ */
+const SMALL_STACK_END = 10 * PAGE_BYTES;
+/** The initial size of the linear memory, with the usual stack and with the small stack. */
+const FIRST_PAGES = { usual: 256, small: 14 } as const;
+
 export interface LuaOptions {
   /** The kernel exports that scripts.wasm calls directly (see assembly/kernel/run.ts). */
   readonly kernel: object;
@@ -208,6 +219,7 @@ export interface LuaOptions {
   readonly redisVersion: string;
   /** True if Lua must behave as in log version 1, without the fixes that scripts can observe. */
   readonly isOriginal: boolean;
+  readonly ofIsolate?: IsolateLimits | undefined;
 }
 
 export class LuaInstance {
@@ -216,19 +228,30 @@ export class LuaInstance {
   readonly isOriginal: boolean;
   readonly #lua: LuaExports;
   readonly #maxPages: number;
+  readonly #ofIsolate: IsolateLimits | undefined;
   #state = 0;
+  /** Set when the memory could not grow because of the isolate's budget. */
+  isOverBudget = false;
 
   constructor(modules: LuaModules, host: LuaHost, options: LuaOptions) {
     this.#maxPages = Math.ceil((options.maxBytes * 1.25) / PAGE_BYTES) + FIXED_PAGES;
     const lua = new WebAssembly.Instance(modules.lua, this.#imports(modules.lua))
       .exports as unknown as LuaExports;
     this.#lua = lua;
+    this.#ofIsolate = options.ofIsolate;
+    const firstPages = options.ofIsolate ? FIRST_PAGES.small : FIRST_PAGES.usual;
+    lua.memory.grow(firstPages - this.linearBytes / PAGE_BYTES);
     this.memory = new KernelMemory(lua.memory);
-    lua.__wasm_call_ctors();
     lua.emscripten_stack_init();
-    if (lua.emscripten_stack_get_end() > CONSTANTS_AT) {
+    const heapEnd = this.memory.data.getUint32(HEAP_END_AT, true);
+    if (lua.emscripten_stack_get_end() > CONSTANTS_AT || heapEnd !== lua.stackSave()) {
       throw new Error("this build of Lua has an unexpected memory layout");
     }
+    if (options.ofIsolate !== undefined) {
+      lua.stackRestore(SMALL_STACK_END);
+      this.memory.data.setUint32(HEAP_END_AT, SMALL_STACK_END, true);
+    }
+    lua.__wasm_call_ctors();
     const { kernel } = options;
     const imports = { env: { memory: lua.memory }, lua, host, kernel };
     const { exports } = new WebAssembly.Instance(
@@ -365,14 +388,19 @@ export class LuaInstance {
     const wanted = Math.ceil(bytes / PAGE_BYTES);
     const present = memory.buffer.byteLength / PAGE_BYTES;
     if (wanted > this.#maxPages) return 0;
+    const budget = this.#ofIsolate?.interpreterBudget() ?? Number.POSITIVE_INFINITY;
+    const budgetPages = Math.floor(budget / PAGE_BYTES);
+    this.isOverBudget = wanted > budgetPages;
+    if (this.isOverBudget) return 0;
     // Grow by an extra 25%, so that growing is infrequent.
-    const pages = Math.min(this.#maxPages, Math.ceil(wanted * 1.25)) - present;
+    const pages = Math.min(this.#maxPages, budgetPages, Math.ceil(wanted * 1.25)) - present;
     try {
       memory.grow(pages);
-      return 1;
     } catch {
       return 0;
     }
+    this.#ofIsolate?.resized();
+    return 1;
   }
 }
 

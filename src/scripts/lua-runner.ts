@@ -47,6 +47,7 @@ const NOTING = { off: 0, whole: 1, streamed: 2 } as const;
 const RESERVE_BYTES = 1024 * 1024;
 /** An instance with more linear memory than this is discarded once it is idle. */
 const MAX_IDLE_LINEAR_BYTES = 64 * 1024 * 1024;
+const MAX_IDLE_ISOLATE_BYTES = 4 * 1024 * 1024;
 const LOG_METHODS = ["debug", "debug", "info", "warn"] as const;
 
 export class LuaRunner {
@@ -101,16 +102,27 @@ export class LuaRunner {
     return this.#lua === undefined ? 0 : this.#lua.scripts.usedMemory() >>> 0;
   }
 
+  /** The size of the instance's linear memory, or 0 if there is no instance. */
+  get linearBytes(): number {
+    return this.#lua?.linearBytes ?? 0;
+  }
+
+  /** The error for a script that has run out of memory. It names the limit that was reached. */
+  get noMemoryText(): string {
+    return this.#lua?.isOverBudget ? ISOLATE_FULL : noMemory(this.#parts.maxBytes);
+  }
+
   #open(): LuaInstance {
     if (this.#lua !== undefined) return this.#lua;
-    const { store, host, modules, redisVersion, maxBytes } = this.#parts;
+    const { store, host, modules, redisVersion, maxBytes, ofIsolate } = this.#parts;
     this.#modules ??= modules();
     const kernel = store.types;
-    const options = { maxBytes, redisVersion, kernel, isOriginal: this.#needsOriginal };
+    const options = { maxBytes, redisVersion, kernel, ofIsolate, isOriginal: this.#needsOriginal };
     const lua = new LuaInstance(this.#modules, this.#luaHost(), options);
     this.#commands = new NestedCommands(store, host, lua, this.rights, maxBytes);
     this.#instance++;
     this.#lua = lua;
+    ofIsolate?.resized();
     return lua;
   }
 
@@ -269,7 +281,9 @@ export class LuaRunner {
     const lua = this.#lua;
     if (lua === undefined) return;
     lua.scripts.end();
-    if (mayForget && lua.linearBytes > MAX_IDLE_LINEAR_BYTES) this.close();
+    lua.isOverBudget = false;
+    const maxIdleBytes = this.#parts.ofIsolate ? MAX_IDLE_ISOLATE_BYTES : MAX_IDLE_LINEAR_BYTES;
+    if (mayForget && lua.linearBytes > maxIdleBytes) this.close();
   }
 
   /** Prepares the random seed, write recording and timer for a new script. */
@@ -333,15 +347,16 @@ export class LuaRunner {
    * `script` is the name of the script that was running. Throws if the kernel has trapped.
    */
   broken(error: unknown, script?: string): CommandError {
-    const { log, maxBytes, ofLog, store } = this.#parts;
+    const { log, ofLog, store } = this.#parts;
     this.timer.end();
     store.kernel.assertIntact();
     const namesPlace = error instanceof ScriptAborted && error.namesPlace && script !== undefined;
     const where = namesPlace ? this.whereIn(script) : "";
+    const { noMemoryText } = this;
     this.close();
     ofLog?.unrepeatable?.();
     if (error instanceof ScriptAborted) return new CommandError(error.message + where);
-    if (error instanceof LuaEnded) return new CommandError(noMemory(maxBytes));
+    if (error instanceof LuaEnded) return new CommandError(noMemoryText);
     if (isStackOverflow(error)) return new CommandError(TOO_DEEP);
     const detail = error instanceof Error ? (error.stack ?? error.message) : String(error);
     log.error(`A script was aborted by an internal error: ${detail}`);
@@ -394,8 +409,11 @@ const MAX_SEED = 2 ** 31;
 const FIRST_ARGUMENT = 3;
 const DIGEST_CHARACTERS = 40;
 
-export const noMemory = (maxBytes: number): string =>
+const noMemory = (maxBytes: number): string =>
   `ERR the script needed more than the ${maxBytes} bytes that scripts may use together (script-memory); what it had written stays`;
+
+const ISOLATE_FULL =
+  "ERR the script needed more memory than the nodes of this isolate have left (isolateMemoryBytes); what it had written stays";
 
 const TOO_DEEP =
   "ERR stack overflow: a pattern or a value of the script is nested too deeply; what the script had written stays";

@@ -2,6 +2,7 @@
 
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { CommandError } from "../store/commands/command.ts";
+import type { CacheLimits } from "./isolate-limits.ts";
 import type { ScriptFlags } from "./script-code.ts";
 
 export interface KnownScript {
@@ -19,10 +20,17 @@ export interface KnownScript {
   isLoaded: boolean;
 }
 
+/** Receives the changes to a cache. Using a cached script is not a change. */
+export interface CacheObserver {
+  /** Also called when a cached script becomes exempt from eviction. */
+  added(script: KnownScript): void;
+  evicted(script: KnownScript): void;
+  cleared(): void;
+}
+
 /** The maximum number of cached scripts that came from EVAL. The oldest are evicted first. */
 const MAX_EVALUATED = 500;
-/** The maximum total size of all scripts. */
-const MAX_BYTES = 64 * 1024 * 1024;
+const USUAL_LIMITS: CacheLimits = { scripts: Number.POSITIVE_INFINITY, bytes: 64 * 1024 * 1024 };
 
 const DIGEST_LETTERS = 40;
 const HASHED_LETTERS = 8;
@@ -38,12 +46,15 @@ export class ScriptCache {
     { readonly letters: Uint8Array; readonly script: KnownScript }
   >();
   readonly #forget: (script: KnownScript) => void;
+  readonly #limits: CacheLimits;
   #evaluated = 0;
   #bytes = 0;
+  observer: CacheObserver | undefined;
 
   /** `forget` releases a script's compiled function in Lua. */
-  constructor(forget: (script: KnownScript) => void) {
+  constructor(forget: (script: KnownScript) => void, limits = USUAL_LIMITS) {
     this.#forget = forget;
+    this.#limits = limits;
   }
 
   get size(): number {
@@ -82,14 +93,20 @@ export class ScriptCache {
   /** Adds a script, evicting older ones if necessary. Throws CommandError if it does not fit. */
   add(script: KnownScript): void {
     const { length } = script.code;
-    while (this.#bytes + length > MAX_BYTES && this.#evaluated > 0) this.#dropOldest();
-    if (this.#bytes + length > MAX_BYTES) {
+    const { scripts, bytes } = this.#limits;
+    const isFull = () => this.#bytes + length > bytes || this.size >= scripts;
+    while (isFull() && this.#evaluated > 0) this.#dropOldest();
+    if (isFull()) {
+      this.#forget(script);
+      const limit =
+        this.#bytes + length > bytes ? `scripts of ${bytes} bytes` : `${scripts} scripts`;
       throw new CommandError(
-        `ERR the node remembers scripts of ${MAX_BYTES} bytes at most, and this one does not fit; it was not run. SCRIPT FLUSH forgets all`,
+        `ERR the node remembers ${limit} at most, and this one does not fit; it was not run. SCRIPT FLUSH forgets all`,
       );
     }
     this.#scripts.set(script.digest, script);
     this.#bytes += length;
+    this.observer?.added(script);
     if (script.isLoaded) return;
     this.#evaluated++;
     if (this.#evaluated > MAX_EVALUATED) this.#dropOldest();
@@ -107,6 +124,7 @@ export class ScriptCache {
     if (script.isLoaded) return;
     script.isLoaded = true;
     this.#evaluated--;
+    this.observer?.added(script);
   }
 
   clear(): void {
@@ -115,6 +133,7 @@ export class ScriptCache {
     this.#found.clear();
     this.#evaluated = 0;
     this.#bytes = 0;
+    this.observer?.cleared();
   }
 
   #dropOldest(): void {
@@ -125,6 +144,7 @@ export class ScriptCache {
       this.#bytes -= script.code.length;
       this.#evaluated--;
       this.#forget(script);
+      this.observer?.evicted(script);
       return;
     }
   }

@@ -3,6 +3,7 @@
  * reports its work at short intervals (assembly/scripts/work.ts), and the timer may then suspend or
  * abort the script.
  */
+import type { IsolateLimits } from "./isolate-limits.ts";
 
 /** Controls the scripts of a strict database in place of `busy-reply-threshold`. */
 export interface LogSupervisor {
@@ -29,6 +30,8 @@ export interface ScriptTimerParts {
    * Set in a ring. Other members wait while a script runs, so it is aborted rather than suspended.
    */
   readonly ofRing?: { readonly requestTimeoutMs: () => number } | undefined;
+  /** Set in a Durable Object, where nobody could stop a script that has written, so it is aborted. */
+  readonly ofIsolate?: IsolateLimits | undefined;
 }
 
 /**
@@ -55,6 +58,8 @@ const SLICE_MS = 25;
 const GRACE_MS = 2000;
 /** A script in a ring is aborted early enough for its error to reach the client. */
 const SHARE_OF_TIMEOUT = 0.8;
+/** The limit in an isolate if the threshold is 0. Cloudflare resets an object after 30 s. */
+const MAX_ISOLATE_MS = 10_000;
 /** The limits for compiling code and loading a library. They do not depend on the clock. */
 const LOAD_INSTRUCTIONS = 50_000_000;
 const LOAD_WORK = 1000 * WORK_PER_MS;
@@ -128,10 +133,10 @@ export class ScriptTimer {
 
   /**
    * True if the clock stands still and only counted work measures time, as in Workers and the
-   * simulator.
+   * simulator. In an isolate this is assumed from the start, so that no slow command goes uncounted.
    */
   get isClockStill(): boolean {
-    return this.#equalReadings >= STILL_READINGS;
+    return this.#parts.ofIsolate !== undefined || this.#equalReadings >= STILL_READINGS;
   }
 
   /**
@@ -194,7 +199,7 @@ export class ScriptTimer {
   }
 
   #mustSuspend(canSuspend: boolean): boolean {
-    const { ofLog, ofRing, busyAfterMs } = this.#parts;
+    const { ofLog, ofRing, ofIsolate, busyAfterMs } = this.#parts;
     if (ofLog !== undefined) {
       const verdict = ofLog.check?.(canSuspend) ?? "goOn";
       if (typeof verdict !== "string") throw new ScriptAborted(verdict.end, false);
@@ -206,6 +211,11 @@ export class ScriptTimer {
       const inTimeMs = Math.round(ofRing.requestTimeoutMs() * SHARE_OF_TIMEOUT);
       const limitMs = Math.max(Math.min(thresholdMs || inTimeMs, inTimeMs), GRACE_MS);
       if (elapsedMs >= limitMs) throw new ScriptAborted(tooLongForRing(limitMs));
+      return false;
+    }
+    if (ofIsolate !== undefined) {
+      const limitMs = thresholdMs || MAX_ISOLATE_MS;
+      if (elapsedMs >= limitMs) throw new ScriptAborted(tooLongForIsolate(limitMs));
       return false;
     }
     if (thresholdMs === 0 || elapsedMs < (this.#sliceEndsAtMs ?? thresholdMs)) return false;
@@ -220,5 +230,8 @@ const tooManyInstructions = (most: number): string =>
 
 const tooLongForRing = (limitMs: number): string =>
   `ERR the script ran for too long and was aborted after ${limitMs} ms, because a member of a ring serves nobody else while it runs a script; what it had written stays. Split the work, raise busy-reply-threshold and request-timeout-ms, or use strict databases (--strict)`;
+
+const tooLongForIsolate = (limitMs: number): string =>
+  `ERR the script ran for too long and was aborted after about ${limitMs} ms of work; what it had written stays. Split the work, or raise busy-reply-threshold (the option busyReplyMs)`;
 
 const TOO_LONG = `ERR the script ran for too long where it cannot be suspended (in MULTI, in a single library call such as a pattern match or table.sort, or in a metamethod), and was aborted ${GRACE_MS} ms after busy-reply-threshold; what it had written stays. Split the work, or raise busy-reply-threshold`;

@@ -11,10 +11,10 @@ import { readInteger } from "../store/commands/parse.ts";
 import type { ScriptRunner } from "../store/commands/scripting/script-runner.ts";
 import type { LongReply, LongWork, Steps } from "../store/slices/steps.ts";
 import { Libraries } from "./libraries.ts";
-import { LuaRunner, type LuaRunnerParts, noMemory, STATUS, WAY } from "./lua-runner.ts";
+import { LuaRunner, type LuaRunnerParts, STATUS, WAY } from "./lua-runner.ts";
 import { notBusy } from "./not-busy.ts";
 import type { RingLibraries } from "./ring-libraries.ts";
-import { type KnownScript, ScriptCache } from "./script-cache.ts";
+import { type CacheObserver, type KnownScript, ScriptCache } from "./script-cache.ts";
 import { NO_FLAGS, readScriptHead, type ScriptFlags } from "./script-code.ts";
 
 export interface ScriptsParts extends Omit<LuaRunnerParts, "register"> {
@@ -30,6 +30,8 @@ export interface Running {
   /** The original command and its arguments. */
   readonly command: readonly Uint8Array[];
 }
+
+type StoredScript = Pick<KnownScript, "digest" | "code" | "isLoaded">;
 
 /** A script or function that is about to run. */
 interface Job {
@@ -66,9 +68,9 @@ export class Scripts implements ScriptRunner {
       register: (name, reference, facts) => this.libraries.register(name, reference, facts),
     });
     const forget = (script: KnownScript) => this.#forget(script);
-    this.#cache = new ScriptCache(forget);
+    this.#cache = new ScriptCache(forget, parts.ofIsolate?.cache);
     this.#read = parts.ofLog && new ScriptCache(forget);
-    this.libraries = new Libraries(this.lua);
+    this.libraries = new Libraries(this.lua, parts.ofIsolate?.libraryBytes);
   }
 
   // ---- The SCRIPT command ----
@@ -76,6 +78,11 @@ export class Scripts implements ScriptRunner {
   /** The number and total size of cached scripts, and the memory that Lua uses. */
   get counters(): { readonly count: number; readonly bytes: number; readonly usedBytes: number } {
     return { count: this.#cache.size, bytes: this.#cache.bytes, usedBytes: this.lua.usedBytes };
+  }
+
+  /** The size of the source code of the cached scripts and the libraries. */
+  get codeBytes(): number {
+    return this.#cache.bytes + this.libraries.bytes;
   }
 
   /**
@@ -96,9 +103,7 @@ export class Scripts implements ScriptRunner {
       this.#cache.keep(known);
       return;
     }
-    const { flags } = readScriptHead(code);
-    const copy = Uint8Array.from(code);
-    this.#cache.add({ digest, code: copy, flags, reference: -1, instance: 0, isLoaded: true });
+    this.#addUncompiled({ digest, code, isLoaded: true });
   }
 
   has(digest: string): boolean {
@@ -118,10 +123,27 @@ export class Scripts implements ScriptRunner {
   /** Restores cached scripts. They are compiled on first use. */
   remember(all: readonly Uint8Array[]): void {
     for (let at = 0; at + 1 < all.length; at += 2) {
-      const [digest, code] = [latin1(all[at]!), all[at + 1]!.slice()];
-      const { flags } = readScriptHead(code);
-      this.#cache.add({ digest, code, flags, reference: -1, instance: 0, isLoaded: false });
+      this.#addUncompiled({ digest: latin1(all[at]!), code: all[at + 1]!, isLoaded: false });
     }
+  }
+
+  /** Restores stored scripts, oldest first, and reports later changes of the cache to `observer`. */
+  persistCache(stored: readonly StoredScript[], observer: CacheObserver): void {
+    for (const script of stored) {
+      try {
+        this.#addUncompiled(script);
+      } catch (error) {
+        // Storage can hold more than the cache if it has failed to delete a script.
+        if (!(error instanceof CommandError)) throw error;
+      }
+    }
+    this.#cache.observer = observer;
+  }
+
+  #addUncompiled({ digest, code, isLoaded }: StoredScript): void {
+    const { flags } = readScriptHead(code);
+    const copy = new Uint8Array(code);
+    this.#cache.add({ digest, code: copy, flags, reference: -1, instance: 0, isLoaded });
   }
 
   flush(): void {
@@ -263,14 +285,16 @@ export class Scripts implements ScriptRunner {
       lua.drop();
       throw error;
     } finally {
-      lua.end(this.libraries.size === 0);
+      // In an isolate, the memory that a failed script took is worth more than a library's state.
+      const isWasted = status !== STATUS.done && this.#parts.ofIsolate !== undefined;
+      lua.end(isWasted || this.libraries.size === 0);
     }
   }
 
   #failure(status: number, { name }: Job): CommandError {
     const { lua } = this;
     const where = lua.whereIn(name);
-    if (status === STATUS.noMemory) return new CommandError(noMemory(this.#parts.maxBytes) + where);
+    if (status === STATUS.noMemory) return new CommandError(lua.noMemoryText + where);
     return new CommandError((this.#abortText ?? lua.message) + where);
   }
 

@@ -4,6 +4,7 @@
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { REDIS_VERSION } from "../engine/versions.ts";
 import { ScriptReach } from "../ring/commands/script-reach.ts";
+import type { IsolateLimits } from "../scripts/isolate-limits.ts";
 import type { LuaModules } from "../scripts/lua-instance.ts";
 import { RingLibraries } from "../scripts/ring-libraries.ts";
 import type { ScriptConnection, ScriptHost } from "../scripts/script-host.ts";
@@ -27,12 +28,17 @@ interface ScriptDispatcher extends CommandHost {
 export type MakeScripts = (dispatcher: ScriptDispatcher) => Scripts;
 
 /** Creates the scripting engine and attaches it to the store. `modules` loads Lua on first use. */
-export function makeScripts(dispatcher: ScriptDispatcher, modules: () => LuaModules): Scripts {
+export function makeScripts(
+  dispatcher: ScriptDispatcher,
+  modules: () => LuaModules,
+  ofIsolate?: IsolateLimits,
+): Scripts {
   const { store, runtime, log, settings, clients, state } = dispatcher;
   const scripts = new Scripts({
     store,
     log,
     modules,
+    ofIsolate,
     host: new ServerScriptHost(dispatcher),
     redisVersion: REDIS_VERSION,
     monotonic: () => runtime.monotonic(),

@@ -147,6 +147,7 @@ export class EmbeddedStore implements Table {
     this.#share = options.share;
     this.replicated = options.tombstones === true;
     const seed = new DataView(secret.buffer, secret.byteOffset, 16);
+    if (this.#share !== undefined && !this.hasRingKernel) this.types.startSmall();
     kernel.reset(
       this.#ceilingBytes,
       seed.getBigUint64(0, true),
@@ -154,7 +155,7 @@ export class EmbeddedStore implements Table {
       options.tombstones ? 1 : 0,
     );
     this.#share?.begin(() => kernel.memory.buffer.byteLength);
-    if (this.#share !== undefined) this.#takeShare(this.#share);
+    this.takeShare();
     this.memory = new KernelMemory(kernel.memory);
     this.changes = new ChangeFeed(this);
     this.setPacked(KIND.hash, 512, 64);
@@ -231,7 +232,7 @@ export class EmbeddedStore implements Table {
   /** Sets the clock for expiry, stamps and access times. Call it before running any command. */
   setNow(milliseconds: number): void {
     this.changes.expect();
-    if (this.#share !== undefined) this.#takeShare(this.#share);
+    if (this.#share !== undefined) this.takeShare();
     // Requests of many clients arrive within one millisecond.
     if (milliseconds === this.#now) return;
     this.#now = milliseconds;
@@ -253,7 +254,9 @@ export class EmbeddedStore implements Table {
   }
 
   /** Limits the linear memory to what the other nodes leave of the shared budget. */
-  #takeShare(share: MemoryShare): void {
+  takeShare(): void {
+    const share = this.#share;
+    if (share === undefined) return;
     const valueBytes =
       this.counter("usedBytes") - this.counter("liveBytes") - this.counter("indexBytes");
     // The kernel's memory is one page larger than its ceiling.

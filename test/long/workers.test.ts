@@ -35,7 +35,7 @@ afterAll(() => installed?.remove());
 
 it("examples/worker-durable-object is a member of a ring with Node.js, and comes back after SIGKILL", async (context) => {
   const secret = "a secret that all members of this ring have";
-  // The object's rack sorts first, which would make it the executor if it had Lua.
+  // The object's rack sorts first, which makes it the executor of scripts.
   const flags = ["--peer-transport", "websocket"];
   const { third, seeds, ask } = await startTwoMembers(flags, secret, ["rack4", "rack5"]);
   const examples = join(installed.folder, "node_modules/ringlet/examples");
@@ -64,6 +64,12 @@ it("examples/worker-durable-object is a member of a ring with Node.js, and comes
   for (const [write] of ALL_TYPES) await client.execute(write);
   for (const [, read, count] of ALL_TYPES) expect(await ask(0, read)).toBe(count);
   expect(await ask(1, ["EVAL", "return redis.call('LLEN', KEYS[1])", "1", "list"])).toBe(4);
+  const onObject = "return redis.call('INFO', 'server'):find('Workers') and 1 or 0";
+  await until(async () => (await ask(1, ["EVAL", onObject, "1", "list"])) === 1);
+  const length = "return #redis.call('LRANGE', KEYS[1], 0, -1)";
+  const sha = String(await ask(0, ["SCRIPT", "LOAD", length]));
+  await client.execute(["FUNCTION", "LOAD", LIBRARY]);
+  expect(await ask(1, ["FCALL", "length", "1", "list"])).toBe(4);
 
   first.process.kill("SIGKILL");
   await first.ended;
@@ -73,12 +79,17 @@ it("examples/worker-durable-object is a member of a ring with Node.js, and comes
   await until(async () => (await digestAt(client)) === digest);
   expect(await visit(third.port)).toBe(4);
   for (const [, read, count] of ALL_TYPES) expect(await client.execute(read)).toBe(count);
+  expect(await client.execute(["EVALSHA", sha, "1", "list"])).toBe(4);
+  expect(await client.execute(["FCALL", "length", "1", "list"])).toBe(4);
   // The second run has the ring format from its storage, and does not switch again.
   const switches = [first, second].map(({ stdout, stderr }) =>
     /to ring format 2/.test(stdout + stderr),
   );
   expect(switches).toEqual([true, false]);
 });
+
+const LIBRARY = `#!lua name=lists
+redis.register_function('length', function(keys) return redis.call('LLEN', keys[1]) end)`;
 
 /** For each data type: a write, a read that counts its elements, and the count. */
 const ALL_TYPES: readonly [write: string[], read: string[], count: number][] = [

@@ -7,7 +7,7 @@ import type { ReplicaSet } from "./topology.ts";
 
 /** What is known about the members beyond the topology. */
 export interface Abilities {
-  /** Returns true if the member's runtime has no Lua, as in a Durable Object. */
+  /** Returns true for a member without Lua, such as a Durable Object with `scripts: false`. */
   lacksLua?(member: Member): boolean;
 }
 

@@ -25,6 +25,6 @@ export const READING = {
 export function runnerOf({ store }: Pick<Call, "store">): ScriptRunner {
   if (store.scripts !== undefined) return store.scripts as ScriptRunner;
   throw new CommandError(
-    "ERR this node runs no scripts: the runtime that it is in has no Lua; nothing was run",
+    "ERR this node runs no scripts: it was started without Lua, such as with the option scripts: false; nothing was run",
   );
 }

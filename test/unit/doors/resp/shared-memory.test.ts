@@ -54,16 +54,17 @@ describe("nodes that share their memory", () => {
     const { start } = shared();
     const [one, other] = [start(), start()];
     const before = other.served.limits.inFlightBudgetBytes;
+    const first = linearBytes(one);
     const client = one.connect();
     for (let i = 0; i < 150; i++) client.raw("SET", `key:${i}`, "x".repeat(100_000));
-    const taken = linearBytes(one) - 6 * MIB;
+    const taken = linearBytes(one) - first;
     expect(other.served.limits.inFlightBudgetBytes).toBeLessThanOrEqual(before - taken);
   });
 
   it("do not start where there is no room, and do when others have ended, said or not", () => {
     let now = 0;
     const { memory, start } = shared(() => now);
-    const shares = Array.from({ length: 8 }, () => memory.join(LIMIT, () => now));
+    const shares = Array.from({ length: 6 }, () => memory.join(LIMIT, () => now));
     const refusal = expect.objectContaining({
       code: "MEMORY_SHARED",
       message: expect.stringContaining("(isolateMemoryBytes)"),
@@ -73,5 +74,42 @@ describe("nodes that share their memory", () => {
     expect(start().connect().raw("PING")).toBe("+PONG\r\n");
     now = 16_000;
     for (let i = 0; i < 7; i++) start();
+  });
+
+  it("replace the node that had the same ID, which then never counts again", () => {
+    const memory = new SharedMemory();
+    const old = memory.join(LIMIT, () => 0, "object");
+    old.begin(() => 45 * MIB);
+    expect(() => memory.join(LIMIT, () => 0, "other")).toThrow("nothing was started");
+    const restarted = memory.join(LIMIT, () => 0, "object");
+    old.linearBudget(0);
+    expect(restarted.linearBudget(0)).toBe(LIMIT);
+    old.leave();
+    expect(memory.join(LIMIT, () => 0, "other").linearBudget(0)).toBe(LIMIT - restarted.bytes);
+  });
+
+  it("count a node again that reports after a silence", () => {
+    let now = 0;
+    const memory = new SharedMemory();
+    const [quiet, other] = [memory.join(LIMIT, () => now), memory.join(LIMIT, () => now)];
+    now = 16_000;
+    expect(other.linearBudget(0)).toBe(LIMIT);
+    quiet.linearBudget(0);
+    expect(other.linearBudget(0)).toBe(LIMIT - quiet.bytes);
+  });
+
+  it("keep every record while the small first segment fills, is compacted and is freed", () => {
+    const client = shared().start().connect();
+    const textOf = (key: number, round: number) => `${key}:`.padEnd(50 + round * 150, "x");
+    for (let round = 0; round < 8; round++) {
+      client.raw("SET", `kept:${round}`, textOf(0, round));
+      for (let key = 0; key < 1000; key++) client.raw("SET", `key:${key}`, textOf(key, round));
+    }
+    for (let round = 0; round < 8; round++) {
+      expect(client.run("GET", `kept:${round}`)).toBe(textOf(0, round));
+    }
+    for (let key = 0; key < 1000; key++) {
+      expect(client.run("GET", `key:${key}`)).toBe(textOf(key, 7));
+    }
   });
 });
