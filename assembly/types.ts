@@ -56,7 +56,7 @@ export { hostExchange } from "./kernel/table/exchange";
 export { listingBegin, listingNext } from "./kernel/table/listing";
 export { hostWatch } from "./kernel/table/watched";
 export { assertIntact } from "./kernel/intact";
-export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, takePages } from "./kernel/memory/pages";
+export { freePages, keepWorkingRoom, liftCeiling, reserveForDisk, startSmall, takePages } from "./kernel/memory/pages";
 export { copiedBytes, copyCollections, copyChoose, copyNeeds, copyOnlyBy, copyWalk } from "./kernel/ring/replica/copy";
 export { digest } from "./kernel/ring/replica/digest";
 export { isTooFarAhead } from "./kernel/ring/limits";

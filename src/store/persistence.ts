@@ -57,7 +57,7 @@ export const AREA = {
   members: 0x02,
   /** The checksums of the member records. */
   memberSums: 0x03,
-  /** Lua function libraries. */
+  /** Lua function libraries, and the script cache of a Durable Object. */
   functions: 0x04,
   /**
    * The members and their ranges, if they have changed since the initial configuration, and the

@@ -13,6 +13,8 @@ import type { WebDoor } from "../../doors/web/door.ts";
 import { listenWeb } from "../../doors/web/listen.ts";
 import { type NodeParts, RingletNode } from "../../node/node.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
+import { persistFunctions } from "../../scripts/persisted-functions.ts";
+import { persistScripts } from "../../scripts/persisted-scripts.ts";
 import { allCommands } from "../../server/all-commands.ts";
 import { logSkippedKeys } from "../../server/tickets/keys.ts";
 import { Tickets } from "../../server/tickets/tickets.ts";
@@ -20,7 +22,7 @@ import type { KernelExports } from "../../store/kernel/kernel.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { loadClientCodec } from "./client-codec.ts";
-import { commandsWithLua, persistLua } from "./lua.ts";
+import { commandsWithLua } from "./lua.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
 import type { ObjectState } from "./platform.ts";
 import { SqlPersistence } from "./sql-persistence.ts";
@@ -50,6 +52,7 @@ export interface MemberParts {
 const DEFAULTS: Partial<SettingValues> = {
   ceilingBytes: 64 * 1024 ** 2,
   hintBytes: 16 * 1024 ** 2,
+  busyReplyMs: 2000,
   scriptMemoryBytes: 16 * 1024 ** 2,
   diskReserveBytes: 64 * 1024,
   rewriteMinBytes: 256 * 1024,
@@ -116,7 +119,11 @@ export async function start(
     member: member?.doors,
   });
   try {
-    await persistLua(served.dispatcher.scripts, persistence);
+    const engine = served.dispatcher.scripts;
+    if (engine !== undefined) {
+      await persistScripts(engine, persistence, log);
+      await persistFunctions(engine, persistence);
+    }
     await node.start();
     const door = await new Promise<WebDoor>((resolve, reject) => {
       const listen = async (opened: WebDoor) => {

@@ -7,6 +7,8 @@ import type { StreamKernelExports } from "./kernel-streams.ts";
  * only standalone nodes and strict databases are missing from `kernel.wasm`.
  */
 export interface TypesKernelExports extends StreamKernelExports {
+  /** Selects small buffers and small steps of memory growth. Call it before reset(). */
+  startSmall(): void;
   /** Suspends (1) or resumes (0) expiry. */
   setLoading(loading: number): void;
   /** Selects the rules that commands follow, one of LOG_VERSION. */
