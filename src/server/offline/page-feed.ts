@@ -14,6 +14,7 @@ import { type Device, devicesOf } from "../../store/changes/devices.ts";
 import { imageOf } from "../../store/changes/key-image.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
 import { SYNC_TOPIC } from "../../store/changes/sync-protocol.ts";
+import { withoutCeiling } from "../../store/disk/ceiling.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
 import type { PushedClient } from "../pushes/pushes.ts";
 import type { Ticket } from "../tickets/tickets.ts";
@@ -252,7 +253,8 @@ export class PageFeed {
   }
 
   #push(device: Device): void {
-    const keys = this.#takeKeys();
+    // A page must be able to read the keys of a full table.
+    const keys = withoutCeiling(this.#store.kernel, () => this.#takeKeys());
     this.#isAwaited = false;
     if (keys === undefined) this.#resync();
     else if (this.#missing.length + this.#changed.size === 0) this.#commit(keys, device);

@@ -93,6 +93,11 @@ export class DeviceTable {
     this.#journal = journal;
   }
 
+  /** True once a device has been registered. */
+  get isUsed(): boolean {
+    return this.#revision !== 0;
+  }
+
   get(id: string): Device | undefined {
     return this.#devices.get(id);
   }
@@ -217,7 +222,7 @@ export class DeviceTable {
 
   /** Returns the whole table in parts that consist of frames. There are none if it was never used. */
   snapshot(): Uint8Array[] {
-    if (this.#revision === 0) return [];
+    if (!this.isUsed) return [];
     const parts: Uint8Array[] = [];
     let frames = [frameOf(KIND.base, this.#revision, () => {})];
     let bytes = 0;

@@ -8,26 +8,38 @@
  * Unlike a DUMP payload, an image is written and read by the kernel, so it needs no RDB code.
  */
 import { RingletError } from "../../base/errors.ts";
+import { concat } from "../../codec/concat.ts";
 import { decodeWrite, encodeWrite, FRAME_FLAG } from "../../link/frame.ts";
 import type { Database, Entry } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
-import { AUX_ELEMENTS, applyElements } from "../replication/element-frames.ts";
-import { elementFrame } from "../replication/record-frames.ts";
+import { AUX_ELEMENTS, applyElements, ELEMENT_BYTES } from "../replication/element-frames.ts";
+import { elementFrame, recordSlices } from "../replication/record-frames.ts";
 
 const FORM = { string: 0, collection: 1 } as const;
 const HEAD_BYTES = 9;
 const AUX_OFFSET = 6;
+const SLICE_BYTES = 256 * 1024;
 
 /** Returns the image of an entry. Throws OutOfMemory. */
 export function imageOf(store: EmbeddedStore, database: Database, entry: Entry): Uint8Array {
   const isCollection = database.isObject(entry);
-  const expiry = BigInt(database.expiry(entry));
-  const body = isCollection ? decodeWrite(elementFrame(store, entry)).value : database.value(entry);
-  const image = new Uint8Array(HEAD_BYTES + body.length);
-  image[0] = isCollection ? FORM.collection : FORM.string;
-  new DataView(image.buffer).setBigUint64(1, expiry, true);
-  image.set(body, HEAD_BYTES);
-  return image;
+  const head = new Uint8Array(HEAD_BYTES);
+  head[0] = isCollection ? FORM.collection : FORM.string;
+  new DataView(head.buffer).setBigUint64(1, BigInt(database.expiry(entry)), true);
+  const body = isCollection ? elementsOf(store, database, entry) : [database.value(entry)];
+  return concat([head, ...body]);
+}
+
+/** Encodes a large collection in slices, so that a full table has enough memory to do so. */
+function elementsOf(store: EmbeddedStore, database: Database, entry: Entry): Uint8Array[] {
+  const frames =
+    database.objectBytes(entry) <= SLICE_BYTES
+      ? [elementFrame(store, entry)]
+      : [...recordSlices(store, database.index, database.key(entry), SLICE_BYTES)];
+  // Each slice repeats the head of the collection.
+  return frames.map((frame, at) =>
+    decodeWrite(frame).value.subarray(at === 0 ? 0 : ELEMENT_BYTES.head),
+  );
 }
 
 /** Returns the expiry of an image in ms since the epoch, or 0 if it has none. */
