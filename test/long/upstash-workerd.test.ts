@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Redis } from "@upstash/redis";
+import { SignJWT } from "jose";
 import { afterAll, describe, expect, it, type TestContext } from "vitest";
 import { WebSocket } from "ws";
 import { loadPackage } from "../system/adapters/nodes.ts";
@@ -238,6 +239,33 @@ describe("shards", () => {
     expect(await (await fetch(`${url}/mget/a/b?_token=secret`)).json()).toEqual({
       result: ["1", "2"],
     });
+  });
+
+  it("check a ticket on every shard, and say if a command has run on some", async (context) => {
+    const { post, redis } = await open(context, "tickets", 4);
+    const ticket = await new SignJWT({ ringlet: { read: ["a"], write: ["a"] } })
+      .setProtectedHeader({ alg: "HS256" })
+      .setExpirationTime("1h")
+      .sign(Buffer.from("0123456789abcdef".repeat(4)));
+    const commands = [["MSET", "a", 1, "b", 2], ["GET", "b"], ["FLUSHALL"]];
+    expect(await post("/pipeline", commands, { authorization: `Bearer ${ticket}` })).toEqual([
+      200,
+      [error(/^NOPERM.*failed on 1 of 2 shards/), error(/^NOPERM/), error(/^NOPERM/)],
+    ]);
+    expect(await redis.mget("a", "b")).toEqual([1, null]);
+  });
+
+  it("refuse a body above the limit whose length is not declared", async (context) => {
+    for (const shards of [0, 4]) {
+      const { send } = await open(context, shards === 0 ? "outside" : "tickets", shards);
+      const body = new Blob([new Uint8Array(2 ** 24 + 1)]).stream();
+      const response = await send("/set/a", {
+        method: "POST",
+        body,
+        duplex: "half",
+      } as RequestInit);
+      expect([response.status, await response.json()]).toEqual([413, error(/nothing was run/)]);
+    }
   });
 
   it("deliver the messages of every shard once, and take WebSockets one by one", async (context) => {

@@ -8,7 +8,11 @@ import { scanWithTypes, walk } from "../../system/adapters/upstash-calls.ts";
 import { useLimits } from "../../system/adapters/upstash-limits.ts";
 
 const password = "secret";
-export const Store = nodeObject(() => ({ password, isolateMemoryBytes: "1gb" }));
+export const Store = nodeObject(() => ({
+  password,
+  ticketKeys: "0123456789abcdef".repeat(4),
+  isolateMemoryBytes: "1gb",
+}));
 
 const SHARD_BY = {
   // All keys are on a shard other than the first.
