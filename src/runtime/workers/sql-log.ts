@@ -37,8 +37,8 @@ export class SqlLog {
   /** The rows that hold data, in order. */
   #rows: Row[] = [];
   #lengthRow = NO_ROW;
-  /** The contents of the row that was last read, or of the last row after an append. */
-  #cached: { readonly row: Row; readonly bytes: Uint8Array } | undefined;
+  /** The contents of the rows that were last read or extended, by ID. */
+  #cached = new Map<number, Uint8Array>();
 
   /** Throws RingletError DISK_FAILED. */
   constructor(storage: ObjectStorage) {
@@ -64,19 +64,21 @@ export class SqlLog {
   /** See Disk.read(). */
   read(offset: number, into: Uint8Array): number {
     const end = Math.min(this.size, offset + into.length);
+    const rows = this.#rows.filter(({ start, stop }) => stop > offset && start < end);
+    this.#load(rows);
     into.fill(0);
-    for (const row of this.#rows) {
-      if (row.stop <= offset || row.start >= end) continue;
+    for (const row of rows) {
       const from = Math.max(offset, row.start);
       const to = Math.min(end, row.stop);
-      into.set(this.#bytesOf(row).subarray(from - row.start, to - row.start), from - offset);
+      const bytes = this.#cached.get(row.id)!;
+      into.set(bytes.subarray(from - row.start, to - row.start), from - offset);
     }
     return Math.max(0, end - offset);
   }
 
   /** Frees the memory that read() has used. */
   finishReading(): void {
-    this.#cached = undefined;
+    this.#cached.clear();
   }
 
   /** Appends all of the bytes, or none of them. Throws RingletError DISK_FULL or DISK_FAILED. */
@@ -89,10 +91,11 @@ export class SqlLog {
     const isLengthDue = appends - this.#lengthRow.appends >= APPENDS_PER_LENGTH;
     if (stop - last.start <= TAIL_BYTES && (isCovered || !isLengthDue)) {
       const row = { id: last.id, start: last.start, stop, appends };
-      const extended = concat([this.#bytesOf(last), bytes]);
+      this.#load([last]);
+      const extended = concat([this.#cached.get(last.id)!, bytes]);
       this.#put(this.#generation, row, extended);
       this.#rows[this.#rows.length - 1] = row;
-      this.#cached = { row, bytes: extended };
+      this.#cached.set(row.id, extended);
       return;
     }
     const added: Row[] = [];
@@ -152,7 +155,7 @@ export class SqlLog {
     this.#generation = generation;
     this.#rows = rows;
     this.#lengthRow = NO_ROW;
-    this.#cached = undefined;
+    this.#cached.clear();
   }
 
   /** Removes the file. Throws RingletError DISK_FAILED. */
@@ -182,12 +185,16 @@ export class SqlLog {
     );
   }
 
-  #bytesOf(row: Row): Uint8Array {
-    if (this.#cached?.row !== row) {
-      const [found] = run(this.#storage, "SELECT bytes FROM ringlet_log WHERE id = ?", row.id);
-      const isBlob = found?.bytes instanceof ArrayBuffer;
-      this.#cached = { row, bytes: isBlob ? new Uint8Array(found.bytes as ArrayBuffer) : NO_BYTES };
+  /** Makes the cache hold exactly the contents of `rows`, which must be consecutive. */
+  #load(rows: readonly Row[]): void {
+    const cached = new Map(rows.map(({ id }) => [id, this.#cached.get(id) ?? NO_BYTES]));
+    const missing = rows.filter(({ id }) => !this.#cached.has(id));
+    if (missing.length !== 0) {
+      const query = "SELECT id, bytes FROM ringlet_log WHERE id BETWEEN ? AND ?";
+      for (const { id, bytes } of run(this.#storage, query, missing[0]!.id, missing.at(-1)!.id)) {
+        if (bytes instanceof ArrayBuffer) cached.set(id as number, new Uint8Array(bytes));
+      }
     }
-    return this.#cached.bytes;
+    this.#cached = cached;
   }
 }

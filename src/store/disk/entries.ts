@@ -10,6 +10,8 @@ import { HEAD } from "./files.ts";
 const PAGE_BYTES = 65536;
 /** The number of bytes read at a time. A longer entry is read in one piece. */
 const READ_BYTES = 1024 * 1024;
+/** Enough for the first entry of a file, which has only metadata. */
+const FIRST_READ_BYTES = 4096;
 
 /** A buffer in the kernel's memory that holds one entry at a time. */
 export class EntryRoom {
@@ -125,6 +127,12 @@ export class EntryReader {
     return { from, address: address + ENTRY_HEADER_BYTES, length: length - ENTRY_HEADER_BYTES };
   }
 
+  /** Like the first call of next(), but reads little beyond that entry. */
+  first(): FileEntry | undefined {
+    this.#load(this.#at, ENTRY_HEADER_BYTES, FIRST_READ_BYTES);
+    return this.next();
+  }
+
   /** Skips to the next intact entry. Returns false if there is none. */
   skip(): boolean {
     for (let at = this.#at + ALIGNMENT_BYTES; at < this.#size; at += ALIGNMENT_BYTES) {
@@ -188,10 +196,10 @@ export class EntryReader {
   }
 
   /** Buffers `bytes` bytes from offset `at`, or the rest of the file if that is shorter. */
-  #load(at: number, bytes: number): void {
+  #load(at: number, bytes: number, readBytes = READ_BYTES): void {
     const end = Math.min(this.#size, at + bytes);
     if (at >= this.#from && end <= this.#from + this.#length) return;
-    const wanted = Math.min(this.#size - at, Math.max(bytes, READ_BYTES));
+    const wanted = Math.min(this.#size - at, Math.max(bytes, readBytes));
     const address = this.#room.take(Math.max(wanted, 1));
     const into = this.#store.memory.bytes.subarray(address, address + wanted);
     this.#length = this.#disk.read(this.#name, at, into);

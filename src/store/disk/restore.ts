@@ -157,7 +157,7 @@ class Restoring {
 
   /** Reads a file's initial metadata. Returns undefined if the file has no intact first entry. */
   #begin(file: PersistedFile): Changes | undefined {
-    const first = this.#reader(file).next();
+    const first = this.#reader(file).first();
     if (first === undefined) return undefined;
     this.#taker.facts = undefined;
     if (!this.#taker.take(first)) throw this.#corrupt(file, first.from);
