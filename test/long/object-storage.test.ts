@@ -2,7 +2,7 @@
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import type { Command } from "../fill.ts";
 import { until } from "../system/until.ts";
-import { type ProbedObject, ProbedWorker } from "./package/probed.ts";
+import { CLUSTER, type ProbedObject, ProbedWorker } from "./package/probed.ts";
 
 const worker = new ProbedWorker();
 beforeEach(async (context) => {
@@ -199,5 +199,18 @@ describe("damage", () => {
     expect(salvaged.replies).toEqual(["OK"]);
     const after = await object.run({ crash: true, commands: [["GET", "new"]] });
     expect(after).toMatchObject({ replies: ["value"], rows: 0 });
+  });
+
+  it("is set aside by a member whose data has other replicas", async () => {
+    // The Worker refuses connections at this address, so the other member is never reached.
+    const seeds = [`127.0.0.1:${worker.port}:rack2:dc:0`];
+    const object = objectOf("member-damaged", { cluster: { ...CLUSTER, seeds } });
+    await object.send([["PING"]]);
+    const commands = [["PING"]];
+    const query = "UPDATE ringlet_log SET bytes = substr(bytes, 1, 99)";
+    expect((await object.run({ query, crash: true, commands })).replies).toEqual(["PONG"]);
+    const aside = "SELECT DISTINCT name FROM ringlet_files WHERE name LIKE '%.damaged%'";
+    expect((await object.run({ crash: true, commands })).replies).toEqual(["PONG"]);
+    expect((await object.run({ query: aside })).found).toHaveLength(1);
   });
 });

@@ -4,6 +4,7 @@ import { WebSocket } from "ws";
 import { defineCell } from "../../src/collections/collections.ts";
 import { loadCodec } from "../../src/runtime/node/codec.ts";
 import { edgeNodeMaker } from "../../src/runtime/web/create-node.ts";
+import { breadth } from "../breadth.ts";
 import type { Command } from "../fill.ts";
 import { until } from "../system/until.ts";
 import { type ProbedObject, ProbedWorker } from "./package/probed.ts";
@@ -66,7 +67,9 @@ async function hasLog(object: ProbedObject): Promise<boolean> {
   return (await object.run({ query })).found.length !== 0;
 }
 
-describe.each(["1eb10f76", "4dfb69c"] as const)("objects of %s", (release) => {
+const RELEASES = ["1eb10f76", "4dfb69c"] as const;
+
+describe.each(RELEASES.slice(0, breadth(1, 2)))("objects of %s", (release) => {
   it("migrate whole despite interruptions, and are then refused by that release", async (context) => {
     const worker = new ProbedWorker();
     onTestFinished(() => worker.close());

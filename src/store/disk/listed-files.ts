@@ -1,4 +1,5 @@
 /** Maintains the manifest's list of table files, with the durable length of each file. */
+import type { EmbeddedStore } from "../embedded-store.ts";
 import type { ChangesFile } from "./changes-file.ts";
 import type { Disk } from "./disk.ts";
 import { type PersistedFile, persistedFiles } from "./files.ts";
@@ -7,20 +8,17 @@ import { Manifest } from "./manifest.ts";
 export class ListedFiles {
   readonly #disk: Disk;
   readonly #manifest: Manifest;
-  readonly #hasElements: boolean;
+  readonly #store: EmbeddedStore;
   /** The files that are no longer written to, with their durable lengths. */
   readonly #done = new Map<string, PersistedFile & { readonly bytes: number }>();
   #notedBytes = 0;
   /** The ring format for the next save(). If undefined, the manifest retains its value. */
   ringFormat: number | undefined;
 
-  /**
-   * Starts with the files that exist. They must all be synced before save() is called. For
-   * `hasElements`, see TableContents.
-   */
-  constructor(disk: Disk, hasElements: boolean) {
+  /** Starts with the files that exist. They must all be synced before save() is called. */
+  constructor(disk: Disk, store: EmbeddedStore) {
     this.#disk = disk;
-    this.#hasElements = hasElements;
+    this.#store = store;
     this.#manifest = new Manifest(disk);
     const files = persistedFiles(disk.names());
     for (const file of files) this.done(file, disk.size(file.name));
@@ -52,7 +50,8 @@ export class ListedFiles {
     const table = {
       files: { ...files, [changes.name]: changes.synced },
       power: this.#disk.power,
-      ...(this.#hasElements && { hasElements: true }),
+      ...(!this.#store.hasRingKernel && { hasElements: true }),
+      ...(this.#store.devices?.isUsed === true && { hasDevices: true }),
     };
     const { ringFormat } = this;
     await this.#manifest.save({ table, ...(ringFormat !== undefined && { ringFormat }) });

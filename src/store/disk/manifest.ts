@@ -19,8 +19,8 @@ import { DRAFT_END, type Facts } from "./files.ts";
 
 export const MANIFEST = "manifest";
 /**
- * The newest directory version, which stores the table in a single file. Version 1 has no manifest.
- * A release refuses to open a directory with a version that it does not know.
+ * The newest directory version, which has a single file or the records of offline devices. Version
+ * 1 has no manifest. A release refuses to open a directory with a version that it does not know.
  */
 const FOLDER_VERSION = 5;
 /** The version of a directory whose member has switched to a newer ring format. */
@@ -48,6 +48,8 @@ export interface TableContents {
   readonly hasElements?: boolean | undefined;
   /** True if the table is stored in a single file (single-file.ts). */
   readonly isSingle?: boolean | undefined;
+  /** True if the files may contain the records of offline devices. */
+  readonly hasDevices?: boolean | undefined;
 }
 
 export interface RecordsContents {
@@ -223,7 +225,7 @@ const MOST_GROWTHS = 600;
 
 /** Returns the lowest version that describes a folder, so that older releases can open it. */
 function versionOf({ ringFormat, table }: Contents): number {
-  if (table?.isSingle === true) return FOLDER_VERSION;
+  if (table?.isSingle === true || table?.hasDevices === true) return FOLDER_VERSION;
   if (ringFormat !== undefined) return RING_FORMAT_VERSION;
   return table?.hasElements === true ? ELEMENTS_VERSION : PLAIN_VERSION;
 }

@@ -72,7 +72,7 @@ export class TableFiles {
       since,
       ranges,
     };
-    this.#listed = new ListedFiles(disk, !store.hasRingKernel);
+    this.#listed = new ListedFiles(disk, store);
     this.#changes = this.#beginFirst(restored.number + 1);
   }
 

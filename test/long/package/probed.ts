@@ -13,6 +13,15 @@ import { workerStarter } from "./workerd.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
+/** The default ring of a member, in which it is the only member. */
+export const CLUSTER = {
+  datacenter: "dc",
+  rack: "rack1",
+  tokens: "0",
+  advertise: { host: "127.0.0.1", port: 1 },
+  secret: "a-secret-of-at-least-32-characters",
+};
+
 export type Release = "4dfb69c" | "1eb10f76" | "this build";
 
 /** The steps of a request, in the order in which they run. */
@@ -78,13 +87,7 @@ export class ProbedWorker {
 
   /** Returns an object, which is a ring member if its name starts with "member". */
   object(name: string, options: object = {}): ProbedObject {
-    const cluster = {
-      rack: "rack1",
-      tokens: "0",
-      advertise: { host: "127.0.0.1", port: 1 },
-      secret: "a-secret-of-at-least-32-characters",
-    };
-    const all = { ...(name.startsWith("member") && { cluster }), ...options };
+    const all = { ...(name.startsWith("member") && { cluster: CLUSTER }), ...options };
     const run = async (steps: Steps) => {
       const answer = await fetch(`http://127.0.0.1:${this.port}/?object=${name}`, {
         method: "POST",

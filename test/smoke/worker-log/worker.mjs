@@ -53,6 +53,7 @@ const failed = ({ message }) => `-${message.includes("maxmemory") ? "OOM " : ""}
 export default {
   async fetch(request, env) {
     const name = new URL(request.url).searchParams.get("object");
+    if (name === null) return new Response(null, { status: 404 });
     const objects = name.startsWith("member") ? env.MEMBER : env.STANDALONE;
     const id = objects.idFromName(name);
     if (request.headers.has("upgrade")) return objects.get(id).fetch(request);
