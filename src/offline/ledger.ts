@@ -198,6 +198,11 @@ export class Ledger {
     return given ?? subject;
   }
 
+  /** Records whose store this is, when a ticket has arrived. Rejects with OTHER_USER. */
+  identify(subject: string | undefined): Promise<void> {
+    return this.#update(() => ({ subject: this.checkSubject(subject) }));
+  }
+
   /** Adds the writes that `take` returns to the queue. */
   append(take: () => readonly StoredWrite[]): Promise<void> {
     return this.#update((changes) => {

@@ -63,8 +63,15 @@ const FATAL: ReadonlySet<string> = new Set([
   "STORE_TOO_NEW",
   "OTHER_USER",
 ]);
-/** Further error codes that a later connection may not get. */
-const TEMPORARY = /^(?:DIAL_\w+|DEVICE_FORGOTTEN|NO_PASSWORD)$/;
+
+/**
+ * Returns true if the next connection would get the same error. New strict databases need a moment
+ * to switch to the log version that has devices.
+ */
+const isRefusal = (error: RingletError): boolean =>
+  isPermanent(error) &&
+  !/^(?:DIAL_\w+|DEVICE_FORGOTTEN|NO_PASSWORD)$/.test(error.code) &&
+  !error.message.includes("needs log version");
 
 const FORMAT_OPTIONS = { as: EXECUTE_OPTIONS.as };
 const { expiresInMs, keepTtl, nx, xx, get } = SET_OPTIONS;
@@ -136,7 +143,11 @@ class Page {
     const scope = { path, database: options.database, prefixes: this.#prefixes, subject };
     await ledger.open(scope, () => lostWrites(witness.read()));
     store.onDeleted(() => this.#fail(storeDeleted()));
-    identified.then(() => ledger.checkSubject(subject)).catch((error) => this.#failIfFatal(error));
+    identified
+      .then(() =>
+        subject === scope.subject || this.#closing ? undefined : ledger.identify(subject),
+      )
+      .catch((error) => this.#failIfFatal(error));
     this.#expiry = runtime.every(EXPIRE_MS, () => {
       view.expire();
       this.#report();
@@ -341,8 +352,9 @@ class Page {
 
   #connectionChanged({ state, error }: ConnectionStatus, isNews: boolean): void {
     this.#become(state, error);
-    const isRefused = state === "offline" && error !== undefined && isPermanent(error);
-    if (isNews && isRefused && !TEMPORARY.test(error.code)) callEach(this.#waiting, error);
+    if (isNews && state === "offline" && error !== undefined && isRefusal(error)) {
+      callEach(this.#waiting, error);
+    }
     this.#report();
   }
 

@@ -369,6 +369,19 @@ describe("another user's ticket", () => {
     await checkDelivery();
   });
 
+  it("cannot open a store that has never been online, and whose ticket came late", async () => {
+    const stage = new Stage();
+    const browser = stage.browser();
+    await stage.goOffline(browser);
+    const late = new Promise<void>((resolve) => stage.world.schedule(500, "ticket", resolve));
+    const { page } = await stage.open(browser, {
+      password: () => late.then(() => stage.ticket("ada")),
+    });
+    await stage.run(page.set("a:key", 1));
+    await stage.world.advance(1000);
+    expect(await codeOf(stage.open(browser, { password: stage.ticket("bob") }))).toBe("OTHER_USER");
+  });
+
   it("does not send the pending writes when a page reconnects with it", async () => {
     const { stage, browser, ada, user, checkDelivery } = await adaWithPendingWrite();
     user.name = "bob";
