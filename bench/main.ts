@@ -17,6 +17,7 @@ import { linkFramesBench } from "./link-frames.ts";
 import { membersBench } from "./members.ts";
 import { memcachedBench } from "./memcached-throughput.ts";
 import { movingBench } from "./moving.ts";
+import { offlineRebaseBench } from "./offline-rebase.ts";
 import {
   type BenchOptions,
   BenchUsageError,
@@ -159,6 +160,9 @@ async function run(
       return memcachedBench(processes, options, say);
     case "members":
       return membersBench(options, say);
+    case "offline-rebase":
+      say(name);
+      return offlineRebaseBench(options);
     case "adapters":
       say(name);
       return adaptersBench(options);

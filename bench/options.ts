@@ -27,6 +27,7 @@ export const SECTIONS = [
   "members",
   "groups",
   "adapters",
+  "offline-rebase",
   "web-socket",
   "worker-start",
   "link-frames",
