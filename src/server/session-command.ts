@@ -19,6 +19,7 @@ import { NO_KEYS, unknownSubcommand } from "../store/commands/command.ts";
 import { usageOf } from "../store/commands/syntax.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import type { Slicer } from "../store/slices/slicer.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { Access } from "./access.ts";
 import type { ClientState } from "./client-state.ts";
@@ -67,6 +68,8 @@ export interface CommandHost {
   readonly table: CommandTable<SessionCommand>;
   readonly statistics: Statistics;
   readonly pause: Pause;
+  /** Schedules long commands in time slices. */
+  readonly slicer: Slicer;
   /** Restricts client commands during maintenance. */
   readonly state: ServingState;
   /** Maps each database to its keyspace. */

@@ -5,7 +5,7 @@ import { DIGEST_BYTES, MAX_PAGE_KEYS, SYNC_ERROR } from "../../store/changes/syn
 import { CommandError } from "../../store/commands/command.ts";
 import type { Database, Entry } from "../../store/database.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { Slicer } from "../../store/slices/slicer.ts";
+import type { Slicer } from "../../store/slices/slicer.ts";
 import type { Steps } from "../../store/slices/steps.ts";
 
 /** The keys that a page holds. */
@@ -15,6 +15,12 @@ export interface PageShare {
   readonly prefixes: readonly string[];
   /** The limit for the memory of all keys under the prefixes. */
   readonly maxBytes: number;
+}
+
+/** All scans share the node's slicer, so that many pages that reconnect do not delay other clients. */
+export interface ScanHost {
+  readonly runtime: Runtime;
+  readonly slicer: Slicer;
 }
 
 export interface Differences {
@@ -50,7 +56,8 @@ export function encodeDigests(digests: readonly bigint[]): Uint8Array {
  * CommandError TOOLARGE.
  */
 export async function findDifferences(
-  { store, runtime }: { readonly store: EmbeddedStore; readonly runtime: Runtime },
+  { runtime, slicer }: ScanHost,
+  store: EmbeddedStore,
   share: PageShare,
   digests: Uint8Array,
   isWanted: () => boolean,
@@ -90,8 +97,6 @@ export async function findDifferences(
     }
   }
 
-  // The scan only reads, and must leave the clock of a strict database to its log.
-  const slicer = new Slicer(runtime, { setNow: () => {}, afterCommand: () => {} });
   const steps = scan();
   while (!(await slicer.next(steps, isHeld))) {
     if (isHeld()) await new Promise<void>((resolve) => runtime.after(HELD_MS, resolve));

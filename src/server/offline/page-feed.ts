@@ -6,7 +6,7 @@
  * only a bounded set of names.
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import type { Runtime, Timer } from "../../base/runtime.ts";
+import type { Timer } from "../../base/runtime.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { Keyspace } from "../../engine/keyspace.ts";
 import { readChange } from "../../store/changes/change.ts";
@@ -24,6 +24,7 @@ import {
   findDifferences,
   HELD_MS,
   type PageShare,
+  type ScanHost,
   sizeOf,
 } from "./catch-up.ts";
 
@@ -37,8 +38,7 @@ export interface SavedFeed extends PageShare {
 }
 
 /** The parts of the node that a feed uses. */
-interface FeedHost {
-  readonly runtime: Runtime;
+interface FeedHost extends ScanHost {
   readonly clients: { get(id: number): PushedClient | undefined };
   readonly keyspaces: { of(database: number): Pick<Keyspace, "changes" | "store"> };
 }
@@ -154,12 +154,11 @@ export class PageFeed {
    */
   async catchUp(digests: Uint8Array): Promise<Uint8Array> {
     this.#isFirst = true;
-    const parts = { store: this.#store, runtime: this.#host.runtime };
     const isWanted = () => this.#reader !== undefined;
-    const { keys, obsolete } = await findDifferences(parts, this.#share, digests, isWanted);
+    const found = await findDifferences(this.#host, this.#store, this.#share, digests, isWanted);
     if (!isWanted()) return new Uint8Array(0);
-    this.#missing = keys;
-    return obsolete;
+    this.#missing = found.keys;
+    return found.obsolete;
   }
 
   /** Allows the next push. */
