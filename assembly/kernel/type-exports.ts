@@ -28,6 +28,7 @@ export { createStream as streamMake, putEntry as streamPut, rankOfName as stream
 export { streamIsLarge, streamMergedFrom, streamRemovedAt } from "./types/streams";
 export { streamOrigin, streamSkip, streamWriter } from "./types/stream-origins";
 export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./table/field-events";
+export { earliestExpiry } from "./table/sweep";
 export { setLogVersion } from "./log-version";
 export { setPacked } from "./types/encoding";
 export { nestedGet, nestedPut, nestedRun, ranLarge, ranLargeLength, ranLength, runFor, unreadKind, unreadNumber } from "./run";

@@ -361,4 +361,6 @@ export interface NodeConnection
    * yet, it may be dropped.
    */
   abandon?(answered: (value: RespValue) => void): void;
+  /** Like a PING command, but does not wake a hibernating Durable Object. */
+  ping?(answered: () => void): void;
 }

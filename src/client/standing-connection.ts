@@ -120,7 +120,8 @@ export class StandingConnection {
       const answered = () => {
         isThere = true;
       };
-      connection.send(["PING"], answered, () => {});
+      if (connection.ping !== undefined) connection.ping(answered);
+      else connection.send(["PING"], answered, () => {});
       this.#timer = runtime.after(PING_MS, () => {
         if (isThere) this.#ping(connection);
         else connection.hangUp();

@@ -69,6 +69,14 @@ export class StreamClient extends PipelinedClient implements StreamHandler {
     super.sendAllWritten(requests, waiter);
   }
 
+  /**
+   * Checks that the node is reachable, and calls `answered` if it is. An idle connection uses the
+   * transport's ping if there is one, because a command would wake a hibernating Durable Object.
+   */
+  ping(answered: () => void, isIdle = true): void {
+    if (!isIdle || !this.#stream?.ping?.(answered)) this.send(["PING"], answered, () => {});
+  }
+
   protected get isReady(): boolean {
     return this.#stream !== undefined;
   }

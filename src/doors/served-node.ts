@@ -39,7 +39,13 @@ import { addGroupMetrics } from "./metrics/group-metrics.ts";
 import { addMapMetrics } from "./metrics/map-metrics.ts";
 import { addMessageMetrics } from "./metrics/message-metrics.ts";
 import { addNodeMetrics } from "./metrics/node-metrics.ts";
-import { RespDoor, type RespDoorLimits, type RespDoorParts } from "./resp/door.ts";
+import type { RespConnection } from "./resp/connection.ts";
+import {
+  type KnownClient,
+  RespDoor,
+  type RespDoorLimits,
+  type RespDoorParts,
+} from "./resp/door.ts";
 
 /** The parts that a runtime provides to create a ServedNode. */
 export interface ServedNodeParts {
@@ -230,15 +236,16 @@ export class ServedNode {
   }
 
   /**
-   * Accepts a Redis client on any byte stream. `isTrusted` marks the embedding application, which
-   * needs no password and has no rate limit.
+   * Accepts a Redis client on any byte stream, and returns its connection unless it is refused. For
+   * `isTrusted` and `known`, see RespDoor.accept().
    */
-  accept(stream: ByteStream, isTrusted = false): void {
+  accept(stream: ByteStream, isTrusted = false, known?: KnownClient): RespConnection | undefined {
     try {
-      this.#door.accept(this.held(stream), isTrusted);
+      return this.#door.accept(this.held(stream), isTrusted, known);
     } catch (error) {
       stream.destroy();
       this.node.traps.absorb(error);
+      return undefined;
     }
   }
 

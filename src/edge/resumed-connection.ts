@@ -214,7 +214,13 @@ export class ResumedConnection implements NodeConnection {
       return;
     }
     this.#expectAnswer(client, PING_TIMEOUT_MS);
-    client.send(["PING"], () => this.#endPing(), ignored);
+    client.ping(() => this.#endPing(), this.#waiting.size === 0);
+  }
+
+  ping(answered: () => void): void {
+    const isIdle = this.#onlineSince !== undefined && this.#waiting.size === 0;
+    if (isIdle) this.#client?.ping(answered);
+    else this.send(["PING"], answered, ignored);
   }
 
   /** Reconnects if a blocking command prevents this connection from checking the member itself. */

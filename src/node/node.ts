@@ -191,7 +191,7 @@ export class RingletNode {
     if (this.groups !== undefined) ring?.keeper.followers.add(this.groups);
     if (ring !== undefined) this.proxy?.join(ring);
     this.entropy = parts.entropy?.(this);
-    this.#timer = contained.every(TICK_MS, () => this.#tick());
+    this.#timer = contained.every(TICK_MS, () => this.tick());
   }
 
   /** The backend that holds the data. Undefined unless the node is in proxy mode. */
@@ -243,7 +243,8 @@ export class RingletNode {
     ]);
   }
 
-  #tick(): void {
+  /** Runs one round of periodic maintenance. The node does this by itself every TICK_MS. */
+  tick(): void {
     this.updateClock();
     this.store.tick(this.settings.get("activeExpiry"));
     if (this.#freeing === undefined) this.#free();

@@ -106,6 +106,20 @@ export class Access {
     return welcome;
   }
 
+  /**
+   * Authenticates a client with a ticket that an earlier run of the node has verified. Returns
+   * false if the ticket is no longer valid.
+   */
+  readmit(client: ClientHandle, ticket: Ticket): boolean {
+    if (!this.#parts.tickets!.holds(ticket, this.#now)) {
+      this.tickets.expired++;
+      return false;
+    }
+    client.session.admit(ticket);
+    this.#holders.add(client);
+    return true;
+  }
+
   #refuse(session: ClientState, { code, message }: RingletError): void {
     this.tickets.refused++;
     const host = hostOf(session.facts.remoteAddress);

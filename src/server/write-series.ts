@@ -2,6 +2,7 @@
 // original reply and the write does not run again.
 
 import { toHex } from "../base/hex.ts";
+import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { MAX_SERIES_WRITES } from "../edge/protocol.ts";
 import { RememberedWrites } from "../ring/commands/remembered-writes.ts";
@@ -13,15 +14,31 @@ export const MAX_SERIES = 4096;
 /** How long an unused series is retained, in ms. */
 export const SERIES_RETENTION_MS = 5 * 60_000;
 
+/** The maximum bytes of replies in a saved series. */
+const MAX_SAVED_BYTES = 1024;
+
+/** A series as plain data. Numbers are decimal, and replies are latin1 strings. */
+export interface SavedSeries {
+  readonly name: string;
+  readonly replies: readonly (readonly [number: string, reply: string])[];
+  /** The highest number of a write whose reply is not saved. */
+  readonly forgotten: string;
+}
+
 /** The numbered writes of one client. */
 export class WriteSeries {
   /** A random name that only the client knows. */
   readonly name: string;
-  readonly #writes = new RememberedWrites(() => MAX_SERIES_WRITES, MAX_SERIES_BYTES);
+  /** Created on first use, because a wake restores many series and uses few of them. */
+  #writes: RememberedWrites | undefined;
+  readonly #saved: SavedSeries | undefined;
+  /** The number of calls of once(). */
+  uses = 0;
   /** The time of last use, in ms from Runtime.monotonic(). */
   usedAt = 0;
 
-  constructor(name: string) {
+  constructor(name: string, saved?: SavedSeries) {
+    this.#saved = saved;
     this.name = name;
   }
 
@@ -31,7 +48,31 @@ export class WriteSeries {
    * increase, and a resent write must reuse its original number.
    */
   once(number: bigint, run: () => Promise<Uint8Array>): Promise<Uint8Array> {
-    return this.#writes.once("", number, true, run);
+    this.uses++;
+    return this.#remembered().once("", number, true, run);
+  }
+
+  /** Returns the state that keeps a write from running again in a later run of the node. */
+  save(): SavedSeries {
+    if (this.uses === 0 && this.#saved !== undefined) return this.#saved;
+    const { replies, forgotten } = this.#remembered().recent("", MAX_SAVED_BYTES);
+    return {
+      name: this.name,
+      replies: replies.map(([number, reply]) => [String(number), latin1(reply)]),
+      forgotten: String(forgotten),
+    };
+  }
+
+  #remembered(): RememberedWrites {
+    if (this.#writes !== undefined) return this.#writes;
+    this.#writes = new RememberedWrites(() => MAX_SERIES_WRITES, MAX_SERIES_BYTES);
+    if (this.#saved !== undefined) {
+      this.#writes.restore("", {
+        replies: this.#saved.replies.map(([number, reply]) => [BigInt(number), fromLatin1(reply)]),
+        forgotten: BigInt(this.#saved.forgotten),
+      });
+    }
+    return this.#writes;
   }
 }
 
@@ -53,13 +94,21 @@ export class WriteSeriesTable {
     return series;
   }
 
+  /** Returns the series that WriteSeries.save() has described. */
+  restore(saved: SavedSeries): WriteSeries {
+    const series = this.#byName.get(saved.name) ?? new WriteSeries(saved.name, saved);
+    this.use(series);
+    return series;
+  }
+
   /** Marks a series as recently used, and restores it if it was evicted. */
   use(series: WriteSeries): void {
     series.usedAt = this.#runtime.monotonic();
     this.#byName.delete(series.name);
     this.#byName.set(series.name, series);
+    if (this.#byName.size <= MAX_SERIES) return;
     const [first] = this.#byName.keys();
-    if (this.#byName.size > MAX_SERIES) this.#byName.delete(first!);
+    this.#byName.delete(first!);
   }
 
   #forgetUnused(): void {

@@ -64,6 +64,8 @@ export const AREA = {
    * votes on topology changes.
    */
   topology: 0x05,
+  /** The state that a Durable Object needs after hibernation, apart from its table. */
+  hibernation: 0x0a,
   /** The table's records, and the journal of changes since the records were written. */
   records: 0x10,
   journal: 0x11,

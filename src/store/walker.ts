@@ -28,6 +28,8 @@ export class Walker {
   readonly #longName: number;
   /** True if new cursors have the long name, as log version 1 of strict databases requires. */
   usesLongName = false;
+  /** The position in the latest cursor. 0 if that cursor ended its scan. */
+  lastPlace = 0;
   readonly #isNameless: () => boolean;
 
   /**
@@ -46,6 +48,7 @@ export class Walker {
    * Returns the cursor for a position below 2^32. Position 0 gives cursor 0, which ends the scan.
    */
   cursor(place: number): number {
+    this.lastPlace = place;
     if (place === 0 || this.#isNameless()) return place;
     return (this.usesLongName ? this.#longName : this.#shortName) * PLACE + place;
   }

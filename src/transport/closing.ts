@@ -16,6 +16,7 @@ export const CLOSINGS = {
   failed: { code: 1011, text: "the node has failed, and its log says why" },
   full: { code: 1013, text: "too many clients are connected" },
   ticket: { code: 3000, text: "the ticket is refused, or has expired" },
+  password: { code: 3000, text: "the password has changed" },
   idle: { code: 3008, text: "nothing was sent for too long" },
 } as const satisfies Readonly<Record<string, Closing>>;
 

@@ -23,6 +23,11 @@ export interface ByteStream {
    */
   readonly probePeer?: (() => Promise<boolean>) | undefined;
   /**
+   * Sends a keep-alive message that is not part of the byte stream, and calls `answered` on the
+   * reply. Returns false if the peer does not accept such messages. See text-ping.ts.
+   */
+  ping?(answered: () => void): boolean;
+  /**
    * Sets the handler and starts reading. Call it once, in the event loop turn that delivered the
    * stream.
    */

@@ -55,6 +55,15 @@ export function markFields(record: u32): void {
   slotSet(database, slot, record, slotMarks(slot) | MARK_FIELDS);
 }
 
+/** Returns the earliest expiry of a field of the hash in a marked slot, or Infinity. */
+export function firstFieldExpiry(record: u32): f64 {
+  const order = recordValue(record) + SCORES_AT;
+  if (!hasExpiringFields(record) || load<u32>(order, TREE_COUNT) == 0) return Infinity;
+  seekEnd(order, false);
+  openElement(elementAt(leaf, leafEnd, 0), true);
+  return readScore(valueAt, valueLength);
+}
+
 /**
  * Removes the fields that are due from the hash in a marked slot. Returns true if no field is left.
  */

@@ -4,8 +4,9 @@
 import { now } from "../clock";
 import { RING } from "../features";
 import { entryExpire, expiryHeld } from "./entries";
+import { firstFieldExpiry } from "./expired-fields";
 import { recordExpiry } from "../records/record";
-import { DATABASES, MARK_VOLATILE, slotMarks, slotRecord, tableVolatile, tableWithFields } from "./table";
+import { DATABASES, MARK_FIELDS, MARK_VOLATILE, slotMarks, slotRecord, tableVolatile, tableWithFields } from "./table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 
 let sweepDatabase: u32 = 0;
@@ -69,6 +70,26 @@ function nextDatabase(): void {
   count = 0;
   sweepHash = 0;
   sweepDatabase = (sweepDatabase + 1) & (DATABASES - 1);
+}
+
+/**
+ * Returns the earliest expiry of a key or hash field in a standalone node's database, in ms since
+ * the epoch, or Infinity. Reads every entry that has an expiry.
+ */
+export function earliestExpiry(database: u32): f64 {
+  let earliest: f64 = Infinity;
+  if (RING || tableVolatile(database) + tableWithFields(database) == 0) return earliest;
+  let hash: u32 = 0;
+  do {
+    const first = tableSweep(database, hash);
+    for (let slot = first; slot < first + (SWEEP_SLOTS << 3); slot += 8) {
+      const marks = slotMarks(slot);
+      if (marks & MARK_VOLATILE) earliest = min(earliest, <f64>recordExpiry(slotRecord(slot)));
+      if (marks & MARK_FIELDS) earliest = min(earliest, firstFieldExpiry(slotRecord(slot)));
+    }
+    hash = tableSweepNext(database, hash);
+  } while (hash != 0);
+  return earliest;
 }
 
 /**

@@ -80,7 +80,18 @@ export class RespConnection
 
   /** True if the client receives push messages. */
   get isPushedTo(): boolean {
-    return this.#pushes.isExpected;
+    return this.#pushes.count !== 0;
+  }
+
+  /** The number of sources of push messages. */
+  get pusherCount(): number {
+    return this.#pushes.count;
+  }
+
+  /** True if the connection is open, and has no command or reply in progress. */
+  get isAtRest(): boolean {
+    const isBusy = this.waiting || this.isThrottled || this.closing || this.#ended;
+    return !isBusy && this.pendingInputBytes === 0 && this.unsentBytes === 0;
   }
 
   /** True if the connection will close once the received commands are answered. */

@@ -7,7 +7,7 @@ import type { RequestDriver } from "../../engine/client.ts";
 import { KernelDriver } from "../../engine/kernel-driver.ts";
 import { hostOf } from "../../link/failure.ts";
 import type { RingletNode } from "../../node/node.ts";
-import { ClientState } from "../../server/client-state.ts";
+import { ClientState, type ConnectionInfo } from "../../server/client-state.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback, OpenConnections, type Refusal, refuseClient } from "../open-connections.ts";
@@ -54,6 +54,9 @@ export interface RespDoorLimits extends PaceLimits {
   /** Whether remote clients are refused while no authentication is configured. */
   readonly protectedMode: boolean;
 }
+
+/** The identity of a client that an earlier run of the node has accepted. */
+export type KnownClient = Pick<ConnectionInfo, "id" | "connectedAt">;
 
 export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly dispatcher: Dispatcher;
@@ -115,27 +118,29 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   }
 
   /**
-   * Accepts a client, or refuses it with an error reply. `isTrusted` marks the embedding
-   * application, which needs no authentication and has no rate limit.
+   * Accepts a client, or refuses it with an error reply and returns undefined. `isTrusted` marks
+   * the embedding application, which needs no authentication and has no rate limit. `known` clients
+   * have passed the checks before, and must be accepted first and in the order of their IDs.
    */
-  accept(stream: ByteStream, isTrusted = false): void {
-    const refusal = this.#refusal(stream);
+  accept(stream: ByteStream, isTrusted = false, known?: KnownClient): RespConnection | undefined {
+    const refusal = known === undefined ? this.#refusal(stream) : undefined;
     if (refusal !== undefined) {
       this.#reject(stream, refusal);
-      return;
+      return undefined;
     }
     const kernelConnection = this.#node.store.kernel.connectionOpen() >>> 0;
     if (kernelConnection === 0) {
       const { message } = this.#node.store.outOfMemory();
       const text = `-OOM no memory for another client: ${message}\r\n`;
       refuseClient(stream, { text, why: "full" });
-      return;
+      return undefined;
     }
+    if (known !== undefined) this.#nextId = known.id;
     const facts = {
       id: this.#nextId++,
       remoteAddress: stream.remoteAddress,
       localAddress: stream.localAddress,
-      connectedAt: this.now(),
+      connectedAt: known?.connectedAt ?? this.now(),
       probePeer: stream.probePeer,
     };
     const session = new ClientState(
@@ -151,6 +156,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     this.dispatcher.clients.add(connection);
     served.start(connection);
     connection.keepPace();
+    return connection;
   }
 
   /**

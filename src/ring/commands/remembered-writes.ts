@@ -10,7 +10,14 @@ interface Remembered {
   readonly asker: string;
   readonly counter: bigint;
   readonly result: Promise<Uint8Array>;
-  bytes: number;
+  /** Undefined until the write has succeeded. */
+  reply: Uint8Array | undefined;
+}
+
+/** The latest replies to a sender's writes, and the highest counter of any other write. */
+export interface RecentWrites {
+  readonly replies: readonly (readonly [counter: bigint, reply: Uint8Array])[];
+  readonly forgotten: bigint;
 }
 
 export class RememberedWrites {
@@ -54,29 +61,53 @@ export class RememberedWrites {
       );
     }
     const result = run();
-    const remembered: Remembered = { asker, counter, result, bytes: 0 };
+    const remembered: Remembered = { asker, counter, result, reply: undefined };
     this.#byId.set(id, remembered);
     result.then(
-      (reply) => this.#weigh(id, remembered, reply.length),
+      (reply) => this.#weigh(id, remembered, reply),
       () => {},
     );
     this.#trim();
     return result;
   }
 
-  #weigh(id: string, remembered: Remembered, bytes: number): void {
+  /** Returns as many of a sender's latest replies as fit into `maxBytes`. */
+  recent(asker: string, maxBytes: number): RecentWrites {
+    const replies: [bigint, Uint8Array][] = [];
+    let forgotten = this.#forgotten.get(asker) ?? -1n;
+    let bytes = 0;
+    for (const { counter, reply, asker: sender } of [...this.#byId.values()].reverse()) {
+      if (sender !== asker) continue;
+      bytes += reply?.length ?? 0;
+      if (reply !== undefined && bytes <= maxBytes) replies.unshift([counter, reply]);
+      else if (counter > forgotten) forgotten = counter;
+    }
+    return { replies, forgotten };
+  }
+
+  /** Adds what recent() has returned in an earlier run of the node. */
+  restore(asker: string, { replies, forgotten }: RecentWrites): void {
+    this.#forgotten.set(asker, forgotten);
+    for (const [counter, reply] of replies) {
+      const result = Promise.resolve(reply);
+      this.#byId.set(`${asker}:${counter}`, { asker, counter, result, reply });
+      this.#bytes += reply.length;
+    }
+  }
+
+  #weigh(id: string, remembered: Remembered, reply: Uint8Array): void {
     if (this.#byId.get(id) !== remembered) return;
-    remembered.bytes = bytes;
-    this.#bytes += bytes;
+    remembered.reply = reply;
+    this.#bytes += reply.length;
     this.#trim();
   }
 
   /** Evicts the oldest results until both limits are met. */
   #trim(): void {
-    for (const [id, { asker, counter, bytes }] of this.#byId) {
+    for (const [id, { asker, counter, reply }] of this.#byId) {
       if (this.#byId.size <= this.#most() && this.#bytes <= this.#maxBytes) return;
       this.#byId.delete(id);
-      this.#bytes -= bytes;
+      this.#bytes -= reply?.length ?? 0;
       if (counter > (this.#forgotten.get(asker) ?? -1n)) this.#forgotten.set(asker, counter);
     }
   }

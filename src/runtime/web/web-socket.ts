@@ -4,6 +4,7 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import type { ByteStream } from "../../transport/stream.ts";
+import { TEXT_PING, TEXT_PONG } from "../../transport/text-ping.ts";
 import { type MessageSocket, WebSocketStream } from "../../transport/web-socket-stream.ts";
 
 /** The interval for polling `bufferedAmount`, in ms. WebSockets have no drain event. */
@@ -22,7 +23,7 @@ export interface WebSocketLike {
   readonly readyState: number;
   readonly OPEN: number;
   readonly bufferedAmount: number;
-  send(data: Uint8Array<ArrayBuffer>): void;
+  send(data: Uint8Array<ArrayBuffer> | string): void;
   close(code?: number, reason?: string): void;
   addEventListener(type: "open" | "error", listener: () => void): void;
   addEventListener(type: "message", listener: (event: { readonly data: unknown }) => void): void;
@@ -58,16 +59,27 @@ export function dialWebSocket(
         cause,
       });
     }
-    const stream = streamOver(socket, {
-      remoteAddress,
-      isEncrypted: url.startsWith("wss:"),
+    const peer = { remoteAddress, isEncrypted: url.startsWith("wss:") };
+    /** The callbacks of unanswered text pings. Undefined unless the node accepts them. */
+    let pings: (() => void)[] | undefined;
+    const stream = streamOver(socket, peer, () => {
+      pings ??= [];
+      pings.shift()?.();
     });
+    stream.ping = (answered) => {
+      if (pings === undefined) return false;
+      pings.push(answered);
+      socket.send(TEXT_PING);
+      return true;
+    };
     const timer = setTimeout(() => {
       reject(new RingletError("DIAL_TIMEOUT", `${url} does not answer`));
       socket.close();
     }, DIAL_TIMEOUT_MS);
     socket.addEventListener("open", () => {
       clearTimeout(timer);
+      // Ask whether the node accepts text pings.
+      socket.send(new Uint8Array(0));
       resolve(stream);
     });
     socket.addEventListener("close", (event) => {
@@ -84,16 +96,18 @@ export function noWebSocket(): RingletError {
   );
 }
 
-/** Wraps a standard WebSocket in a stream. */
+/** Wraps a standard WebSocket in a stream. `ponged`, if given, is called for each TEXT_PONG. */
 export function streamOver(
   socket: WebSocketLike,
   peer: { readonly remoteAddress: string; readonly isEncrypted: boolean },
+  ponged?: () => void,
 ): ByteStream {
   socket.binaryType = "arraybuffer";
   const stream = new WebSocketStream(messageSocket(socket), { ...peer, localAddress: "" });
-  socket.addEventListener("message", ({ data }) =>
-    stream.received(data instanceof ArrayBuffer ? new Uint8Array(data) : undefined),
-  );
+  socket.addEventListener("message", ({ data }) => {
+    if (data === TEXT_PONG && ponged !== undefined) ponged();
+    else stream.received(data instanceof ArrayBuffer ? new Uint8Array(data) : undefined);
+  });
   // The "error" event has no details, and is always followed by "close".
   socket.addEventListener("error", () => {});
   socket.addEventListener("close", (event) =>

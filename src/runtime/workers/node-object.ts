@@ -5,11 +5,14 @@
 
 import { DurableObject } from "cloudflare:workers";
 import type { CommandMethods } from "../../client/command-client.ts";
+import { CLOSINGS } from "../../transport/closing.ts";
+import type { Hibernation, OwnHandlers } from "./hibernation/hibernation.ts";
+import { closeSocket } from "./hibernation/sleeping-socket.ts";
 import { type CallOutcome, type ObjectCall, serveCall } from "./object-calls.ts";
 import { type MemberParts, type ObjectParts, type Running, start } from "./object-node.ts";
 import type { NodeObjectOptions } from "./object-options.ts";
 import { answer } from "./object-requests.ts";
-import type { ObjectState } from "./platform.ts";
+import type { ObjectState, WorkerSocket } from "./platform.ts";
 import { ShardRecord } from "./shards/record.ts";
 
 export type { MemberParts, NodeObjectOptions };
@@ -29,13 +32,34 @@ export interface NodeObject extends CommandMethods {
 /** A Durable Object class for a Worker to export. Each instance is a node. */
 export type NodeObjectClass<Env> = new (state: ObjectState, env: Env) => NodeObject;
 
+const SOCKET_HANDLERS = ["webSocketMessage", "webSocketClose", "webSocketError"] as const;
+
 export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObjectClass<Env> {
-  return class extends DurableObject<Env> implements NodeObject {
+  return class RingletObject extends DurableObject<Env> implements NodeObject {
     #running: Promise<Running> | undefined;
     readonly #shard = new ShardRecord(this.ctx.storage.sql);
 
     async fetch(request: Request): Promise<Response> {
-      return this.#shard.refuse(request) ?? answer(await this.#node(), request);
+      return this.#shard.refuse(request) ?? this.#serve((running) => answer(running, request));
+    }
+
+    async webSocketMessage(socket: WorkerSocket, message: string | ArrayBuffer): Promise<void> {
+      await this.#onSocket(socket, (hibernation) => hibernation.received(socket, message));
+    }
+
+    async webSocketClose(socket: WorkerSocket, code: number): Promise<void> {
+      const isNormal = code === CLOSINGS.done.code || code === CLOSINGS.stopping.code;
+      const error = isNormal ? undefined : new Error(`the WebSocket was closed (${code})`);
+      await this.#onSocket(socket, (hibernation) => hibernation.closed(socket, error));
+    }
+
+    async webSocketError(socket: WorkerSocket, cause: unknown): Promise<void> {
+      const error = new Error("the WebSocket has failed", { cause });
+      await this.#onSocket(socket, (hibernation) => hibernation.closed(socket, error));
+    }
+
+    async alarm(): Promise<void> {
+      (await this.#node()).hibernation?.alarm();
     }
 
     get(...args: unknown[]) {
@@ -72,16 +96,44 @@ export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObje
     }
 
     /** Forwards a call to the client. */
-    async #run(method: keyof CommandMethods, args: unknown[]): Promise<never> {
-      const { client } = await this.#node();
-      return Reflect.apply(client[method], client, args) as never;
+    #run(method: keyof CommandMethods, args: unknown[]): Promise<never> {
+      return this.#serve(({ client }) => Reflect.apply(client[method], client, args) as never);
     }
 
-    #node(): Promise<Running> {
+    /** Runs a request or an RPC call on the node. */
+    async #serve<T>(work: (running: Running) => Promise<T>): Promise<T> {
+      const running = await this.#node();
+      return running.hibernation?.during(() => work(running)) ?? work(running);
+    }
+
+    /** Handles an event of a socket. If the node cannot start, the event is lost with the socket. */
+    async #onSocket(socket: WorkerSocket, handle: (hibernation: Hibernation) => void) {
+      if (!this.#handlers.sockets) return;
+      try {
+        const { hibernation } = await this.#node(socket);
+        if (hibernation !== undefined) handle(hibernation);
+      } catch (error) {
+        closeSocket(socket, "failed");
+        throw error;
+      }
+    }
+
+    /** A subclass that defines handlers of its own keeps its alarm and its sockets to itself. */
+    get #handlers(): OwnHandlers {
+      const own = RingletObject.prototype;
+      return {
+        alarm: this.alarm === own.alarm,
+        sockets: SOCKET_HANDLERS.every((name) => this[name] === own[name]),
+      };
+    }
+
+    #node(socket?: WorkerSocket): Promise<Running> {
+      if (this.#running !== undefined) return this.#running;
+      const waking = { state: this.ctx, handlers: this.#handlers, socket };
       const stopped = () => {
         this.#running = undefined;
       };
-      this.#running ??= start(this.ctx, configure(this.env), stopped).catch((error) => {
+      this.#running = start(waking, configure(this.env), stopped).catch((error) => {
         stopped();
         throw error;
       });

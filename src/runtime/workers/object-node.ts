@@ -22,9 +22,10 @@ import type { KernelExports } from "../../store/kernel/kernel.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { loadClientCodec } from "./client-codec.ts";
+import type { Hibernation } from "./hibernation/hibernation.ts";
+import { prepareWake, type Waking } from "./hibernation/wake.ts";
 import { commandsWithLua } from "./lua.ts";
 import { type NodeObjectOptions, readObjectOptions } from "./object-options.ts";
-import type { ObjectState } from "./platform.ts";
 import { SqlPersistence } from "./sql-persistence.ts";
 import { persistInObject } from "./sql-table.ts";
 
@@ -75,6 +76,8 @@ export interface Running {
   readonly client: CommandClient;
   readonly maxBodyBytes: () => number;
   readonly share: MemoryShare;
+  /** Undefined for a member, which never hibernates. */
+  readonly hibernation: Hibernation | undefined;
 }
 
 /**
@@ -82,25 +85,30 @@ export interface Running {
  * request can restart it.
  */
 export async function start(
-  { id, storage }: ObjectState,
+  waking: Waking,
   { options, member, groups, kernel }: ObjectParts,
   stopped: () => void,
 ): Promise<Running> {
+  const { id, storage } = waking.state;
   const { ticketKeys, log, scripts, isolateMemoryBytes, settings } = readObjectOptions(options);
   const codec = member?.codec ?? loadClientCodec();
   const tickets =
     ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, member?.name, log);
-  const share = ISOLATE.join(isolateMemoryBytes, () => RUNTIME.monotonic(), id.toString());
   const persistence = new SqlPersistence(storage);
+  const wake =
+    member === undefined
+      ? await prepareWake(waking, { runtime: RUNTIME, persistence, settings, tickets, log })
+      : undefined;
+  const share = ISOLATE.join(isolateMemoryBytes, () => RUNTIME.monotonic(), id.toString());
   const make = () =>
     new RingletNode({
-      runtime: RUNTIME,
+      runtime: wake?.runtime ?? RUNTIME,
       kernel: instantiate<KernelExports>(kernel),
       log,
       share,
       groups,
-      settings: { ...DEFAULTS, ...settings },
-      table: persistInObject(storage),
+      settings: { ...DEFAULTS, ...settings, ...wake?.changedSettings },
+      table: persistInObject(storage, wake?.reportedUpTo),
       persistence,
       cluster: member?.cluster,
     });
@@ -133,9 +141,10 @@ export async function start(
       listenWeb(served, listen, codec).catch(reject);
     });
     const maxBodyBytes = () => node.settings.get("webMessageBytes");
+    const hibernation = wake?.revive(served);
     const client = new CommandClient(served.clientParts(codec));
     node.traps.onTrap(() => void served.close().then(stopped, stopped));
-    return { member, door, client, maxBodyBytes, share };
+    return { member, door, client, maxBodyBytes, share, hibernation };
   } catch (error) {
     await served.close();
     throw node.traps.failure ?? error;

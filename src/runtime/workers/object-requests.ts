@@ -24,9 +24,9 @@ export async function answer(running: Running, request: Request): Promise<Respon
   const refusal = isClient ? door.refuseSocket(origin) : refuseMember(member, origin);
   if (refusal) return new Response(`${refusal}\n`, { status: 403 });
   const { 0: theirs, 1: ours } = new WebSocketPair();
-  const stream = opened(ours, remoteAddress);
-  if (isClient) door.acceptSocket(stream);
-  else member!.accept(stream);
+  if (!isClient) member!.accept(opened(ours, remoteAddress));
+  else if (running.hibernation?.acceptsSockets) running.hibernation.accept(ours, remoteAddress);
+  else door.acceptSocket(opened(ours, remoteAddress));
   return new Response(null, { status: 101, webSocket: theirs } as ResponseInit);
 }
 

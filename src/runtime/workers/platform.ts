@@ -7,12 +7,22 @@
 export interface ObjectState {
   readonly id: { toString(): string };
   readonly storage: ObjectStorage;
+  /** Accepts a WebSocket that stays open while the object hibernates. */
+  acceptWebSocket(socket: WorkerSocket, tags: string[]): void;
+  getWebSockets(tag: string): WorkerSocket[];
+  /** Makes the platform answer a text message without waking the object. */
+  setWebSocketAutoResponse(pair: { readonly request: string; readonly response: string }): void;
+  getWebSocketAutoResponseTimestamp(socket: WorkerSocket): Date | null;
 }
 
 export interface ObjectStorage {
   readonly sql: SqlStorage;
   /** Runs `task` in a transaction, which is rolled back if `task` throws. */
   transactionSync<T>(task: () => T): T;
+  /** The object's single alarm. Times are in ms since the epoch. */
+  getAlarm(): Promise<number | null>;
+  setAlarm(time: number): Promise<void>;
+  deleteAlarm(): Promise<void>;
 }
 
 export interface SqlStorage {
@@ -26,6 +36,9 @@ export type SqlResult = string | number | ArrayBuffer | null;
 /** A WebSocket in Workers. It cannot send or receive until accept() is called. */
 export interface WorkerSocket extends WebSocket {
   accept(): void;
+  /** Sets a value that survives hibernation. Throws if the value is too large. */
+  serializeAttachment(value: unknown): void;
+  deserializeAttachment(): unknown;
 }
 
 /** The response to a WebSocket upgrade request. */

@@ -18,5 +18,11 @@ declare module "cloudflare:workers" {
 /** Creates the two ends of a WebSocket: one for the client and one for the object. */
 declare const WebSocketPair: new () => Record<0 | 1, import("./platform.ts").WorkerSocket>;
 
+/** A text message and its automatic response. */
+declare const WebSocketRequestResponsePair: new (
+  request: string,
+  response: string,
+) => { readonly request: string; readonly response: string };
+
 /** A pipe for bytes that the runtime implements natively. */
 declare const IdentityTransformStream: new () => TransformStream<Uint8Array, Uint8Array>;

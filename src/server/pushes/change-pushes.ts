@@ -11,10 +11,12 @@
  * key.
  */
 
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { CHANGES_TOPIC } from "../../client/changes.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { ChangeRelay, Cover } from "../../ring/changes/relay.ts";
 import { readChange } from "../../store/changes/change.ts";
+import type { FollowedKeys } from "../../store/changes/followers.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
 import type { ChangeStreams } from "../../store/changes/streams.ts";
 import type { ChangesRequest } from "./changes-request.ts";
@@ -24,11 +26,30 @@ import type { PushedClient } from "./pushes.ts";
 const CHUNK_BYTES = 16 * 1024;
 const MAX_UNSENT_BYTES = 64 * 1024;
 
+/** A change stream as plain data. Keys and prefixes are latin1 strings. */
+export interface SavedFollowing {
+  readonly followed: SavedKeys;
+  readonly withValues: boolean;
+  /** The last position that the client was sent. No followed key has changed since. */
+  readonly position: string;
+}
+
+type SavedKeys = readonly [database: number, keys: string[], prefixes: string[]];
+
+const saveKeys = ({ database, keys, prefixes }: FollowedKeys): SavedKeys => [
+  database,
+  keys.map((key) => latin1(key)),
+  prefixes.map((prefix) => latin1(prefix)),
+];
+
 /** Creates and counts the change streams of a node's clients. */
 export class ChangePushes {
   readonly streams: ChangeStreams;
   readonly #relay: ChangeRelay | undefined;
   readonly counters = { followers: 0, pushed: 0, resyncs: 0 };
+  /** The streams that were restored from an earlier run, and the position at which they went on. */
+  readonly #restored: SavedFollowing[] = [];
+  #restoredAt: string | undefined;
 
   /** `relay` fetches the changes of keys that this ring member does not store. */
   constructor(streams: ChangeStreams, relay: ChangeRelay | undefined) {
@@ -52,10 +73,37 @@ export class ChangePushes {
     cover: Cover | undefined,
   ): Following {
     const { followed, from, withValues } = request;
-    const start = { from, since: cover?.since ?? 0 };
+    const start = { from: from && this.#translate(from, followed), since: cover?.since ?? 0 };
     const reader = new ChangeReader(streams, [followed], start, () => following.goOn());
     const following = new Following(client, reader, withValues, this.counters, cover);
     return following;
+  }
+
+  /**
+   * Continues a stream that Following.save() has described in an earlier run of the node. Call it
+   * before anything has changed in this run. Throws OutOfMemory.
+   */
+  restore(client: PushedClient, saved: SavedFollowing): Following {
+    const [database, keys, prefixes] = saved.followed;
+    const followed = { database, keys: keys.map(fromLatin1), prefixes: prefixes.map(fromLatin1) };
+    const request = { followed, withValues: saved.withValues, from: undefined };
+    const following = this.begin(client, request, this.streams, undefined);
+    this.#restored.push(saved);
+    this.#restoredAt ??= following.position;
+    following.sentPosition = saved.position;
+    return following;
+  }
+
+  /**
+   * Converts the last position of a restored stream to a position of this run, so that the client
+   * can resume the stream on another connection. Returns any other position unchanged.
+   */
+  #translate(position: string, followed: FollowedKeys): string {
+    const candidates = this.#restored.filter((saved) => saved.position === position);
+    if (candidates.length === 0) return position;
+    const keys = JSON.stringify(saveKeys(followed));
+    const isRestored = candidates.some((saved) => JSON.stringify(saved.followed) === keys);
+    return isRestored ? this.#restoredAt! : position;
   }
 }
 
@@ -67,6 +115,8 @@ export class Following {
   readonly #cover: Cover | undefined;
   readonly #leave: () => void;
   #isStopped = false;
+  /** The last position that the client was sent. */
+  sentPosition: string;
 
   constructor(
     client: PushedClient,
@@ -81,12 +131,19 @@ export class Following {
     this.#counters = counters;
     this.#cover = cover;
     this.#leave = client.addPusher({ drained: () => this.goOn(), closed: () => this.stop() });
+    this.sentPosition = reader.position;
     counters.followers++;
   }
 
   /** The position after the last change that was sent. */
   get position(): string {
     return this.#reader.position;
+  }
+
+  /** Describes the stream. The client must have been sent all changes. */
+  save(): SavedFollowing {
+    const followed = saveKeys(this.#reader.followed[0]!);
+    return { followed, withValues: this.#withValues, position: this.sentPosition };
   }
 
   /** Sends pending changes until none are left or the client's backlog is full. */
@@ -138,6 +195,7 @@ export class Following {
     push.push(items);
     push.bulk(CHANGES_TOPIC);
     push.bulk(kind);
-    push.bulk(this.position);
+    this.sentPosition = this.position;
+    push.bulk(this.sentPosition);
   }
 }

@@ -12,9 +12,9 @@ export class ClientPushes {
   /** The bytes of pushes that are being held. */
   heldBytes = 0;
 
-  /** True if the client expects pushes. */
-  get isExpected(): boolean {
-    return this.#pushers.size > 0;
+  /** The number of sources of pushes. */
+  get count(): number {
+    return this.#pushers.size;
   }
 
   add(pusher: Pusher): () => void {

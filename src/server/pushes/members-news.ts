@@ -37,6 +37,11 @@ export class MembersNews {
     for (const view of views) writeMember(reply, view);
   }
 
+  /** Returns true if a client follows the changes. */
+  has(client: PushedClient): boolean {
+    return this.#followers.has(client);
+  }
+
   /** Subscribes a client to all future changes. */
   follow(client: PushedClient): void {
     if (this.#followers.has(client)) return;

@@ -61,6 +61,11 @@ export class Tickets {
     return passedOver;
   }
 
+  /** The fingerprints of the keys. */
+  get prints(): readonly string[] {
+    return this.#keys.map((key) => key.print);
+  }
+
   /** Returns true if a ticket has not expired and its signing key is still configured. */
   holds({ expiresAt, print }: Ticket, now: number): boolean {
     return now < expiresAt && this.#keys.some((key) => key.print === print);

@@ -122,6 +122,11 @@ export interface TypesKernelExports extends StreamKernelExports {
   fieldEventsEnable(enabled: number): void;
   fieldEventsLength(): number;
   fieldEventsTake(): number;
+  /**
+   * Returns the earliest expiry of a key or hash field in a standalone node's database, in ms since
+   * the epoch, or Infinity.
+   */
+  earliestExpiry(database: number): number;
   /** Returns the number of hashes in a database that have fields with an expiry. */
   withFieldsCount(database: number): number;
   /** Returns the number of hashes that volatileCount() includes although only fields expire. */

@@ -1,0 +1,68 @@
+/**
+ * A runtime whose periodic timers can be paused, because a Durable Object cannot hibernate while it
+ * has a timer. One-shot timers are never paused: they stand for work in progress.
+ */
+import type { Runtime, Timer } from "../../../base/runtime.ts";
+
+interface Periodic {
+  readonly periodMs: number;
+  readonly task: () => void;
+  /** The time of the next call, in ms since the epoch. */
+  dueAt: number;
+  timer: Timer | undefined;
+}
+
+export class PausedTimers {
+  readonly runtime: Runtime;
+  readonly #base: Runtime;
+  readonly #all = new Set<Periodic>();
+  #isPaused = false;
+
+  constructor(base: Runtime) {
+    this.#base = base;
+    this.runtime = { ...base, every: (periodMs, task) => this.#add(periodMs, task) };
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    for (const periodic of this.#all) {
+      periodic.timer?.cancel();
+      periodic.timer = undefined;
+    }
+  }
+
+  /** Restarts the timers. A task that became due during the pause runs once, synchronously. */
+  resume(): void {
+    if (!this.#isPaused) return;
+    this.#isPaused = false;
+    const now = this.#base.now();
+    for (const periodic of this.#all) {
+      if (periodic.dueAt <= now) this.#run(periodic);
+      else this.#schedule(periodic, Math.min(periodic.dueAt - now, periodic.periodMs));
+    }
+  }
+
+  #add(periodMs: number, task: () => void): Timer {
+    const dueAt = this.#base.now() + periodMs;
+    const periodic: Periodic = { periodMs, task, dueAt, timer: undefined };
+    this.#all.add(periodic);
+    if (!this.#isPaused) this.#schedule(periodic, periodMs);
+    return {
+      cancel: () => {
+        periodic.timer?.cancel();
+        this.#all.delete(periodic);
+      },
+    };
+  }
+
+  #schedule(periodic: Periodic, delayMs: number): void {
+    periodic.timer?.cancel();
+    periodic.timer = this.#base.after(delayMs, () => this.#run(periodic));
+  }
+
+  #run(periodic: Periodic): void {
+    periodic.dueAt = this.#base.now() + periodic.periodMs;
+    this.#schedule(periodic, periodic.periodMs);
+    periodic.task();
+  }
+}
