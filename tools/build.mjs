@@ -167,6 +167,7 @@ function distPart() {
       await runScript("node_modules/typescript/bin/tsc", ["-p", "tsconfig.json"]);
       for (const file of files) copyWhole(`build/${file}`, `dist/${file}`);
       await inlineModule("codec");
+      await inlineModule("types");
       removeOrphans();
       copyDeclarations();
       // Import lazily, because nothing else in this file needs installed packages.

@@ -66,7 +66,7 @@ export async function joinModules() {
     ...filesOfNode(),
   ];
   const code = await joined({ ...EXPORTS, ...APART, main: "cli/main" }, files, plugins);
-  const chunks = [...code, ...help, await wsAsModule(), ...lmdbImporters()];
+  const chunks = [...code, ...help, await offlinePage(), await wsAsModule(), ...lmdbImporters()];
   // Write shared chunks before entry points, so that an entry point never imports a missing file.
   for (const chunk of [...chunks].sort((a, b) => a.isEntry - b.isEntry)) {
     writeWhole(chunk.fileName, inLatin(importLmdbIndirectly(dropBareImports(chunk.code))));
@@ -244,6 +244,25 @@ function embedWasm() {
       ].join("\n");
     },
   };
+}
+
+/**
+ * Bundles ringlet/offline into one minified file without imports, so that a page can load it without
+ * a bundler and a service worker can cache it by one URL. Classes keep their names, which are also
+ * the names of errors.
+ */
+async function offlinePage() {
+  const { output } = await build({
+    input: join(dist, "runtime/web/offline/exports.js"),
+    platform: "browser",
+    write: false,
+    output: {
+      entryFileNames: "lib/offline.js",
+      comments: false,
+      minify: { mangle: { keepNames: { class: true, function: false } } },
+    },
+  });
+  return output[0];
 }
 
 /** Imports ws as "#ws", which package.json maps to the package, or for bundlers to wsAsModule(). */

@@ -10,7 +10,7 @@ import { requireRuntime } from "./package/runtimes.ts";
 
 const ENTRIES = [
   "ringlet",
-  ...["node", "web", "codec", "collections", "sim", "deno", "bun", "workers"].map(
+  ...["node", "web", "offline", "codec", "collections", "sim", "deno", "bun", "workers"].map(
     (name) => `ringlet/${name}`,
   ),
 ];

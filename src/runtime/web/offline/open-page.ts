@@ -1,0 +1,106 @@
+/** Assembles an offline page from the browser's APIs. */
+import { RingletError } from "../../../base/errors.ts";
+import { openOfflinePage } from "../../../offline/page.ts";
+import type { OfflinePage } from "../../../offline/page-api.ts";
+import { type OfflinePageOptions, readPageOptions } from "../../../offline/page-options.ts";
+import type { KernelExports } from "../../../store/kernel/kernel.ts";
+import type { ByteStream } from "../../../transport/stream.ts";
+import { loadClientCodec } from "../client-codec.ts";
+import { bytesOf } from "../module-text.ts";
+import { typesText } from "../types-text.ts";
+import { onWake } from "../wake.ts";
+import { webRuntime } from "../web-runtime.ts";
+import { dialWebSocket } from "../web-socket.ts";
+import { openIndexedDb } from "./indexed-db.ts";
+import { broadcastChannel, localWitness, webLock } from "./tabs.ts";
+
+/**
+ * Opens a local copy of the keys under some prefixes, which accepts writes while offline. Resolves
+ * as soon as the stored copy is loaded, and connects to the server in the background.
+ *
+ * Rejects with a RingletError that has one of these codes:
+ * - BAD_SETTING, BAD_URL: an option is invalid.
+ * - NO_BROWSER, INSECURE_ORIGIN, WASM_BLOCKED: the page cannot run in this environment.
+ * - STORE_BLOCKED, STORE_TOO_NEW, STORE_FULL, STORE_FAILED: IndexedDB could not be opened.
+ *
+ * @example
+ * const page = await openPage({ connect: "wss://example.org", prefixes: ["todo:"], password });
+ * page.onChange(() => render(page.read(["HGETALL", "todo:items"], { as: "text" })));
+ * await page.execute(["HSET", "todo:items", crypto.randomUUID(), "Buy milk"]);
+ */
+export async function openPage(options: OfflinePageOptions): Promise<OfflinePage> {
+  const read = readPageOptions(options);
+  checkEnvironment();
+  const name = `ringlet-offline:${read.name}`;
+  const kernel = await loadKernel();
+  const codec = loadClientCodec();
+  const store = await openIndexedDb(name);
+  return openOfflinePage(
+    {
+      runtime: webRuntime,
+      codec,
+      kernel,
+      store,
+      lock: webLock(name),
+      channel: broadcastChannel(name),
+      witness: localWitness(name),
+      dial,
+      onWake,
+    },
+    read,
+  );
+}
+
+function checkEnvironment(): void {
+  if (globalThis.isSecureContext === false) {
+    throw new RingletError(
+      "INSECURE_ORIGIN",
+      `an offline page needs Web Locks, which browsers provide only to secure origins, and ${location.origin} is not one. Serve the page over https://, or from localhost`,
+    );
+  }
+  const missing = [
+    ["IndexedDB", "indexedDB" in globalThis],
+    ["Web Locks", globalThis.navigator?.locks !== undefined],
+    ["BroadcastChannel", "BroadcastChannel" in globalThis],
+  ].find(([, isPresent]) => !isPresent);
+  if (missing !== undefined) {
+    throw new RingletError(
+      "NO_BROWSER",
+      `an offline page needs ${missing[0]}, which this runtime does not have. Call openPage() in a browser, not during server-side rendering. On a server, use createClient() from ringlet/web`,
+    );
+  }
+}
+
+async function loadKernel(): Promise<KernelExports> {
+  try {
+    const { instance } = await WebAssembly.instantiate(bytesOf(typesText));
+    return instance.exports as unknown as KernelExports;
+  } catch (cause) {
+    throw new RingletError(
+      "WASM_BLOCKED",
+      `the browser did not run Ringlet's WebAssembly module (${cause}). If the site has a Content Security Policy, add 'wasm-unsafe-eval' to script-src`,
+      { cause },
+    );
+  }
+}
+
+/**
+ * Opens a WebSocket that closes when the browser reports that the network is gone. Otherwise the
+ * page would appear online until a ping times out. A server on the same machine is still reachable,
+ * so the page keeps trying to connect.
+ */
+function dial(address: string): Promise<ByteStream> {
+  class Socket extends WebSocket {
+    constructor(url: string) {
+      super(url);
+      const drop = () => {
+        this.close();
+        // The browser's own event would wait for the closing handshake, which needs the network.
+        this.dispatchEvent(new CloseEvent("close", { code: 1006, reason: "the network is gone" }));
+      };
+      globalThis.addEventListener("offline", drop);
+      this.addEventListener("close", () => globalThis.removeEventListener("offline", drop));
+    }
+  }
+  return dialWebSocket(address, Socket);
+}
