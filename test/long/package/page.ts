@@ -21,19 +21,35 @@ interface Playwright {
   };
 }
 
-interface Browser {
+export interface Browser {
   newPage(): Promise<Page>;
+  newContext(): Promise<BrowserContext>;
   close(): Promise<void>;
+}
+
+/** A browser profile. Its pages share their storage. */
+export interface BrowserContext {
+  newPage(): Promise<Page>;
+  newCDPSession(page: Page): Promise<{ send(method: string, options: object): Promise<unknown> }>;
+  setOffline(isOffline: boolean): Promise<void>;
+  route(pattern: string, handler: (route: Route) => unknown): Promise<unknown>;
+  close(): Promise<void>;
+}
+
+interface Route {
+  request(): { url(): string };
+  fulfill(response: { contentType: string; body: string }): Promise<void>;
 }
 
 export interface Page {
   goto(url: string): Promise<unknown>;
+  reload(): Promise<unknown>;
   on(event: "pageerror", listener: (error: Error) => void): void;
   evaluate(expression: string): Promise<unknown>;
+  fill(selector: string, text: string): Promise<void>;
+  press(selector: string, key: string): Promise<void>;
   close(): Promise<void>;
-  context(): {
-    newCDPSession(page: Page): Promise<{ send(method: string, options: object): Promise<unknown> }>;
-  };
+  context(): BrowserContext;
 }
 
 /** Starts Chromium. `runtimes` is the folder in which playwright-core is installed. */

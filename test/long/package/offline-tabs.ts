@@ -1,0 +1,136 @@
+// Opens ringlet/offline in Chromium tabs.
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { afterAll, expect, onTestFinished, type TestContext } from "vitest";
+import { testDirectory } from "../../system/certificates.ts";
+import { startNode } from "../../system/harness.ts";
+import { requireProgram } from "../../system/programs.ts";
+import { issuerOf, SECRET } from "../../unit/doors/tickets/issuer.ts";
+import { type Browser, type BrowserContext, launchChromium, type Page } from "./page.ts";
+import { RUNTIMES, requireRuntime } from "./runtimes.ts";
+
+export const OFFLINE_FILE = new URL("../../../dist/lib/offline.js", import.meta.url);
+
+/**
+ * Shares one Chromium between the tests of a file. Returns a function that creates a profile, which
+ * fails its test if a tab has an uncaught error.
+ */
+export function sharedChromium(): (context: TestContext) => Promise<Profile> {
+  let browser: Promise<Browser> | undefined;
+  afterAll(async () => (await browser)?.close());
+  return async (context) => {
+    requireRuntime(context, "playwright-core");
+    browser ??= launchChromium(RUNTIMES, requireProgram(context, "chromium"));
+    const profile = new Profile(await (await browser).newContext());
+    onTestFinished(async () => {
+      await profile.context.close();
+      expect(profile.errors).toEqual([]);
+    });
+    return profile;
+  };
+}
+
+export class Profile {
+  readonly context: BrowserContext;
+  readonly errors: string[] = [];
+  #origin: Promise<string> | undefined;
+
+  constructor(context: BrowserContext) {
+    this.context = context;
+  }
+
+  async visit(url: string): Promise<Page> {
+    const tab = await this.context.newPage();
+    tab.on("pageerror", (error) => this.errors.push(String(error.stack)));
+    await tab.goto(url);
+    return tab;
+  }
+
+  /**
+   * Opens a tab that loads `script` as the global `ringlet` from a plain script tag. Its global
+   * `sockets` lists the WebSockets that it has created. All tabs of a profile have the same script.
+   */
+  async blankTab(script = readFileSync(OFFLINE_FILE, "utf8")): Promise<Page> {
+    this.#origin ??= serve(script);
+    return this.visit(await this.#origin);
+  }
+
+  /** Opens a blank tab with an offline page in its global `page`. */
+  async pageTab(options: object): Promise<Page> {
+    const tab = await this.blankTab();
+    await openIn(tab, options);
+    return tab;
+  }
+}
+
+/** Serves the blank page, and resolves to its origin. */
+async function serve(script: string): Promise<string> {
+  const server = createServer(({ url }, response) => {
+    response.setHeader("content-type", url === "/" ? "text/html" : "text/javascript");
+    response.setHeader("cache-control", "max-age=3600");
+    response.end(url === "/" ? BLANK_PAGE : script);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/** Loads a blank tab again. It works offline, because the files are in the HTTP cache. */
+export async function reload(tab: Page): Promise<void> {
+  const url = String(await tab.evaluate("location.href"));
+  await tab.goto("about:blank");
+  await tab.goto(url);
+}
+
+/** Cuts or restores the network of a tab's profile. */
+export async function setOffline(tab: Page, isOffline: boolean): Promise<void> {
+  await tab.context().setOffline(isOffline);
+  // Chromium sends no event on a machine that has only a loopback interface.
+  await tab.evaluate(`dispatchEvent(new Event("${isOffline ? "offline" : "online"}"))`);
+}
+
+export const BLANK_PAGE = `<link rel="icon" href="data:,"><script type="module">
+  import * as ringlet from "/offline.js";
+  globalThis.ringlet = ringlet;
+  globalThis.sockets = [];
+  globalThis.WebSocket = class extends WebSocket {
+    constructor(url) { super(url); sockets.push(this); }
+  };
+  globalThis.read = (...command) => page.read(command, { as: "text" });
+</script>`;
+
+/** Runs the body of an async function in a tab. An error that has a code is returned as the code. */
+export function run(tab: Page, body: string): Promise<unknown> {
+  return tab.evaluate(`(async () => { ${body} })().catch((error) => {
+    if (error instanceof ringlet.RingletError) return error.code;
+    throw error;
+  })`);
+}
+
+export async function openIn(tab: Page, options: object): Promise<void> {
+  const open = `globalThis.page = await ringlet.openPage(${JSON.stringify(options)})`;
+  expect(await run(tab, open)).toBeUndefined();
+}
+
+/** Returns the options of a page that reads "app:*" and writes "app:open:*". */
+export async function optionsFor(connect: string | string[], sub: string): Promise<object> {
+  const ringlet = { read: ["app:*"], write: ["app:open:*"] };
+  const password = await (await issuerOf("HS256")).sign({ sub, exp: 4e9, ringlet });
+  return { connect, password, prefixes: ["app:"] };
+}
+
+/** Returns the flags of a node that accepts the tabs and their tickets. */
+export function webFlags(port = 0): string[] {
+  const keys = join(testDirectory(), "secret");
+  writeFileSync(keys, SECRET);
+  return ["--web-listen", `127.0.0.1:${port}`, "--web-origins", "*", "--ticket-keys", keys];
+}
+
+/** Starts a standalone node, and resolves to its WebSocket address. */
+export async function startWebNode(): Promise<string> {
+  const { stdout } = await startNode({ flags: webFlags() });
+  return `ws://${/web on http:\/\/(127\.0\.0\.1:\d+)/.exec(stdout)![1]}`;
+}
