@@ -15,6 +15,8 @@ declare global {
   interface Request {}
   interface Response {}
   interface SubtleCrypto {}
+  interface TransformStream<I, O> {}
+  interface URL {}
   interface WebSocket {}
   namespace WebAssembly {
     interface Global {}
