@@ -144,6 +144,7 @@ describe("shards", () => {
     const { check } = await open(context, "methods", 4);
     // The slots of the keys are 15495, 3300, 7365 and 7920.
     expect(await check("methods")).toEqual({
+      copied: "3",
       counts: [1, 1, 2],
       values: [3, null, 4, 1],
       otherDatabase: 0,

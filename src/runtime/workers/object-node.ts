@@ -19,6 +19,7 @@ import { allCommands } from "../../server/all-commands.ts";
 import { logSkippedKeys } from "../../server/tickets/keys.ts";
 import { Tickets } from "../../server/tickets/tickets.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
+import type { ValueFormat } from "../../store/rdb/value-format.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { webRuntime } from "../web/web-runtime.ts";
 import { loadClientCodec } from "./client-codec.ts";
@@ -64,6 +65,8 @@ export interface ObjectParts {
   readonly options: NodeObjectOptions;
   /** The kernel with all data types for a standalone node, or the ring kernel for a member. */
   readonly kernel: WebAssembly.Module;
+  /** Implements DUMP and RESTORE. Members leave it out, to keep their bundle small. */
+  readonly valueFormat?: ValueFormat;
   /** Undefined for a standalone node. */
   readonly member?: MemberParts;
   /** The factory for Raft groups. Undefined if collections are disabled. */
@@ -86,7 +89,7 @@ export interface Running {
  */
 export async function start(
   waking: Waking,
-  { options, member, groups, kernel }: ObjectParts,
+  { options, member, groups, kernel, valueFormat }: ObjectParts,
   stopped: () => void,
 ): Promise<Running> {
   const { id, storage } = waking.state;
@@ -119,6 +122,7 @@ export async function start(
     share.leave();
     throw error;
   }
+  node.store.valueFormat = valueFormat;
   const served = new ServedNode({
     node,
     facts: FACTS,

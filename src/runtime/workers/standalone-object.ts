@@ -4,6 +4,7 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import type { NodeParts } from "../../node/node.ts";
+import { redisValues } from "../../store/rdb/redis-values.ts";
 import types from "../../types.wasm";
 import { type NodeObjectClass, type NodeObjectOptions, objectClass } from "./node-object.ts";
 
@@ -36,5 +37,5 @@ export const nodeObject = <Env>(
         "nothing was started: nodeObject() creates standalone nodes. Use memberObject() for a ring member (cluster)",
       );
     }
-    return { options, groups, kernel: types };
+    return { options, groups, kernel: types, valueFormat: redisValues };
   });

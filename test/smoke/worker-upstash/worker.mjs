@@ -97,7 +97,10 @@ const CHECKS = {
     const store = storeOf(env, "methods", 4);
     await store.execute(["MSET", "a", 1, "b", 2, "c", 3, new Uint8Array([255]), 4]);
     const counts = ["a", "b", "c"].map((key) => store.shard(key).execute(["DBSIZE"]));
+    const copy = storeOf(env, "copy", 2);
+    await copy.execute(["RESTORE", "c", 0, await store.execute(["DUMP", "c"])]);
     return {
+      copied: await copy.get("c", text),
       counts: await Promise.all(counts),
       values: await store.execute(["MGET", "c", "x", new Uint8Array([255]), "a"], { as: "json" }),
       otherDatabase: await store.execute(["EXISTS", "a", "b"], { database: 1 }),
