@@ -300,6 +300,45 @@ describe("expiry", () => {
   });
 });
 
+describe("an offline page", () => {
+  const DEVICE = "a-device-of-a-page";
+  const write = (number: number) => `RINGLET SYNC-WRITE ${DEVICE} ${number} 0 2 INCR page:n`;
+  const COMMIT = /commit .* :\d{13} $/s;
+  const next = (page: RawClient, pattern: RegExp) => {
+    page.send(encoded("RINGLET SYNC-ACK"));
+    return page.take(pattern);
+  };
+
+  async function openPage(): Promise<RawClient> {
+    // The two spaces enclose the empty list of digests.
+    const page = await login("HELLO 3", `RINGLET SYNC ${DEVICE} NEW 100000  page:`);
+    await next(page, COMMIT);
+    return page;
+  }
+
+  it("misses no change across sleeps, and each write runs once and costs one row", async () => {
+    const page = await openPage();
+    await page.run("RINGLET SYNC-ACK");
+    await hibernate();
+    await http("HSET", "page:hash", "field", "value");
+    expect(await page.take(COMMIT)).toMatch(/page:hash .*field.*value.* :0 \*0 /s);
+    await page.run("RINGLET SYNC-ACK");
+    const before = await hibernate();
+    page.send(encoded(write(1)));
+    expect(await page.take(COMMIT)).toMatch(/^\*1 :1 .* page:n .* :1 \*0 /s);
+    await page.run("RINGLET SYNC-ACK");
+    expect((await hibernate()).rows - before.rows).toBe(1);
+    expect(await page.run(write(1), "GET page:n")).toBe("_ $1 1");
+  });
+
+  it("must resync if the object slept before the page acknowledged a push", async () => {
+    const page = await openPage();
+    await hibernate();
+    await http("SET", "page:missed", "1");
+    expect(await next(page, /resync $|commit/)).toMatch(/resync $/);
+  });
+});
+
 describe("an object", () => {
   it.each([
     ["MULTI", encoded("MULTI"), encoded("DISCARD")],
