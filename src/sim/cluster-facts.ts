@@ -2,11 +2,14 @@
 import type { LogFields } from "../base/logger.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import type { Codec } from "../codec/codec.ts";
+import type { ServedNodeParts } from "../doors/served-node.ts";
 import type { LinkCrypto } from "../link/crypto.ts";
+import type { RingletNode } from "../node/node.ts";
 import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
 import type { Ring } from "../ring/ring.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
+import type { OpeningParts } from "../strict/open.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { NodePlace } from "./places.ts";
 
@@ -48,6 +51,11 @@ export interface ClusterFacts {
   /** Cluster options shared by all nodes. */
   readonly cluster?: Pick<ClusterOptions, "hash" | "hashTag" | "distribution" | "secret">;
   readonly sabotage?: NodeSabotage | undefined;
+  /** Creates the optional services of a node. `storage` is undefined without a disk. */
+  readonly services?: (
+    node: RingletNode,
+    storage: OpeningParts["disk"],
+  ) => Pick<ServedNodeParts, "strict" | "tickets">;
 }
 
 export interface LogLine {

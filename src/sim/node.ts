@@ -74,7 +74,7 @@ export class SimNode {
   isApart = false;
   /**
    * Persistent membership state, which is stored separately from the keys. Present only if the
-   * membership can change.
+   * membership can change, or if the node has strict databases.
    */
   #records: MemoryPersistence | undefined;
   readonly #joins: boolean;
@@ -90,7 +90,8 @@ export class SimNode {
     const { random } = cluster.world;
     if (cluster.facts.disks !== true) return;
     this.disk = new SimDisk(random.fork(`disk ${place.host}`));
-    if (cluster.facts.areChanging === true) this.#records = new MemoryPersistence();
+    const { areChanging, settings } = cluster.facts;
+    if (areChanging || settings.strictDatabases) this.#records = new MemoryPersistence();
   }
 
   get host(): string {
@@ -231,6 +232,7 @@ export class SimNode {
     const transport = sabotage?.transport?.(wired) ?? wired;
     const links = facts.webSockets === true ? overWebSockets(transport) : transport;
     const disk = this.disk?.lend(process, () => process.isAlive);
+    const persistence = this.#records && new DiskInTime(this.#records, process);
     const start = async () => {
       const node = new RingletNode({
         runtime: process,
@@ -240,13 +242,16 @@ export class SimNode {
         cluster: this.#membership(links, persisted),
         table: disk && persistOn(disk),
         groups: collections,
-        persistence: this.#records && new DiskInTime(this.#records, process),
+        persistence,
       });
       if (node.ring !== undefined) sabotage?.ring?.(node.ring);
       if (node.persisted !== undefined) sabotage?.kept?.(node.persisted);
-      const served = new ServedNode({ node, ...SERVED, member: memberDoors });
+      const storage = disk && persistence && { disk, persistence, fsync: facts.settings.fsync };
+      const services = facts.services?.(node, storage);
+      const served = new ServedNode({ node, ...SERVED, ...services, member: memberDoors });
       this.#served = served;
       await node.start();
+      await services?.strict?.group.start();
       await served.listen((accept) => transport.listen({ host, port: CLIENT_PORT }, accept));
     };
     world.schedule(0, `start ${host}`, () => this.#guard(start()), process);
