@@ -23,6 +23,7 @@ import { block } from "./blocked-commands.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { QueuedCommands } from "./queued-commands.ts";
+import { runTransaction } from "./run-transaction.ts";
 import type { Statistics } from "./statistics.ts";
 
 export interface LocalKeyspaceParts {
@@ -154,7 +155,7 @@ export class LocalKeyspace implements Keyspace<ClientState> {
     reply: RespWriter,
   ): LaterReply | undefined {
     reply.array(queue.commands.length);
-    this.store.waits.asOne(() => {
+    runTransaction(this.store, () => {
       for (const command of queue.commands) runQueued(command, reply);
     });
     return undefined;

@@ -112,6 +112,20 @@ describe("at the memory limit", () => {
     expect(client.run("GET", "x")).toBe("QUEUED");
     expect(client.run("EXEC")).toEqual([null]);
   });
+
+  it("a transaction that has started runs to its end, and the limit applies again afterwards", () => {
+    const client = new TestNode().connect();
+    client.run("SET", "filler", "x".repeat(100_000));
+    const used = Number(/used_memory:(\d+)/.exec(String(client.run("INFO", "memory")))![1]);
+    client.run("CONFIG", "SET", "maxmemory", used + 5000);
+    client.run("MULTI");
+    client.run("SETRANGE", "a", 3999, "x");
+    client.run("SETRANGE", "b", 3999, "x");
+    client.run("RPUSH", "list", "x");
+    client.run("SETRANGE", "huge", 10_000_000, "x");
+    expect(client.run("EXEC")).toEqual([4000, 4000, 1, OOM]);
+    expect(client.run("SET", "x", 1)).toEqual(OOM);
+  });
 });
 
 describe("what was counted", () => {
