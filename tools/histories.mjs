@@ -2,12 +2,17 @@
 //
 //   npm run histories -- [--seed N] [--runs N] [--ms N] [--keep-going]
 //
-// With --strict, runs short histories of strict databases, each with one or two faults. Exits with
-// code 1 if a history was not linearizable, lost data, or did not finish cleanly.
+// With --strict, runs short histories of strict databases, each with one or two faults. With
+// --offline, runs offline pages against a standalone node, or with --strict against a cluster. Exits
+// with code 1 if a history was not linearizable, lost data, or did not finish cleanly.
 import { parseArgs } from "node:util";
 import { CrossDatabaseGuard } from "../dist/engine/cross-database-guard.js";
-import { loadTypes } from "../dist/runtime/node/kernel.js";
+import { loadCodec } from "../dist/runtime/node/codec.js";
+import { loadKernel, loadTypes } from "../dist/runtime/node/kernel.js";
+import { nodeLinkCrypto } from "../dist/runtime/node/link-crypto.js";
 import { loadLua } from "../dist/runtime/node/lua.js";
+import { eventLoopTurns } from "../dist/runtime/node/turns.js";
+import { runOffline } from "../dist/sim/offline/offline-run.js";
 import { runGroup, runGroupInMemory } from "../dist/sim/sim.js";
 import { runStrict, SHORT_MS } from "../dist/sim/strict/strict-run.js";
 import { addLogScripts } from "../dist/strict/scripts.js";
@@ -18,6 +23,7 @@ const { values } = parseArgs({
     runs: { type: "string" },
     ms: { type: "string" },
     "keep-going": { type: "boolean", default: false },
+    offline: { type: "boolean", default: false },
     strict: { type: "boolean", default: false },
   },
 });
@@ -37,6 +43,29 @@ async function strictHistory(seed) {
   return { ...report, unanswered: 0, faults: report.changes };
 }
 
+const settle = eventLoopTurns();
+const platform = {
+  takeKernel: loadKernel,
+  releaseKernel: () => {},
+  codec: loadCodec(),
+  crypto: nodeLinkCrypto,
+};
+async function offlineHistory(seed) {
+  const parts = { platform, settle, loadTypes, lua: loadLua };
+  const report = await runOffline({ seed, ...parts, isStrict: values.strict });
+  const problems = report.problems.map(({ checker, text }) => `${checker}: ${text}`);
+  const { writes, unanswered, sometimes } = report;
+  return { problems, operations: writes, unanswered, faults: sometimes.entries() };
+}
+
+async function historiesOf(seed) {
+  if (values.offline) return [await offlineHistory(seed)];
+  if (values.strict) return [await strictHistory(seed)];
+  // In every second history, members join and leave.
+  const changes = Number(seed) % 2 === 0;
+  return [await runGroup({ seed, changes }), await runGroupInMemory({ seed })];
+}
+
 const begin = Date.now();
 const most = Number(values.runs ?? (values.ms === undefined ? 100 : Number.POSITIVE_INFINITY));
 const faults = new Map();
@@ -46,11 +75,7 @@ let operations = 0;
 let unanswered = 0;
 while (runs < most && (values.ms === undefined || Date.now() - begin < Number(values.ms))) {
   const seed = String(Number(values.seed) + runs);
-  // In every second history, members join and leave.
-  const changes = Number(seed) % 2 === 0;
-  const reports = values.strict
-    ? [await strictHistory(seed)]
-    : [await runGroup({ seed, changes }), await runGroupInMemory({ seed })];
+  const reports = await historiesOf(seed);
   runs++;
   for (const report of reports) {
     operations += report.operations;
@@ -61,9 +86,8 @@ while (runs < most && (values.ms === undefined || Date.now() - begin < Number(va
   if (problems.length === 0) continue;
   failed++;
   console.log(`failed: seed ${seed}\n${problems.join("\n")}`);
-  console.log(
-    `to reproduce: npm run histories -- ${values.strict ? "--strict " : ""}--seed ${seed} --runs 1`,
-  );
+  const modes = ["offline", "strict"].filter((name) => values[name]).map((name) => `--${name} `);
+  console.log(`to reproduce: npm run histories -- ${modes.join("")}--seed ${seed} --runs 1`);
   if (!values["keep-going"]) break;
 }
 const seconds = ((Date.now() - begin) / 1000).toFixed(0);

@@ -23,20 +23,28 @@ export class Mutants {
     this.#folder = join(ROOT, "build/mutants", name);
   }
 
-  /** Returns the exports of `module`, a path in src/, bundled with its imports and the change. */
-  async load({ file, from, to }: Change, module: string): Promise<Record<string, unknown>> {
-    const changed = join(ROOT, "src", file);
-    const parts = readFileSync(changed, "utf8").split(from);
-    if (parts.length !== 2) throw new Error(`«${from}» is ${parts.length - 1} times in ${file}`);
+  /** Returns the exports of `module`, a path in src/, bundled with its imports and the changes. */
+  async load(
+    changes: Change | readonly Change[],
+    module: string,
+  ): Promise<Record<string, unknown>> {
+    const sources = new Map<string, string>();
+    for (const { file, from, to } of [changes].flat()) {
+      const path = join(ROOT, "src", file);
+      const parts = (sources.get(path) ?? readFileSync(path, "utf8")).split(from);
+      if (parts.length !== 2) throw new Error(`«${from}» is ${parts.length - 1} times in ${file}`);
+      sources.set(path, parts.join(to));
+    }
     const bundle = join(this.#folder, `${this.#count++}.mjs`);
     const build = await rolldown({
       input: join(ROOT, "src", module),
       external: (specifier) => !specifier.startsWith(".") && !isAbsolute(specifier),
-      plugins: [{ name: "mutate", load: (id) => (id === changed ? parts.join(to) : undefined) }],
+      plugins: [{ name: "mutate", load: (id) => sources.get(id) }],
     });
     try {
       const { output } = await build.write({ file: bundle, codeSplitting: false, keepNames: true });
-      if (!output[0].moduleIds.includes(changed)) throw new Error(`${module} does not use ${file}`);
+      const unused = [...sources.keys()].find((path) => !output[0].moduleIds.includes(path));
+      if (unused !== undefined) throw new Error(`${module} does not use ${unused}`);
     } finally {
       await build.close();
     }

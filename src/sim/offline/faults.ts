@@ -34,6 +34,18 @@ export const DEVICE_FAULTS = {
     device.browser.wake();
   },
   "lost replies": ({ scene, device, lasts }) => loseReplies(scene, device, lasts),
+  /** The requests of a connection arrive after the page has given it up, and sent them again. */
+  async "delayed requests"({ scene, device, random, lasts }) {
+    const connections = connectionsOf(scene, device);
+    for (const connection of connections) connection.stall(connection.dialler, true);
+    device.write(2);
+    await sleep(scene.world, random.between(0, 200));
+    for (const { page } of device.tabs) void page?.close();
+    await sleep(scene.world, 4 * device.browser.maxDelayMs);
+    device.start();
+    await lasts();
+    for (const connection of connections) connection.stall(connection.dialler, false);
+  },
   async "cut connection"({ scene, device, random }) {
     device.write(3);
     await sleep(scene.world, random.between(0, 100));

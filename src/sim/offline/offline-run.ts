@@ -42,7 +42,9 @@ export interface OfflineRunOptions extends WorldOptions, Pick<OpeningParts, "lua
 
 export interface OfflineRunReport {
   readonly problems: readonly Problem[];
+  /** The number of all writes, and of those whose call never returned. */
   readonly writes: number;
+  readonly unanswered: number;
   readonly sometimes: Sometimes;
   /** Identifies the sequence of events. */
   readonly hash: string;
@@ -107,7 +109,8 @@ class OfflineRun {
     problems.push(...checkErrors([], { ...facts, lossExpected: false, clocksAreOff: false }));
     cluster.end();
     const { sometimes, trace } = world;
-    return { problems, writes: history.writes.length, sometimes, hash: trace.hash };
+    const unanswered = history.writes.filter(({ call }) => call === undefined).length;
+    return { problems, writes: history.writes.length, unanswered, sometimes, hash: trace.hash };
   }
 
   async #exercise(): Promise<void> {
@@ -204,7 +207,7 @@ class OfflineRun {
       const device = random.pick(this.#devices);
       const lasts = () => sleep(world, random.between(10, 2000));
       world.sometimes.hit(`fault: ${name}`);
-      if (isOfServer && node === leader) world.sometimes.hit(`fault of the leader: ${name}`);
+      if (isOfServer && node === leader) world.sometimes.hit("a fault hits the leader");
       world.trace.note(`fault: ${name} of ${isOfServer ? node.host : device.name}`);
       isServerFaulty ||= isOfServer;
       const fault = Promise.resolve(FAULTS[name]({ scene, random, device, node, lasts }));
