@@ -1,4 +1,5 @@
 /** Runs a write of an offline page exactly once. */
+
 import { latin1 } from "../../base/latin1.ts";
 import { fitsArity } from "../../engine/command-table.ts";
 import { type LaterReply, laterBytes } from "../../engine/kernel-driver.ts";
@@ -7,6 +8,7 @@ import { type DeviceStep, devicesOf } from "../../store/changes/devices.ts";
 import { CommandError, syntaxError, wrongArity } from "../../store/commands/command.ts";
 import { whyNotReplayable } from "../../store/commands/replayable.ts";
 import { requirePermission } from "../permission.ts";
+import { runTransaction } from "../run-transaction.ts";
 import type { ServerRow, SessionCall } from "../session-command.ts";
 import { readCount, readStep, requireSync } from "./device-steps.ts";
 
@@ -98,7 +100,7 @@ function runHere(
     return;
   }
   reply.array(commands.length);
-  host.store.waits.asOne(() => {
+  runTransaction(host.store, () => {
     const errors: Uint8Array[] = [];
     for (const command of commands) {
       const start = reply.length;

@@ -160,6 +160,8 @@ export class StrictStore implements MemberStore {
       ({ kind, number }) => kind === "log" && !logs.some((log) => log.number === number),
     );
     for (const { name } of rest) disk.remove(name);
+    // After a crash, the end of the last file may not be durable yet, but the member relies on it.
+    await disk.sync(strictName("log", logs.at(-1)!.number));
     await this.#beginLog(length);
   }
 

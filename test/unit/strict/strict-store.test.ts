@@ -246,6 +246,15 @@ it("goes on after a loss of power where all was synced", async () => {
   expect(commandsOf(kept.entries)[0]).toBe("x");
 });
 
+it("keeps the entries that it found after a crash through a later power failure", async () => {
+  const machine = new Machine();
+  write(await begun(machine), entriesFrom(1, "not synced before the crash"));
+  const found = (await machine.done(machine.open().load()))!;
+  expect(found.entries).toHaveLength(1);
+  machine.disk.losePower();
+  expect((await machine.done(machine.open().load()))!.entries).toEqual(found.entries);
+});
+
 it("takes over what earlier releases have kept", async () => {
   const machine = new Machine();
   const earlier = new GroupStore(machine.persistence, FULL_NAME);
