@@ -88,16 +88,12 @@ export class Connection {
       this.#pingTimeoutMs = Math.min(2 * this.#pingTimeoutMs, PING_TIMEOUT_MS.longest);
       client.fail(notResponding());
     });
-    client.send(
-      ["PING"],
-      () => {
-        if (client !== this.#client) return;
-        this.#cancelDeadline();
-        const isIdle = this.#onlineSince !== undefined && ledger.writes.size === 0;
-        if (isIdle) this.#pingTimeoutMs = PING_TIMEOUT_MS.first;
-      },
-      () => {},
-    );
+    const isIdle = this.#onlineSince !== undefined && ledger.writes.size === 0;
+    client.ping(() => {
+      if (client !== this.#client) return;
+      this.#cancelDeadline();
+      if (isIdle) this.#pingTimeoutMs = PING_TIMEOUT_MS.first;
+    }, isIdle);
   }
 
   close(): void {
