@@ -48,7 +48,8 @@ export class QueuedCommands {
       reply.errorInstead(before, errorText(error, { command: "", tooLong }));
       return undefined;
     } finally {
-      this.#free.push(driver);
+      if (this.#store.isSmall) driver.close();
+      else this.#free.push(driver);
     }
   }
 }

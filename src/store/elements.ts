@@ -131,7 +131,8 @@ export class OpenElements {
     let next = 0;
     const elements = this.#written((to, room) => {
       next = this.#kernel.collectionStep(cursor, to, room) >>> 0;
-      return this.#kernel.collectionStepped();
+      // A step cannot resume in its middle, so it is repeated with a larger area.
+      return this.#kernel.collectionNeeds() === 0 ? this.#kernel.collectionStepped() : 0;
     }, copied);
     return { elements, next };
   }
@@ -154,7 +155,7 @@ export class OpenElements {
   /** Calls `write` with a large enough area, and converts each written element with `tell`. */
   #written<Told>(write: (to: number, room: number) => number, tell: Tell<Told>): Told[] {
     const { kernel, memory } = this.#store;
-    let wanted = FIRST_PAGES;
+    let wanted = this.#store.isSmall ? 1 : FIRST_PAGES;
     for (;;) {
       const pages = wanted;
       const area = kernel.takePages(pages, 1) >>> 0;

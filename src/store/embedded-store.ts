@@ -69,6 +69,7 @@ export class EmbeddedStore implements Table {
   readonly records: RecordLayout;
   readonly types: TypesKernelExports;
   readonly hasRingKernel: boolean;
+  readonly isSmall: boolean;
   readonly replicated: boolean;
   /** The changes to the table, for persistence and change streams. */
   readonly changes: ChangeFeed;
@@ -147,7 +148,8 @@ export class EmbeddedStore implements Table {
     this.#share = options.share;
     this.replicated = options.tombstones === true;
     const seed = new DataView(secret.buffer, secret.byteOffset, 16);
-    if (this.#share !== undefined && !this.hasRingKernel) this.types.startSmall();
+    this.isSmall = this.#share !== undefined && !this.hasRingKernel;
+    if (this.isSmall) this.types.startSmall();
     kernel.reset(
       this.#ceilingBytes,
       seed.getBigUint64(0, true),

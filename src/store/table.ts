@@ -29,6 +29,8 @@ export interface Table {
   readonly types: TypesKernelExports;
   /** True for kernel.wasm, whose collections have a merge state. False for types.wasm. */
   readonly hasRingKernel: boolean;
+  /** True if the kernel shares an isolate, and so should hold as few pages as possible. */
+  readonly isSmall: boolean;
   /** True if the table is one of several replicas, so that removals leave tombstones. */
   readonly replicated: boolean;
   /** The kernel's current time, in ms since the epoch. */

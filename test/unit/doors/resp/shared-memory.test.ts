@@ -98,6 +98,31 @@ describe("nodes that share their memory", () => {
     expect(other.linearBudget(0)).toBe(LIMIT - quiet.bytes);
   });
 
+  it("stay within 3 MiB with a few keys of each type, whatever the commands", () => {
+    const node = shared().start();
+    const client = node.connect();
+    for (const command of [
+      ...["SET a 1", "HSET h a b", "SADD s a", "ZADD z 1 a", "RPUSH l 1", "XADD x * a b"],
+      ...["EVAL return(1) 0", "MULTI", "INCR a", "EXEC", "HSCAN h 0", "SORT l", "KEYS *"],
+      ...["SUNIONSTORE d s", "ZUNIONSTORE e 1 z", "XREAD STREAMS x 0"],
+    ]) {
+      expect(client.raw(...command.split(" "))).not.toMatch(/^-/);
+    }
+    expect(linearBytes(node)).toBeLessThanOrEqual(3 * MIB);
+  });
+
+  it.each([
+    [512, 64],
+    [8, 300_000],
+  ])("scan a hash of %i fields of %i bytes whole", (fields, bytes) => {
+    const client = shared().start().connect();
+    for (let i = 0; i < fields; i++) {
+      client.raw("HSET", "hash", `${i}`.padEnd(64, "f"), "v".repeat(bytes));
+    }
+    const [cursor, found] = client.run("HSCAN", "hash", "0", "COUNT", "1000") as [string, string[]];
+    expect([cursor, found.length]).toEqual(["0", 2 * fields]);
+  });
+
   it("keep every record while the small first segment fills, is compacted and is freed", () => {
     const client = shared().start().connect();
     const textOf = (key: number, round: number) => `${key}:`.padEnd(50 + round * 150, "x");
