@@ -1,6 +1,6 @@
 // Starts test/smoke/worker-hibernation in workerd, and speaks RESP to its objects.
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -15,6 +15,8 @@ export interface Worker {
   readonly address: string;
   /** Returns the number of pending timers, and the object of each instance of Real so far. */
   status(): Promise<{ timers: number; constructed: string[] }>;
+  /** Returns the processor time of workerd's main thread so far, in ms. Needs Linux. */
+  cpuMs(): number;
   stop(): Promise<void>;
 }
 
@@ -34,6 +36,8 @@ export async function startWorker(context: TestContext): Promise<Worker> {
   return {
     address,
     status,
+    cpuMs: () =>
+      Number(readFileSync(`/proc/${workerd.process.pid}/schedstat`, "utf8").split(" ")[0]) / 1e6,
     async stop() {
       workerd.process.kill("SIGKILL");
       await workerd.ended;
