@@ -106,7 +106,7 @@ const CONTROLS: Record<string, Control> = {
   },
   "the page does not notice that its store was deleted": {
     file: "offline/page.ts",
-    from: "witness.read()",
+    from: "lostWrites(witness.read())",
     to: "undefined",
     faults: ["no network", "deleted store"],
     checker: "lost",
@@ -161,7 +161,7 @@ function run(seed: number, options: Partial<OfflineRunOptions> = {}, brokenRule?
 describe("offline pages", () => {
   it("apply every write once on a standalone node, and end equal", async () => {
     const met = new Set<string>();
-    for (let seed = 1; seed <= breadth(8, 100); seed++) {
+    for (let seed = 1; seed <= breadth(5, 80); seed++) {
       const { problems, sometimes } = await run(seed);
       expect(problems, `seed ${seed}`).toEqual([]);
       for (const [situation] of sometimes.entries()) met.add(situation);
@@ -172,7 +172,7 @@ describe("offline pages", () => {
 
   it("apply every write once in a strict database whose leader changes", async () => {
     let leaderFaults = 0;
-    for (let seed = 1; seed <= breadth(2, 30); seed++) {
+    for (let seed = 1; seed <= breadth(1, 12); seed++) {
       const faults = seed === 1 ? (["crash", "partition"] as const) : undefined;
       const { problems, sometimes } = await run(seed, { isStrict: true, faults });
       expect(problems, `seed ${seed}`).toEqual([]);

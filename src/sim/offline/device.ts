@@ -34,13 +34,14 @@ export class Device {
   readonly tabs: Tab[] = [];
   /** While this is above 0, the application gets only expired tickets. */
   ticketOutages = 0;
+  /** The lifetime of new tickets, in ms. */
+  ticketMs: number;
   readonly #scene: Scene;
   readonly #random: Random;
   /** The rooms that the ticket may read. */
   readonly #readable: readonly string[];
   /** The rooms that the page holds. */
   readonly #rooms: readonly string[];
-  readonly #ticketMs: number;
   #clockErrorMs = 0;
   #opened = 0;
 
@@ -54,7 +55,7 @@ export class Device {
     this.browser.messageLoss = this.#random.pick([0, 0, 0.2]);
     this.#readable = [...SHARED_ROOMS, NOTICES, privateRoom(name)];
     this.#rooms = extraRoom === undefined ? this.#readable : [extraRoom];
-    this.#ticketMs = this.#random.pick([1500, 5000, 3_600_000]);
+    this.ticketMs = this.#random.pick([1500, 5000, 3_600_000]);
   }
 
   /** True if every tab is online, and has no pending writes. */
@@ -71,7 +72,7 @@ export class Device {
     const patterns = (rooms: readonly string[]) => rooms.map((room) => `${room}*`);
     const writable = this.#readable.filter((room) => room !== NOTICES);
     const grant = { read: patterns(this.#readable), write: patterns(writable) };
-    const lifeMs = this.ticketOutages > 0 ? -1000 : this.#ticketMs;
+    const lifeMs = this.ticketOutages > 0 ? -1000 : this.ticketMs;
     const now = START_MS + Math.floor(this.#scene.world.nowMs);
     return unsignedTicket(this.name, grant, now + lifeMs);
   }

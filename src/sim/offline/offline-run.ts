@@ -122,6 +122,8 @@ class OfflineRun {
     const work = [this.#injectFaults(), this.#client(), ...devices.map((one) => this.#user(one))];
     await this.#finish("the faults to end", Promise.all(work));
     stranger.tabs[0]!.process.kill();
+    // With short tickets, the devices might never be online at the same time.
+    for (const device of devices) device.ticketMs = LONG_TTL_MS;
     // A page on a dead connection believes that it is online until a ping or a write fails.
     for (const { browser } of devices) browser.wake();
     const isSynced = () => this.#isServing && devices.every((device) => device.isSynced);

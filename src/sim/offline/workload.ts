@@ -39,6 +39,9 @@ export function drawCommands(random: Random, room: string, id: number, isLarge: 
       ["HSET", `${room}expiring-fields`, name(), value],
       ["HPEXPIRE", `${room}expiring-fields`, short(), "FIELDS", "1", name()],
     ],
+    () => [["HPEXPIRE", `${room}expiring-fields`, String(LONG_TTL_MS), "FIELDS", "1", name()]],
+    // Consumer groups change without a change of the stream's entries.
+    () => [["XGROUP", "CREATE", `${room}expiring-groups`, `g${random.u32()}`, "0", "MKSTREAM"]],
   ];
   const commands: Command[] = [["RPUSH", journalOf(room), String(id)]];
   for (let count = random.below(4); count > 0; count--) commands.push(...random.pick(choices)());
@@ -60,6 +63,10 @@ export function* readRoom(room: string): Generator<Command, Map<string, string>,
     const reply = yield [name!, key, ...rest];
     let text = describe(type, itemsOf(type, reply));
     if (expires(key)) text += ` until ${yield ["PEXPIRETIME", key]}`;
+    if (expires(key) && type === "stream") text += flat(yield ["XINFO", "GROUPS", key]).join();
+    if (expires(key) && type === "hash") {
+      text += flat(yield ["HPEXPIRETIME", key, "FIELDS", "4", "n0", "n1", "n2", "n3"]).join();
+    }
     contents.set(key, text);
   }
   return contents;
