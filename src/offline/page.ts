@@ -95,6 +95,8 @@ class Page {
   #error: RingletError | undefined;
   readonly #rejected = new Map<number, RejectedWrite>();
   #reportedPending = 0;
+  /** The text that this tab last gave the witness. It is empty before the first time. */
+  #witnessed: string | undefined = "";
   #isReportDue = false;
   readonly #onChange = new Set<(keys: readonly string[]) => void>();
   readonly #onState = new Set<(state: PageState, error: RingletError | undefined) => void>();
@@ -162,7 +164,6 @@ class Page {
     });
     this.#tabs.announce();
     this.#report();
-    this.#witness();
   }
 
   get state(): PageState {
@@ -271,9 +272,10 @@ class Page {
     this.#checkReadable();
     if (this.#state !== "failed") await this.#watched(this.#data.ledger.dismiss(Number(id)));
     this.#rejected.delete(Number(id));
-    if (this.#state === "failed" && this.#rejected.size === 0) {
-      this.#platform.witness.write(undefined);
-    }
+    if (this.#state !== "failed" || this.#rejected.size !== 0) return;
+    // Another text stands for writes that this tab has not seen, so the next page must report them.
+    const { witness } = this.#platform;
+    if (witness.read() === this.#witnessed) witness.write(undefined);
   }
 
   async synced(options?: ReadyOptions): Promise<void> {
@@ -322,9 +324,9 @@ class Page {
       }
       for (const [position, rejection] of ledger.rejections) this.#reject(position, rejection);
     }
+    this.#witness();
     if (this.pending !== this.#reportedPending) {
       this.#reportedPending = this.pending;
-      this.#witness();
       callEach(this.#onPending, this.pending);
     }
     if (this.#isSynced) callEach(this.#waiting);
@@ -342,10 +344,13 @@ class Page {
     callEach(this.#onRejected, write);
   }
 
-  /** Notes outside the store how many writes its deletion would lose. */
+  /** Notes outside the store how many writes its deletion would lose, and which ones. */
   #witness(): void {
     if (this.#state === "failed") return;
-    this.#platform.witness.write(this.pending === 0 ? undefined : String(this.pending));
+    const { device, confirmed } = this.#data.ledger.facts;
+    const text = this.pending === 0 ? undefined : `${this.pending} ${device} ${confirmed}`;
+    if (text !== this.#witnessed) this.#platform.witness.write(text);
+    this.#witnessed = text;
   }
 
   // ---- State ------------------------------------------------------------------------------------
@@ -408,7 +413,7 @@ class Page {
     callEach(this.#waiting, pageClosed());
     // The writes that have been accepted are still stored.
     await this.#data.ledger.settled();
-    if (isUsable && this.pending !== this.#reportedPending) this.#witness();
+    if (isUsable) this.#witness();
     store.close();
     channel.close();
   }
@@ -462,12 +467,12 @@ function textOrBytes(word: string): string | Uint8Array {
 }
 
 /** Returns the error for a new store, if the witness has the count of an earlier store's writes. */
-const lostWrites = (count: string | undefined): RingletError | undefined =>
-  count === undefined
+const lostWrites = (witnessed: string | undefined): RingletError | undefined =>
+  witnessed === undefined
     ? undefined
     : new RingletError(
         "STORE_DELETED",
-        `the page's storage was deleted while it had pending writes (${count}). They may or may not have reached the server: check the data, and repeat them if necessary`,
+        `the page's storage was deleted while it had pending writes (${witnessed.split(" ")[0]}). They may or may not have reached the server: check the data, and repeat them if necessary`,
       );
 
 const otherPrefixes = (): RingletError =>

@@ -189,6 +189,8 @@ describe("the store", () => {
       expect([page.pending, read(page, "DBSIZE")]).toEqual([0, 0]);
       expect(await codeOf(page.set("a:key", 2))).toBe("STORE_DELETED");
       expect(await codeOf(page.synced())).toBe("STORE_DELETED");
+      await page.dismiss(page.rejected[0]!);
+      expect((await stage.open(browser)).page.rejected).toEqual([]);
     },
   );
 
@@ -207,6 +209,23 @@ describe("the store", () => {
       expect(summary(page.rejected)).toEqual(count === 0 ? [] : ["STORE_DELETED "]);
     },
   );
+
+  it("that was deleted with writes that a frozen tab has not seen is noticed by the next page", async () => {
+    const stage = new Stage();
+    const browser = stage.browser();
+    await stage.goOffline(browser);
+    const [frozen, active] = [await stage.open(browser), await stage.open(browser)];
+    await stage.run(frozen.page.set("a:seen", 1));
+    frozen.process.pause();
+    await stage.run(active.page.set("a:unseen", 1));
+    active.process.kill();
+    browser.deleteStore();
+    frozen.process.resume();
+    await stage.until(() => frozen.page.state === "failed");
+    expect(summary(frozen.page.rejected)).toEqual(["STORE_DELETED SET a:seen 1"]);
+    await frozen.page.dismiss(frozen.page.rejected[0]!);
+    expect(summary((await stage.open(browser)).page.rejected)).toEqual(["STORE_DELETED "]);
+  });
 
   it("that was restored from a copy repeats no write, and skips none", async () => {
     const stage = new Stage();

@@ -10,11 +10,10 @@ import type { OfflinePage } from "../../../src/offline/page-api.ts";
 import { type OfflinePageOptions, readPageOptions } from "../../../src/offline/page-options.ts";
 import { nodeCommands } from "../../../src/runtime/node/all-commands.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
-import { readGrant } from "../../../src/server/tickets/grant.ts";
-import type { Ticket, Tickets } from "../../../src/server/tickets/tickets.ts";
 import { SimBrowser } from "../../../src/sim/browser.ts";
 import { CALM_PATH, Network } from "../../../src/sim/network.ts";
 import { type SimProcess, START_MS } from "../../../src/sim/process.ts";
+import { UNSIGNED_TICKETS, unsignedTicket } from "../../../src/sim/unsigned-tickets.ts";
 import { World } from "../../../src/sim/world.ts";
 import type { ByteStream } from "../../../src/transport/stream.ts";
 import { TestClient } from "../doors/resp/node-under-test.ts";
@@ -24,18 +23,6 @@ import { openKernel } from "../store/store-under-test.ts";
 const codec = loadCodec();
 const ADDRESS = { host: "server", port: 8102 };
 const PASSWORD = "secret";
-
-/** Accepts unsigned tickets, because WebCrypto does not run in simulated time. */
-const unsignedTickets = {
-  holds: ({ expiresAt }: Ticket, now: number) => now < expiresAt,
-  read: async (text: string, now: number) => {
-    const { sub, exp, ringlet } = JSON.parse(
-      Buffer.from(text.split(".")[1]!, "base64url").toString(),
-    );
-    if (now >= exp * 1000) throw new RingletError("TICKET_EXPIRED", "the ticket has expired");
-    return { subject: sub, expiresAt: exp * 1000, grant: readGrant(ringlet), print: "" };
-  },
-} as unknown as Tickets;
 
 export interface Tab {
   readonly page: OfflinePage;
@@ -78,7 +65,7 @@ export class Stage {
         cpuSeconds: () => ({ user: 0, system: 0 }),
       },
       shutdown: () => {},
-      tickets: unsignedTickets,
+      tickets: UNSIGNED_TICKETS,
       commands: nodeCommands,
     });
     this.#server = runtime;
@@ -96,8 +83,7 @@ export class Stage {
   }
 
   ticket(sub: string, ringlet: object = { read: ["*"], write: ["*"] }, seconds = 3600): string {
-    const exp = (START_MS + this.world.nowMs) / 1000 + seconds;
-    return `eyJ9.${Buffer.from(JSON.stringify({ sub, exp, ringlet })).toString("base64url")}.x`;
+    return unsignedTicket(sub, ringlet, START_MS + this.world.nowMs + seconds * 1000);
   }
 
   browser(): SimBrowser {
