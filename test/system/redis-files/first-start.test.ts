@@ -193,6 +193,31 @@ describe("the first start", () => {
   });
 });
 
+describe("a directory with the files of several servers", () => {
+  it("does not serve one server's data in place of another's", async () => {
+    const dir = await withDump(["SET a 1"], temporaryFolder(), "6379.rdb");
+    await withDump(["SET b 1"], dir, "6380.rdb");
+    expect((await startOnce(dir, { dbfilename: "6379.rdb" })).keys).toEqual(["a"]);
+    await expect(start(dir, { dbfilename: "6380.rdb" })).rejects.toMatchObject({
+      code: "REDIS_FILES_MISMATCH",
+      message: expect.stringMatching(/6379\.rdb.*6380\.rdb.*--data/),
+    });
+    const own = { dataFolder: join(dir, "ringlet-6380") };
+    expect((await startOnce(dir, { dbfilename: "6380.rdb" }, own)).keys).toEqual(["b"]);
+    // Other changes to the names select the same file, or none.
+    for (const names of [{ dbfilename: "6379.rdb", appendfilename: "log" }, {}]) {
+      expect(await startOnce(dir, names)).toEqual({ keys: ["a"], warnings: [] });
+    }
+  });
+
+  it("gets a warning at the first start if no file has the configured name", async () => {
+    const dir = await withDump(["SET a 1"], temporaryFolder(), "dump-6379.rdb");
+    expect(await startOnce(dir)).toEqual({ keys: [], warnings: warned("dump-6379.rdb") });
+    expect(await startOnce(dir)).toEqual({ keys: [], warnings: [] });
+    expect((await startOnce(dir, { dbfilename: "dump-6379.rdb" })).keys).toEqual(["a"]);
+  });
+});
+
 describe("a later start", () => {
   it("does not import again, even if the node is empty, and warns of newer files", async () => {
     const dir = await withDump(["SET a 1"]);

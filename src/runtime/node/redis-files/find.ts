@@ -17,7 +17,15 @@ interface DataSet {
 export interface FoundFiles extends DataSet {
   /** Explains the choice if it may surprise the user. */
   readonly warning: string | undefined;
+  /** The configured file names. They distinguish servers that share a directory. */
+  readonly names: string;
 }
+
+const namesOf = ({ dbfilename, appenddirname, appendfilename }: RedisFiles) => ({
+  rdb: dbfilename || "dump.rdb",
+  aofFolder: appenddirname || "appendonlydir",
+  aof: appendfilename || "appendonly.aof",
+});
 
 /**
  * Returns the files that the server would load. If it would start empty although the other kind of
@@ -29,7 +37,7 @@ export function findRedisFiles(files: RedisFiles): FoundFiles | undefined {
   let rdb: DataSet | undefined;
   let aof: DataSet | undefined;
   try {
-    rdb = fileAt(join(dir, files.dbfilename || "dump.rdb"));
+    rdb = fileAt(join(dir, namesOf(files).rdb));
     aof = findAppendOnly(dir, files);
   } catch (cause) {
     throw unreadable(dir, cause);
@@ -47,7 +55,19 @@ export function findRedisFiles(files: RedisFiles): FoundFiles | undefined {
     warning =
       "The append-only files are newer than the RDB file. The node imports the RDB file, as Redis does unless appendonly is yes.";
   }
-  return { path: chosen.path, modifiedAt, warning };
+  return { path: chosen.path, modifiedAt, warning, names: Object.values(namesOf(files)).join("/") };
+}
+
+/** Returns the entries of `dir` that look like Redis's data, but do not have a configured name. */
+export function findSimilarNames(files: RedisFiles): string[] {
+  const configured = Object.values(namesOf(files));
+  try {
+    return readdirSync(files.dir ?? ".")
+      .filter((name) => /\.(rdb|aof)$|^appendonlydir/i.test(name) && !configured.includes(name))
+      .sort();
+  } catch {
+    return [];
+  }
 }
 
 /** Wraps an error of the file system. `path` is used if the error names no file. */
@@ -61,8 +81,8 @@ export function unreadable(path: string, cause: unknown): RingletError {
 }
 
 function findAppendOnly(dir: string, files: RedisFiles): DataSet | undefined {
-  const name = files.appendfilename || "appendonly.aof";
-  const folder = join(dir, files.appenddirname || "appendonlydir");
+  const { aof: name, aofFolder } = namesOf(files);
+  const folder = join(dir, aofFolder);
   const parts = (exists(folder) ? readdirSync(folder).sort() : [])
     .filter((part) => part === name || part.startsWith(`${name}.`))
     .map((part) => join(folder, part));

@@ -2,12 +2,12 @@
 // data imports them. In every other case, the node logs why it does not, or refuses to start.
 
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative, sep } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
 import { LMDB_FILE } from "../lmdb-persistence.ts";
-import { type FoundFiles, findRedisFiles } from "./find.ts";
+import { type FoundFiles, findRedisFiles, findSimilarNames } from "./find.ts";
 import { ImportRecord } from "./import-record.ts";
 import type { RedisFiles } from "./option.ts";
 
@@ -23,19 +23,23 @@ export class FirstStart {
   readonly #files: RedisFiles;
   readonly #node: StartingNode;
   readonly #record: ImportRecord | undefined;
+  /** True if no node has used the data directory yet, or if there is no persistence. */
+  readonly #isNew: boolean;
   /** Set once the import is complete. Returns true if a client has connected since then. */
   #hasServed: (() => boolean) | undefined;
 
   /**
-   * Call this before the data directory is opened. Throws RingletError REDIS_FILES_IN_CLUSTER or
-   * REDIS_FILES_UNREADABLE.
+   * Call this before the data directory is opened. Throws RingletError REDIS_FILES_IN_CLUSTER,
+   * REDIS_FILES_MISMATCH or REDIS_FILES_UNREADABLE.
    */
   constructor(files: RedisFiles, node: StartingNode) {
     this.#files = files;
     this.#node = node;
     const { folder, isMember, hasBackend } = node;
     this.#record = folder === "" ? undefined : new ImportRecord(folder);
-    if (!isMember || hasBackend || (folder !== "" && existsSync(join(folder, LMDB_FILE)))) return;
+    this.#isNew = folder === "" || !existsSync(join(folder, LMDB_FILE));
+    this.#refuseOtherServer();
+    if (!isMember || hasBackend || !this.#isNew) return;
     const found = findRedisFiles(files);
     if (found === undefined) return;
     throw new RingletError(
@@ -58,6 +62,7 @@ export class FirstStart {
     if (record === undefined) this.#warnOfUnusedFolder();
     const found = findRedisFiles(this.#files);
     if (found === undefined) {
+      if (this.#isNew) this.#warnOfOtherNames();
       if (!record?.isUnfinished) return;
       throw new RingletError(
         "REDIS_IMPORT_UNFINISHED",
@@ -85,6 +90,37 @@ export class FirstStart {
     if (this.#hasServed?.() === false) await this.#record?.reopen().catch(() => {});
   }
 
+  /**
+   * Throws if the data directory was imported from another server's files. Several servers may
+   * share a `dir` under different file names, which gives them the same default data directory.
+   */
+  #refuseOtherServer(): void {
+    const { path, names } = this.#record?.imported ?? {};
+    if (path === undefined || names === undefined) return;
+    let found: FoundFiles | undefined;
+    try {
+      found = findRedisFiles(this.#files);
+    } catch {
+      // load() logs the reason.
+      return;
+    }
+    if (found === undefined || found.names === names) return;
+    if (path.endsWith(sep + relative(this.#files.dir ?? ".", found.path))) return;
+    throw new RingletError(
+      "REDIS_FILES_MISMATCH",
+      `${this.#node.folder} holds the data that was imported from ${path}, but this configuration names ${found.path}; nothing was changed. If several servers share this dir, give each its own --data directory. To use the data that was already imported, move ${found.path} away`,
+    );
+  }
+
+  #warnOfOtherNames(): void {
+    const names = findSimilarNames(this.#files);
+    if (names.length === 0) return;
+    this.#node.log.warn(
+      `The node starts empty, because no file with the configured names has data. To import ${names.slice(0, 5).join(" or ")}, set dbfilename, appendfilename or appenddirname, and restart the node before clients write to it.`,
+      { dir: this.#files.dir ?? "." },
+    );
+  }
+
   #reportSkipped(): void {
     const { folder, isMember, hasBackend, log } = this.#node;
     let found: FoundFiles | undefined;
@@ -104,7 +140,7 @@ export class FirstStart {
       log.warn(
         `A cluster member does not import Redis's files at startup. If the cluster does not have their keys yet, run this once: ${importCommand(found)}. Move them away to silence this warning.`,
       );
-    } else if (found.modifiedAt > this.#record!.modifiedAt) {
+    } else if (found.modifiedAt > (this.#record!.imported.modifiedAt ?? 0)) {
       log.warn(
         `Redis's files have changed since they were imported, and the node does not have those changes. To replace the node's data with them, stop the node, delete ${folder}, and start it again. To add their keys, run: ${importCommand(found)}`,
       );

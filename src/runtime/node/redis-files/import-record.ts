@@ -4,9 +4,13 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DiskFolder } from "../disk-folder.ts";
+import type { FoundFiles } from "./find.ts";
 
 const STARTED = "redis-import.started";
 const DONE = "redis-import.done";
+
+/** The files that an import has read. */
+export type Imported = Pick<FoundFiles, "path" | "modifiedAt" | "names">;
 
 export class ImportRecord {
   readonly #disk: DiskFolder;
@@ -28,17 +32,18 @@ export class ImportRecord {
     return existsSync(this.#done);
   }
 
-  /** When the imported files were last changed, in ms since the epoch. 0 if that is unknown. */
-  get modifiedAt(): number {
+  /** The files of the finished import. Empty if there is none, or if the record is unreadable. */
+  get imported(): Partial<Imported> {
     try {
-      return Number(JSON.parse(readFileSync(this.#done, "utf8")).modifiedAt) || 0;
+      return { ...JSON.parse(readFileSync(this.#done, "utf8")) };
     } catch {
-      return 0;
+      return {};
     }
   }
 
-  async start(path: string, modifiedAt: number): Promise<void> {
-    writeFileSync(this.#started, `${JSON.stringify({ path, modifiedAt })}\n`, { mode: 0o600 });
+  async start({ path, modifiedAt, names }: Imported): Promise<void> {
+    const text = JSON.stringify({ path, modifiedAt, names });
+    writeFileSync(this.#started, `${text}\n`, { mode: 0o600 });
     await this.#disk.sync(STARTED);
     await this.#disk.syncNames();
   }

@@ -25,9 +25,10 @@ const PROGRESS_MS = 5000;
  */
 export async function loadFiles(
   served: ServedNode,
-  { path, modifiedAt, warning }: FoundFiles,
+  found: FoundFiles,
   record: ImportRecord | undefined,
 ): Promise<boolean> {
+  const { path, warning } = found;
   const { log } = served.node;
   const codec = loadCodec();
   const client = new ClientConnections({ ...served.clientParts(codec), name: "import" }).open({});
@@ -40,7 +41,7 @@ export async function loadFiles(
     } else if (await hasData(node)) return false;
     if (warning !== undefined) log.warn(warning);
     log.info("Importing Redis's data. The node accepts clients when it has finished.", { path });
-    await record?.start(path, modifiedAt);
+    await record?.start(found);
     let summary: string;
     try {
       summary = await importPath(path, node, codec);
