@@ -97,7 +97,18 @@ export function readCommandLine(written: readonly string[]): CommandLine {
   if (isTaken) flags.set(takes, [value]);
   const unexpected = more[(actions.length === 0 ? 0 : 1) + (isTaken ? 1 : 0)];
   if (unexpected !== undefined) {
-    throw new UsageError(`${unexpected} is not expected here: values follow their flags`);
+    const before =
+      tokens[
+        tokens.findIndex((token) => token.kind === "positional" && token.value === unexpected) - 1
+      ];
+    // The word may be the rest of a password, so it is not printed.
+    if (before?.kind === "option" && /pass|secret/.test(before.name)) {
+      throw new UsageError(`--${before.name} takes one value: quote a value with spaces`);
+    }
+    const mayBeFile =
+      command === "serve" && !flags.has("conf-file") && before?.kind === "positional";
+    const hint = mayBeFile ? `. If it is a configuration file, write ./${unexpected}` : "";
+    throw new UsageError(`${unexpected} is not expected here: values follow their flags${hint}`);
   }
   const hasNoAction = runsWithoutAction === true && action === "";
   if (actions.length > 0 && !actions.includes(action) && !hasNoAction) {

@@ -97,7 +97,10 @@ export function takeDirectives(
     // Compose files often have a flag and its value in one argument, which redis-server accepts.
     const [, name = "", value] = /^--([\w-]+)(?:(?:=| +)(.*))?$/s.exec(arg) ?? [];
     const values = value === undefined ? [] : [arg.includes(`${name} ""`) ? "" : value];
-    const isOwn = own.some((flag) => flag.name === name) && !REDIS_FLAGS.some(named(name));
+    // Only the directive replaces the eviction policies that Ringlet does not have.
+    const isReplaced =
+      name === "maxmemory-policy" && /-(lfu|lrm)$/i.test(values[0] ?? rest[0] ?? "");
+    const isOwn = own.some(named(name)) && !REDIS_FLAGS.some(named(name)) && !isReplaced;
     if (name === "bind") args.push("--bind", ...joined(takeValues(values)));
     else if (!DIRECTIVE_NAMES.has(name.toLowerCase())) args.push(arg);
     else if (!isOwn) directives.push([name, ...takeValues(values)]);

@@ -7,14 +7,11 @@ import type { ConfFiles } from "./redis/directives.ts";
 import { isRedisFormat } from "./redis/names.ts";
 import {
   type RedisConfiguration,
-  type RedisSources,
   readRedisConfiguration,
+  type Sources,
 } from "./redis/redis-configuration.ts";
 
-export interface Sources extends RedisSources {
-  /** The keys that are set elsewhere, which a YAML file may omit. */
-  readonly given: ReadonlySet<string>;
-}
+export type { Sources };
 
 export interface NodeConfiguration extends Omit<RedisConfiguration, "dataFolder"> {
   /** The contents of the file if it is YAML, which can also configure a cluster or a backend. */

@@ -27,6 +27,8 @@ export interface ConfFiles {
   match(pattern: string): string[];
   /** Returns the reason why a path is not a directory, or undefined if it is one. */
   whyNoDirectory(path: string): string | undefined;
+  /** Returns the reason why a file cannot be read, or undefined if it can. Does not open it. */
+  whyUnreadable(path: string): string | undefined;
 }
 
 /** The maximum number of times that files are included. */

@@ -23,12 +23,14 @@ import { DIRECTIVE_NAMES } from "./names.ts";
 import { BadValue, type DirectiveValues, SUPPORTED } from "./supported.ts";
 import { TUNING, UNSUPPORTED } from "./unsupported.ts";
 
-export interface RedisSources {
+export interface Sources {
   readonly file: { readonly path: string; readonly text: string } | undefined;
   /** The directives that were given as flags, each as its words. They follow the file. */
   readonly flags: readonly (readonly string[])[];
   /** The listeners that Ringlet's own flags or options select. They override the directives. */
   readonly listeners: ListenerChoice;
+  /** The keys that flags, variables or options set. They override the file, which may omit them. */
+  readonly given: ReadonlySet<string>;
 }
 
 export interface RedisConfiguration {
@@ -61,10 +63,7 @@ const TLS_FILES = ["tlsCertFile", "tlsKeyFile", "tlsCaFile"] as const;
 const MAX_ERRORS = 20;
 
 /** Reads the directives. Never throws, whatever the input. */
-export function readRedisConfiguration(
-  sources: RedisSources,
-  files: ConfFiles,
-): RedisConfiguration {
+export function readRedisConfiguration(sources: Sources, files: ConfFiles): RedisConfiguration {
   const findings = new Findings();
   const reader = new DirectiveReader(files, findings);
   const { file, flags } = sources;
@@ -93,7 +92,12 @@ export function readRedisConfiguration(
   }
   const listeners = listenersOf(directives, sources);
   // Redis serves TLS only on `tls-port`, whereas a certificate alone enables it in Ringlet.
-  if (!listeners.tlsPort) for (const name of TLS_FILES) directives.discard(name);
+  if (listeners.tlsPort) checkTls(directives, sources, files);
+  else for (const name of TLS_FILES) directives.discard(name);
+  if (listeners.unixsocket && sources.listeners.unixsocket === undefined) {
+    const why = files.whyNoDirectory(files.resolve(listeners.unixsocket, ".."));
+    if (why) directives.refuse("unixsocket", `cannot be created: ${why}; create that directory`);
+  }
   directives.summarize();
 
   const { values } = directives;
@@ -125,7 +129,7 @@ function isPersistent({ save, appendonly, dir }: DirectiveValues): boolean {
   return save !== false || (appendonly ?? dir !== undefined);
 }
 
-function listenersOf(directives: Directives, { file, listeners: given }: RedisSources) {
+function listenersOf(directives: Directives, { file, listeners: given }: Sources) {
   if (given.listen === false) return given;
   const { bind, port, tlsPort, unixsocket, unixsocketperm } = directives.values;
   const defaults = file === undefined || given.listen !== undefined ? {} : REDIS_DEFAULTS;
@@ -136,6 +140,28 @@ function listenersOf(directives: Directives, { file, listeners: given }: RedisSo
     directives.refuse("port", "0 leaves no listener: set a port, tls-port or unixsocket");
   }
   return listeners;
+}
+
+/** Reports missing TLS files at their lines. The node checks the contents when it starts. */
+function checkTls(directives: Directives, { file, listeners, given }: Sources, files: ConfFiles) {
+  const { values } = directives;
+  const isGiven = (name: ValueName) => given.has(keyOf(name));
+  for (const name of TLS_FILES) {
+    const why = values[name] && !isGiven(name) && files.whyUnreadable(values[name]);
+    if (why) directives.refuse(name, `cannot be read: ${why}; correct the path or its permissions`);
+  }
+  if (file === undefined || listeners.tlsPort !== undefined) return;
+  const isMissing = (name: ValueName) => !values[name] && !isGiven(name);
+  if (isMissing("tlsCertFile")) {
+    directives.refuse("tlsPort", "needs tls-cert-file and tls-key-file: add them");
+  } else if (
+    isMissing("tlsCaFile") &&
+    values.tlsAuthClients !== "no" &&
+    !isGiven("tlsAuthClients")
+  ) {
+    const why = "needs tls-ca-cert-file to verify clients: add it, or set tls-auth-clients no";
+    directives.refuse("tlsPort", why);
+  }
 }
 
 function limited(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {

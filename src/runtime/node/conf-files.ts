@@ -1,5 +1,5 @@
 /** The file system as a redis.conf uses it, for `include` and `dir`. */
-import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { MAX_FILE_LENGTH } from "../../conf/document.ts";
 import type { ConfFiles } from "../../conf/redis/directives.ts";
@@ -24,6 +24,14 @@ export const CONF_FILES: ConfFiles = {
     } catch {
       // A pipe, as in `ringlet serve <(…)`, has no real path.
       return path;
+    }
+  },
+  whyUnreadable(path) {
+    try {
+      accessSync(path, constants.R_OK);
+      return undefined;
+    } catch (error) {
+      return whyNot(path, error);
     }
   },
   whyNoDirectory(path) {

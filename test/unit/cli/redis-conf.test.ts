@@ -133,11 +133,22 @@ describe("a redis.conf", () => {
   });
 
   it("uses its certificate only with a TLS port", () => {
-    const text = "tls-cert-file /c.pem\ntls-key-file /k.pem";
+    const [cert, key] = [write("c.pem", ""), write("k.pem", "")];
+    const text = `tls-cert-file ${cert}\ntls-key-file ${key}`;
     expect(read(text).settings.tlsCertFile).toBeUndefined();
     expect(warnings(text)[0]).toContain("tls-cert-file (without tls-port)");
-    expect(read(text, "--tls-port", "1").settings.tlsCertFile).toBe("/c.pem");
-    expect(read(`${text}\ntls-port 1`).settings.tlsKeyFile).toBe("/k.pem");
+    expect(read(text, "--tls-port", "1").settings.tlsCertFile).toBe(cert);
+    expect(read(`${text}\ntls-port 1\ntls-auth-clients no`).settings.tlsKeyFile).toBe(key);
+  });
+
+  it("names the line of a missing TLS file, unless a flag supplies the file", () => {
+    const pem = write("all.pem", "");
+    const text = `tls-port 1\ntls-cert-file ${pem}\ntls-key-file ${pem}`;
+    expect(() => read(text)).toThrow(/:1:1: error: tls-port needs tls-ca-cert-file/);
+    expect(read(text, "--tls-auth-clients", "no").listeners.tlsPort).toBe(1);
+    const missing = `${text}\ntls-ca-cert-file ${dir}/none.pem`;
+    expect(() => read(missing)).toThrow(/:4:1: error: tls-ca-cert-file cannot be read: ENOENT/);
+    expect(read(missing, "--tls-ca-cert-file", pem).settings.tlsCaFile).toBe(pem);
   });
 
   it("gets one warning for all tuning directives, and one each for the process", () => {
@@ -179,6 +190,8 @@ describe("a redis.conf", () => {
     ["bind 127.0.0.1:6379", '2:1: error: bind cannot be "127.0.0.1:6379"'],
     ["save 60", '2:1: error: save cannot be "60"'],
     ["dir /no/such/directory", "2:1: error: dir cannot be used: ENOENT"],
+    ["unixsocket /no/such/redis.sock", "2:1: error: unixsocket cannot be created: ENOENT"],
+    ["tls-port 1", "2:1: error: tls-port needs tls-cert-file"],
     ["dbfilename a/b.rdb", "2:1: error: dbfilename cannot be"],
     ["notify-keyspace-events Q", "2:1: error: notify-keyspace-events cannot be"],
     ["stats-listen a:1", "2:1: error: stats-listen is not a directive of redis.conf"],
@@ -289,6 +302,24 @@ describe("the flags of redis-server", () => {
     }
   });
 
+  it("replace an LFU policy with LRU, as the directive does", () => {
+    for (const args of [
+      ["--maxmemory-policy", "allkeys-lfu"],
+      ["--maxmemory-policy=ALLKEYS-LFU"],
+    ]) {
+      expect(serve(args)).toMatchObject({
+        settings: { maxMemoryPolicy: "allkeys-lru" },
+        warnings: [{ message: expect.stringContaining("Ringlet uses allkeys-lru") }],
+      });
+    }
+  });
+
+  it("do not print the rest of an unquoted password", () => {
+    const attempt = () => serve(["--requirepass", "open", "sesame"]);
+    expect(attempt).toThrow("--requirepass takes one value");
+    expect(attempt).not.toThrow("sesame");
+  });
+
   it("read a relative --dir from the current directory", () => {
     expect(read(`dir "${dir}"`, "--dir", ".").redisFiles?.dir).toBe(resolve());
   });
@@ -309,6 +340,7 @@ describe("the flags of redis-server", () => {
     [["--appendonly", "maybe"], '--appendonly cannot be "maybe": give one of yes, no'],
     [["--replicaof", "a", "1"], "--replicaof is not supported"],
     [["a.conf", "-c", "b.conf"], "give one configuration file"],
+    [["redis6379"], "If it is a configuration file, write ./redis6379"],
     [["--dir"], "--dir needs a value"],
     [["--bind"], "--bind needs a value"],
     [["--unixsocketperm", "999"], '--unixsocketperm cannot be "999"'],
