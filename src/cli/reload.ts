@@ -5,7 +5,7 @@ import { RingletError } from "../base/errors.ts";
 import { SETTINGS, type SettingName, type SettingValues } from "../base/settings/setting-table.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { ConfiguredEntry } from "../conf/configuration.ts";
-import { logDiagnostic } from "../conf/diagnostic.ts";
+import { COMMAND_LINE, logDiagnostic } from "../conf/diagnostic.ts";
 import { KEYS, settingOf } from "../conf/keys.ts";
 import { ConfFileError } from "./conf-file.ts";
 import { UsageError } from "./given.ts";
@@ -37,8 +37,14 @@ export class Reload {
     const options = this.#read();
     if (options?.confFile === undefined) return;
     const { confFile } = options;
-    for (const warning of options.warnings) logDiagnostic(this.#log, confFile.path, warning);
     const { entries } = confFile;
+    // An empty redis.conf is valid, but a truncated file must not remove the password.
+    if (confFile.pool === undefined && hasFileEntry(this.#running) && !hasFileEntry(entries)) {
+      const reason = `${confFile.path} no longer sets anything: restore the file, or restart the node to use the defaults`;
+      this.#refuse(new UsageError(reason));
+      return;
+    }
+    for (const warning of options.warnings) logDiagnostic(this.#log, confFile.path, warning);
     const changes = new Map<string, Change>();
     for (const key of new Set([...this.#running.keys(), ...entries.keys()])) {
       if (this.#running.get(key)?.written === entries.get(key)?.written) continue;
@@ -128,6 +134,10 @@ function changeOf(key: string, overridden: ReadonlySet<string>): Change {
   return name !== undefined && SETTINGS[name].atRunTime
     ? { kind: "setting", name }
     : { kind: "restart" };
+}
+
+function hasFileEntry(entries: ReadonlyMap<string, ConfiguredEntry>): boolean {
+  return [...entries.values()].some(({ file }) => file !== COMMAND_LINE);
 }
 
 function hasEffect(key: string): boolean {

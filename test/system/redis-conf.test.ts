@@ -79,6 +79,13 @@ describe("ringlet serve redis.conf", () => {
     expect(await plain.configGet("maxclients")).toEqual({ maxclients: "60" });
     expect(readFileSync(log, "utf8")).toMatch(/"key":"port".*needs a restart/);
 
+    const text = readFileSync(path);
+    writeFileSync(path, "");
+    first.process.kill("SIGHUP");
+    await until(() => readFileSync(log, "utf8").includes("no longer sets anything"));
+    await expect(connect({ path: socket })).rejects.toThrow("NOAUTH");
+    writeFileSync(path, text);
+
     // The killed process leaves its socket file behind.
     first.process.kill("SIGKILL");
     expect((await first.ended).stderr).toBe("");
