@@ -130,6 +130,7 @@ export class EmbeddedStore implements Table {
   #hasAllTypes: boolean;
   readonly #onAllTypes: (() => void)[] = [];
   #maxMemoryBytes = 0;
+  #excessBytes = 0;
   #maxMemoryPolicy: MaxMemoryPolicy = "noeviction";
   #maxBulkBytes = 0;
   #refusal: string | undefined;
@@ -286,7 +287,13 @@ export class EmbeddedStore implements Table {
   setMaxMemory(bytes: number, policy: MaxMemoryPolicy): void {
     this.#maxMemoryBytes = bytes;
     this.#maxMemoryPolicy = policy;
-    this.kernel.setMaxMemory(bytes, POLICIES[policy]);
+    this.kernel.setMaxMemory(bytes === 0 ? 0 : bytes + this.#excessBytes, POLICIES[policy]);
+  }
+
+  /** Lets the data exceed the memory limit by `bytes`, until this is called with 0. */
+  allowExcess(bytes: number): void {
+    this.#excessBytes = bytes;
+    this.setMaxMemory(this.#maxMemoryBytes, this.#maxMemoryPolicy);
   }
 
   get maxBulkBytes(): number {
