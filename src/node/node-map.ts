@@ -55,9 +55,12 @@ export class NodeMap {
     });
     this.#links = links?.(this.#map);
     this.#peers = peers?.({ map: this.#map, refusals: this.refusals });
-    if (peers === undefined && settings.get("gossipJsonPeers") !== "") {
-      throw new SettingError("gossipJsonPeers", CANNOT_DIAL);
-    }
+    if (peers !== undefined) return;
+    const requireNoPeers = (text: string) => {
+      if (text !== "") throw new SettingError("gossipJsonPeers", CANNOT_DIAL);
+    };
+    requireNoPeers(settings.get("gossipJsonPeers"));
+    settings.onChange("gossipJsonPeers", requireNoPeers);
   }
 
   /** This node's name as a writer and in gossip JSON. See the `mapName` setting. */
