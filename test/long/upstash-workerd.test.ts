@@ -269,6 +269,34 @@ describe("shards", () => {
     }
   });
 
+  it("parse a body with very many values only for a client that may use all keys", async (context) => {
+    const dense = ["EXISTS", ...new Array<number>(530_000).fill(1)];
+    const ticket = await new SignJWT({ ringlet: { read: ["1"] } })
+      .setProtectedHeader({ alg: "HS256" })
+      .setExpirationTime("1h")
+      .sign(Buffer.from("0123456789abcdef".repeat(4)));
+    const tooMany = [413, error(/nothing was run.*524288 JSON values/)];
+    const single = await open(context, "dense", 0);
+    expect(await single.post("/", dense, { authorization: `Bearer ${ticket}` })).toEqual(tooMany);
+    // The body is not valid, so a node that had parsed it would answer with status 400.
+    expect(await single.post("/", [...dense, null], { authorization: "" })).toEqual([
+      401,
+      error(/^NOAUTH/),
+    ]);
+    expect(await single.post("/", dense)).toEqual([200, { result: 0 }]);
+    const sharded = await open(context, "dense-shards", 4);
+    expect(await sharded.post("/", dense)).toEqual(tooMany);
+    expect(await sharded.post("/pipeline", new Array(70_000).fill(["DBSIZE"]))).toEqual([
+      413,
+      error(/nothing was run.*262144 commands/),
+    ]);
+    const commas = `"${",".repeat(2 ** 20 + 1)}`;
+    expect(await sharded.post("/", ["SET", "a", commas])).toEqual([200, { result: "OK" }]);
+    expect((await sharded.send("/set/a", { method: "POST", body: commas.slice(1) })).status).toBe(
+      200,
+    );
+  });
+
   it("deliver the messages of every shard once, and take WebSockets one by one", async (context) => {
     const { url, redis } = await open(context, "messages", 4);
     const subscriber = redis.subscribe("news");

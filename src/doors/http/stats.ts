@@ -27,6 +27,11 @@ export interface HttpClient {
    * that do not reliably abort the request's signal pass it.
    */
   readonly openPipe?: () => TransformStream<Uint8Array, Uint8Array>;
+  /**
+   * Called with the size of the body so far, before that much of it is held in memory. Throws
+   * RingletError if there is not enough memory. Runtimes that stream request bodies pass it.
+   */
+  readonly chargeBody?: (bytes: number) => void;
 }
 
 /** The status and reason with which a request is refused. */

@@ -64,6 +64,9 @@ const SUBSCRIPTION_PAGE: WebPage = {
 };
 const NO_BODY = new Uint8Array(0);
 
+/** Returns true if the endpoint parses its body as JSON. */
+export const takesJson = ({ path }: Target): boolean => WEB_PAGES.has(path);
+
 export function pageAt({ path }: Target): WebPage {
   const page = isSubscription(path.slice(1).split("/")) ? SUBSCRIPTION_PAGE : COMMAND_PAGE;
   return WEB_PAGES.get(path) ?? page;

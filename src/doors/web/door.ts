@@ -15,10 +15,12 @@ import { RepeatedLog } from "../../link/repeated-log.ts";
 import { CLOSINGS, type ClosingReason } from "../../transport/closing.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { HttpClient, HttpRefusal } from "../http/stats.ts";
+import type { RespConnection } from "../resp/connection.ts";
 import { readBody } from "./body.ts";
-import { failure, pageAt, reply, type WebAnswer } from "./commands.ts";
+import { failure, pageAt, reply, takesJson, type WebAnswer } from "./commands.ts";
 import { DisconnectProbe } from "./disconnect-probe.ts";
 import { errorJson, formatOf, JSON_TYPE } from "./formats.ts";
+import { hasTooManyValues, MAX_JSON_VALUES } from "./json-command.ts";
 import { foreignOrigin, isAllowedOrigin, refusePage } from "./origins.ts";
 import { readTarget, type Target } from "./path-command.ts";
 
@@ -33,8 +35,8 @@ export interface WebDoorParts {
   readonly log: Logger;
   /** Returns true if clients need neither a password nor a ticket. */
   readonly isOpen: () => boolean;
-  /** Hands a client to the RESP door. */
-  readonly accept: (stream: ByteStream) => void;
+  /** Hands a client to the RESP door. Returns its connection, unless the door refuses it. */
+  readonly accept: (stream: ByteStream) => RespConnection | undefined;
 }
 
 /** The outcomes of a request: "ok", or the reason why it failed. */
@@ -88,7 +90,12 @@ export class WebDoor {
       return this.refuse({ status: 415, reason }, origin);
     }
     try {
-      const commands = read(target, await bodyOf(request, this.#parts.maxBodyBytes));
+      const body = await bodyOf(request, this.#parts.maxBodyBytes, client.chargeBody);
+      if (takesJson(target) && hasTooManyValues(body)) {
+        const login = await this.#checkFullAccess(request, client, target);
+        if (login.status !== 200) return this.#respondWith(login, origin);
+      }
+      const commands = read(target, body);
       const { codec, settings, runtime } = this.#parts;
       const format = formatOf(target, headers, codec, settings.get("outputLimitBytes") || Infinity);
       const { remoteAddress, openPipe } = client;
@@ -97,8 +104,7 @@ export class WebDoor {
       const answered = this.#asClient(request, peer, target, (connection) =>
         run(connection, commands, format, { runtime, method }),
       );
-      const result = await (probe?.respond(answered) ?? answered);
-      return this.#respond(OUTCOME_OF.get(result.status) ?? "error", result, origin);
+      return this.#respondWith(await (probe?.respond(answered) ?? answered), origin);
     } catch (error) {
       const reason = error instanceof RingletError ? error.message : "the request failed";
       const status = error instanceof RingletError ? STATUS_OF.get(error.code) : undefined;
@@ -143,12 +149,28 @@ export class WebDoor {
     this.#said.say(`${host} ${code}`, text, `Closed a WebSocket of ${host} (${code}): ${text}.`);
   }
 
+  /**
+   * Checks the credentials of a request before its many values are parsed. Resolves to status 200 or
+   * to the refusal of the client. Rejects with RingletError TOO_LONG for a restricted ticket.
+   */
+  #checkFullAccess(request: Request, { remoteAddress }: HttpClient, target: Target) {
+    return this.#asClient(request, { remoteAddress }, target, async (connection, isRestricted) => {
+      const pong = await reply(connection, ["PING"]);
+      if (pong.type === "error") return failure(pong.text);
+      if (!isRestricted()) return { status: 200, body: "" };
+      throw new RingletError(
+        "TOO_LONG",
+        `the body has more than ${MAX_JSON_VALUES} JSON values, which needs the password or a ticket for all keys. Split the request`,
+      );
+    });
+  }
+
   /** Runs `work` on a connection that has the request's credentials and closes with the request. */
   async #asClient(
     request: Request,
     peer: Pick<ByteStream, "remoteAddress" | "probePeer">,
     target: Target,
-    work: (connection: MemoryClient) => Promise<WebAnswer>,
+    work: (connection: MemoryClient, isRestricted: () => boolean) => Promise<WebAnswer>,
   ): Promise<WebAnswer> {
     const { codec, limits } = this.#parts;
     const connection = new MemoryClient({ codec, limits, ...peer, isWhole: true });
@@ -168,8 +190,8 @@ export class WebDoor {
       // Queue the commands before the door accepts the client, so that they receive the reason if
       // it refuses.
       const known = token === undefined ? undefined : reply(connection, ["AUTH", token]);
-      const done = work(connection);
-      this.#parts.accept(connection);
+      const done = work(connection, () => accepted?.session.isRestricted !== false);
+      const accepted = this.#parts.accept(connection);
       done.catch(() => {});
       const greeting = await known;
       answer = greeting?.type === "error" ? failure(greeting.text) : await done;
@@ -181,6 +203,10 @@ export class WebDoor {
 
   #isAllowed(origin: string | null): boolean {
     return isAllowedOrigin(origin, this.#parts.settings.get("webOrigins"));
+  }
+
+  #respondWith(answer: WebAnswer, origin: string | null): Response {
+    return this.#respond(OUTCOME_OF.get(answer.status) ?? "error", answer, origin);
   }
 
   #respond(
@@ -238,13 +264,17 @@ function targetOf(url: string): string {
  * Reads the request body. The body of a GET or HEAD has already been dropped at this point, so such
  * a request is refused if it had one.
  */
-async function bodyOf(request: Request, maxBytes: number): Promise<Uint8Array> {
+async function bodyOf(
+  request: Request,
+  maxBytes: number,
+  charge: HttpClient["chargeBody"],
+): Promise<Uint8Array> {
   const { method, headers } = request;
   const isSent = headers.has("transfer-encoding") || Number(headers.get("content-length")) > 0;
   if ((method === "GET" || method === "HEAD") && isSent) {
     throw new RingletError("BAD_REQUEST", `${method} has no body: send it with POST or PUT`);
   }
-  const body = await readBody(request, maxBytes);
+  const body = await readBody(request, maxBytes, charge);
   if (body !== undefined) return body;
   throw new RingletError("TOO_LONG", `the body is longer than ${maxBytes} bytes`);
 }

@@ -7,6 +7,28 @@ export type JsonCommand = readonly CommandArgument[];
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 
+/**
+ * The number of values in the densest body of 1 MiB. A parsed value takes far more memory than its
+ * text, so the size limit of a body does not bound the memory of its commands.
+ */
+export const MAX_JSON_VALUES = 512 * 1024;
+
+const [QUOTE, BACKSLASH, COMMA, BRACKET, BRACE] = new TextEncoder().encode('"\\,[{');
+
+/** Returns true if a body has more than MAX_JSON_VALUES values. It does not parse the body. */
+export function hasTooManyValues(body: Uint8Array): boolean {
+  if (body.length <= 2 * MAX_JSON_VALUES) return false;
+  let values = 0;
+  let isInString = false;
+  for (let at = 0; at < body.length && values <= MAX_JSON_VALUES; at++) {
+    const byte = body[at];
+    if (byte === QUOTE) isInString = !isInString;
+    else if (isInString) at += byte === BACKSLASH ? 1 : 0;
+    else if (byte === COMMA || byte === BRACKET || byte === BRACE) values++;
+  }
+  return values > MAX_JSON_VALUES;
+}
+
 /** Parses a body that holds one command. Throws RingletError BAD_REQUEST. */
 export function readCommand(body: Uint8Array): JsonCommand {
   const text = textOf(body);

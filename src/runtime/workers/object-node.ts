@@ -78,6 +78,8 @@ export interface Running {
   readonly door: WebDoor;
   readonly client: CommandClient;
   readonly maxBodyBytes: () => number;
+  /** The total size of the large request bodies that are in memory. */
+  largeBodyBytes: number;
   readonly share: MemoryShare;
   /** Undefined for a member, which never hibernates. */
   readonly hibernation: Hibernation | undefined;
@@ -148,7 +150,7 @@ export async function start(
     const hibernation = wake?.revive(served);
     const client = new CommandClient(served.clientParts(codec));
     node.traps.onTrap(() => void served.close().then(stopped, stopped));
-    return { member, door, client, maxBodyBytes, share, hibernation };
+    return { member, door, client, maxBodyBytes, largeBodyBytes: 0, share, hibernation };
   } catch (error) {
     await served.close();
     throw node.traps.failure ?? error;

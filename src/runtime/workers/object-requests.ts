@@ -1,11 +1,12 @@
 /** Handles the HTTP requests and WebSocket upgrades that a Durable Object receives. */
 
+import { RingletError } from "../../base/errors.ts";
 import { CLIENT_PATH } from "./client-path.ts";
 import type { MemberParts, Running } from "./object-node.ts";
 import { opened } from "./socket.ts";
 
 export async function answer(running: Running, request: Request): Promise<Response> {
-  const { door, member, maxBodyBytes, share } = running;
+  const { door, member, maxBodyBytes } = running;
   // Without a proxy, the client can forge this header, so no client is treated as local.
   const remoteAddress = `worker/${request.headers.get("cf-connecting-ip") ?? "unknown"}:0`;
   if (request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
@@ -13,11 +14,7 @@ export async function answer(running: Running, request: Request): Promise<Respon
       const reason = `the body is longer than ${maxBodyBytes()} bytes`;
       return door.refuse({ status: 413, reason }, request.headers.get("origin"));
     }
-    if (Number(request.headers.get("content-length") ?? 0) > share.clientBudget) {
-      const reason = `the objects of this isolate have no memory left for the body: together they may take ${share.limitBytes} bytes (isolateMemoryBytes); nothing was run`;
-      return door.refuse({ status: 503, reason }, request.headers.get("origin"));
-    }
-    return door.answer(request, { isLocal: false, remoteAddress, openPipe });
+    return answerHttp(running, request, remoteAddress);
   }
   const isClient = new URL(request.url).pathname === CLIENT_PATH;
   const origin = request.headers.get("origin");
@@ -28,6 +25,32 @@ export async function answer(running: Running, request: Request): Promise<Respon
   else if (running.hibernation?.acceptsSockets) running.hibernation.accept(ours, remoteAddress);
   else door.acceptSocket(opened(ours, remoteAddress));
   return new Response(null, { status: 101, webSocket: theirs } as ResponseInit);
+}
+
+/** A body up to this size does not count against the memory for the bodies of other requests. */
+const SMALL_BODY_BYTES = 1024 ** 2;
+
+/** Answers an HTTP request. Its body arrives before its client is authenticated. */
+async function answerHttp(running: Running, request: Request, remoteAddress: string) {
+  const { door, share } = running;
+  let charged = 0;
+  const chargeBody = (bytes: number) => {
+    const isLarge = bytes > SMALL_BODY_BYTES;
+    if (bytes + (isLarge ? running.largeBodyBytes - charged : 0) > share.clientBudget) {
+      throw new RingletError(
+        "MEMORY_SHARED",
+        `nothing was run: the objects of this isolate have no memory left for the body: together they may take ${share.limitBytes} bytes (isolateMemoryBytes)`,
+      );
+    }
+    if (!isLarge) return;
+    running.largeBodyBytes += bytes - charged;
+    charged = bytes;
+  };
+  try {
+    return await door.answer(request, { isLocal: false, remoteAddress, openPipe, chargeBody });
+  } finally {
+    running.largeBodyBytes -= charged;
+  }
 }
 
 /**

@@ -1,9 +1,12 @@
 // The logic of hibernation in workerd. Instead of waiting for the platform, the tests drop the
 // object's node as soon as it has no timer, and move the Worker's clock.
 import { createHmac } from "node:crypto";
+import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
+import type { Setting } from "../../../src/base/settings/setting.ts";
+import { SETTINGS } from "../../../src/base/settings/setting-table.ts";
 import { createNode } from "../../../src/runtime/node/create-any-node.ts";
 import { encoded, POLL, RawClient, startWorker, type Worker } from "./harness.ts";
 
@@ -57,6 +60,8 @@ function http(...command: string[]): Promise<unknown> {
     .then((response) => response.json() as Promise<{ result: unknown }>)
     .then(({ result }) => result);
 }
+
+const nameOf = ({ redisNames, flag }: Setting): string => redisNames?.[0] ?? flag ?? "";
 
 function ticket(expiresAt: number, ringlet: object): string {
   const part = (value: object) => Buffer.from(JSON.stringify(value)).toString("base64url");
@@ -393,6 +398,50 @@ describe("an object", () => {
     expect(await http("CONFIG", "GET", "maxmemory-policy")).toContain("allkeys-lru");
     await hibernate({ options: { password: "secret", maxClients: 50 } });
     expect(await http("CONFIG", "GET", "maxmemory-policy")).toContain("noeviction");
+  });
+
+  it("starts again after CONFIG SET of any setting", async () => {
+    const client = await login();
+    const changes = Object.values<Setting>(SETTINGS).flatMap((setting) => {
+      // These could lock the test's own clients out.
+      if (!setting.atRunTime || /^(requirepass|maxclients|client)/.test(nameOf(setting))) return [];
+      const value =
+        "min" in setting ? setting.min || 1 : "choices" in setting ? setting.choices.at(-1) : "a:1";
+      return [`CONFIG SET ${nameOf(setting)} ${value}`];
+    });
+    expect(await client.run(...changes)).toMatch(/-ERR.*gossip-json-peers.*no TCP/);
+    await client.close();
+    await hibernate();
+    expect(await http("CONFIG", "GET", "offline-devices")).toEqual(["offline-devices", "1"]);
+  });
+
+  it("refuses a large body while others use up the isolate's memory", async () => {
+    const [host, port] = worker.address.split(":") as [string, string];
+    // The declared lengths exceed isolateMemoryBytes together.
+    const uploads = Array.from({ length: 64 }, () => {
+      const socket = connect(Number(port), host).on("error", () => {});
+      const head = `host: localhost\r\ncontent-length: ${2 ** 24}`;
+      socket.write(`POST /staged/${objects}/set/k HTTP/1.1\r\n${head}\r\n\r\nx`);
+      return socket;
+    });
+    const closeAll = () => {
+      for (const socket of uploads) socket.destroy();
+    };
+    onTestFinished(closeAll);
+    const headers = { authorization: "Bearer secret" };
+    const send = async (body: BodyInit) => {
+      const request = { method: "POST", headers, body, duplex: "half" };
+      const response = await fetch(`http://${base()}/exists`, request);
+      await response.arrayBuffer();
+      return response.status;
+    };
+    const large = new Blob([new Uint8Array(2 ** 24)]);
+    await expect.poll(() => send(large), POLL).toBe(503);
+    expect(await send(large.stream())).toBe(503);
+    expect(await send("small")).toBe(200);
+    closeAll();
+    await expect.poll(() => send(large), POLL).not.toBe(503);
+    await idle();
   });
 
   it("leaves the alarm and the socket events to a subclass that handles them", async () => {

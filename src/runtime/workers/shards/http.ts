@@ -7,9 +7,10 @@ import { plainReply, type Reply } from "../../../client/plain-reply.ts";
 import type { ClientCodec } from "../../../codec/client-codec.ts";
 import type { RespValue } from "../../../codec/resp-value.ts";
 import { readBody } from "../../../doors/web/body.ts";
-import { failure, pageAt } from "../../../doors/web/commands.ts";
+import { failure, pageAt, takesJson } from "../../../doors/web/commands.ts";
 import { isSubscription } from "../../../doors/web/event-stream.ts";
 import { errorJson, formatOf, JSON_TYPE, type ReplyFormat } from "../../../doors/web/formats.ts";
+import { hasTooManyValues, MAX_JSON_VALUES } from "../../../doors/web/json-command.ts";
 import { readTarget } from "../../../doors/web/path-command.ts";
 import { mergeEventStreams } from "./events.ts";
 import type { Shards } from "./methods.ts";
@@ -22,6 +23,10 @@ export interface HttpParts extends Shards {
 
 const NO_SOCKETS =
   "a WebSocket reaches only one shard. Send commands over HTTP, or pass the request to shard(key).fetch()";
+
+/** The maximum number of commands that one request may send to all shards together. */
+const MAX_PARTS = MAX_JSON_VALUES / 2;
+const TOO_MANY_PARTS = `the request would send more than ${MAX_PARTS} commands to the shards. Split the request`;
 
 export async function answerSharded(parts: HttpParts, request: Request): Promise<Response> {
   if (request.headers.has("upgrade")) return refusal(400, NO_SOCKETS);
@@ -62,6 +67,12 @@ class ShardedRequest {
     const { planner, codec } = this.#parts;
     const { path } = this.#target;
     const { methods, read } = pageAt(this.#target);
+    if (takesJson(this.#target) && hasTooManyValues(this.#body)) {
+      return refusal(
+        413,
+        `the body has more than ${MAX_JSON_VALUES} JSON values. Split the request`,
+      );
+    }
     let commands: readonly Words[];
     let format: ReplyFormat;
     try {
@@ -84,13 +95,17 @@ class ShardedRequest {
         return this.#run([refused(error)], format, false);
       }
     }
-    const plans = commands.map((command) => {
+    const plans: Plan[] = [];
+    let partCount = 0;
+    for (const command of commands) {
       try {
-        return planner.plan(command);
+        plans.push(planner.plan(command));
       } catch (error) {
-        return refused(error);
+        plans.push(refused(error));
       }
-    });
+      partCount += plans.at(-1)!.parts.length;
+      if (partCount > MAX_PARTS) return refusal(413, TOO_MANY_PARTS);
+    }
     const { shard } = plans[0]!.parts[0]!;
     const isWhole = plans.every(({ parts, merge }) => !merge && parts[0]!.shard === shard);
     return isWhole ? this.#forward(shard) : this.#run(plans, format, isPipeline);
