@@ -118,7 +118,7 @@ export function objectClass<Env>(configure: (env: Env) => ObjectParts): NodeObje
       }
     }
 
-    /** A subclass that defines handlers of its own keeps its alarm and its sockets to itself. */
+    /** The node does not use the alarm or hibernating sockets if a subclass handles them. */
     get #handlers(): OwnHandlers {
       const own = RingletObject.prototype;
       return {

@@ -47,7 +47,7 @@ export class ChangePushes {
   readonly streams: ChangeStreams;
   readonly #relay: ChangeRelay | undefined;
   readonly counters = { followers: 0, pushed: 0, resyncs: 0 };
-  /** The streams that were restored from an earlier run, and the position at which they went on. */
+  /** The streams that were restored from an earlier run, and the position where they resumed. */
   readonly #restored: SavedFollowing[] = [];
   #restoredAt: string | undefined;
 

@@ -102,7 +102,7 @@ export class DeviceTable {
     return this.#devices.get(id);
   }
 
-  /** Calls `listener` after each change of a device. Returns a function that stops that. */
+  /** Calls `listener` after each change of a device. Returns a function that removes it. */
   watch(id: string, listener: () => void): () => void {
     const listeners = this.#watchers.get(id) ?? new Set();
     this.#watchers.set(id, listeners.add(listener));

@@ -24,7 +24,7 @@ export interface TableWriterParts {
    * Undefined: all pages are written before writeWholeTable() returns its promise.
    */
   readonly pause: (() => Promise<void>) | undefined;
-  /** Makes the changes durable that were made during the pauses. The pages are useless without. */
+  /** Syncs the changes made during the pauses. The pages are valid only with those changes. */
   readonly syncChanges?: (() => Promise<void>) | undefined;
 }
 
