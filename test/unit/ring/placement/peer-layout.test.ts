@@ -63,7 +63,7 @@ describe("the list", () => {
     ["a:70000", {}, "BAD_PEERS", /not a valid entry/],
     ["10.0.0.256", {}, "BAD_PEERS", /not a valid entry/],
     ["10.0.0", {}, "BAD_PEERS", /not a valid entry/],
-    ["redis://a", {}, "BAD_PEERS", /not a valid entry/],
+    ["redis://a", {}, "BAD_PEERS", /takes no URLs/],
     ["a:8101:rack1:dc1:0", {}, "BAD_PEERS", /not a valid entry/],
     ["0.0.0.0", {}, "BAD_PEERS", /use --bind 0.0.0.0/],
     ["a,b", { replicas: 3 }, "BAD_PEERS", /needs at least 3 members/],
