@@ -91,7 +91,9 @@ ringlet: # the pool name, which can be any word
   # zset_max_listpack_value: 64
   # stats_token: secret
   # web_origins: "" # origins allowed to use web_listen, such as https://example.org,https://example.com, or *
-  # web_message_bytes: 1mb
+  # web_message_bytes: 16mb
+  # offline_devices: 32 # devices with offline pages, for each ticket subject
+  # offline_devices_total: 10000
 
   # --- Cluster placement. A node without peers or tokens is standalone ----------------------------
 
