@@ -10,7 +10,9 @@ const CHARACTERS_AT_ONCE = 8192;
 export function latin1(bytes: Uint8Array, start = 0, length = bytes.length - start): string {
   const end = start + length;
   if (length <= CHARACTERS_AT_ONCE) {
-    return String.fromCharCode.apply(null, bytes.subarray(start, end) as unknown as number[]);
+    // subarray() makes V8 move a small array out of the heap, which costs more than decoding it.
+    const part = start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end);
+    return String.fromCharCode.apply(null, part as unknown as number[]);
   }
   let text = "";
   for (let at = start; at < end; at += CHARACTERS_AT_ONCE) {

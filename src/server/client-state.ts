@@ -42,6 +42,7 @@ export class ClientState implements Client {
   #hostReasons = 0;
   #levels: SessionLevels | undefined;
   #following: Following | undefined;
+  #watched: WatchedKeys | undefined;
   /** Returns true for strict databases. Undefined if there are none. */
   #isStrict: ((database: number) => boolean) | undefined;
 
@@ -51,7 +52,6 @@ export class ClientState implements Client {
   libraryVersion = "";
   /** The transaction opened by MULTI, if any. */
   transaction: Transaction | undefined;
-  readonly watched = new WatchedKeys();
   /** The write series opened by RINGLET RESUME, if any. */
   writeSeries: WriteSeries | undefined;
   /** The state machines that the client follows (RINGLET COLLECTION). Created on first use. */
@@ -98,6 +98,12 @@ export class ClientState implements Client {
 
   get id(): number {
     return this.facts.id;
+  }
+
+  /** The keys of WATCH. Created on first use. */
+  get watched(): WatchedKeys {
+    this.#watched ??= new WatchedKeys();
+    return this.#watched;
   }
 
   get protocol(): 2 | 3 {
@@ -249,7 +255,7 @@ export class ClientState implements Client {
   /** Ends the transaction, whether or not it ran, and unwatches all keys. */
   endTransaction(): void {
     this.transaction = undefined;
-    this.watched.clear();
+    this.#watched?.clear();
     this.setHostOnly("transaction", false);
   }
 

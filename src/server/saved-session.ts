@@ -129,7 +129,9 @@ export function restoreSession(
     const ticket = restoreTicket(login, prints);
     if (ticket === undefined || !host.access.readmit(client, ticket)) return "ticket";
   }
-  Object.assign(session, saved.fields);
+  // A loop is faster than Object.assign() on an object with setters.
+  const fields: Record<PlainField, unknown> = session;
+  for (const name of Object.keys(saved.fields) as PlainField[]) fields[name] = saved.fields[name];
   if (session.replies !== "on") setReplies(session, session.replies);
   if (subscriptions !== undefined) {
     const subscriber = new Subscriber(client, host.channels);
@@ -146,9 +148,10 @@ export function restoreSession(
 }
 
 /** Returns undefined if the ticket's key is no longer configured. */
-function restoreTicket({ key, claim, ...facts }: SavedTicket, prints: LoginPrints) {
+function restoreTicket(saved: SavedTicket, prints: LoginPrints): Ticket | undefined {
+  const { subject, expiresAt, key, claim } = saved;
   for (const [print, fingerprint] of prints.keys) {
-    if (fingerprint === key) return { ...facts, print, grant: readGrant(claim) as Grant };
+    if (fingerprint === key) return { subject, expiresAt, print, grant: readGrant(claim) as Grant };
   }
   return undefined;
 }

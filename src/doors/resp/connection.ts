@@ -285,7 +285,7 @@ export class RespConnection
   keepPace(): void {
     if (!this.#hasPace || this.isClosed) return;
     const { pace } = this.#door;
-    const mustWait = pace.mustWait(this.#clientName);
+    const mustWait = pace.isLimited && pace.mustWait(this.#clientName);
     if (mustWait && !this.isThrottled) {
       pace.note(this.#clientName);
       this.#door.noteThrottled(this);

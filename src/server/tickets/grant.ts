@@ -37,15 +37,18 @@ export function readGrant(claim: unknown): Grant | string {
   if (typeof admin !== "boolean") return '"admin" in its "ringlet" claim must be true or false';
   const names = commands as readonly string[] | undefined;
   return {
-    read: admin ? ALL : new KeyNames(read),
-    write: admin ? ALL : new KeyNames(write),
+    read: admin ? ALL : namesOf(read),
+    write: admin ? ALL : namesOf(write),
     commands: names && new Set(names.map((name) => name.toLowerCase())),
     isAdmin: admin,
-    groups: new KeyNames(groups),
+    groups: namesOf(groups),
   };
 }
 
 const ALL = new KeyNames(["*"]);
+const NONE = new KeyNames([]);
+const namesOf = (written: readonly string[]) =>
+  written.length === 0 ? NONE : new KeyNames(written);
 const CLAIMS: ReadonlySet<string> = new Set(["read", "write", "groups", "commands", "admin"]);
 
 /**

@@ -4,22 +4,23 @@
 import { latin1 } from "../../base/latin1.ts";
 
 const TEXT = new TextEncoder();
+/** A name without such a character equals its UTF-8 bytes, and needs no encoding. */
+const NON_ASCII = /[\x80-\uffff]/;
 
 /** A set of key names and prefixes. Keys are latin1 strings, as Arguments returns them. */
 export class KeyNames {
   /** The patterns as they appear in the ticket. */
   readonly written: readonly string[];
-  readonly #names: ReadonlySet<string>;
-  readonly #beginnings: readonly string[];
+  readonly #names = new Set<string>();
+  readonly #beginnings: string[] = [];
 
   constructor(written: readonly string[]) {
     this.written = written;
-    const names = written.map((name) => {
-      const bytes = TEXT.encode(name);
-      return latin1(bytes);
-    });
-    this.#names = new Set(names.filter((name) => !name.endsWith("*")));
-    this.#beginnings = names.filter((name) => name.endsWith("*")).map((name) => name.slice(0, -1));
+    for (const pattern of written) {
+      const name = NON_ASCII.test(pattern) ? latin1(TEXT.encode(pattern)) : pattern;
+      if (name.endsWith("*")) this.#beginnings.push(name.slice(0, -1));
+      else this.#names.add(name);
+    }
   }
 
   /** True if every key matches. */

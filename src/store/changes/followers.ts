@@ -26,7 +26,7 @@ export class Followers<Follower> {
         found.add(follower);
         continue;
       }
-      this.#byName.set(name, new Set([follower]));
+      this.#byName.set(name, new Set<Follower>().add(follower));
       if (length !== undefined) this.#lengths.set(length, (this.#lengths.get(length) ?? 0) + 1);
     }
   }
@@ -67,14 +67,14 @@ export class Followers<Follower> {
 
 /** Returns the names under which a follower is indexed. `length` is set for prefixes. */
 function namesOf({ database, keys, prefixes }: FollowedKeys) {
-  return [
+  const names: { name: string; length: number | undefined }[] = [
     { name: ofDatabase(database), length: undefined },
-    ...keys.map((key) => ({ name: ofKey(database, textOf(key)), length: undefined })),
-    ...prefixes.map((prefix) => ({
-      name: ofPrefix(database, textOf(prefix)),
-      length: prefix.length,
-    })),
   ];
+  for (const key of keys) names.push({ name: ofKey(database, textOf(key)), length: undefined });
+  for (const prefix of prefixes) {
+    names.push({ name: ofPrefix(database, textOf(prefix)), length: prefix.length });
+  }
+  return names;
 }
 
 const ofDatabase = (database: number): string => String(database);

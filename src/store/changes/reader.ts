@@ -23,7 +23,8 @@ export class ChangeReader implements ChangeFollower {
   readonly followed: readonly FollowedKeys[];
   readonly more: () => void;
   readonly #streams: ChangeStreams;
-  readonly #keys = new Followers<ChangeReader>();
+  /** The index for scanning. Created on first use, because most readers never scan. */
+  #keys: Followers<ChangeReader> | undefined;
   readonly #leave: () => void;
   /** The locations of relevant changes. The first `#read` of them have been read. */
   #found: ChangePlace[] = [];
@@ -43,7 +44,6 @@ export class ChangeReader implements ChangeFollower {
     this.#streams = streams;
     this.followed = followed;
     this.more = more;
-    for (const keys of followed) this.#keys.add(this, keys);
     this.#leave = streams.follow(this);
     const cursor = from === undefined ? undefined : streams.cursorAt(from);
     this.#cursor = cursor !== undefined && cursor.next >= since ? cursor : undefined;
@@ -91,9 +91,17 @@ export class ChangeReader implements ChangeFollower {
       const frame = this.#streams.log.read(this.#cursor);
       if (frame === undefined) this.#cursor = undefined;
       else if (isGap(frame)) return "gap";
-      else if (this.#keys.find(frame).length !== 0) return frame;
+      else if (this.#isFollowed(frame)) return frame;
     }
     return undefined;
+  }
+
+  #isFollowed(frame: Uint8Array): boolean {
+    if (this.#keys === undefined) {
+      this.#keys = new Followers();
+      for (const keys of this.followed) this.#keys.add(this, keys);
+    }
+    return this.#keys.find(frame).length !== 0;
   }
 
   #forget(): void {

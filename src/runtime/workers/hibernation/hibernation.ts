@@ -48,7 +48,10 @@ export interface HibernationParts {
   readonly alarmAt: number | undefined;
 }
 
-export type SavedSockets = readonly (readonly [WorkerSocket, SavedSocket])[];
+export type SavedSockets = readonly {
+  readonly socket: WorkerSocket;
+  readonly saved: SavedSocket;
+}[];
 
 export class Hibernation implements SocketOwner {
   readonly stored: StoredState;
@@ -78,7 +81,7 @@ export class Hibernation implements SocketOwner {
   /** Revives the connections of earlier instances, and catches up on the time asleep. */
   revive(sockets: SavedSockets): void {
     const { served, prints } = this.#parts;
-    for (const [socket, saved] of sockets) {
+    for (const { socket, saved } of sockets) {
       const sleeping = this.#connect(socket, saved.remoteAddress, saved);
       const { connection } = sleeping;
       if (connection === undefined) continue;

@@ -9,7 +9,7 @@ import type { ObjectState, WorkerSocket } from "../platform.ts";
 import { fingerprintsOf } from "./fingerprints.ts";
 import { Hibernation, type OwnHandlers, type SavedSockets, TAG } from "./hibernation.ts";
 import { PausedTimers } from "./paused-timers.ts";
-import { closeSocket, type SavedSocket, savedStateOf } from "./sleeping-socket.ts";
+import { closeSocket, savedStateOf } from "./sleeping-socket.ts";
 import { StoredState } from "./stored-state.ts";
 
 /** The object that is starting. */
@@ -75,13 +75,13 @@ function savedSockets({ state, socket: waker }: Waking, stored: StoredState): Sa
   const sockets = new Set(state.getWebSockets(TAG));
   // The platform no longer lists a socket whose end has woken the object.
   if (waker !== undefined) sockets.add(waker);
-  const found: [WorkerSocket, SavedSocket][] = [];
+  const found: SavedSockets[number][] = [];
   for (const socket of sockets) {
     const saved = savedStateOf(socket, stored);
     if (saved === undefined) closeSocket(socket, "stopping");
-    else found.push([socket, saved]);
+    else found.push({ socket, saved });
   }
-  return found.sort(([, one], [, other]) => one.id - other.id);
+  return found.sort((one, other) => one.saved.id - other.saved.id);
 }
 
 /**
@@ -89,6 +89,6 @@ function savedSockets({ state, socket: waker }: Waking, stored: StoredState): Sa
  * or undefined if none of them listens. Such keys must be loaded, and then removed.
  */
 function reportedUpTo(sockets: SavedSockets): number | undefined {
-  const time = sockets.reduce((last, [, saved]) => Math.max(last, saved.listenedAt ?? 0), 0);
+  const time = sockets.reduce((last, { saved }) => Math.max(last, saved.listenedAt ?? 0), 0);
   return time === 0 ? undefined : time;
 }
