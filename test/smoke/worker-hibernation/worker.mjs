@@ -26,7 +26,8 @@ Date.now = () => native.now() + aheadMs;
 /** The name of the object for each instance of Real so far. */
 const constructed = [];
 const names = new Map();
-export class Real extends nodeObject(() => ({ password: "secret" })) {
+const ticketKeys = "a-ticket-key-of-at-least-thirty-two-bytes";
+export class Real extends nodeObject(() => ({ password: "secret", ticketKeys })) {
   constructor(state, env) {
     super(state, env);
     constructed.push(names.get(String(state.id)));
