@@ -55,6 +55,13 @@ export function encoded(command: string): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
 }
 
+/** The clients of the running test. */
+const opened: RawClient[] = [];
+
+async function closeAll(): Promise<void> {
+  await Promise.all(opened.splice(0).map((client) => client.close()));
+}
+
 /** A WebSocket that collects what it receives, with spaces in place of line ends. */
 export class RawClient {
   readonly socket: WebSocket;
@@ -72,7 +79,8 @@ export class RawClient {
     this.closed = new Promise((resolve) =>
       this.socket.on("close", (code, reason) => resolve([code, reason.toString()])),
     );
-    onTestFinished(() => this.close());
+    if (opened.length === 0) onTestFinished(closeAll);
+    opened.push(this);
   }
 
   /** Connects, runs `commands`, and discards their replies. */
