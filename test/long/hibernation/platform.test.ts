@@ -11,8 +11,12 @@ it("hibernates with open sockets, and wakes by a message and by an alarm", async
   onTestFinished(() => worker.stop());
   const urlOf = (name: string) => `ws://${worker.address}/real/${name}/client`;
 
+  // The clients connect one after another, because workerd does not hibernate an object that has
+  // accepted two WebSockets at the same time.
   const redis = new Redis({ ...ioredisOptions(urlOf("a"), { password: "secret" }), db: 3 });
+  await redis.ping();
   const subscriber = redis.duplicate();
+  await subscriber.ping();
   const edge = await createNode({ role: "edge", connect: urlOf("a"), password: "secret" });
   onTestFinished(async () => {
     redis.disconnect();

@@ -51,7 +51,7 @@ it("wakes with 1 MiB of data and 1,000 sockets", { timeout: TIMEOUT_MS }, async 
     const pairs = Array.from({ length: 10_000 }, (_, index) => [`key:${index}`, value]);
     await run(name, ["MSET", ...pairs.flat()]);
     const url = `ws://${worker.address}/real/${name}/client`;
-    // workerd does not hibernate any object that has accepted many WebSockets at the same time.
+    // workerd does not hibernate an object that has accepted two WebSockets at the same time.
     for (let index = 0; commands !== undefined && index < SOCKETS; index++) {
       await RawClient.open(url, ...commands(index));
     }
