@@ -69,12 +69,16 @@ export function startRinglet(args: readonly string[], options: RunOptions = {}):
   };
 }
 
-/** Runs `ringlet` and waits for it to exit. */
+/** A progress line, which an import or export prints only if it takes longer than a second. */
+const PROGRESS_LINE = /^[a-z ]+: [\d.]+ (of [\d.]+ )?(keys|MiB)( \(\d+%\))?\n/gm;
+
+/** Runs `ringlet` and waits for it to exit. Progress lines are removed from `stderr`. */
 export async function runRinglet(args: readonly string[], options?: RunOptions): Promise<Ending> {
   const started = startRinglet(args, options);
   const timer = setTimeout(() => started.process.kill("SIGKILL"), TIMEOUT_MS);
   try {
-    return await started.ended;
+    const ending = await started.ended;
+    return { ...ending, stderr: ending.stderr.replace(PROGRESS_LINE, "") };
   } finally {
     clearTimeout(timer);
   }
