@@ -188,7 +188,7 @@ it("MONITOR shows what all clients send, without passwords", async () => {
   const client = new Redis({ ...node.address, db: 2 });
   onTestFinished(() => client.disconnect());
   await client.set("before", "1");
-  const monitor = await new Redis(node.address).monitor();
+  const monitor = await new Redis({ ...node.address, lazyConnect: true }).monitor();
   onTestFinished(() => monitor.disconnect());
   const seen: unknown[] = [];
   monitor.on("monitor", (_, args: string[], source: string, database: string) =>

@@ -163,7 +163,7 @@ it("who answers what a script has published is heard behind it, at every member"
 
 it("ioredis loads a script at one member, and runs it at another", async () => {
   const { nodes } = await start(3, "all");
-  const [one, other] = nodes.map(({ address }) => new Redis(address.port, address.host));
+  const [one, other] = nodes.slice(0, 2).map(({ address }) => new Redis(address));
   const digest = (await one!.script("LOAD", CODE)) as string;
   const runs = Array.from({ length: 5 }, () => other!.evalsha(digest, 1, "n", 1));
   expect(await Promise.all(runs)).toEqual([1, 2, 3, 4, 5]);
