@@ -166,16 +166,18 @@ for (const { name, path, advice, families, isLeftOut, ...usual } of SERVERS) {
   });
 }
 
+/** Matches the writes whose last argument is a key, so that a surplus argument can become a key. */
+const ENDS_WITH_KEYS = /^(pfmerge|bitop|rename|renamenx|rpoplpush|s(inter|union|diff)store)$/;
+
 /**
  * Returns true for commands in which a ring differs by design: encodings are local to a member,
  * SWAPDB is refused, and so are writes to keys with different owners (several-keys.test.ts).
  */
 function differsInRing(command: readonly Argument[], isSharded: boolean): boolean {
   const name = String(command[0]).toLowerCase();
-  const keys =
-    name === "pfmerge"
-      ? [...new Set(command.slice(1))]
-      : [...KEYS, "missing"].filter((key) => command.includes(key));
+  const keys = ENDS_WITH_KEYS.test(name)
+    ? [...new Set(command.slice(name === "bitop" ? 2 : 1))]
+    : [...KEYS, "missing"].filter((key) => command.includes(key));
   return name === "object" || name === "swapdb" || (isSharded && keys.length > 1);
 }
 

@@ -7,11 +7,7 @@ export const genericCommand = fromFamily({
   dbsize: () => [],
   del: severalKeys,
   exists: severalKeys,
-  expire: (random, now) => [
-    anyKey(random),
-    anyTime(random, now, 1000, false),
-    ...conditions(random),
-  ],
+  expire: (random, now) => [anyKey(random), ...relativeExpiry(random, now, 1000)],
   expireat: (random, now) => [
     anyKey(random),
     anyTime(random, now, 1000, true),
@@ -25,7 +21,7 @@ export const genericCommand = fromFamily({
     random.pick([["usage", anyKey(random), ...samples(random)], ["usages", anyKey(random)], []]),
   object: (random) => [anyCase(random, random.pick(OBJECT_SUBCOMMANDS)), anyKey(random)],
   persist: (random) => [anyKey(random)],
-  pexpire: (random, now) => [anyKey(random), anyTime(random, now, 1, false), ...conditions(random)],
+  pexpire: (random, now) => [anyKey(random), ...relativeExpiry(random, now, 1)],
   pexpireat: (random, now) => [
     anyKey(random),
     anyTime(random, now, 1, true),
@@ -82,6 +78,16 @@ function copyOptions(random: RandomSource): string[] {
     }
   }
   return words;
+}
+
+/**
+ * Returns a time to live and its conditions. GT and LT are left out with the distant times of TIMES,
+ * which recur: the comparison would depend on whether the clock has ticked since the last use.
+ */
+function relativeExpiry(random: RandomSource, now: number, unit: number): string[] {
+  const time = anyTime(random, now, unit, false);
+  const recurs = TIMES.includes(time) && Number(time) > 1e15;
+  return [time, ...conditions(random).filter((word) => !(recurs && /^(gt|lt)$/i.test(word)))];
 }
 
 function conditions(random: RandomSource): string[] {
