@@ -9,12 +9,9 @@ export { SettingError } from "../../base/settings/settings.ts";
 export { collections } from "../../node/groups.ts";
 export { CLIENT_PATH } from "./client-path.ts";
 export { type MemberObjectOptions, memberObject } from "./member.ts";
-export type {
-  NodeObject,
-  NodeObjectClass,
-  NodeObjectOptions,
-} from "./node-object.ts";
+export type { NodeObject, NodeObjectClass } from "./object-api.ts";
 export { type NodeStub, objectClient } from "./object-client.ts";
+export type { NodeObjectOptions } from "./object-options.ts";
 export { type ShardedClient, type ShardOptions, shardedClient } from "./shards/client.ts";
 export type { ObjectNamespace } from "./shards/objects.ts";
 export type { ShardBy } from "./shards/plan.ts";

@@ -12,12 +12,10 @@ import { collections, collectionsThatWarn } from "../../node/groups.ts";
 import { membership } from "../../node/membership.ts";
 import { CLUSTER_READERS, type GivenCluster } from "../../ring/placement/cluster-readers.ts";
 import { nodeLinkCrypto } from "../node/link-crypto.ts";
-import {
-  type MemberParts,
-  type NodeObjectClass,
-  type NodeObjectOptions,
-  objectClass,
-} from "./node-object.ts";
+import { objectClass } from "./node-object.ts";
+import type { NodeObjectClass } from "./object-api.ts";
+import type { MemberParts } from "./object-node.ts";
+import type { NodeObjectOptions } from "./object-options.ts";
 import { WorkerTransport } from "./transport.ts";
 
 /** The options of memberObject(). */

@@ -8,29 +8,12 @@ import type { CommandMethods } from "../../client/command-client.ts";
 import { CLOSINGS } from "../../transport/closing.ts";
 import type { Hibernation, OwnHandlers } from "./hibernation/hibernation.ts";
 import { closeSocket } from "./hibernation/sleeping-socket.ts";
+import type { NodeObject, NodeObjectClass } from "./object-api.ts";
 import { type CallOutcome, type ObjectCall, serveCall } from "./object-calls.ts";
-import { type MemberParts, type ObjectParts, type Running, start } from "./object-node.ts";
-import type { NodeObjectOptions } from "./object-options.ts";
+import { type ObjectParts, type Running, start } from "./object-node.ts";
 import { answer } from "./object-requests.ts";
-import type { ObjectState, WorkerSocket } from "./platform.ts";
+import type { WorkerSocket } from "./platform.ts";
 import { ShardRecord } from "./shards/record.ts";
-
-export type { MemberParts, NodeObjectOptions };
-
-/**
- * A node in a Durable Object. A Worker calls these methods through the object's binding. See
- * NodeClient for their options and errors.
- */
-export interface NodeObject extends CommandMethods {
-  /**
-   * Handles a request. A WebSocket at CLIENT_PATH is a client connection from `ringlet/web`, and a
-   * WebSocket at "/" is a link from another member. Other requests are commands over HTTP.
-   */
-  fetch(request: Request): Promise<Response>;
-}
-
-/** A Durable Object class for a Worker to export. Each instance is a node. */
-export type NodeObjectClass<Env> = new (state: ObjectState, env: Env) => NodeObject;
 
 const SOCKET_HANDLERS = ["webSocketMessage", "webSocketClose", "webSocketError"] as const;
 

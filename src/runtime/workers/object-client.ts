@@ -5,7 +5,7 @@ import { readSignal } from "../../client/call-options.ts";
 import { badArgument } from "../../client/not-sent.ts";
 import type { CommandArgument } from "../../client/pipelined-client.ts";
 import { wayOf } from "../../client/shared-commands.ts";
-import type { NodeObject } from "./node-object.ts";
+import type { NodeObject } from "./object-api.ts";
 import {
   type CallOutcome,
   type Method,

@@ -6,7 +6,9 @@ import { RingletError } from "../../base/errors.ts";
 import type { NodeParts } from "../../node/node.ts";
 import { redisValues } from "../../store/rdb/redis-values.ts";
 import types from "../../types.wasm";
-import { type NodeObjectClass, type NodeObjectOptions, objectClass } from "./node-object.ts";
+import { objectClass } from "./node-object.ts";
+import type { NodeObjectClass } from "./object-api.ts";
+import type { NodeObjectOptions } from "./object-options.ts";
 
 /**
  * Creates a Durable Object class whose instances are standalone nodes. The Worker needs the

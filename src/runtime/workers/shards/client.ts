@@ -12,7 +12,7 @@ import { SettingError } from "../../../base/settings/setting-error.ts";
 import type { CommandArgument } from "../../../client/pipelined-client.ts";
 import type { ClientCodec } from "../../../codec/client-codec.ts";
 import { loadClientCodec } from "../client-codec.ts";
-import type { NodeObject } from "../node-object.ts";
+import type { NodeObject } from "../object-api.ts";
 import { clientOver } from "../object-client.ts";
 import { answerSharded } from "./http.ts";
 import { callShards } from "./methods.ts";
