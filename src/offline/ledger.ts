@@ -92,11 +92,13 @@ const REJECTION = "r";
 const CLOCK_TOLERANCE_MS = 500;
 /** The limit for one write until the server has stated its own. */
 const FIRST_MAX_WRITE_BYTES = 16 * 1024 * 1024;
+/** The size that the protocol's framing adds to an argument, in bytes. */
+const FRAMING_BYTES = 8;
 
-/** Returns the size of the arguments of a write. */
+/** Returns the size of the arguments of a write, including their framing. */
 export function sizeOf(commands: readonly Words[]): number {
   let bytes = 0;
-  for (const words of commands) for (const word of words) bytes += word.length;
+  for (const words of commands) for (const word of words) bytes += FRAMING_BYTES + word.length;
   return bytes;
 }
 

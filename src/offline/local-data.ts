@@ -4,7 +4,8 @@
  */
 import { RingletError } from "../base/errors.ts";
 import { plainReply, type Reply } from "../client/plain-reply.ts";
-import type { PageCommand, PageCommands } from "./commands.ts";
+import { ANY_NODE } from "../client/request-limits.ts";
+import type { PageCommand, PageCommands, Words } from "./commands.ts";
 import { Ledger, type StoredWrite, sizeOf, writeTooLong } from "./ledger.ts";
 import type { PagePlatform } from "./platform.ts";
 import { View, type ViewWrite } from "./view.ts";
@@ -22,6 +23,8 @@ export interface LocalDataParts
 
 /** The limit for the arguments of all pending writes. */
 const MAX_PENDING_BYTES = 64 * 1024 * 1024;
+/** The number of arguments of RINGLET SYNC-WRITE before the first command. */
+const HEAD_ARGUMENTS = 5;
 /** Writes that are not stored yet run after all stored writes. */
 const FIRST_UNSTORED_ORDER = 2 ** 52;
 /** The range of times that the kernel accepts, in ms since the epoch. */
@@ -75,7 +78,7 @@ export class LocalData {
   async write(commands: readonly PageCommand[]): Promise<Reply[]> {
     const writing = commands.filter(({ isWrite }) => isWrite);
     const words = writing.map((command) => command.words);
-    this.#checkLimits(sizeOf(words));
+    this.#checkLimits(words);
     const at = this.view.update();
     const replies = commands.map((command) => this.#run(command));
     // A single command that has failed has changed nothing, and its caller learns that.
@@ -99,10 +102,19 @@ export class LocalData {
     return plainReply(this.#parts.codec.parseReplies(this.view.run(command)).values[0]!);
   }
 
-  #checkLimits(bytes: number): void {
+  #checkLimits(commands: readonly Words[]): void {
     const { maxPendingWrites } = this.#parts;
     const { facts, rejections } = this.ledger;
+    const bytes = sizeOf(commands);
     if (bytes > facts.maxWriteBytes) throw writeTooLong(bytes, facts.maxWriteBytes);
+    // A write that cannot be sent would block all later writes.
+    const count = commands.reduce((sum, words) => sum + 1 + words.length, HEAD_ARGUMENTS);
+    if (count > ANY_NODE.maxArguments) {
+      throw new RingletError(
+        "TOO_LONG",
+        `the write needs ${count} arguments, but the limit is ${ANY_NODE.maxArguments}: split it into smaller writes; nothing was changed`,
+      );
+    }
     if (this.pending >= maxPendingWrites) {
       throw tooMany(
         `${this.pending} writes are pending: wait for synced(), or raise "maxPendingWrites"`,

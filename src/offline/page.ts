@@ -344,11 +344,15 @@ class Page {
     callEach(this.#onRejected, write);
   }
 
-  /** Notes outside the store how many writes its deletion would lose, and which ones. */
+  /**
+   * Notes outside the store how many writes its deletion would lose, and which ones. Writes that
+   * are not stored yet do not count: the store may be gone already, and its note must then remain.
+   */
   #witness(): void {
     if (this.#state === "failed") return;
-    const { device, confirmed } = this.#data.ledger.facts;
-    const text = this.pending === 0 ? undefined : `${this.pending} ${device} ${confirmed}`;
+    const { facts, writes } = this.#data.ledger;
+    const text =
+      writes.size === 0 ? undefined : `${writes.size} ${facts.device} ${facts.confirmed}`;
     if (text !== this.#witnessed) this.#platform.witness.write(text);
     this.#witnessed = text;
   }

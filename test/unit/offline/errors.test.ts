@@ -155,6 +155,27 @@ describe("a rejected write", () => {
     expect(read(page, "KEYS", "*")).toEqual(["a:small"]);
     expect(await codeOf(page.set("a:large", value))).toBe("TOO_LONG");
   });
+
+  it("that is too large because of many short arguments does not block later writes", async () => {
+    const stage = new Stage({ maxRequestBytes: 1024 * 1024 });
+    const browser = stage.browser();
+    await stage.goOffline(browser);
+    const { page } = await stage.open(browser);
+    await stage.run(page.execute(["SADD", "a:large", ...Array(200_000).fill("x")]));
+    await stage.run(page.set("a:small", 1));
+    stage.goOnline(browser);
+    await stage.run(page.synced());
+    expect(page.rejected.map(({ error }) => error.code)).toEqual(["TOO_LONG"]);
+    expect(stage.server("KEYS", "*")).toEqual(["a:small"]);
+  });
+
+  it("is not queued if it has more arguments than a request may have", async () => {
+    const stage = new Stage();
+    const { page } = await stage.open(stage.browser());
+    const half = ["SADD", "a:set", ...Array(512 * 1024).fill("x")];
+    expect(await stage.run(codeOf(page.transaction([half, half])))).toBe("TOO_LONG");
+    expect([page.pending, read(page, "DBSIZE")]).toEqual([0, 0]);
+  });
 });
 
 describe("the store", () => {
@@ -224,6 +245,20 @@ describe("the store", () => {
     await stage.until(() => frozen.page.state === "failed");
     expect(summary(frozen.page.rejected)).toEqual(["STORE_DELETED SET a:seen 1"]);
     await frozen.page.dismiss(frozen.page.rejected[0]!);
+    expect(summary((await stage.open(browser)).page.rejected)).toEqual(["STORE_DELETED "]);
+  });
+
+  it("that was deleted is noticed by the next page although a stale tab tries to write", async () => {
+    const stage = new Stage();
+    const browser = stage.browser();
+    browser.messageLoss = 1;
+    await stage.goOffline(browser);
+    const [stale, active] = [await stage.open(browser), await stage.open(browser)];
+    await stage.run(active.page.set("a:unseen", 1));
+    active.process.kill();
+    browser.deleteStore(false);
+    expect(await stage.run(codeOf(stale.page.set("a:late", 1)))).toBe("STORE_DELETED");
+    expect(stale.page.rejected).toEqual([]);
     expect(summary((await stage.open(browser)).page.rejected)).toEqual(["STORE_DELETED "]);
   });
 
