@@ -40,7 +40,7 @@ export interface SavedFeed extends PageShare {
 /** The parts of the node that a feed uses. */
 interface FeedHost extends ScanHost {
   readonly clients: { get(id: number): PushedClient | undefined };
-  readonly keyspaces: { of(database: number): Pick<Keyspace, "changes" | "store"> };
+  readonly keyspaces: { of(database: number): Pick<Keyspace, "changes" | "store" | "group"> };
 }
 
 /** The parts of the connection's state that a feed uses. */
@@ -68,6 +68,8 @@ const BYTES_PER_MS = 1024;
 const BURST_MS = 1000;
 /** The delay before another attempt if there was no memory to read a key, in ms. */
 const RETRY_MS = 1000;
+/** The interval at which the feed of a strict database checks for an outage, in ms. */
+const OUTAGE_CHECK_MS = 2000;
 
 export class PageFeed {
   readonly #host: FeedHost;
@@ -79,6 +81,7 @@ export class PageFeed {
   readonly #device: string;
   readonly #unwatch: () => void;
   readonly #leaveClient: () => void;
+  readonly #outageCheck: Timer | undefined;
   /** Undefined once the page must resync, and after stop(). */
   #reader: ChangeReader | undefined;
   /** The keys that the catch-up has found and that have not been sent yet. */
@@ -104,7 +107,7 @@ export class PageFeed {
     session: FeedSession,
     { database, prefixes, maxBytes, device, reported }: Omit<SavedFeed, "state">,
   ) {
-    const { changes, store } = host.keyspaces.of(database);
+    const { changes, store, group } = host.keyspaces.of(database);
     this.#host = host;
     this.#session = session;
     this.#client = host.clients.get(session.id)!;
@@ -117,6 +120,14 @@ export class PageFeed {
     this.#reader = new ChangeReader(changes, [followed], { from: undefined }, () => this.#read());
     this.#unwatch = devicesOf(this.#store).watch(device, () => this.#schedule());
     this.#leaveClient = this.#client.addPusher({ drained: () => {}, closed: () => this.stop() });
+    // A member that is cut off still answers pings, so its page would not notice the missing pushes.
+    this.#outageCheck =
+      group &&
+      host.runtime.every(OUTAGE_CHECK_MS, () => {
+        if (group.outageReason === undefined) return;
+        this.#invalidate();
+        this.#schedule();
+      });
     session.pageFeed?.stop();
     session.pageFeed = this;
   }
@@ -180,6 +191,7 @@ export class PageFeed {
     this.#reader?.stop();
     this.#reader = undefined;
     this.#unwatch();
+    this.#outageCheck?.cancel();
     this.#missing = [];
     this.#changed.clear();
   }

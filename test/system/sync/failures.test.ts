@@ -7,6 +7,7 @@ import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.t
 import { putImage } from "../../../src/store/changes/key-image.ts";
 import { Harness } from "../../unit/store/harness.ts";
 import { startNode } from "../harness.ts";
+import { startNodes } from "../strict/targets.ts";
 import { until } from "../until.ts";
 import { newFolder, writeAcross } from "./crashes.ts";
 import { Connection, Device, errorOf } from "./device.ts";
@@ -116,4 +117,14 @@ it("sends nothing of a long script before it has ended", async () => {
   await device.commit();
   expect([device.text("key:a"), device.text("key:b")]).toEqual(["1", "1"]);
   await running;
+});
+
+it("ends the pushes of a strict member that has lost the majority", async () => {
+  const nodes = await startNodes(3, { strict: "all" });
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
+  const device = new Device("key:");
+  await until(async () => (await device.connect(nodes[0]!.address)) === undefined);
+  await Promise.all(nodes.slice(1).map((node) => node.close()));
+  await expect(device.commit()).rejects.toThrow(/^CLUSTERDOWN .*no majority/);
+  expect(device.kinds.at(-1)).toBe("resync");
 });
