@@ -139,7 +139,10 @@ export class Received {
     }
     // There is no need to fetch a snapshot of entries that this node has already committed.
     const isHere = message.snapshot.at.index <= raft.log.committed;
-    if (isHere) raft.step(message);
+    // Raft refuses the offer of a deposed leader. That offer must not replace the current leader's,
+    // because a leader waits for the outcome of its offer and does not repeat it.
+    const isStale = message.term < raft.term;
+    if (isHere || isStale) raft.step(message);
     else states.offered(from, message);
   }
 }

@@ -26,6 +26,12 @@ it("are linearizable while members join and leave, and end with voters in all ra
   expect([...met]).toEqual(expect.arrayContaining(["join", "leave", "remove"]));
 });
 
+it("bring a new member up to date that is offered snapshots by two leaders", async () => {
+  // In this run, the deposed leader's offer arrives after that of the current leader.
+  const { problems } = await runGroup({ seed: "162006526", changes: true });
+  expect(problems).toEqual([]);
+});
+
 it("without disks begin anew only where nobody has the log, and end well", async () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const { problems } = await runGroupInMemory({ seed: String(seed) });
