@@ -3,6 +3,7 @@ import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { RequestDriver } from "../../engine/client.ts";
 import type { Outcome } from "../../engine/kernel-driver.ts";
 import type { ClientState } from "../../server/client-state.ts";
+import type { Channels } from "../../server/messages/channels.ts";
 import type { RingKeyspace } from "../../server/ring-keyspace.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
@@ -19,6 +20,7 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>,
   readonly dispatcher: {
     execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome;
     mayReplyMuch(args: Arguments): boolean;
+    readonly channels: Pick<Channels, "sendBuffered">;
     /** In a ring, forwards commands to the executor of their keys. */
     readonly ring?: Pick<RingKeyspace, "commands" | "ring"> | undefined;
   };

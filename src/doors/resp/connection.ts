@@ -252,6 +252,12 @@ export class RespConnection
 
   #run(parts: readonly Uint8Array[], total: number): void {
     const door = this.#door;
+    const { subscriber } = this.session;
+    if (subscriber !== undefined) {
+      // As in Redis, messages that were published earlier precede the replies to these commands.
+      door.dispatcher.channels.sendBuffered(subscriber);
+      if (this.isClosed) return;
+    }
     const isPaced = this.#hasPace && door.pace.isLimited;
     const before = isPaced ? door.commandCount : 0;
     let outcome: FeedOutcome;

@@ -95,10 +95,15 @@ export class Channels {
     this.#note(kind, subscription);
   }
 
+  /** Sends a subscriber's buffered messages now, instead of at the end of the turn. */
+  sendBuffered(subscriber: Subscriber): void {
+    subscriber.flush(this.#parts.limitBytes());
+  }
+
   unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
     if (!subscriber.names[kind].delete(name)) return;
     // Buffered messages must arrive before the unsubscribe confirmation.
-    subscriber.flush(this.#parts.limitBytes());
+    this.sendBuffered(subscriber);
     const subscription = this.#all[kind].get(name)!;
     subscription.subscribers.delete(subscriber);
     if (subscription.subscribers.size === 0) this.#all[kind].delete(name);

@@ -40,6 +40,17 @@ describe("messages", () => {
     expect(publisher.run("PUBLISH", "x", "2")).toBe(1);
   });
 
+  it("come before the replies to commands that arrive after the PUBLISH", async () => {
+    const node = new TestNode();
+    const [client, publisher] = [node.connect(), node.connect()];
+    client.send(["HELLO", 3], ["SUBSCRIBE", "x"]);
+    client.take();
+    publisher.send(["PUBLISH", "x", "1"]);
+    client.send(["PING"]);
+    await node.runtime.advance(0);
+    expect(client.take()).toBe(`>3\r\n${message("x", "1")}+PONG\r\n`);
+  });
+
   it("that a client does not take cost it the connection, at the limit", async () => {
     const node = new TestNode({ subscriberLimitBytes: 10_000 });
     const [slow, quick, publisher] = [node.connect(), node.connect(), node.connect()];
