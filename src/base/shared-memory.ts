@@ -60,7 +60,7 @@ export class SharedMemory {
     return bytes;
   }
 
-  /** Releases the interpreters of nodes other than `share` until the total is within the budget. */
+  /** Frees other nodes' Lua interpreters until the total memory is within the budget of `share`. */
   #releaseInterpreters(share: MemoryShare): void {
     for (;;) {
       let total = 0;

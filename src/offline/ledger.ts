@@ -68,7 +68,7 @@ export interface Commit {
   readonly clockOffset: number;
 }
 
-/** What a tab needs from the store. */
+/** The server path, database, prefixes and ticket subject that a tab expects in the store. */
 export type Scope = Pick<PageFacts, "path" | "database" | "prefixes" | "subject">;
 
 export interface LedgerParts {

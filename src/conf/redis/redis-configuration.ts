@@ -212,7 +212,7 @@ class Directives {
     delete this.values[name];
   }
 
-  /** Reports the directives that are not implemented. */
+  /** Adds the errors and warnings for unsupported and ignored directives. */
   summarize(): void {
     for (const [name, uses] of this.#unsupported) {
       const { severity, advice } = UNSUPPORTED[name]!;

@@ -24,7 +24,7 @@ export interface ScanHost {
 }
 
 export interface Differences {
-  /** The keys that the page lacks or holds with other contents, with one character per byte. */
+  /** The names of the keys that are missing or outdated in the page, as latin1 strings. */
   readonly keys: string[];
   /** The concatenated digests of the page that match no key. */
   readonly obsolete: Uint8Array;

@@ -6,7 +6,7 @@ import type { Random } from "../random.ts";
 export const LONG_TTL_MS = 3_600_000;
 /** The longest time to live of the keys that expire during a run, in ms. */
 export const SHORT_TTL_MS = 1500;
-/** Two values of this size fill more than one push. */
+/** The size of a large value. Two of them make the server split a commit into several pushes. */
 const LARGE_BYTES = 140_000;
 
 /** Returns the commands of a write in one room. The first one adds `id` to the journal. */

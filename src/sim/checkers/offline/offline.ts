@@ -39,7 +39,7 @@ export interface Look {
   readonly lastWrite: number;
   readonly room: string;
   readonly contents: Contents;
-  /** True if the run has healed, so that the contents must equal the server's. */
+  /** True if this was read after all faults had ended, so it must equal the server's data. */
   readonly isFinal: boolean;
 }
 
