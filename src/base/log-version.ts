@@ -17,7 +17,9 @@ export const LOG_VERSION = {
    * has the operations DIFF, DIFF1, ANDOR and ONE.
    */
   offlineDevices: 3,
+  /** Keys can hold JSON documents, and the state includes the definitions of search indexes. */
+  jsonAndSearch: 4,
 } as const;
 
 /** The newest log version that this release can apply. */
-export const LATEST_LOG_VERSION: number = LOG_VERSION.offlineDevices;
+export const LATEST_LOG_VERSION: number = LOG_VERSION.jsonAndSearch;

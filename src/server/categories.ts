@@ -26,6 +26,8 @@ export const CATEGORIES: readonly string[] = [
   "connection",
   "transaction",
   "scripting",
+  "json",
+  "search",
 ];
 
 const GROUP_CATEGORIES: Readonly<Record<string, string>> = {
@@ -42,6 +44,8 @@ const GROUP_CATEGORIES: Readonly<Record<string, string>> = {
   connection: "connection",
   transactions: "transaction",
   scripting: "scripting",
+  json: "json",
+  search: "search",
 };
 
 /** Returns the categories of a command, without the "@" prefix. */

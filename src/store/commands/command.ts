@@ -150,6 +150,8 @@ export interface CommandFacts {
     | "geo"
     | "hyperloglog"
     | "stream"
+    | "json"
+    | "search"
     | "pubsub"
     | "connection"
     | "server"

@@ -1,0 +1,73 @@
+// The definition of a search index, as FT.CREATE and FT.ALTER declare it. A definition is plain
+// data, because it is stored on disk and sent between members.
+
+/** A string with one character per byte. Keys, names and values may be any bytes. */
+export type ByteString = string;
+
+export interface IndexDefinition {
+  readonly name: ByteString;
+  readonly on: "hash" | "json";
+  /** The index covers the keys that start with one of these prefixes. Never empty. */
+  readonly prefixes: readonly ByteString[];
+  /** An expression that a document must satisfy to be indexed. */
+  readonly filter?: ByteString;
+  /** The score of a document that has no `scoreField`. */
+  readonly score: number;
+  readonly scoreField?: ByteString;
+  /** Replaces the default stop words. */
+  readonly stopWords?: readonly ByteString[];
+  readonly noOffsets?: true;
+  readonly noFields?: true;
+  readonly noFrequencies?: true;
+  readonly fields: readonly Field[];
+}
+
+export type Field = TextField | TagField | NumericField | GeoField | VectorField;
+
+interface CommonField {
+  /** The hash field or the JSONPath that holds the value. */
+  readonly identifier: ByteString;
+  /** The name in queries. */
+  readonly name: ByteString;
+  readonly sortable?: true;
+  /** UNF: the value is sorted as it is, and not in lower case. */
+  readonly unnormalized?: true;
+  readonly noIndex?: true;
+  readonly indexMissing?: true;
+  readonly indexEmpty?: true;
+}
+
+export interface TextField extends CommonField {
+  readonly type: "text";
+  readonly weight: number;
+  readonly noStem?: true;
+}
+
+export interface TagField extends CommonField {
+  readonly type: "tag";
+  /** One character, or empty if values are not split. */
+  readonly separator: ByteString;
+  readonly caseSensitive?: true;
+}
+
+export interface NumericField extends CommonField {
+  readonly type: "numeric";
+}
+
+export interface GeoField extends CommonField {
+  readonly type: "geo";
+}
+
+export interface VectorField extends CommonField {
+  readonly type: "vector";
+  readonly elementType: "FLOAT32" | "FLOAT64" | "FLOAT16" | "BFLOAT16" | "INT8" | "UINT8";
+  readonly dimensions: number;
+  readonly metric: "L2" | "IP" | "COSINE";
+  /** Omitted for a FLAT index. */
+  readonly hnsw?: {
+    readonly m: number;
+    readonly efConstruction: number;
+    readonly efRuntime: number;
+    readonly epsilon: number;
+  };
+}

@@ -1,0 +1,19 @@
+// The value of a key, as indexes and queries read it from the table.
+
+import type { ByteString } from "./definition.ts";
+
+/** A hash or a JSON document. It is valid until the next access to the table. */
+export type StoredDocument = (
+  | {
+      readonly kind: "hash";
+      field(name: ByteString): Uint8Array | undefined;
+      fields(): readonly { readonly name: Uint8Array; readonly value: Uint8Array }[];
+    }
+  | { readonly kind: "json"; readonly text: Uint8Array }
+) & {
+  /** When the key or the first of its fields expires, in ms since the epoch, or 0 for never. */
+  readonly expiresAt: number;
+};
+
+/** Returns the current value of a key, or undefined if it is neither a hash nor JSON. */
+export type ReadDocument = (key: ByteString) => StoredDocument | undefined;
