@@ -1,0 +1,22 @@
+// The limits of indexes and queries. docs/search.md lists them.
+
+/** The maximum total length of the names, paths, prefixes and stop words of an index. */
+export const MAX_DEFINITION_BYTES = 256 * 1024;
+export const MAX_FIELDS = 1024;
+export const MAX_TEXT_FIELDS = 128;
+export const MAX_DIMENSIONS = 32_768;
+/** The maximum of M, the number of links per vector in an HNSW graph. */
+export const MAX_HNSW_LINKS = 512;
+export const MAX_EF_CONSTRUCTION = 4096;
+export const MAX_EF_RUNTIME = 1_000_000;
+
+/** The maximum length of a query, with its parameters substituted. */
+export const MAX_QUERY_BYTES = 4 * 1024 * 1024;
+/** The maximum nesting of parentheses and operators. */
+export const MAX_QUERY_DEPTH = 256;
+/** The maximum number of words, tags and ranges in a query. */
+export const MAX_QUERY_TERMS = 32_768;
+/** The maximum length of a fuzzy term or a wildcard pattern. */
+export const MAX_PATTERN_BYTES = 256;
+/** The maximum of the offset and of the count in LIMIT. */
+export const MAX_RESULTS = 1_000_000;

@@ -1,0 +1,11 @@
+// Numbers in the arguments and replies of FT.* commands.
+
+const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
+const INFINITY = /^[+-]?inf(?:inity)?$/i;
+
+/** Parses a decimal number or an infinity. Returns NaN for any other text. */
+export function parseNumber(text: string): number {
+  if (DECIMAL.test(text)) return Number(text);
+  if (!INFINITY.test(text)) return Number.NaN;
+  return text[0] === "-" ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+}

@@ -1,0 +1,102 @@
+// Reads the options of an FT.* command.
+
+import { CommandError } from "../store/commands/command.ts";
+import type { ByteString } from "./definition.ts";
+import { excerpt } from "./errors.ts";
+import { parseNumber } from "./numbers.ts";
+
+/** Reads arguments from left to right. Each `option` parameter names the option in errors. */
+export class WordReader {
+  readonly #words: readonly ByteString[];
+  #next: number;
+
+  constructor(words: readonly ByteString[], start = 0) {
+    this.#words = words;
+    this.#next = start;
+  }
+
+  get done(): boolean {
+    return this.#next >= this.#words.length;
+  }
+
+  /** Returns the next argument in upper case without consuming it, or "" at the end. */
+  peek(): string {
+    return this.#words[this.#next]?.toUpperCase() ?? "";
+  }
+
+  /** Consumes the next argument and returns it in upper case. */
+  keyword(): string {
+    const keyword = this.peek();
+    this.#next++;
+    return keyword;
+  }
+
+  /** Consumes the next argument if it is the keyword. */
+  take(keyword: string): boolean {
+    if (this.peek() !== keyword) return false;
+    this.#next++;
+    return true;
+  }
+
+  value(option: string): ByteString {
+    if (this.done) throw badArguments(option, "an argument is missing");
+    return this.#words[this.#next++]!;
+  }
+
+  integer(option: string, min = 0, max = Number.MAX_SAFE_INTEGER): number {
+    const value = parseNumber(this.value(option));
+    if (Number.isInteger(value) && value >= min && value <= max) return value;
+    const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
+    throw this.#expected(option, `an integer ${range}`);
+  }
+
+  number(option: string, min = 0, max = Number.MAX_VALUE): number {
+    const value = parseNumber(this.value(option));
+    if (value >= min && value <= max) return value;
+    const range = max === Number.MAX_VALUE ? `of at least ${min}` : `from ${min} to ${max}`;
+    throw this.#expected(option, `a number ${range}`);
+  }
+
+  /** Reads one of several words, in any letter case. */
+  choice<const Choice extends string>(option: string, choices: readonly Choice[]): Choice {
+    const word = this.value(option).toUpperCase();
+    const choice = choices.find((candidate) => candidate.toUpperCase() === word);
+    if (choice === undefined) throw this.#expected(option, `one of ${choices.join(", ")}`);
+    return choice;
+  }
+
+  /** Reads a count, followed by that many arguments. */
+  list(option: string): ByteString[] {
+    const count = this.integer(option);
+    const list = this.#words.slice(this.#next, this.#next + count);
+    if (list.length < count) {
+      throw badArguments(option, `expected ${count} arguments, but got ${list.length}`);
+    }
+    this.#next += count;
+    return list;
+  }
+
+  /** Returns the error for the argument that was consumed last. */
+  unknown(): CommandError {
+    return new CommandError(`ERR Unknown argument \`${this.#last()}\``);
+  }
+
+  /** Throws if any arguments are left. */
+  end(): void {
+    if (this.done) return;
+    this.#next++;
+    throw this.unknown();
+  }
+
+  #expected(option: string, what: string): CommandError {
+    return badArguments(option, `expected ${what}, but got \`${this.#last()}\``);
+  }
+
+  #last(): string {
+    return excerpt(this.#words[this.#next - 1] ?? "");
+  }
+}
+
+export function badArguments(option: string, reason: string): CommandError {
+  return new CommandError(`ERR Bad arguments for ${option}: ${reason}`);
+}
