@@ -8,6 +8,8 @@ export const RING_FORMAT = {
   initial: 1,
   /** All data types, counters that merge, and executor claims. */
   allTypes: 2,
+  /** JSON documents, suggestion dictionaries and search indexes. */
+  jsonAndSearch: 3,
 } as const;
 
 /** The newest ring format that this release supports. */

@@ -1,16 +1,19 @@
 /** Reads the key, value and metadata of an entry from its record. */
+
 import { latin1 } from "../base/latin1.ts";
 import { RECORD } from "./kernel/kernel.ts";
-import { COLLECTION, encodingOf, KIND, listEncoding, TYPE_NAMES } from "./kernel/kernel-types.ts";
+import { COLLECTION, encodingOf, KIND, listEncoding } from "./kernel/kernel-types.ts";
 import { flagsOf, isTagged, stampTime } from "./records.ts";
 import type { Entry, Table } from "./table.ts";
+import { typeOfKind } from "./types/registry.ts";
+import { kindIn, type ValueType } from "./types/value-type.ts";
 
 export class EntryReader {
   readonly index: number;
-  readonly #store: Table;
+  readonly store: Table;
 
   constructor(store: Table, index: number) {
-    this.#store = store;
+    this.store = store;
     this.index = index;
   }
 
@@ -21,20 +24,24 @@ export class EntryReader {
 
   /** Returns true if replicas merge the entry part by part (assembly/kernel/records/state.ts). */
   isMerged(entry: Entry): boolean {
-    const { hasRingKernel, memory } = this.#store;
+    const { hasRingKernel, memory } = this.store;
     return hasRingKernel && (memory.words[(entry + 4) >>> 2]! & MERGED) !== 0;
   }
 
   /** Returns the Redis name of the entry's type. */
-  type(entry: Entry): (typeof TYPE_NAMES)[number] {
-    if (!this.isObject(entry)) return "string";
+  type(entry: Entry): string {
+    return this.valueType(entry).name;
+  }
 
-    return TYPE_NAMES[this.#store.memory.bytes[this.valuePointer(entry)]! & COLLECTION.kindMask]!;
+  /** Returns the entry's type from the registry. */
+  valueType(entry: Entry): ValueType {
+    const first = this.store.memory.bytes[this.valuePointer(entry)]!;
+    return typeOfKind(this.isObject(entry) ? kindIn(first) : KIND.string)!;
   }
 
   /** Returns the Redis name of a collection's encoding. */
   encoding(entry: Entry): string {
-    const { listListpackSize, memory, types } = this.#store;
+    const { listListpackSize, memory, types } = this.store;
 
     if (this.type(entry) !== "list") return encodingOf(memory.bytes, this.valuePointer(entry));
     types.collectionOpen(this.index, this.#key(entry), this.#keyLength(entry));
@@ -45,12 +52,12 @@ export class EntryReader {
   /** Returns the bytes that an entry's value occupies outside its record. */
   objectBytes(entry: Entry): number {
     if (!this.isObject(entry)) return 0;
-    return this.#store.types.collectionBytes(entry);
+    return this.store.types.collectionBytes(entry);
   }
 
   /** Returns the length of a string value in bytes. */
   length(entry: Entry): number {
-    return this.#store.records.valueLength(this.#store.memory.words, entry);
+    return this.store.records.valueLength(this.store.memory.words, entry);
   }
 
   /** Returns the address of a string value. */
@@ -64,30 +71,30 @@ export class EntryReader {
    */
   value(entry: Entry): Uint8Array<ArrayBuffer> {
     const start = this.valuePointer(entry);
-    return this.#store.memory.bytes.subarray(start, start + this.length(entry));
+    return this.store.memory.bytes.subarray(start, start + this.length(entry));
   }
 
   /** Returns a copy of the entry's key. */
   key(entry: Entry): Uint8Array<ArrayBuffer> {
     const start = this.#key(entry);
-    return this.#store.memory.bytes.slice(start, start + this.#keyLength(entry));
+    return this.store.memory.bytes.slice(start, start + this.#keyLength(entry));
   }
 
   /** Returns a read-only view of the entry's key, valid until the next write. */
   keyView(entry: Entry): Uint8Array<ArrayBuffer> {
     const start = this.#key(entry);
-    return this.#store.memory.bytes.subarray(start, start + this.#keyLength(entry));
+    return this.store.memory.bytes.subarray(start, start + this.#keyLength(entry));
   }
 
   /** Returns the entry's key as a string with one character per byte. */
   keyText(entry: Entry): string {
-    return latin1(this.#store.memory.bytes, this.#key(entry), this.#keyLength(entry));
+    return latin1(this.store.memory.bytes, this.#key(entry), this.#keyLength(entry));
   }
 
   /** Returns the entry's expiry in ms since the epoch, or 0 if it has none. */
   expiry(entry: Entry): number {
-    const words = this.#store.memory.words;
-    const place = this.#store.records.expiry(words, entry) >>> 2;
+    const words = this.store.memory.words;
+    const place = this.store.records.expiry(words, entry) >>> 2;
     return place === 0 ? 0 : words[place + 1]! * 0x10000 + (words[place]! >>> 16);
   }
 
@@ -96,12 +103,12 @@ export class EntryReader {
    * fields that have expired since.
    */
   stamp(entry: Entry): bigint {
-    return stampTime(this.#store, entry);
+    return stampTime(this.store, entry);
   }
 
   /** Returns true if the entry is a hash with expiring fields. */
   hasExpiringFields(entry: Entry): boolean {
-    const { memory } = this.#store;
+    const { memory } = this.store;
     if (!this.isObject(entry)) return false;
     const value = this.valuePointer(entry);
     const what = memory.bytes[value]! & (COLLECTION.kindMask | COLLECTION.large);
@@ -117,14 +124,14 @@ export class EntryReader {
     const stamp = this.stamp(entry);
     if (!this.hasExpiringFields(entry)) return stamp;
     const size = this.valuePointer(entry) + COLLECTION.size;
-    return `${stamp}:${this.#store.memory.data.getUint32(size, true)}`;
+    return `${stamp}:${this.store.memory.data.getUint32(size, true)}`;
   }
 
   /** Returns the seconds since the last access. */
   idleSeconds(entry: Entry): number {
-    const { memory, records } = this.#store;
+    const { memory, records } = this.store;
     const access = memory.words[(entry + records.access) >>> 2]! >>> 8;
-    const clock = Math.floor(this.#store.now / 1000) & 0xffffff;
+    const clock = Math.floor(this.store.now / 1000) & 0xffffff;
     return (clock - access) & 0xffffff;
   }
 
@@ -137,25 +144,25 @@ export class EntryReader {
    * Returns the 32-bit flags that a memcached client stored with a string, or 0 if there are none.
    */
   tag(entry: Entry): number {
-    if (!isTagged(this.#store, entry)) return 0;
-    return this.#store.memory.data.getUint32(this.valuePointer(entry) + this.length(entry), true);
+    if (!isTagged(this.store, entry)) return 0;
+    return this.store.memory.data.getUint32(this.valuePointer(entry) + this.length(entry), true);
   }
 
   /** Returns the size of the entry's record in bytes. */
   recordBytes(entry: Entry): number {
-    return this.#store.records.size(this.#store.memory.words, entry);
+    return this.store.records.size(this.store.memory.words, entry);
   }
 
   #flags(entry: Entry): number {
-    return flagsOf(this.#store, entry);
+    return flagsOf(this.store, entry);
   }
 
   #key(entry: Entry): number {
-    return this.#store.records.key(this.#store.memory.words, entry);
+    return this.store.records.key(this.store.memory.words, entry);
   }
 
   #keyLength(entry: Entry): number {
-    return this.#store.records.keyLength(this.#store.memory.words, entry);
+    return this.store.records.keyLength(this.store.memory.words, entry);
   }
 }
 

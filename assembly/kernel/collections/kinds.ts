@@ -5,8 +5,19 @@ export const SET: u32 = 2;
 export const SORTED_SET: u32 = 3;
 export const LIST: u32 = 4;
 export const STREAM: u32 = 5;
+/**
+ * A type that the host implements (types/modules.ts). It has no encoding flags. Those bits hold the
+ * number of the type instead, and are part of the kind in frames and in the result of kindOf().
+ */
+export const MODULE: u32 = 7;
+export const MODULE_NUMBER_MASK: u32 = 0x30;
 /** The tree of a large sorted set that maps members to scores. */
-export const SCORES: u32 = 7;
+export const SCORES: u32 = 9;
+
+/** Returns true if a frame may hold a collection of this kind. */
+export function isCollectionKind(kind: u32): bool {
+  return (kind >= HASH && kind <= STREAM) || (kind & ~MODULE_NUMBER_MASK) == MODULE;
+}
 
 /** Returns true if the elements of this kind have values. */
 // @ts-ignore: decorator
@@ -22,5 +33,5 @@ export function hasValues(kind: u32): bool {
 // @ts-ignore: decorator
 @inline
 export function isHashed(kind: u32): bool {
-  return kind == HASH || kind == SET || kind == SCORES;
+  return kind == HASH || kind == SET || kind >= MODULE;
 }

@@ -8,7 +8,7 @@
 //   32 sorted sets: tree of removed members whose scores are still stored (types/gone-members.ts)
 
 import { FLAG_OBJECT, recordFlags, recordValue, recordValueLength } from "../records/record";
-import { HASH } from "./kinds";
+import { HASH, MODULE, MODULE_NUMBER_MASK } from "./kinds";
 import { leafCount, leafFree } from "./leaf";
 import { TREE_COUNT, TREE_HEIGHT } from "./nodes";
 import { keepTree } from "./readers";
@@ -37,7 +37,8 @@ export function setFlagsAt(root: u32, flags: u32): void {
 
 /** Returns the kind of collection that a record holds. */
 export function kindOf(record: u32): u32 {
-  return <u32>load<u8>(recordValue(record)) & KIND_MASK;
+  const first = <u32>load<u8>(recordValue(record));
+  return first & ((first & KIND_MASK) == MODULE ? KIND_MASK | MODULE_NUMBER_MASK : KIND_MASK);
 }
 
 /** Returns true if a record holds a large collection. */

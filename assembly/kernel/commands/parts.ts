@@ -1,7 +1,7 @@
 // Commands on parts of a string (GETRANGE, SETRANGE, GETBIT and SETBIT), and GETEX and TYPE.
 
 import { expiredUpTo } from "../clock";
-import { HASH, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
+import { HASH, LIST, MODULE, SET, SORTED_SET, STREAM } from "../collections/kinds";
 import { kindOf } from "../collections/shape";
 import { parsedInteger } from "../number";
 import {
@@ -194,8 +194,10 @@ export function commandGetex(argv: u32, argc: u32, hash: u32): i32 {
 
 export function commandType(argv: u32, argc: u32, hash: u32): i32 {
   const record = findKey(argv, 1, hash);
-  noteHit(record);
   const kind: u32 = record == 0 || !isObject(record) ? 0 : kindOf(record);
+  // Only the host knows the names of module types.
+  if (kind >= MODULE) return HOST;
+  noteHit(record);
   if (record == 0) replyText("+none\r\n");
   else if (kind == HASH) replyText("+hash\r\n");
   else if (kind == SET) replyText("+set\r\n");

@@ -1,7 +1,7 @@
 // Restores collections from their frames (elements.ts) into the table of a standalone node.
 
 import { expiredUpTo, observeStamp } from "../clock";
-import { HASH, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
+import { HASH, isCollectionKind, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
 import { forgetReaders, mark } from "../collections/readers";
 import { kindOf } from "../collections/shape";
 import { setNewExpiry } from "../collections/element";
@@ -105,7 +105,7 @@ export function takeElements(frame: u32, hash: u32): i32 {
   }
   // Changes to a collection that has been deleted or has expired are ignored.
   if ((held == 0 && !isWhole) || hasExpired) return TAKEN;
-  if (ofKind < HASH || ofKind > STREAM) return TAKEN_BROKEN;
+  if (!isCollectionKind(ofKind)) return TAKEN_BROKEN;
   openRecord(held, database, hash, key, keyLength);
   // The numbers of a list are changed in place below, which would disturb readers.
   if (mark != 0) forgetReaders();

@@ -3,12 +3,13 @@
 
 import { setNoted } from "../collections/element";
 import { findRemoved, openRemoved, removedCount } from "../collections/removed";
+import { kindOf } from "../collections/shape";
 import { bufferClear, bufferInit, bufferLength, bufferStart, bufferTake, bufferTruncate } from "../memory/buffer";
 import { recordDatabase, recordHash, recordKey, recordKeyLength, recordNode } from "../records/record";
 import { stateExpiry, stateOf } from "../records/state";
 import { FRAME_OBJECT, FRAME_WRITE, frameValue } from "../ring/links/frames";
 import { frameBytes, putHeld, putWrite, writeBytes } from "../ring/links/record-frames";
-import { kind, openRecord, record, size } from "../types/collection";
+import { openRecord, record, size } from "../types/collection";
 import { walkFrom, walkOn } from "../types/walk";
 import { findByName, openByAddress, takeLiveItem, takeRemovedItem } from "./by-name";
 import {
@@ -89,7 +90,7 @@ function nextFrame(): void {
   putHeld(at, head, FRAME_WRITE, FRAME_OBJECT | recordDatabase(record), record);
   store<u32>(at, head + STATE_HEADER_BYTES);
   store<u64>(at, (stateExpiry(state) << 16) | <u64>recordNode(record), 16);
-  writeStateHeader(at + head, kind, state);
+  writeStateHeader(at + head, kindOf(record), state);
 }
 
 /** Returns the number of elements in the open state frame. */

@@ -14,7 +14,7 @@
 // Extra bytes are the block of a counter (counters/block.ts). For counter strings, see counters/record.ts.
 // Before the ring has switched to all types, there are only hashes, and no element has flags.
 
-import { HASH, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
+import { HASH, isCollectionKind, LIST, SET, SORTED_SET, STREAM } from "../collections/kinds";
 import { DECIMAL, DOUBLE, SKETCH } from "../counters/amounts";
 import { formOf, isValidBlock } from "../counters/block";
 import { COUNTER, counterBlock, HAS_EXTRA } from "../counters/record";
@@ -121,7 +121,7 @@ export function isValidState(value: u32, length: u32, stamp: u64, node: u32, exp
   if (length < STATE_HEADER_BYTES) return false;
   const kind = <u32>load<u16>(value);
   const expiryStamp = load<u64>(value, EXPIRY_STAMP_AT);
-  if (kind < HASH || kind > COUNTER || load<u16>(value, 6) != 0) return false;
+  if ((kind != COUNTER && !isCollectionKind(kind)) || load<u16>(value, 6) != 0) return false;
   if (isNewer(load<u64>(value, FLOOR_AT), load<u16>(value, FLOOR_NODE_AT), stamp, node)) return false;
   if (isNewer(expiryStamp, load<u16>(value, EXPIRY_NODE_AT), stamp, node)) return false;
   if (kind == COUNTER) {

@@ -2,7 +2,7 @@
 // This module tracks its record, which moves when the collection grows.
 
 import { isNamed, isOther, newBytes, openElement, preparedHash, putPrepared } from "../collections/element";
-import { hasValues, LIST } from "../collections/kinds";
+import { hasValues, LIST, MODULE } from "../collections/kinds";
 import {
   deadBytes,
   elementAt,
@@ -127,10 +127,9 @@ export function size(): u32 {
 export function flags(): u32 {
   return flagsAt(root);
 }
-// @ts-ignore: decorator
-@inline
+
 export function setFlags(value: u32): void {
-  setFlagsAt(root, value);
+  if (kind != MODULE) setFlagsAt(root, value);
 }
 
 /**
@@ -145,7 +144,7 @@ export function create(ofKind: u32, count: u32, bytes: u32): bool {
   const wasOtherKind = old != 0 && isMerged(old) && (!(recordFlags(old) & FLAG_OBJECT) || kindOf(old) != ofKind);
   if (!write(isWide ? live + count : live, 0, true)) return false;
   store<u32>(root, ofKind | (isWide ? WIDE : 0));
-  kind = ofKind;
+  kind = ofKind & KIND_MASK;
   isLarge = false;
   if (RING) beginState(wasVisible, wasOtherKind);
   return true;

@@ -108,6 +108,14 @@ export interface TypesKernelExports extends StreamKernelExports {
   collectionRelease(after: number): void;
   /** Completes a change to the open collection. */
   collectionSettle(): void;
+  /** Returns the address of the value of a module type's element, or 0 if it is missing. */
+  moduleFind(entry: number, name: number, length: number): number;
+  /** Returns the length of the value that moduleFind() has found. */
+  moduleFoundLength(): number;
+  /** Writes an element to the open key, which may be missing. Returns 0 if there is no memory. */
+  modulePut(kind: number, name: number, length: number, value: number, bytes: number): number;
+  /** Removes an element from the open collection. Returns 0 if it is missing. */
+  moduleRemove(name: number, length: number): number;
   /**
    * Returns the expiry time of a field of the open hash, in ms since the epoch. Returns 0 if it
    * never expires, and -1 if the field is missing.

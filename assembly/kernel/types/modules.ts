@@ -1,0 +1,33 @@
+// Values of the types that Redis has as modules, such as JSON. The kernel stores and merges their
+// elements like the fields of a hash. Only the host knows what the elements mean.
+
+import { bytesInLeaf, valueAt, valueLength } from "../collections/element";
+import { recordValue, recordValueLength } from "../records/record";
+import { create, openRoot, record, settle } from "./collection";
+import { find, put, PUT_NOTHING, remove } from "./named";
+
+/** Returns the address of the value of a record's element, or 0 if there is no such element. */
+export function moduleFind(at: u32, name: u32, length: u32): u32 {
+  openRoot(recordValue(at), recordValueLength(at));
+  return find(name, length) == 0 ? 0 : valueAt;
+}
+
+/** Returns the length of the value that moduleFind() has found. */
+export function moduleFoundLength(): u32 {
+  return valueLength;
+}
+
+/** Writes an element to the open key, which may be missing. Returns false if there is no memory. */
+export function modulePut(kind: u32, name: u32, length: u32, value: u32, bytes: u32): bool {
+  if (record == 0 && !create(kind, 1, bytesInLeaf(length, bytes, true))) return false;
+  const outcome = put(name, length, value, bytes);
+  settle();
+  return outcome != PUT_NOTHING;
+}
+
+/** Removes an element from the open collection. Returns true if it existed. */
+export function moduleRemove(name: u32, length: u32): bool {
+  if (!remove(name, length)) return false;
+  settle();
+  return true;
+}
