@@ -24,6 +24,11 @@ export class GrowingBytes {
     this.bytes.set(bytes, at);
   }
 
+  addByte(byte: number): void {
+    const at = this.take(1);
+    this.bytes[at] = byte;
+  }
+
   /** A view of the bytes in use. Later writes overwrite it if `length` is reduced. */
   get taken(): Uint8Array<ArrayBuffer> {
     return this.bytes.subarray(0, this.length);

@@ -1,0 +1,76 @@
+// Finds the members of JSON objects by name.
+
+import { GrowingBytes } from "../../base/growing-bytes.ts";
+import { latin1 } from "../../base/latin1.ts";
+import {
+  BACKSLASH,
+  Children,
+  CLOSE_OBJECT,
+  COMMA,
+  OPEN_OBJECT,
+  QUOTE,
+  type Span,
+  stringEnd,
+} from "./text.ts";
+
+/** Up to this number of names, comparing all pairs is faster than building a map. */
+const FEW_NAMES = 48;
+
+/** Returns the name that begins at `start`, with its quotes, as the key of a map. */
+export const nameAt = (text: Uint8Array, start: number): string =>
+  latin1(text, start, stringEnd(text, start) - start);
+
+/** Returns the values of the object at `start`, by nameAt(). */
+export function membersOf(text: Uint8Array, start: number): Map<string, Span> {
+  const members = new Map<string, Span>();
+  for (const child = new Children(text, start); child.next(); ) {
+    members.set(nameAt(text, child.nameStart), { start: child.start, end: child.end });
+  }
+  return members;
+}
+
+/** Returns true if two of the names that begin at the offsets `names` are equal. */
+export function hasRepeatedName(text: Uint8Array, names: readonly number[]): boolean {
+  if (names.length > FEW_NAMES) return effectiveMembers(text, names).length < names.length;
+  for (let i = 1; i < names.length; i++) {
+    for (let j = 0; j < i; j++) if (isSameName(text, names[i]!, names[j]!)) return true;
+  }
+  return false;
+}
+
+/** Rewrites the object that has its members at the offsets `names` and ends at `end`. */
+export function withoutRepeatedNames(
+  text: Uint8Array,
+  names: readonly number[],
+  end: number,
+): Uint8Array {
+  const object = new GrowingBytes(end - names[0]! + 1);
+  for (const index of effectiveMembers(text, names)) {
+    object.addByte(object.length === 0 ? OPEN_OBJECT : COMMA);
+    object.add(text.subarray(names[index], (names[index + 1] ?? end) - 1));
+  }
+  object.addByte(CLOSE_OBJECT);
+  return object.taken;
+}
+
+/** Returns the index of the last occurrence of each name, in the order of the first occurrences. */
+function effectiveMembers(text: Uint8Array, names: readonly number[]): number[] {
+  const positions = new Map<string, number>();
+  const members: number[] = [];
+  for (const [index, start] of names.entries()) {
+    const name = nameAt(text, start);
+    const position = positions.get(name) ?? members.length;
+    positions.set(name, position);
+    members[position] = index;
+  }
+  return members;
+}
+
+function isSameName(text: Uint8Array, a: number, b: number): boolean {
+  let isEscaped = false;
+  for (let i = 1; text[a + i] === text[b + i]; i++) {
+    if (!isEscaped && text[a + i] === QUOTE) return true;
+    isEscaped = !isEscaped && text[a + i] === BACKSLASH;
+  }
+  return false;
+}
