@@ -16,9 +16,10 @@ export function foldCase(text: ByteString): ByteString {
   return encode(decoded.toLowerCase().replaceAll("ς", "σ"));
 }
 
-function decode(text: ByteString): string | undefined {
+/** Decodes UTF-8, or returns undefined if it is invalid. */
+export function decode(text: ByteString): string | undefined {
   const decoded = DECODER.decode(fromLatin1(text));
   return !decoded.includes("\ufffd") || encode(decoded) === text ? decoded : undefined;
 }
 
-const encode = (text: string): ByteString => latin1(ENCODER.encode(text));
+export const encode = (text: string): ByteString => latin1(ENCODER.encode(text));

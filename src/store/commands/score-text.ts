@@ -32,13 +32,13 @@ export function scoreText(score: number): string {
   return `${sign}${scientific(digits, exponent)}`;
 }
 
-/** Formats a number with 17 significant digits, like %.17g in C. */
-export function fullText(value: number): string {
+/** Formats a number like %g in C, by default with 17 significant digits. */
+export function fullText(value: number, precision = MAX_DIGITS): string {
   if (!Number.isFinite(value)) return value > 0 ? "inf" : "-inf";
   const sign = value < 0 || Object.is(value, -0) ? "-" : "";
   if (value === 0) return `${sign}0`;
-  const { digits, exponent } = digitsOf(Math.abs(value).toExponential(MAX_DIGITS - 1));
-  if (exponent >= -4 && exponent < MAX_DIGITS) {
+  const { digits, exponent } = digitsOf(Math.abs(value).toExponential(precision - 1));
+  if (exponent >= -4 && exponent < precision) {
     const zeros = "0".repeat(Math.max(0, exponent + 1 - digits.length));
     return sign + withPoint(digits + zeros, exponent);
   }
