@@ -23,7 +23,7 @@ import { runTool, ToolError } from "./run-tool.mjs";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
 
-const modules = ["codec", "kernel", "lua", "relay", "scripts", "types"];
+const modules = ["codec", "kernel", "lua", "relay", "scripts", "search", "types"];
 
 /**
  * The build stages. Each depends on the previous ones: the kernel includes the command table, and
@@ -36,6 +36,7 @@ export const stages = [
     wasmPart("kernel", ["tools/no-inline.mjs", "tools/packed-texts.mjs"]),
     wasmPart("codec", ["tools/no-inline.mjs"]),
     wasmPart("scripts"),
+    wasmPart("search"),
     wasmPart("relay"),
     luaPart(),
   ],

@@ -2,9 +2,16 @@
 
 import type { Computation } from "../../store/slices/computation.ts";
 
-/** The vectors of one field. Each has an ID, which stays the same until it is removed. */
+/**
+ * The vectors of one field. Each has an ID, which stays the same until it is removed. Queries return
+ * their neighbors in no particular order. While a query runs, vectors may be added and linked, but
+ * those that the query may return must not be removed.
+ */
 export interface VectorIndex {
-  /** Adds a finite vector, and returns its ID. IDs are dense, and are reused. */
+  /**
+   * Adds a finite vector, and returns its ID. IDs are dense, and are reused. Throws RingletError
+   * OUT_OF_MEMORY, in which case nothing has changed.
+   */
   add(vector: Float32Array): number;
   remove(id: number): void;
   /** Returns the `k` nearest vectors, and any others at the same distance as the last one. */
@@ -12,8 +19,9 @@ export interface VectorIndex {
   within(query: Float32Array, radius: number, options: VectorSearch): Computation<Neighbor[]>;
   /** Does one short step of linking or graph repair. Returns false if there was nothing to do. */
   maintain(): boolean;
-  /** The number of vectors that are not in the graph yet. */
+  /** The number of vectors that wait to be linked into the graph. */
   readonly unlinked: number;
+  /** The memory of the current vectors, without the free space that later vectors will reuse. */
   readonly bytes: number;
   free(): void;
 }
