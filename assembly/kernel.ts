@@ -9,7 +9,7 @@ import { encodedInit } from "./kernel/merge/frame-writer";
 import { arenaInit, liveBytes, movedRecords, segments } from "./kernel/records/arena";
 import { blockBytes, blocksInit as collectionBlocksInit } from "./kernel/collections/blocks";
 import { journalInit } from "./kernel/records/journal";
-import { setAllTypes as enableAllTypes } from "./kernel/ring-format";
+import { setAllTypes as useRingFormat } from "./kernel/ring-format";
 import { callsInit, outOfMemoryErrors, plainErrors, wrongTypeErrors } from "./kernel/calls";
 import { changes, resetClock, setNow } from "./kernel/clock";
 import { maxValueBytes, setMaxValueBytes } from "./kernel/commands/command";
@@ -192,7 +192,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   trackingInit();
   originsInit();
   encodedInit();
-  enableAllTypes(0);
+  useRingFormat(0);
   sweepInit();
   floorsInit();
   connectionsInit();

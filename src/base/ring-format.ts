@@ -6,11 +6,21 @@
 export const RING_FORMAT = {
   /** Strings, and hashes without field expiry. */
   initial: 1,
-  /** All data types, counters that merge, and executor claims. */
+  /** Lists, sets, sorted sets, streams, field expiry, counters that merge, and executor claims. */
   allTypes: 2,
   /** JSON documents, suggestion dictionaries and search indexes. */
   jsonAndSearch: 3,
 } as const;
 
+export type RingFormatName = keyof typeof RING_FORMAT;
+
 /** The newest ring format that this release supports. */
-export const LATEST_RING_FORMAT: number = RING_FORMAT.allTypes;
+export const LATEST_RING_FORMAT: number = RING_FORMAT.jsonAndSearch;
+
+/** Describes what a ring offers in a format, for operators. */
+export function featuresOf(format: number): string {
+  if (format === RING_FORMAT.initial) return "strings and hashes only";
+  return format === RING_FORMAT.allTypes
+    ? "the core data types, without JSON and search"
+    : "all data types and search";
+}

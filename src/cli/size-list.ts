@@ -28,7 +28,7 @@ interface Write {
 /** Snapshots use RESTORE only for streams and the types of modules. */
 const NEWER_COMMANDS: ReadonlySet<string> = new Set([
   "restore",
-  ...rows.filter(({ ring }) => ring?.needsAllTypes).map(({ name }) => name),
+  ...rows.filter(({ ring }) => ring?.format).map(({ name }) => name),
 ]);
 
 /** Yields the size list in pieces. All writes of a key must follow each other in the streams. */

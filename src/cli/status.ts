@@ -1,6 +1,7 @@
 // Formats the output of `ringlet status`.
 
 import { capitalised } from "../base/capitalised.ts";
+import { featuresOf } from "../base/ring-format.ts";
 import type { MemberDescription, RingDescription } from "../ring/report/view.ts";
 import { age } from "./ages.ts";
 import { type Paint, PLAIN } from "./colours.ts";
@@ -218,8 +219,8 @@ function formatText({ format }: RingDescription): string {
   const { current, latest, pending } = format;
   const text =
     pending === ""
-      ? `Ring format ${current}: all data types are available. The switch to this format is permanent, and older releases and Dynomite nodes are refused.`
-      : `Ring format ${current}: strings and hashes only. The other data types need the permanent switch to format ${latest}. ${pending}.`;
+      ? `Ring format ${current}: ${featuresOf(current)}. The switch to this format is permanent, and older releases and Dynomite nodes are refused.`
+      : `Ring format ${current}: ${featuresOf(current)}. The other data types need the permanent switch to format ${latest}. ${pending}.`;
   return `\n${wrap(text)}\n`;
 }
 

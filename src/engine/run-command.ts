@@ -4,6 +4,7 @@
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { Call, Command } from "../store/commands/command.ts";
+import { requireFormatOf } from "../store/commands/ring-formats.ts";
 import { replyNothing } from "../store/commands/waiting.ts";
 import type { Database, Key } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -55,6 +56,7 @@ export function runCommand(
   if (noTouch !== undefined) store.countsAccesses = !noTouch || row.fullName === "touch";
   store.countsHits = row.reads;
   try {
+    requireFormatOf(store, command);
     if (store.watch === undefined || options.notifies !== true) command.run(call);
     else store.watch.around({ store, command, args, database }, () => command.run(call));
     if (call.work !== undefined && onWork !== undefined) return onWork(call.work);

@@ -7,7 +7,7 @@ import { FieldWriter } from "../base/fields.ts";
 import { concat } from "../codec/concat.ts";
 import { decodeWrite, encodeWrite, FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
 import { CommandError } from "../store/commands/command.ts";
-import { requireAllTypes } from "../store/commands/kernel-command.ts";
+import { requireRingFormat } from "../store/commands/ring-formats.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
 import { type Applied, applyFrame } from "../store/replication/apply.ts";
@@ -44,7 +44,11 @@ export function checkState(value: Uint8Array): void {
 /** Returns the reason if a store belongs to a ring that has not switched to all types. */
 export function typesRefusal(store: EmbeddedStore): string | undefined {
   try {
-    requireAllTypes(store, "lists, sets, sorted sets, streams or hash fields that expire");
+    requireRingFormat(
+      store,
+      "allTypes",
+      "lists, sets, sorted sets, streams or hash fields that expire",
+    );
     return undefined;
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;

@@ -77,7 +77,7 @@ export class PlainRecords {
     this.#kernel ??= loadRingKernel();
     const options = { tombstones: true, maxBulkBytes: MAX_VALUE_BYTES };
     const store = new EmbeddedStore(this.#kernel, runtime.randomBytes(16), options);
-    store.enableAllTypes();
+    store.useRingFormat();
     store.setNow(runtime.now());
     return store;
   }

@@ -150,7 +150,7 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
   }
   const limits: RequestLimits = limitsOf(settings, backend !== undefined);
   const ask = backend && ((command: readonly string[]) => askServer(backend, command));
-  const newer = new Set(commands.flatMap(({ name, ring }) => (ring?.needsAllTypes ? [name] : [])));
+  const newer = new Set(commands.flatMap(({ name, ring }) => (ring?.format ? [name] : [])));
   const unsupported = (name: string, database: number) =>
     backend === undefined && !isStrict(database) && newer.has(name)
       ? typesRefusal(store)

@@ -162,10 +162,10 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     isEmbedded: parts.server === undefined,
     topologyVersion: () => keeper.version,
     isTopologyStale: () => keeper.newest > keeper.version,
-    use: () => store.enableAllTypes(),
+    use: (next) => store.useRingFormat(next),
     announce: () => status.sayToAll(),
   });
-  if (parts.server === undefined) store.switchToAllTypes = () => format.require();
+  if (parts.server === undefined) store.switchRingFormat = () => format.require();
   const status: Status = new Status({
     format,
     ring,

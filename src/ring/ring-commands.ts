@@ -3,6 +3,7 @@
 import type { RingletError } from "../base/errors.ts";
 import { FieldReader } from "../base/fields.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { RING_FORMAT } from "../base/ring-format.ts";
 import type { QueuedCommand, WatchedKey } from "../engine/transaction.ts";
 import { CommandError } from "../store/commands/command.ts";
 import { Slicer } from "../store/slices/slicer.ts";
@@ -151,12 +152,7 @@ export class RingCommands {
     const found = this.#context.commands.get(command.name);
     if (found === undefined) return undefined;
     const server = this.#server;
-    if (
-      found.command.ring?.needsAllTypes &&
-      server === undefined &&
-      !this.#context.store.tryAllTypes()
-    )
-      return this.#runAfterSwitch(found, command);
+    if (this.#lacksFormatOf(found)) return this.#runAfterSwitch(found, command);
     if (found.command.ring?.overAll) {
       return this.#answer(found, (deadline) => this.#overAll(found, command, deadline));
     }
@@ -197,7 +193,7 @@ export class RingCommands {
     if (refusal !== undefined) throw new CommandError(latin1(refusal.subarray(1, -2)));
     if (found.command.ring?.overAll) {
       // The cursor of SCAN would not be valid outside the transaction.
-      this.#context.store.tryAllTypes();
+      this.#context.store.tryRingFormat(RING_FORMAT.allTypes);
       const owners = this.#hasAllTypes && found.name !== "scan" ? ownersOfAll(port) : undefined;
       if (owners === undefined) throw notInTransaction(found.name);
       return before ?? owners;
@@ -214,10 +210,14 @@ export class RingCommands {
 
   /** Returns the error reply if a command needs a type that the ring does not have yet. */
   #refusalOf(found: KeyspaceCommand, args: readonly Uint8Array[]): Uint8Array | undefined {
+    return this.#lacksFormatOf(found) ? this.#context.local.run(found, args, NO_CLIENT) : undefined;
+  }
+
+  #lacksFormatOf({ command }: KeyspaceCommand): boolean {
     const { commands, local, store } = this.#context;
-    if (commands !== local || found.command.ring?.needsAllTypes !== true || store.tryAllTypes())
-      return undefined;
-    return local.run(found, args, NO_CLIENT);
+    const format = command.ring?.format;
+    if (format === undefined || commands !== local) return false;
+    return !store.tryRingFormat(RING_FORMAT[format]);
   }
 
   /** Returns the member that this node currently chooses as the executor of a set. */

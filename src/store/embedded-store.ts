@@ -3,6 +3,7 @@
 import { RingletError } from "../base/errors.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
 import { UNKNOWN } from "../base/outcome-texts.ts";
+import { LATEST_RING_FORMAT, RING_FORMAT } from "../base/ring-format.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";
 import type { DeviceTable } from "./changes/devices.ts";
 import { ChangeFeed } from "./changes/feed.ts";
@@ -127,8 +128,8 @@ export class EmbeddedStore implements Table {
   #logVersion = LATEST_LOG_VERSION;
   #isLoading = false;
   #isHeld = false;
-  #hasAllTypes: boolean;
-  readonly #onAllTypes: (() => void)[] = [];
+  #ringFormat: number;
+  readonly #onRingFormat: (() => void)[] = [];
   #maxMemoryBytes = 0;
   #excessBytes = 0;
   #maxMemoryPolicy: MaxMemoryPolicy = "noeviction";
@@ -143,7 +144,7 @@ export class EmbeddedStore implements Table {
     this.kernel = kernel;
     this.types = kernel as unknown as TypesKernelExports;
     this.hasRingKernel = "ringInstall" in kernel;
-    this.#hasAllTypes = !this.hasRingKernel;
+    this.#ringFormat = this.hasRingKernel ? RING_FORMAT.initial : LATEST_RING_FORMAT;
     this.records = this.hasRingKernel ? RING_RECORDS : LONE_RECORDS;
     this.#ceilingBytes = options.ceilingBytes ?? DEFAULT_CEILING_BYTES;
     this.#share = options.share;
@@ -197,34 +198,39 @@ export class EmbeddedStore implements Table {
     this.#walker = new Walker(this.randomBelow(RUNS), member, members, isNameless);
   }
 
-  /** False for a ring until all of its members understand every type. */
-  get hasAllTypes(): boolean {
-    return this.#hasAllTypes;
+  /** The format that the ring uses, one of RING_FORMAT. Outside a ring, it is the newest. */
+  get ringFormat(): number {
+    return this.#ringFormat;
   }
 
-  /** Switches a ring member to all types. This cannot be undone. */
-  enableAllTypes(): void {
-    if (this.#hasAllTypes) return;
-    this.#hasAllTypes = true;
+  /** False for a ring that still uses the initial format. */
+  get hasAllTypes(): boolean {
+    return this.#ringFormat >= RING_FORMAT.allTypes;
+  }
+
+  /** Switches a ring member to a newer format. This cannot be undone. */
+  useRingFormat(format: number = LATEST_RING_FORMAT): void {
+    if (format <= this.#ringFormat) return;
+    this.#ringFormat = format;
     this.kernel.setAllTypes(1);
-    for (const listener of this.#onAllTypes) listener();
+    for (const listener of this.#onRingFormat) listener();
   }
 
   /** The digests of hashes for members of releases that have only ring format 1. */
   readonly legacyDigests: LegacyDigests = new LegacyDigests(this);
 
-  /** Set by the ring. Switches to all types if the cluster allows it, or else returns the reason. */
-  switchToAllTypes: (() => string | undefined) | undefined;
+  /** Set by the ring. Switches formats as far as possible, and returns what prevents the newest. */
+  switchRingFormat: (() => string | undefined) | undefined;
 
-  /** Returns true if all types are available to a command, after switching if that is possible. */
-  tryAllTypes(): boolean {
-    if (!this.#hasAllTypes) this.switchToAllTypes?.();
-    return this.#hasAllTypes;
+  /** Returns true if a format is available to a command, after switching if that is possible. */
+  tryRingFormat(format: number): boolean {
+    if (this.#ringFormat < format) this.switchRingFormat?.();
+    return this.#ringFormat >= format;
   }
 
-  /** Calls `listener` when enableAllTypes() makes the switch. */
-  onAllTypes(listener: () => void): void {
-    this.#onAllTypes.push(listener);
+  /** Calls `listener` after each switch to a newer ring format. */
+  onRingFormat(listener: () => void): void {
+    this.#onRingFormat.push(listener);
   }
 
   /** The kernel's current time, in ms since the epoch. */

@@ -101,7 +101,7 @@ describe.each(RELEASES.slice(0, breadth(1, 2)))("objects of %s", (release) => {
     expect((await standalone.run({ commands: [["SET", "new", "value"]] })).rows).toBe(1);
     expect(await useCell(worker, "standalone")).toBe(7);
 
-    // A member migrates at its first start after the cluster has switched to ring format 2.
+    // A member migrates at its first start after the cluster has switched to ring format 3.
     await until(async () => (await member.send([["SADD", "set", "member"]]))[0] === "1");
     expect(await hasLog(member)).toBe(false);
     for (let start = 0; start < 2; start++) {

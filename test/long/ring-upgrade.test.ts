@@ -13,8 +13,8 @@ import { CURRENT, startUpgradedRing } from "./package/upgraded-ring.ts";
 
 const QUORUM = ["--read-consistency", "dc_quorum", "--write-consistency", "dc_quorum"];
 const FLAGS = [...QUORUM, "--counters", "count:*"];
-const SWITCHED = "has switched to ring format 2";
-const REFUSED = /permanently switched to ring format 2, .* only format 1; upgrade that node/;
+const SWITCHED = "has switched to ring format 3";
+const REFUSED = /permanently switched to ring format 3, .* only format 1; upgrade that node/;
 /** An expiry time that no test reaches, in ms since the Unix epoch. */
 const FAR = 4_000_000_000_000;
 

@@ -112,5 +112,5 @@ it("keeps every acknowledged script with either release as leader, and switches 
   rmSync(folders[2]!, { recursive: true });
   await last.start();
   for (const member of [first, last])
-    await member.logs(/switched to ring format 2.*upgrade that node/);
+    await member.logs(/switched to ring format 3.*upgrade that node/);
 }, 600_000);

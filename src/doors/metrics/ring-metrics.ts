@@ -72,7 +72,7 @@ function addFormat(metrics: MetricRegistry, { format }: RingView): void {
   metrics.add({
     name: "ringlet_ring_format",
     type: "gauge",
-    help: "The ring format in use. 1: strings and hashes. 2: all data types. A switch is permanent.",
+    help: "The ring format in use. 1: strings and hashes. 2: the core data types. 3: also JSON and search. A switch is permanent.",
     read: () => format.current,
   });
   metrics.add({

@@ -1,5 +1,5 @@
 /**
- * Switches the cluster to the newest ring format (src/base/ring-format.ts).
+ * Switches the cluster to the newest ring format (src/base/ring-format.ts) that all members have.
  *
  * A member switches when it has seen that every member supports the format and none postpones the
  * switch, or when a peer reports that it has switched. A member sends that report before any frame
@@ -8,7 +8,7 @@
  */
 import { formatHostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
-import { LATEST_RING_FORMAT, RING_FORMAT } from "../../base/ring-format.ts";
+import { featuresOf, LATEST_RING_FORMAT, RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { AgreedCapabilities } from "../../link/capability.ts";
@@ -84,7 +84,7 @@ export class FormatSwitch implements FormatView {
   get blockers(): FormatBlocker[] {
     if (!this.#isPending) return [];
     return this.#parts.topology.members.flatMap((member) => {
-      const reason = this.#blockedBy(member);
+      const reason = this.#blockedBy(member, LATEST_RING_FORMAT);
       return reason === undefined ? [] : [{ member, reason }];
     });
   }
@@ -110,18 +110,17 @@ export class FormatSwitch implements FormatView {
   }
 
   /**
-   * Switches if every member allows it, for a command that needs the newest format. Returns the
-   * reason if the cluster cannot switch.
+   * Switches to the newest format that every member allows, for a command that needs it. Returns
+   * the reason if that is not the newest format of this release.
    */
   require(): string | undefined {
     if (!this.#isPending) return undefined;
+    const format = this.#allowedFormat();
+    const maySwitch = this.#startedAt !== undefined && !this.#parts.isTopologyStale();
+    if (format > this.#current && maySwitch) this.#switchTo(format);
     const { blockers } = this;
     if (blockers.length > 0) this.#logBlockers(blockers);
-    else if (this.#startedAt !== undefined && !this.#parts.isTopologyStale()) {
-      this.#switchTo(LATEST_RING_FORMAT);
-      return undefined;
-    }
-    return explain(blockers);
+    return this.pending;
   }
 
   /** Handles the state that a peer has reported in its hello or in a STATUS frame. */
@@ -179,7 +178,15 @@ export class FormatSwitch implements FormatView {
     return startedAt === undefined || this.#parts.runtime.monotonic() - startedAt < CONNECT_MS;
   }
 
-  #blockedBy(member: Member): FormatBlocker["reason"] | undefined {
+  #allowedFormat(): number {
+    const { members } = this.#parts.topology;
+    for (let format = LATEST_RING_FORMAT; format > this.#current; format--) {
+      if (members.every((member) => this.#blockedBy(member, format) === undefined)) return format;
+    }
+    return this.#current;
+  }
+
+  #blockedBy(member: Member, format: number): FormatBlocker["reason"] | undefined {
     const { topology, peers, settings } = this.#parts;
     if (member === topology.self) return this.isPostponed ? "postponed" : undefined;
     const peer = peers.of(member.index);
@@ -188,7 +195,7 @@ export class FormatSwitch implements FormatView {
     if (supported === undefined) {
       return settings.get("formatUpgrade") === "force" ? undefined : "unseen";
     }
-    if (supported < LATEST_RING_FORMAT) return "older";
+    if (supported < format) return "older";
     return peer?.state?.postponesFormat === true ? "postponed" : undefined;
   }
 
@@ -205,7 +212,7 @@ export class FormatSwitch implements FormatView {
     use(format);
     announce();
     log.info(
-      `The cluster has switched to ring format ${format}, and all data types are available. The switch is permanent: older releases and Dynomite nodes can no longer be members.`,
+      `The cluster has switched to ring format ${format}, which has ${featuresOf(format)}. The switch is permanent: older releases and Dynomite nodes can no longer be members.`,
     );
     if (this.isPostponed) {
       log.warn(

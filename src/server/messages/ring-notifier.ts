@@ -35,7 +35,7 @@ export class RingNotifier implements Notifier {
     };
     share();
     settings.onChange("keyspaceEvents", share);
-    keyspace.store.onAllTypes(() => this.#update());
+    keyspace.store.onRingFormat(() => this.#update());
   }
 
   onChange(listener: () => void): void {

@@ -1,7 +1,7 @@
 // The definition of a command on keys: its metadata, the context that it runs in, and common
 // errors.
 
-import type { RING_FORMAT } from "../../base/ring-format.ts";
+import type { RingFormatName } from "../../base/ring-format.ts";
 import type { Arguments } from "../arguments.ts";
 import type { Database, Key } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
@@ -120,10 +120,8 @@ export interface RingFacts {
    * the keys are tried in order until a reply is not null.
    */
   readonly merge?: "sum" | "items" | "ok" | "first" | "streams";
-  /** A ring has the command only after it has switched to all types (kernel-command.ts). */
-  readonly needsAllTypes?: true;
   /** A ring refuses the command until it has switched to this format. */
-  readonly format?: keyof typeof RING_FORMAT;
+  readonly format?: RingFormatName;
   /** The command has no key arguments, and works on the keys of all owners. */
   readonly overAll?: true;
 }

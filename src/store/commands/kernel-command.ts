@@ -2,33 +2,12 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
-import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Arguments } from "../arguments.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { CONNECTION } from "../kernel/kernel.ts";
 import { GIVEN_NUMBERS, RAN, UNREAD } from "../kernel/kernel-types.ts";
-import { type Call, type Command, CommandError } from "./command.ts";
+import type { Call } from "./command.ts";
 import { readDouble } from "./strtod.ts";
-
-/**
- * Wraps a command that a ring has only after it has switched to all types. `types` names what the
- * command works on, in the plural.
- */
-export const needsAllTypes =
-  (types: string, run: Command["run"] = runInKernel): Command["run"] =>
-  (call) => {
-    requireAllTypes(call.store, types);
-    run(call);
-  };
-
-/** Throws CommandError if the store belongs to a ring that has not switched to all types. */
-export function requireAllTypes(store: EmbeddedStore, types: string): void {
-  const reason = store.hasAllTypes ? undefined : store.switchToAllTypes?.();
-  if (store.hasAllTypes) return;
-  throw new CommandError(
-    `ERR a ring has no ${types} until it has switched to ring format ${RING_FORMAT.allTypes}; nothing was changed${reason === undefined ? "" : `. ${reason}`}`,
-  );
-}
 
 const PAGE_BYTES = 65536;
 /**

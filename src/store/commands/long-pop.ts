@@ -10,7 +10,7 @@ import { StagingKey } from "../slices/staging-key.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
 import type { Call, Command } from "./command.ts";
 import { openElements } from "./hash-value.ts";
-import { needsAllTypes, runInKernel } from "./kernel-command.ts";
+import { runInKernel } from "./kernel-command.ts";
 
 /** Up to this many elements are removed and returned in a single step. */
 const FEW_POPPED = 1000;
@@ -32,17 +32,14 @@ export interface Popped {
 
 const TYPES = {
   [KIND.list]: {
-    types: "lists",
     what: TELL.names,
     head: (reply: LongReply, count: number) => reply.array(count),
   },
   [KIND.set]: {
-    types: "sets",
     what: TELL.names,
     head: (reply: LongReply, count: number) => reply.set(count),
   },
   [KIND.zset]: {
-    types: "sorted sets",
     what: TELL.names | TELL.scores | TELL.nested,
     head: (reply: LongReply, count: number) =>
       reply.array(reply.protocol === 2 ? count * 2 : count),
@@ -54,8 +51,8 @@ const TYPES = {
  * very many elements.
  */
 export const popping = (kind: keyof typeof TYPES, isLast = false): Command["run"] => {
-  const { types, what, head } = TYPES[kind];
-  return needsAllTypes(types, (call) =>
+  const { what, head } = TYPES[kind];
+  return (call) =>
     runInKernel(call, () => {
       const { args, database, store } = call;
       const { size } = openElements(store, database, call.key(1), kind);
@@ -63,8 +60,7 @@ export const popping = (kind: keyof typeof TYPES, isLast = false): Command["run"
       if (!isLongPop(store, count)) return false;
       popMany(call, 1, { count, isLast, what, head: (reply) => head(reply, count) });
       return true;
-    }),
-  );
+    });
 };
 
 /**

@@ -580,12 +580,14 @@ export class PersistedTable implements Settling {
   #storeFormat(format: number): Promise<void> {
     const finish = (error?: unknown) => {
       this.#storingFormat = undefined;
-      if (error === undefined) this.#unstoredFormat = undefined;
-      else {
+      if (error !== undefined) {
         this.counters.failures++;
         this.#refuse(textOf(error));
-      }
+      } else if (this.#unstoredFormat === format) this.#unstoredFormat = undefined;
+      // The cluster has switched again in the meantime.
+      else return this.#storeFormat(this.#unstoredFormat!);
       despiteTrap(() => this.#settle());
+      return undefined;
     };
     this.#storingFormat ??= this.#files.storeRingFormat(format).then(() => finish(), finish);
     return this.#storingFormat;

@@ -4,8 +4,8 @@ import { latin1 } from "../../base/latin1.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Arguments } from "../arguments.ts";
 import { type Call, CommandError, syntaxError } from "../commands/command.ts";
-import { requireAllTypes } from "../commands/kernel-command.ts";
 import { MAX_EXPIRY_MS, parseInteger, readInteger } from "../commands/parse.ts";
+import { requireRingFormat } from "../commands/ring-formats.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { storedExpiry } from "../far-expiry.ts";
 import { COLLECTION, KIND } from "../kernel/kernel-types.ts";
@@ -90,7 +90,7 @@ function prepare(call: Call, { version, body }: OpenPayload, expiry: number): ()
     }
     const value = { key: call.args.bytes(1), expiry, bytes: body.subarray(1), type };
     if (kind === "string") return prepareString(call, value);
-    if (kind !== "hash") requireAllTypes(call.store, PLURALS[kind]);
+    if (kind !== "hash") requireRingFormat(call.store, "allTypes", PLURALS[kind]);
     if (kind === "stream") return restoreStream(call, value);
     return (call.store.hasRingKernel ? prepareStaged : prepareCollection)(call, value, kind);
   } catch (error) {
@@ -134,7 +134,8 @@ function prepareStaged(
   return () =>
     restoreStaged(call, value.expiry, (staged, name) => {
       for (const part of parts()) {
-        if (part.expiries?.some(Boolean)) requireAllTypes(call.store, "hash fields that expire");
+        if (part.expiries?.some(Boolean))
+          requireRingFormat(call.store, "allTypes", "hash fields that expire");
         addElements(staged, name, kind, part);
       }
     });

@@ -175,12 +175,7 @@ test("every command that writes is among those that are checked here", () => {
   const writing = commands
     // A script writes by other commands.
     .filter(({ name, flags, ring, group }) => {
-      return (
-        flags.includes("write") &&
-        !ring?.needsAllTypes &&
-        group !== "scripting" &&
-        !OTHERS.has(name)
-      );
+      return flags.includes("write") && !ring?.format && group !== "scripting" && !OTHERS.has(name);
     })
     .map(({ name }) => name);
   expect(Object.keys(WRITES).sort()).toEqual([...writing].sort());

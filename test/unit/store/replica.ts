@@ -14,7 +14,7 @@ export class Replica {
   constructor(node: number, harness = new Harness({ runBy: "host", tombstones: true })) {
     this.harness = harness;
     this.store.kernel.setNodeIndex(node);
-    this.store.enableAllTypes();
+    this.store.useRingFormat();
   }
 
   get store() {

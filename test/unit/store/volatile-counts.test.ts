@@ -28,7 +28,7 @@ it.each([
   ["a ring member", false],
 ])("%s counts keys with an expiry and hashes with expiring fields separately", (_, types) => {
   const db = new Harness({ types });
-  db.store.enableAllTypes();
+  db.store.useRingFormat();
   let seed = 1;
   const pick = <T>(choices: readonly T[]): T => {
     seed = (seed * 48271) % 2147483647;

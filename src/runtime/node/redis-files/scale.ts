@@ -70,7 +70,7 @@ export class Scale {
       tombstones: this.isRing,
       maxBulkBytes: ANY_NODE.maxArgumentBytes,
     });
-    store.enableAllTypes();
+    store.useRingFormat();
     store.setNow(this.#now);
     store.valueFormat = redisValues;
     return store;

@@ -1,5 +1,6 @@
 // CONFIG SET: changes one or more parameters atomically.
 
+import { RING_FORMAT } from "../../../base/ring-format.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { SettingError } from "../../../base/settings/settings.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
@@ -31,7 +32,11 @@ export const set: SessionCommand = subcommand(
     }
     const { keyspaceEvents = "" } = changes;
     const isRing = host.ring !== undefined && host.strict === undefined;
-    if (isRing && wantsCommands(wantedEvents(keyspaceEvents)) && !host.store.tryAllTypes()) {
+    if (
+      isRing &&
+      wantsCommands(wantedEvents(keyspaceEvents)) &&
+      !host.store.tryRingFormat(RING_FORMAT.allTypes)
+    ) {
       throw failed("notify-keyspace-events", UNSUPPORTED_IN_RING);
     }
     explained(args.text(2), () => host.settings.setAll(changes));

@@ -4,7 +4,7 @@ import { RespWriter } from "../../../codec/resp-writer.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { FUNCTION_ACTIONS, FUNCTION_READS } from "../../../scripts/function-actions.ts";
 import { CommandError } from "../../../store/commands/command.ts";
-import { requireAllTypes } from "../../../store/commands/kernel-command.ts";
+import { requireRingFormat } from "../../../store/commands/ring-formats.ts";
 import {
   type CommandHost,
   container,
@@ -35,7 +35,7 @@ const on =
     }
     const scripts = knownScripts(call);
     const { store } = host;
-    if (!FUNCTION_READS.has(name)) requireAllTypes(store, "functions");
+    if (!FUNCTION_READS.has(name)) requireRingFormat(store, "allTypes", "functions");
     const { libraries } = scripts;
     const before = libraries.persisted;
     if (inTransaction || FUNCTION_READS.has(name)) {

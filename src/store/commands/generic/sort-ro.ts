@@ -1,7 +1,6 @@
 // SORT_RO key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { patternsOf } from "./sort-patterns.ts";
 import { sortElements } from "./sorting.ts";
 
@@ -17,7 +16,7 @@ export const sortRo: Command = {
   complexity: "O(N+M*log(M)), N being the number of elements and M of those that are returned",
   summary: "Returns the elements of a list, set or sorted set in sorted order.",
   dangerous: true,
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   patterns: patternsOf,
-  run: needsAllTypes("lists, sets and sorted sets", (call) => sortElements(call, false)),
+  run: (call) => sortElements(call, false),
 };

@@ -2,7 +2,6 @@
 // destination]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { withTarget } from "../server-only/find-keys.ts";
 import { patternsOf } from "./sort-patterns.ts";
 import { sortElements } from "./sorting.ts";
@@ -26,7 +25,7 @@ export const sort: Command = {
   complexity: "O(N+M*log(M)), N being the number of elements and M of those that are returned",
   summary: "Sorts the elements of a list, set or sorted set, and returns or stores the result.",
   dangerous: true,
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   patterns: patternsOf,
-  run: needsAllTypes("lists, sets and sorted sets", (call) => sortElements(call, true)),
+  run: (call) => sortElements(call, true),
 };

@@ -1,7 +1,6 @@
 // GEOADD key [NX | XX] [CH] longitude latitude member …
 
 import { type Call, type Command, ONE_KEY, syntaxError } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { numberWord, runWords } from "../kernel-words.ts";
 import { readPlace } from "./coordinates.ts";
 import { scoreOf } from "./grid.ts";
@@ -17,8 +16,8 @@ export const geoadd: Command = {
   since: "3.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Adds members to a geospatial index (a sorted set), or updates their coordinates.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", addPlaces),
+  ring: { format: "allTypes" },
+  run: addPlaces,
 };
 
 /** Adds the members with ZADD, encoding their coordinates as scores. */

@@ -1,7 +1,6 @@
 // GEODIST key member1 member2 [M | KM | FT | MI]
 
 import { type Command, ONE_KEY, syntaxError } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { readUnit, replyLength } from "./coordinates.ts";
 import { distance } from "./distance.ts";
 import { placeOf } from "./grid.ts";
@@ -18,13 +17,13 @@ export const geodist: Command = {
   since: "3.2.0",
   complexity: "O(log(N)), N being the number of members",
   summary: "Calculates the distance between two members of a geospatial index.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", (call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const { args, reply } = call;
     const unit = args.length === 5 ? readUnit(call, 4) : 1;
     if (args.length > 5) throw syntaxError();
     const [one, other] = scoresOfArguments(call, 2, 4);
     if (one === undefined || other === undefined) reply.null();
     else replyLength(reply, distance(placeOf(one), placeOf(other)) / unit);
-  }),
+  },
 };

@@ -1,7 +1,6 @@
 // GEOHASH key [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { geohashOf, placeOf } from "./grid.ts";
 import { scoresOfArguments } from "./member-places.ts";
 
@@ -16,8 +15,8 @@ export const geohash: Command = {
   since: "3.2.0",
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Returns the positions of members of a geospatial index as geohash strings.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", (call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const { reply } = call;
     const scores = scoresOfArguments(call, 2);
     reply.array(scores.length);
@@ -25,5 +24,5 @@ export const geohash: Command = {
       if (score === undefined) reply.null();
       else reply.bulk(geohashOf(placeOf(score)));
     }
-  }),
+  },
 };

@@ -1,7 +1,6 @@
 // GEOPOS key [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { replyPlace } from "./coordinates.ts";
 import { placeOf } from "./grid.ts";
 import { scoresOfArguments } from "./member-places.ts";
@@ -17,8 +16,8 @@ export const geopos: Command = {
   since: "3.2.0",
   complexity: "O(N), N being the number of members asked for",
   summary: "Returns the coordinates (longitude, latitude) of members of a geospatial index.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", (call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const { reply } = call;
     const scores = scoresOfArguments(call, 2);
     reply.array(scores.length);
@@ -26,5 +25,5 @@ export const geopos: Command = {
       if (score === undefined) reply.nullArray();
       else replyPlace(reply, placeOf(score));
     }
-  }),
+  },
 };

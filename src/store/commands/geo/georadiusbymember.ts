@@ -1,7 +1,6 @@
 // GEORADIUSBYMEMBER key member radius unit [options]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { withTarget } from "../server-only/find-keys.ts";
 import { searchPlaces } from "./search.ts";
 
@@ -28,8 +27,6 @@ export const georadiusbymember: Command = {
   complexity:
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Returns or stores the members of a geospatial index within a radius of a member.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", (call) =>
-    searchPlaces(call, { source: 1, begins: "member", stores: "option" }),
-  ),
+  ring: { format: "allTypes" },
+  run: (call) => searchPlaces(call, { source: 1, begins: "member", stores: "option" }),
 };

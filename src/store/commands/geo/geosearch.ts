@@ -1,7 +1,6 @@
 // GEOSEARCH key FROMMEMBER … | FROMLONLAT … BYRADIUS … | BYBOX … [options]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { searchPlaces } from "./search.ts";
 
 export const geosearch: Command = {
@@ -16,6 +15,6 @@ export const geosearch: Command = {
   complexity:
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Returns the members of a geospatial index that are inside a circle or a box.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", (call) => searchPlaces(call, { source: 1, begins: "options" })),
+  ring: { format: "allTypes" },
+  run: (call) => searchPlaces(call, { source: 1, begins: "options" }),
 };

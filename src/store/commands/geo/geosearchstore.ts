@@ -1,7 +1,6 @@
 // GEOSEARCHSTORE destination source FROMMEMBER … | FROMLONLAT … BYRADIUS … | BYBOX … [options]
 
 import type { Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { searchPlaces } from "./search.ts";
 
 export const geosearchstore: Command = {
@@ -20,8 +19,6 @@ export const geosearchstore: Command = {
   complexity:
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Stores the members of a geospatial index that are inside a circle or a box.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", (call) =>
-    searchPlaces(call, { source: 2, begins: "options", stores: "always" }),
-  ),
+  ring: { format: "allTypes" },
+  run: (call) => searchPlaces(call, { source: 2, begins: "options", stores: "always" }),
 };

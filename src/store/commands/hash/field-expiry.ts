@@ -5,13 +5,8 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, type Command, CommandError, notAnInteger, syntaxError } from "../command.ts";
 import { isAllowed, readExpiryOptions } from "../generic/expiry.ts";
 import { openElements } from "../hash-value.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { runWords } from "../kernel-words.ts";
 import { type ExpiryForm, invalidExpiry, MAX_EXPIRY_MS, readInteger } from "../parse.ts";
-
-/** Wraps a field expiry command, which a ring refuses until it supports all data types. */
-export const onlyWithFields = (run: Command["run"]): Command["run"] =>
-  needsAllTypes("hash fields that expire", run);
 
 /**
  * Returns the index of the FIELDS argument, searching from `from`, or undefined if there is none.
@@ -103,8 +98,9 @@ export function removeFields(call: Call, fields: readonly number[]): void {
 const OUTCOME = { missing: -2, without: -1, refused: 0, done: 1, gone: 2 } as const;
 
 /** Implements the HEXPIRE family. */
-export const expiringAt = (form: ExpiryForm): Command["run"] =>
-  onlyWithFields((call) => {
+export const expiringAt =
+  (form: ExpiryForm): Command["run"] =>
+  (call) => {
     const { args, store } = call;
     const at = findFields(call, 3);
     if (at === undefined) throw wrongNumber();
@@ -129,11 +125,12 @@ export const expiringAt = (form: ExpiryForm): Command["run"] =>
     if (isOver) removeFields(call, changed);
     else expireFields(call, changed, expiry);
     replyAll(call, outcomes);
-  });
+  };
 
 /** Implements the HTTL family. */
-export const tellingExpiry = (form: ExpiryForm): Command["run"] =>
-  onlyWithFields((call) => {
+export const tellingExpiry =
+  (form: ExpiryForm): Command["run"] =>
+  (call) => {
     const fields = readFields(call, 3, 1, syntaxError);
     const { now } = call.store;
     const told = expiriesOf(call, fields).map((expiry) => {
@@ -142,10 +139,10 @@ export const tellingExpiry = (form: ExpiryForm): Command["run"] =>
       return Math.floor((time + form.unitMs / 2) / form.unitMs);
     });
     replyAll(call, told);
-  });
+  };
 
 /** Implements HPERSIST. */
-export const keepFields: Command["run"] = onlyWithFields((call) => {
+export const keepFields: Command["run"] = (call) => {
   const fields = readFields(call, 3);
   const seen = new Set<string>();
   const changed: number[] = [];
@@ -160,7 +157,7 @@ export const keepFields: Command["run"] = onlyWithFields((call) => {
   });
   expireFields(call, changed, 0);
   replyAll(call, outcomes);
-});
+};
 
 function replyAll({ reply }: Call, numbers: readonly number[]): void {
   reply.array(numbers.length);

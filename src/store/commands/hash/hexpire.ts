@@ -13,6 +13,6 @@ export const hexpire: Command = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Sets the time to live of hash fields in seconds.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: expiringAt({ unitMs: 1000, absolute: false }),
 };

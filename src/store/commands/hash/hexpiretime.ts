@@ -13,6 +13,6 @@ export const hexpiretime: Command = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Returns the Unix time, in seconds, at which hash fields expire.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: tellingExpiry({ unitMs: 1000, absolute: true }),
 };

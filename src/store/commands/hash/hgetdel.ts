@@ -3,7 +3,7 @@
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import { openElements, replyValue } from "../hash-value.ts";
-import { onlyWithFields, readFields, removeFields } from "./field-expiry.ts";
+import { readFields, removeFields } from "./field-expiry.ts";
 
 export const hgetdel: Command = {
   name: "hgetdel",
@@ -16,8 +16,8 @@ export const hgetdel: Command = {
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Deletes fields from a hash and returns their values.",
-  ring: { needsAllTypes: true },
-  run: onlyWithFields((call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const { args, database, reply, store } = call;
     const fields = readFields(call, 3);
     const elements = openElements(store, database, call.key(1), KIND.hash);
@@ -31,5 +31,5 @@ export const hgetdel: Command = {
       replyValue(reply, isFirst ? elements.find(place)?.value : undefined);
     }
     removeFields(call, fields);
-  }),
+  },
 };

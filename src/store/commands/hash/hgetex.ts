@@ -9,7 +9,6 @@ import {
   expireFields,
   expiriesOf,
   findFields,
-  onlyWithFields,
   readFieldExpiry,
   readFields,
   removeFields,
@@ -28,8 +27,8 @@ export const hgetex: Command = {
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Returns the values of hash fields and optionally sets or removes their expiry.",
-  ring: { needsAllTypes: true },
-  run: onlyWithFields((call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const { args, database, reply, store } = call;
     const at = findFields(call, 1);
     if (at === undefined) throw wrongNumber();
@@ -55,7 +54,7 @@ export const hgetex: Command = {
       const changed = fields.filter((_, i) => (persist ? before[i]! > 0 : before[i] !== -1));
       expireFields(call, changed, expiresAt);
     }
-  }),
+  },
 };
 
 const ALLOWED: ReadonlySet<string> = new Set(["persist", "ex", "px", "exat", "pxat"]);

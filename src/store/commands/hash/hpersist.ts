@@ -13,6 +13,6 @@ export const hpersist: Command = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Removes the time to live of hash fields, so that they no longer expire.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: keepFields,
 };

@@ -13,6 +13,6 @@ export const hpexpire: Command = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Sets the time to live of hash fields in milliseconds.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: expiringAt({ unitMs: 1, absolute: false }),
 };

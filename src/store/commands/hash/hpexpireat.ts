@@ -13,6 +13,6 @@ export const hpexpireat: Command = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Sets hash fields to expire at a Unix time in milliseconds.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: expiringAt({ unitMs: 1, absolute: true }),
 };

@@ -13,6 +13,6 @@ export const hpttl: Command = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Returns the remaining time to live of hash fields in milliseconds.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: tellingExpiry({ unitMs: 1, absolute: false }),
 };

@@ -8,7 +8,6 @@ import {
   expireFields,
   expiriesOf,
   findFields,
-  onlyWithFields,
   readFieldExpiry,
   readFields,
   removeFields,
@@ -27,8 +26,8 @@ export const hsetex: Command = {
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are set",
   summary: "Sets hash fields and, optionally, their expiry.",
-  ring: { needsAllTypes: true },
-  run: onlyWithFields((call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const { args, database, reply, store } = call;
     const at = findFields(call, 1);
     if (at === undefined) throw wrongNumber();
@@ -63,7 +62,7 @@ export const hsetex: Command = {
       );
     }
     reply.integer(1);
-  }),
+  },
 };
 
 const ALLOWED: ReadonlySet<string> = new Set([

@@ -1,7 +1,6 @@
 // BLMOVE source destination LEFT | RIGHT LEFT | RIGHT timeout
 
 import { type Command, syntaxError } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { readSeconds, runOrWait } from "../waiting.ts";
 import { lmove } from "./lmove.ts";
 
@@ -21,13 +20,13 @@ export const blmove: Command = {
   complexity: "O(1)",
   summary:
     "Moves the head or tail element of a list to another list. Blocks while the source is empty.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists", (call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     if (![3, 4].every((index) => /^(?:left|right)$/.test(call.args.word(index)))) {
       throw syntaxError();
     }
     const timeoutMs = readSeconds(call, 5);
     const waitRequest = { type: "list", keys: [1], timeoutMs, isOfOne: true } as const;
     runOrWait(call, lmove, ["lmove", 1, 2, 3, 4], waitRequest);
-  }),
+  },
 };

@@ -1,7 +1,6 @@
 // BLMPOP timeout numkeys key [key …] LEFT | RIGHT [COUNT count]
 
 import { type Command, NO_KEYS } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { counted } from "../server-only/find-keys.ts";
 import { popSeveralOrWait } from "../waiting.ts";
 import { lmpop } from "./lmpop.ts";
@@ -19,6 +18,6 @@ export const blmpop: Command = {
   since: "7.0.0",
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
   summary: "Pops elements from the first non-empty list. Blocks while all the lists are empty.",
-  ring: { needsAllTypes: true, merge: "first" },
-  run: needsAllTypes("lists", popSeveralOrWait("list", lmpop)),
+  ring: { format: "allTypes", merge: "first" },
+  run: popSeveralOrWait("list", lmpop),
 };

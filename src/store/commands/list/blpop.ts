@@ -1,7 +1,6 @@
 // BLPOP key [key …] timeout
 
 import { ALL_BUT_LAST, type Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { popFirst } from "../waiting.ts";
 import { lpop } from "./lpop.ts";
 
@@ -17,6 +16,6 @@ export const blpop: Command = {
   since: "2.0.0",
   complexity: "O(N), N being the number of keys",
   summary: "Pops the head of the first non-empty list. Blocks while all the lists are empty.",
-  ring: { needsAllTypes: true, merge: "first" },
-  run: needsAllTypes("lists", popFirst("list", lpop, 1)),
+  ring: { format: "allTypes", merge: "first" },
+  run: popFirst("list", lpop, 1),
 };

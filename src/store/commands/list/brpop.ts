@@ -1,7 +1,6 @@
 // BRPOP key [key …] timeout
 
 import { ALL_BUT_LAST, type Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { popFirst } from "../waiting.ts";
 import { rpop } from "./rpop.ts";
 
@@ -17,6 +16,6 @@ export const brpop: Command = {
   since: "2.0.0",
   complexity: "O(N), N being the number of keys",
   summary: "Pops the tail of the first non-empty list. Blocks while all the lists are empty.",
-  ring: { needsAllTypes: true, merge: "first" },
-  run: needsAllTypes("lists", popFirst("list", rpop, 1)),
+  ring: { format: "allTypes", merge: "first" },
+  run: popFirst("list", rpop, 1),
 };

@@ -1,7 +1,6 @@
 // BRPOPLPUSH source destination timeout
 
 import type { Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { readSeconds, runOrWait } from "../waiting.ts";
 import { rpoplpush } from "./rpoplpush.ts";
 
@@ -21,10 +20,10 @@ export const brpoplpush: Command = {
   complexity: "O(1)",
   summary:
     "Moves the tail element of a list to the head of another list. Blocks while the source is empty.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists", (call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const timeoutMs = readSeconds(call, 3);
     const waitRequest = { type: "list", keys: [1], timeoutMs, isOfOne: true } as const;
     runOrWait(call, rpoplpush, ["rpoplpush", 1, 2], waitRequest);
-  }),
+  },
 };

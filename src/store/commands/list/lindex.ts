@@ -1,7 +1,7 @@
 // LINDEX key index
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const lindex: Command = {
   name: "lindex",
@@ -15,6 +15,6 @@ export const lindex: Command = {
   complexity: "O(log(N)), N being the length of the list",
   summary: "Returns the list element at an index. Negative indexes count from the tail.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -17,7 +17,7 @@ export const linsert: Command = {
   complexity: "O(N), N being the length of the list",
   summary: "Inserts an element into a list, before or after a pivot element.",
   kernel: { file: "list-search", atExecutor: true },
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: searching(({ args }) => {
     const isBehind = args.word(2) === "after";
     const element = args.bytes(4);

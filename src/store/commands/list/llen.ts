@@ -1,7 +1,7 @@
 // LLEN key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const llen: Command = {
   name: "llen",
@@ -16,6 +16,6 @@ export const llen: Command = {
   complexity: "O(1)",
   summary: "Counts the elements in a list.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

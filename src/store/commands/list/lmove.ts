@@ -1,7 +1,7 @@
 // LMOVE source destination LEFT | RIGHT LEFT | RIGHT
 
 import type { Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const lmove: Command = {
   name: "lmove",
@@ -18,6 +18,6 @@ export const lmove: Command = {
   complexity: "O(1)",
   summary: "Moves the head or tail element of a list to another list and returns the element.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

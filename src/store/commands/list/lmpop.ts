@@ -3,7 +3,6 @@
 import { KIND } from "../../kernel/kernel-types.ts";
 import { TELL } from "../../slices/held-elements.ts";
 import type { Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
 import { type Popping, popSeveral } from "../pop-several.ts";
 
@@ -18,8 +17,8 @@ export const lmpop: Command = {
   since: "7.0.0",
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
   summary: "Pops elements from the head or tail of the first non-empty list.",
-  ring: { needsAllTypes: true, merge: "first" },
-  run: needsAllTypes("lists", (call) => popSeveral(call, LISTS)),
+  ring: { format: "allTypes", merge: "first" },
+  run: (call) => popSeveral(call, LISTS),
 };
 
 const LISTS: Popping = {

@@ -5,7 +5,7 @@ import { KIND, type TypesKernelExports } from "../../kernel/kernel-types.ts";
 import type { Computation } from "../../slices/computation.ts";
 import { StagingKey } from "../../slices/staging-key.ts";
 import type { Call, Command } from "../command.ts";
-import { needsAllTypes, runInKernel } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 import { runWords } from "../kernel-words.ts";
 import { type CommandKeys, type Look, lookThrough } from "../long-look.ts";
 import { type ElementParts, type Made, make } from "../store-result.ts";
@@ -20,8 +20,9 @@ const STEP_FOUND = 1000;
  * Runs a command in the kernel if the list is short enough. For a longer list, validates the
  * arguments and runs `search`.
  */
-export const searching = <Result>(search: (call: Call) => Look<Result>): Command["run"] =>
-  needsAllTypes("lists", (call) => {
+export const searching =
+  <Result>(search: (call: Call) => Look<Result>): Command["run"] =>
+  (call) => {
     const { args, database, store } = call;
     const { kind, size } = list(call);
     if (kind !== KIND.list || size <= MOST_SEARCHED) {
@@ -35,7 +36,7 @@ export const searching = <Result>(search: (call: Call) => Look<Result>): Command
     // Count the search as an access.
     database.find(call.key(1));
     lookThrough(call, [1], true, search(call));
-  });
+  };
 
 /** The element to search for, and the direction and limits of the search. */
 export interface Search {

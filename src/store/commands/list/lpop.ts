@@ -17,6 +17,6 @@ export const lpop: Command = {
   complexity: "O(1) for each element",
   summary: "Removes and returns elements from the head of a list.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: popping(KIND.list),
 };

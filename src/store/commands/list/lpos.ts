@@ -15,7 +15,7 @@ export const lpos: Command = {
   complexity: "O(N), N being the length of the list",
   summary: "Searches a list for an element and returns the index of one or more matches.",
   kernel: { file: "list-search", atExecutor: true },
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: searching((call) => {
     const { rank, count, maxlen } = readOptions(call);
     const search = {

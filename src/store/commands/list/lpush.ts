@@ -1,7 +1,7 @@
 // LPUSH key element [element …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const lpush: Command = {
   name: "lpush",
@@ -16,6 +16,6 @@ export const lpush: Command = {
   complexity: "O(1) for each element",
   summary: "Prepends elements to a list, one at a time, and returns the new length.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

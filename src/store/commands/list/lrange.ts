@@ -1,7 +1,6 @@
 // LRANGE key start stop
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const lrange: Command = {
@@ -17,6 +16,6 @@ export const lrange: Command = {
     "O(log(N) + M), N being the length of the list, M the number of elements that are returned",
   summary: "Returns an inclusive range of list elements. Negative indexes count from the tail.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists", tellElements),
+  ring: { format: "allTypes" },
+  run: tellElements,
 };

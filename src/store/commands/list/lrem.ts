@@ -19,7 +19,7 @@ export const lrem: Command = {
   complexity: "O(N), N being the length of the list",
   summary: "Removes occurrences of an element from a list and returns the number removed.",
   kernel: { file: "list-search", atExecutor: true },
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: searching(({ args }) => {
     const count = Number(args.text(2));
     const search = {

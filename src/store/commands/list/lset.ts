@@ -1,7 +1,7 @@
 // LSET key index element
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const lset: Command = {
   name: "lset",
@@ -15,6 +15,6 @@ export const lset: Command = {
   complexity: "O(log(N)), N being the length of the list",
   summary: "Replaces the list element at an index.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -1,7 +1,7 @@
 // LTRIM key start stop
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const ltrim: Command = {
   name: "ltrim",
@@ -16,6 +16,6 @@ export const ltrim: Command = {
   complexity: "O(N), N being the number of elements that are removed",
   summary: "Trims a list to a range of indexes.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -1,7 +1,7 @@
 // RPOPLPUSH source destination
 
 import type { Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const rpoplpush: Command = {
   name: "rpoplpush",
@@ -19,6 +19,6 @@ export const rpoplpush: Command = {
   complexity: "O(1)",
   summary: "Moves the tail element of a list to the head of another list and returns the element.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -1,7 +1,7 @@
 // RPUSH key element [element …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const rpush: Command = {
   name: "rpush",
@@ -16,6 +16,6 @@ export const rpush: Command = {
   complexity: "O(1) for each element",
   summary: "Appends elements to a list and returns the new length.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

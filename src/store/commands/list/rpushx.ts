@@ -1,7 +1,7 @@
 // RPUSHX key element [element …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const rpushx: Command = {
   name: "rpushx",
@@ -16,6 +16,6 @@ export const rpushx: Command = {
   complexity: "O(1) for each element",
   summary: "Appends elements to a list, but only if the list already exists.",
   kernel: { file: "lists", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("lists"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

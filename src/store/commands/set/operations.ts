@@ -7,7 +7,6 @@ import { BufferedReplies, limitOf } from "../../slices/buffered-replies.ts";
 import type { Computation } from "../../slices/computation.ts";
 import { NameMap } from "../../slices/name-map.ts";
 import type { Call, Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { combine, type Source } from "../sources.ts";
 import { type ElementParts, make, writing } from "../store-result.ts";
 
@@ -22,8 +21,9 @@ export type SetOperation = (sources: readonly Source[], store: EmbeddedStore) =>
  * Returns a command handler that applies an operation to the sets at all arguments and replies with
  * the result. The operation must yield each member only once.
  */
-export const replyingOf = (operation: SetOperation): Command["run"] =>
-  needsAllTypes("sets", (call) => {
+export const replyingOf =
+  (operation: SetOperation): Command["run"] =>
+  (call) => {
     const limit = limitOf(call.reply);
     combine(call, argumentsFrom(call, 1), [KIND.set], () => ({
       *compute(sources): Computation<BufferedReplies> {
@@ -37,19 +37,20 @@ export const replyingOf = (operation: SetOperation): Command["run"] =>
       },
       tell: (found, reply) => found.writeTo(reply, (count) => reply.set(count)),
     }));
-  });
+  };
 
 /**
  * Returns a command handler that stores the result at the first argument. The other arguments are
  * the sources.
  */
-export const storingOf = (operation: SetOperation): Command["run"] =>
-  needsAllTypes("sets", (call) => {
+export const storingOf =
+  (operation: SetOperation): Command["run"] =>
+  (call) => {
     combine(call, argumentsFrom(call, 2), [KIND.set], () => ({
       compute: (sources) => make(call.store, "sadd", elementsOf(operation(sources, call.store))),
       ...writing(call, 1),
     }));
-  });
+  };
 
 function* elementsOf(parts: Parts): ElementParts {
   for (const names of parts) yield { names };

@@ -1,7 +1,7 @@
 // SADD key member [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const sadd: Command = {
   name: "sadd",
@@ -16,6 +16,6 @@ export const sadd: Command = {
   complexity: "O(N), N being the number of members that are added",
   summary: "Adds members to a set and returns the number added.",
   kernel: { file: "sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

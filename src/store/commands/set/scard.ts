@@ -1,7 +1,7 @@
 // SCARD key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const scard: Command = {
   name: "scard",
@@ -16,6 +16,6 @@ export const scard: Command = {
   complexity: "O(1)",
   summary: "Counts the members of a set.",
   kernel: { file: "sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -14,6 +14,6 @@ export const sdiff: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the members of all sets",
   summary: "Returns the difference between the first set and the other sets.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: replyingOf(inIntsetOrder(difference)),
 };

@@ -14,6 +14,6 @@ export const sinter: Command = {
   since: "1.0.0",
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
   summary: "Returns the intersection of the given sets.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: replyingOf(intersection),
 };

@@ -3,7 +3,6 @@
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { Computation } from "../../slices/computation.ts";
 import { type Call, type Command, CommandError, syntaxError } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { NUMBERED_KEYS, readCount, readKeys } from "../numbered-keys.ts";
 import { combine } from "../sources.ts";
 import { intersection } from "./operations.ts";
@@ -18,8 +17,8 @@ export const sintercard: Command = {
   since: "7.0.0",
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
   summary: "Counts the members in the intersection of sets, up to an optional limit.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets", (call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const keys = readKeys(call, tooMany);
     const limit = readLimit(call, 2 + keys.length) || Number.POSITIVE_INFINITY;
     combine(call, keys, [KIND.set], () => ({
@@ -36,7 +35,7 @@ export const sintercard: Command = {
         reply.integer(count);
       },
     }));
-  }),
+  },
 };
 
 const tooMany = () => new CommandError("ERR Number of keys can't be greater than number of args");

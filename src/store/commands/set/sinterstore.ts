@@ -18,6 +18,6 @@ export const sinterstore: Command = {
   since: "1.0.0",
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
   summary: "Stores the intersection of sets and returns its size.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: storingOf(intersection),
 };

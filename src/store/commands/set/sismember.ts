@@ -1,7 +1,7 @@
 // SISMEMBER key member
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const sismember: Command = {
   name: "sismember",
@@ -16,6 +16,6 @@ export const sismember: Command = {
   complexity: "O(1)",
   summary: "Checks whether a set contains a member.",
   kernel: { file: "sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -1,7 +1,6 @@
 // SMEMBERS key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const smembers: Command = {
@@ -16,6 +15,6 @@ export const smembers: Command = {
   complexity: "O(N), N being the number of members of the set",
   summary: "Returns all members of a set.",
   kernel: { file: "sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets", tellElements),
+  ring: { format: "allTypes" },
+  run: tellElements,
 };

@@ -1,7 +1,7 @@
 // SMISMEMBER key member [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const smismember: Command = {
   name: "smismember",
@@ -14,6 +14,6 @@ export const smismember: Command = {
   complexity: "O(N), N being the number of members asked for",
   summary: "Checks whether a set contains each of the given members.",
   kernel: { file: "sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -4,7 +4,6 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, type Command, wrongType } from "../command.ts";
 import { isSameKey } from "../generic/rename.ts";
 import { openElements } from "../hash-value.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { runWords } from "../kernel-words.ts";
 
 export const smove: Command = {
@@ -22,8 +21,8 @@ export const smove: Command = {
   since: "1.0.0",
   complexity: "O(1)",
   summary: "Moves a member between two sets. Returns 0 if the source does not contain the member.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets", (call) => call.reply.integer(move(call) ? 1 : 0)),
+  ring: { format: "allTypes" },
+  run: (call) => call.reply.integer(move(call) ? 1 : 0),
 };
 
 function move(call: Call): boolean {

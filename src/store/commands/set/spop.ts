@@ -18,6 +18,6 @@ export const spop: Command = {
   complexity: "O(N), N being the number of members that are removed",
   summary: "Removes and returns random members of a set.",
   kernel: { file: "sets", atExecutor: true },
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: popping(KIND.set),
 };

@@ -2,7 +2,6 @@
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { replyRandom } from "../random-elements.ts";
 
 export const srandmember: Command = {
@@ -16,6 +15,6 @@ export const srandmember: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the number of members that are answered",
   summary: "Returns random members of a set.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets", (call) => replyRandom(call, KIND.set)),
+  ring: { format: "allTypes" },
+  run: (call) => replyRandom(call, KIND.set),
 };

@@ -1,7 +1,7 @@
 // SREM key member [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const srem: Command = {
   name: "srem",
@@ -16,6 +16,6 @@ export const srem: Command = {
   complexity: "O(N), N being the number of members that are removed",
   summary: "Removes members from a set and returns the number removed.",
   kernel: { file: "sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

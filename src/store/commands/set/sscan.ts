@@ -3,7 +3,6 @@
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Command, ONE_KEY } from "../command.ts";
 import { scanElements } from "../element-scan.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 
 export const sscan: Command = {
   name: "sscan",
@@ -18,6 +17,6 @@ export const sscan: Command = {
   complexity: "O(1) for each call, O(N) for all calls of a walk through N members",
   summary:
     "Iterates over a set with a cursor. Returns every member that exists for the whole iteration.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sets", (call) => scanElements(call, KIND.set)),
+  ring: { format: "allTypes" },
+  run: (call) => scanElements(call, KIND.set),
 };

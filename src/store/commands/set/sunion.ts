@@ -14,6 +14,6 @@ export const sunion: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the members of all sets",
   summary: "Returns the union of the given sets.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: replyingOf(inIntsetOrder(union)),
 };

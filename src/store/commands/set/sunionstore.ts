@@ -18,6 +18,6 @@ export const sunionstore: Command = {
   since: "1.0.0",
   complexity: "O(N), N being the members of all sets",
   summary: "Stores the union of sets and returns its size.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: storingOf(storedUnion),
 };

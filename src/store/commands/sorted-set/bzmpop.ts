@@ -1,7 +1,6 @@
 // BZMPOP timeout numkeys key [key …] MIN | MAX [COUNT count]
 
 import { type Command, NO_KEYS } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { counted } from "../server-only/find-keys.ts";
 import { popSeveralOrWait } from "../waiting.ts";
 import { zmpop } from "./zmpop.ts";
@@ -21,6 +20,6 @@ export const bzmpop: Command = {
     "O(K) + O(M*log(N)), K being the number of keys, N the members of the sorted set and M those that are returned",
   summary:
     "Pops the lowest- or highest-scoring members of the first non-empty sorted set. Blocks while all are empty.",
-  ring: { needsAllTypes: true, merge: "first" },
-  run: needsAllTypes("sorted sets", popSeveralOrWait("zset", zmpop)),
+  ring: { format: "allTypes", merge: "first" },
+  run: popSeveralOrWait("zset", zmpop),
 };

@@ -1,7 +1,6 @@
 // BZPOPMIN key [key …] timeout
 
 import { ALL_BUT_LAST, type Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { popFirst } from "../waiting.ts";
 import { zpopmin } from "./zpopmin.ts";
 
@@ -18,6 +17,6 @@ export const bzpopmin: Command = {
   complexity: "O(log(N)), N being the number of members",
   summary:
     "Pops the lowest-scoring member of the first non-empty sorted set. Blocks while all are empty.",
-  ring: { needsAllTypes: true, merge: "first" },
-  run: needsAllTypes("sorted sets", popFirst("zset", zpopmin, 2)),
+  ring: { format: "allTypes", merge: "first" },
+  run: popFirst("zset", zpopmin, 2),
 };

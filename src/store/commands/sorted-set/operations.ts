@@ -8,7 +8,6 @@ import { type Computation, sorted } from "../../slices/computation.ts";
 import { NameMap } from "../../slices/name-map.ts";
 import type { LongReply, Steps } from "../../slices/steps.ts";
 import type { Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { replyScore } from "../score-text.ts";
 import { combine, type Source } from "../sources.ts";
 import { type ElementParts, type Made, make, writing } from "../store-result.ts";
@@ -41,8 +40,9 @@ interface Form {
  * Returns a command handler that applies an operation to the keys after numkeys and replies with
  * the result.
  */
-export const replyingOf = (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
-  needsAllTypes("sorted sets", (call) => {
+export const replyingOf =
+  (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
+  (call) => {
     const keys = readKeys(call, 1);
     combine(call, keys, KINDS, () => {
       const options = readOptions(call, keys, { ...form, hasScores: true });
@@ -58,11 +58,12 @@ export const replyingOf = (operation: SortedSetOperation, form: Form = {}): Comm
         tell: (members, reply) => tellMembers(members, options.withScores, reply),
       };
     });
-  });
+  };
 
 /** Returns a command handler that stores the result of an operation at the first argument. */
-export const storingOf = (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
-  needsAllTypes("sorted sets", (call) => {
+export const storingOf =
+  (operation: SortedSetOperation, form: Form = {}): Command["run"] =>
+  (call) => {
     const { store } = call;
     const keys = readKeys(call, 2);
     combine(call, keys, KINDS, () => {
@@ -73,7 +74,7 @@ export const storingOf = (operation: SortedSetOperation, form: Form = {}): Comma
         ...writing(call, 1),
       };
     });
-  });
+  };
 
 export const KINDS = [KIND.zset, KIND.set];
 

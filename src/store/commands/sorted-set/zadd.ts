@@ -1,7 +1,7 @@
 // ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zadd: Command = {
   name: "zadd",
@@ -15,6 +15,6 @@ export const zadd: Command = {
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Adds members with scores to a sorted set, or updates the scores of existing members.",
   kernel: { file: "sorted-sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -1,7 +1,7 @@
 // ZCARD key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zcard: Command = {
   name: "zcard",
@@ -16,6 +16,6 @@ export const zcard: Command = {
   complexity: "O(1)",
   summary: "Counts the members of a sorted set.",
   kernel: { file: "sorted-sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

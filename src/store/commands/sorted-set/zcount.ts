@@ -1,7 +1,7 @@
 // ZCOUNT key min max
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zcount: Command = {
   name: "zcount",
@@ -15,6 +15,6 @@ export const zcount: Command = {
   complexity: "O(log(N)), N being the number of members",
   summary: "Counts the members of a sorted set in a score range.",
   kernel: { file: "sorted-ranges", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -14,6 +14,6 @@ export const zdiff: Command = {
   since: "6.2.0",
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
   summary: "Returns the difference between the first sorted set and the other sorted sets.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: replyingOf(difference, { isDifference: true }),
 };

@@ -20,6 +20,6 @@ export const zdiffstore: Command = {
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
   summary:
     "Stores the difference between the first sorted set and the others, and returns its size.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: storingOf(difference, { isDifference: true }),
 };

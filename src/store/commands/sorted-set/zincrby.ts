@@ -1,7 +1,7 @@
 // ZINCRBY key increment member
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zincrby: Command = {
   name: "zincrby",
@@ -16,6 +16,6 @@ export const zincrby: Command = {
   complexity: "O(log(N)), N being the number of members",
   summary: "Increments a sorted set member's score by a number.",
   kernel: { file: "sorted-sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

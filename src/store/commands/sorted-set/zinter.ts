@@ -16,6 +16,6 @@ export const zinter: Command = {
   complexity:
     "O(N*K) + O(M*log(M)), N being the members of the smallest of K sources and M those of the result",
   summary: "Returns the intersection of the given sorted sets.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: replyingOf(intersection),
 };

@@ -2,7 +2,6 @@
 
 import type { Computation } from "../../slices/computation.ts";
 import type { Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
 import { combine } from "../sources.ts";
 import { readKeys, readOptions } from "./operation-options.ts";
@@ -18,8 +17,8 @@ export const zintercard: Command = {
   since: "7.0.0",
   complexity: "O(N*K), N being the members of the smallest of K sources",
   summary: "Counts the members in the intersection of sorted sets, up to an optional limit.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", (call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const keys = readKeys(call, 1);
     combine(call, keys, KINDS, () => {
       const options = readOptions(call, keys, { counts: true });
@@ -39,5 +38,5 @@ export const zintercard: Command = {
         },
       };
     });
-  }),
+  },
 };

@@ -22,6 +22,6 @@ export const zinterstore: Command = {
   complexity:
     "O(N*K) + O(M*log(M)), N being the members of the smallest of K sources and M those of the result",
   summary: "Stores the intersection of sorted sets and returns its size.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: storingOf(intersection),
 };

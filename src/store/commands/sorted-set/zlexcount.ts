@@ -1,7 +1,7 @@
 // ZLEXCOUNT key min max
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zlexcount: Command = {
   name: "zlexcount",
@@ -16,6 +16,6 @@ export const zlexcount: Command = {
   summary:
     "Counts the members of a sorted set in a lexicographical range. All scores must be equal.",
   kernel: { file: "sorted-ranges", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -3,7 +3,6 @@
 import { KIND } from "../../kernel/kernel-types.ts";
 import { TELL } from "../../slices/held-elements.ts";
 import type { Command } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
 import { type Popping, popSeveral } from "../pop-several.ts";
 import { replyScore } from "../score-text.ts";
@@ -20,8 +19,8 @@ export const zmpop: Command = {
   complexity:
     "O(K) + O(M*log(N)), K being the number of keys, N the members of the sorted set and M those that are returned",
   summary: "Pops the lowest- or highest-scoring members of the first non-empty sorted set.",
-  ring: { needsAllTypes: true, merge: "first" },
-  run: needsAllTypes("sorted sets", (call) => popSeveral(call, SORTED_SETS)),
+  ring: { format: "allTypes", merge: "first" },
+  run: (call) => popSeveral(call, SORTED_SETS),
 };
 
 const SORTED_SETS: Popping = {

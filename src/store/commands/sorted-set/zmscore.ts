@@ -1,7 +1,7 @@
 // ZMSCORE key member [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zmscore: Command = {
   name: "zmscore",
@@ -14,6 +14,6 @@ export const zmscore: Command = {
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Returns the scores of the given members of a sorted set.",
   kernel: { file: "sorted-sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -16,6 +16,6 @@ export const zpopmax: Command = {
   complexity: "O(log(N)) for each member that is removed, N being the number of members",
   summary: "Removes and returns the highest-scoring members of a sorted set.",
   kernel: { file: "sorted-ranges", atExecutor: true },
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: popping(KIND.zset, true),
 };

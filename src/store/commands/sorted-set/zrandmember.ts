@@ -2,7 +2,6 @@
 
 import { KIND } from "../../kernel/kernel-types.ts";
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { replyRandom } from "../random-elements.ts";
 
 export const zrandmember: Command = {
@@ -15,6 +14,6 @@ export const zrandmember: Command = {
   since: "6.2.0",
   complexity: "O(N), N being the number of members that are answered",
   summary: "Returns random members of a sorted set.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", (call) => replyRandom(call, KIND.zset)),
+  ring: { format: "allTypes" },
+  run: (call) => replyRandom(call, KIND.zset),
 };

@@ -1,7 +1,6 @@
 // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrange: Command = {
@@ -16,6 +15,6 @@ export const zrange: Command = {
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
   summary: "Returns a range of a sorted set by rank, by score or in lexicographical order.",
   kernel: { file: "sorted-ranges", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", tellElements),
+  ring: { format: "allTypes" },
+  run: tellElements,
 };

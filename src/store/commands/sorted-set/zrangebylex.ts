@@ -1,7 +1,6 @@
 // ZRANGEBYLEX key min max [LIMIT offset count]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrangebylex: Command = {
@@ -17,6 +16,6 @@ export const zrangebylex: Command = {
   summary:
     "Returns the members of a sorted set in a lexicographical range. All scores must be equal.",
   kernel: { file: "sorted-ranges", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", tellElements),
+  ring: { format: "allTypes" },
+  run: tellElements,
 };

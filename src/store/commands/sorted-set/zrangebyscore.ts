@@ -1,7 +1,6 @@
 // ZRANGEBYSCORE key min max [WITHSCORES] [LIMIT offset count]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrangebyscore: Command = {
@@ -16,6 +15,6 @@ export const zrangebyscore: Command = {
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
   summary: "Returns the members of a sorted set in a score range.",
   kernel: { file: "sorted-ranges", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", tellElements),
+  ring: { format: "allTypes" },
+  run: tellElements,
 };

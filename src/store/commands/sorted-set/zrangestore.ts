@@ -6,7 +6,7 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import { resultOf } from "../../slices/computation.ts";
 import { TELL } from "../../slices/held-elements.ts";
 import type { Call, Command } from "../command.ts";
-import { needsAllTypes, runInKernel } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 import { throwError, withWords } from "../kernel-words.ts";
 import { combine, type Source } from "../sources.ts";
 import { writing } from "../store-result.ts";
@@ -26,8 +26,8 @@ export const zrangestore: Command = {
   since: "6.2.0",
   complexity: "O(log(N) + M), N being the number of members, M of those that are stored",
   summary: "Stores a rank, score or lexicographical range of a sorted set and returns its size.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", (call) => {
+  ring: { format: "allTypes" },
+  run(call) {
     const { database, store } = call;
     const words = wordsOf(call);
     const range = findRange(call, words);
@@ -45,7 +45,7 @@ export const zrangestore: Command = {
       },
       ...writing(call, 1),
     }));
-  }),
+  },
 };
 
 function* membersOf(

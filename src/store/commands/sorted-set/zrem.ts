@@ -1,7 +1,7 @@
 // ZREM key member [member …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zrem: Command = {
   name: "zrem",
@@ -16,6 +16,6 @@ export const zrem: Command = {
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Removes members from a sorted set and returns the number removed.",
   kernel: { file: "sorted-sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

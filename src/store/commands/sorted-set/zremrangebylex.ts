@@ -1,7 +1,7 @@
 // ZREMRANGEBYLEX key min max
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zremrangebylex: Command = {
   name: "zremrangebylex",
@@ -17,6 +17,6 @@ export const zremrangebylex: Command = {
   summary:
     "Removes the members of a sorted set in a lexicographical range. All scores must be equal.",
   kernel: { file: "sorted-ranges", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -1,7 +1,7 @@
 // ZREMRANGEBYRANK key start stop
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zremrangebyrank: Command = {
   name: "zremrangebyrank",
@@ -16,6 +16,6 @@ export const zremrangebyrank: Command = {
   complexity: "O(log(N)) for each member that is removed, N being the number of members",
   summary: "Removes the members of a sorted set in a rank range and returns the number removed.",
   kernel: { file: "sorted-ranges", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -1,7 +1,6 @@
 // ZREVRANGE key start stop [WITHSCORES]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const zrevrange: Command = {
@@ -16,6 +15,6 @@ export const zrevrange: Command = {
   complexity: "O(log(N) + M), N being the number of members, M of those that are returned",
   summary: "Returns the members of a sorted set in a rank range, highest score first.",
   kernel: { file: "sorted-ranges", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", tellElements),
+  ring: { format: "allTypes" },
+  run: tellElements,
 };

@@ -1,7 +1,7 @@
 // ZREVRANK key member [WITHSCORE]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zrevrank: Command = {
   name: "zrevrank",
@@ -15,6 +15,6 @@ export const zrevrank: Command = {
   complexity: "O(log(N)), N being the number of members",
   summary: "Returns a member's zero-based rank in a sorted set, counting from the highest score.",
   kernel: { file: "sorted-sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

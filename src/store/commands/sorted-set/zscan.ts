@@ -1,7 +1,6 @@
 // ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { scanMembers } from "./member-scan.ts";
 
 export const zscan: Command = {
@@ -17,6 +16,6 @@ export const zscan: Command = {
   complexity: "O(N) for each call, N being the number of members; a walk has 64 calls at most",
   summary:
     "Iterates over a sorted set with a cursor. Returns every member that exists for the whole iteration, with its score.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets", scanMembers),
+  ring: { format: "allTypes" },
+  run: scanMembers,
 };

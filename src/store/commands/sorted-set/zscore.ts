@@ -1,7 +1,7 @@
 // ZSCORE key member
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const zscore: Command = {
   name: "zscore",
@@ -15,6 +15,6 @@ export const zscore: Command = {
   complexity: "O(log(N)), N being the number of members",
   summary: "Returns the score of a member of a sorted set.",
   kernel: { file: "sorted-sets", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("sorted sets"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

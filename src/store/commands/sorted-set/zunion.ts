@@ -15,6 +15,6 @@ export const zunion: Command = {
   since: "6.2.0",
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
   summary: "Returns the union of sorted sets, combining scores by sum, minimum or maximum.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: replyingOf(union),
 };

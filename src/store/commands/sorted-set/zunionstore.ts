@@ -21,6 +21,6 @@ export const zunionstore: Command = {
   since: "2.0.0",
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
   summary: "Stores the union of sorted sets and returns its size.",
-  ring: { needsAllTypes: true },
+  ring: { format: "allTypes" },
   run: storingOf(union),
 };

@@ -1,7 +1,6 @@
 // XACK key group id [id …]
 
 import { type Call, type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { Group, type PendingEntry } from "./groups.ts";
 import { readId } from "./ids.ts";
 import { StreamValue } from "./stream-value.ts";
@@ -16,8 +15,8 @@ export const xack: Command = {
   since: "5.0.0",
   complexity: "O(log(N)) for each entry, N being those that are pending",
   summary: "Acknowledges pending entries of a consumer group and returns the number acknowledged.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams", acknowledge),
+  ring: { format: "allTypes" },
+  run: acknowledge,
 };
 
 function acknowledge(call: Call): void {

@@ -2,7 +2,7 @@
 // value …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const xadd: Command = {
   name: "xadd",
@@ -20,8 +20,8 @@ export const xadd: Command = {
   complexity: "O(1), and O(N) to trim N entries",
   summary: "Appends an entry to a stream and returns the entry's ID.",
   kernel: { file: "streams", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };
 
 /** Returns the index of the entry's ID, which follows the options. */

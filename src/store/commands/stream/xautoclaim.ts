@@ -1,7 +1,6 @@
 // XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]
 
 import { type Call, type Command, CommandError, ONE_KEY, syntaxError } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
 import { claim, replyClaimed } from "./claim.ts";
 import { Group, PENDING_BYTES } from "./groups.ts";
@@ -21,8 +20,8 @@ export const xautoclaim: Command = {
   since: "6.2.0",
   complexity: "O(1) if COUNT is small",
   summary: "Transfers idle pending entries to a consumer and returns a cursor for the next call.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams", run),
+  ring: { format: "allTypes" },
+  run: run,
 };
 
 const DEFAULT_COUNT = 100;

@@ -2,7 +2,6 @@
 // [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]
 
 import { type Call, type Command, CommandError, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
 import { claim, replyClaimed } from "./claim.ts";
 import { Group, PENDING_BYTES } from "./groups.ts";
@@ -23,8 +22,8 @@ export const xclaim: Command = {
   since: "5.0.0",
   complexity: "O(log(N)) for each entry, N being those that are pending",
   summary: "Transfers the given pending entries to another consumer in the group.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams", run),
+  ring: { format: "allTypes" },
+  run: run,
 };
 
 function run(call: Call): void {

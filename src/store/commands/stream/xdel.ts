@@ -1,7 +1,7 @@
 // XDEL key id [id …]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const xdel: Command = {
   name: "xdel",
@@ -14,6 +14,6 @@ export const xdel: Command = {
   complexity: "O(log(N)) for each entry, N being the number of entries",
   summary: "Deletes entries from a stream and returns the number deleted.",
   kernel: { file: "streams", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

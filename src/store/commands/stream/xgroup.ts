@@ -2,7 +2,6 @@
 // stream.
 
 import { type Call, CommandError } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
 import { container, type Subcommand } from "../subcommands.ts";
 import { Group } from "./groups.ts";
@@ -15,7 +14,7 @@ const create: Subcommand = {
   syntax: "key groupname <id | $> [MKSTREAM] [ENTRIESREAD entries_read:integer]",
   flags: ["write", "denyoom"],
   help: ["Makes a group that begins behind an ID. MKSTREAM: makes the stream, too."],
-  run: needsAllTypes("streams", (call) => {
+  run(call) {
     const { args, reply } = call;
     const { makes, entriesRead } = readOptions(call, true);
     const found = StreamValue.at(call, 2);
@@ -30,14 +29,14 @@ const create: Subcommand = {
     Group.create(stream, name, id, entriesRead);
     stream.changed();
     reply.ok();
-  }),
+  },
 };
 
 const setId: Subcommand = {
   ...about("setid", -5, "5.0.0", "Sets the ID after which a consumer group continues reading."),
   syntax: "key groupname <id | $> [ENTRIESREAD entries_read:integer]",
   help: ["Has a group go on behind an ID."],
-  run: needsAllTypes("streams", (call) => {
+  run(call) {
     const { args, reply } = call;
     const { entriesRead } = readOptions(call, false);
     const { stream, group } = groupAt(call);
@@ -45,14 +44,14 @@ const setId: Subcommand = {
     group.moveTo(id, entriesRead);
     stream.changed();
     reply.ok();
-  }),
+  },
 };
 
 const destroy: Subcommand = {
   ...about("destroy", 4, "5.0.0", "Deletes a consumer group."),
   syntax: "key groupname",
   help: ["Removes a group with its consumers and what is pending."],
-  run: needsAllTypes("streams", (call) => {
+  run(call) {
     const { args, reply } = call;
     const stream = StreamValue.at(call, 2);
     if (stream === undefined) throw noKey();
@@ -62,7 +61,7 @@ const destroy: Subcommand = {
       stream.changed();
     }
     reply.integer(group === undefined ? 0 : 1);
-  }),
+  },
 };
 
 const createConsumer: Subcommand = {
@@ -70,7 +69,7 @@ const createConsumer: Subcommand = {
   syntax: "key groupname consumername",
   flags: ["write", "denyoom"],
   help: ["Makes a consumer in a group."],
-  run: needsAllTypes("streams", (call) => {
+  run(call) {
     const { args, reply, store } = call;
     groupAt(call);
     if (!store.makeRoom(args.size(4) + 1024)) throw store.outOfMemory();
@@ -81,21 +80,21 @@ const createConsumer: Subcommand = {
       stream.changed();
     }
     reply.integer(isNew ? 1 : 0);
-  }),
+  },
 };
 
 const deleteConsumer: Subcommand = {
   ...about("delconsumer", 5, "5.0.0", "Removes a consumer from a group."),
   syntax: "key groupname consumername",
   help: ["Removes a consumer with all that is pending for it, and answers how much that was."],
-  run: needsAllTypes("streams", (call) => {
+  run(call) {
     const { args, reply } = call;
     const { stream, group } = groupAt(call);
     const consumer = group.listedConsumer(args.text(4));
     const pending = consumer === undefined ? 0 : group.removeConsumer(consumer);
     if (consumer !== undefined) stream.changed();
     reply.integer(pending);
-  }),
+  },
 };
 
 export const xgroup = container(
@@ -117,7 +116,7 @@ function about(name: string, arity: number, since: string, summary: string) {
     ],
     group: "stream",
     complexity: "O(1)",
-    ring: { needsAllTypes: true },
+    ring: { format: "allTypes" },
   } as const;
 }
 

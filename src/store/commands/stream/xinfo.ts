@@ -1,7 +1,6 @@
 // XINFO CONSUMERS | GROUPS | STREAM: reports on a stream, its groups and their consumers.
 
 import { type Call, CommandError } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
 import { container, type Subcommand } from "../subcommands.ts";
 import { type Extent, extentOf, Group, type PendingEntry } from "./groups.ts";
@@ -15,7 +14,7 @@ const consumers: Subcommand = {
   syntax: "key groupname",
   help: ["Tells the consumers of a group."],
   readsClock: true,
-  run: needsAllTypes("streams", (call) => {
+  run(call) {
     const { args, reply, store } = call;
     const group = Group.find(streamAt(call), args.text(3));
     if (group === undefined) throw noGroupOf(args);
@@ -29,14 +28,14 @@ const consumers: Subcommand = {
       tellNumber(call, "idle", Math.max(0, store.now - seenMs));
       tellNumber(call, "inactive", activeMs === -1 ? -1 : store.now - activeMs);
     }
-  }),
+  },
 };
 
 const groups: Subcommand = {
   ...about("groups", 3, "Lists the consumer groups of a stream."),
   syntax: "key",
   help: ["Tells the groups of a stream."],
-  run: needsAllTypes("streams", (call) => {
+  run(call) {
     const { reply } = call;
     const stream = streamAt(call);
     const extent = extentOf(stream);
@@ -50,14 +49,14 @@ const groups: Subcommand = {
       tellNumber(call, "pending", group.pendingCount);
       tellProgress(call, group, group.position(extent));
     }
-  }),
+  },
 };
 
 const stream: Subcommand = {
   ...about("stream", -3, "Returns the length and other metadata of a stream."),
   syntax: "key [FULL [COUNT count]]",
   help: ["Tells what a stream is like; FULL: with entries, groups and what is pending."],
-  run: needsAllTypes("streams", (call) => {
+  run(call) {
     const { args } = call;
     streamAt(call);
     const isFull = args.length > 3;
@@ -71,7 +70,7 @@ const stream: Subcommand = {
     }
     const asked = args.length === 6 ? Number(readInteger(args, 5)) : DEFAULT_COUNT;
     tellStream(call, isFull ? (asked < 0 ? DEFAULT_COUNT : asked) : undefined);
-  }),
+  },
 };
 
 const DEFAULT_COUNT = 10;
@@ -100,7 +99,7 @@ function about(name: string, arity: number, summary: string) {
     group: "stream",
     since: "5.0.0",
     complexity: "O(1)",
-    ring: { needsAllTypes: true },
+    ring: { format: "allTypes" },
   } as const;
 }
 

@@ -1,7 +1,7 @@
 // XLEN key
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const xlen: Command = {
   name: "xlen",
@@ -14,6 +14,6 @@ export const xlen: Command = {
   complexity: "O(1)",
   summary: "Counts the entries in a stream.",
   kernel: { file: "streams", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -2,7 +2,6 @@
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { type Call, type Command, ONE_KEY, syntaxError } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
 import { Group, type PendingEntry } from "./groups.ts";
 import { formatId, readEnd, readStart } from "./ids.ts";
@@ -20,8 +19,8 @@ export const xpending: Command = {
   since: "5.0.0",
   complexity: "O(N), N being the entries or consumers that are returned",
   summary: "Lists the entries that were delivered to a consumer group but not acknowledged.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams", pending),
+  ring: { format: "allTypes" },
+  run: pending,
 };
 
 function pending(call: Call): void {

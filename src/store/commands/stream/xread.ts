@@ -3,7 +3,6 @@
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { LongReply } from "../../slices/steps.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { withWords } from "../kernel-words.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
 import { after, before, FIRST_ID, formatId, readId, type StreamId, ZERO_ID } from "./ids.ts";
@@ -24,8 +23,8 @@ export const xread: Command = {
   since: "5.0.0",
   complexity: "O(log(N)+M) for each stream, N being its entries, and M those that are returned",
   summary: "Reads the entries after a given ID from each stream. Can block until entries arrive.",
-  ring: { needsAllTypes: true, merge: "streams" },
-  run: needsAllTypes("streams", (call) => read(call, true)),
+  ring: { format: "allTypes", merge: "streams" },
+  run: (call) => read(call, true),
 };
 
 /** Runs XREAD. If `maySlice` is true, a long reply may be written in steps. */

@@ -4,7 +4,6 @@
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { RespWriter } from "../../../codec/resp-writer.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
 import { type Consumer, Group, PENDING_BYTES, type PendingEntry } from "./groups.ts";
 import { after, formatId, LAST_ID, readId, type StreamId } from "./ids.ts";
@@ -27,8 +26,8 @@ export const xreadgroup: Command = {
   complexity: "O(log(N)) for each entry that is returned, N being the entries of its stream",
   summary:
     "Reads new entries, or the consumer's pending entries, as a member of a consumer group. Can block until entries arrive.",
-  ring: { needsAllTypes: true, merge: "streams" },
-  run: needsAllTypes("streams", read),
+  ring: { format: "allTypes", merge: "streams" },
+  run: read,
 };
 
 function read(call: Call): void {

@@ -1,7 +1,6 @@
 // XREVRANGE key end start [COUNT count]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { tellElements } from "../tell-elements.ts";
 
 export const xrevrange: Command = {
@@ -15,6 +14,6 @@ export const xrevrange: Command = {
   complexity: "O(log(N)+M), N being the number of entries, and M of those that are returned",
   summary: "Returns the stream entries in an ID range, newest first.",
   kernel: { file: "streams", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams", tellElements),
+  ring: { format: "allTypes" },
+  run: tellElements,
 };

@@ -1,7 +1,6 @@
 // XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]
 
 import { type Call, type Command, CommandError, ONE_KEY, syntaxError } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
 import { readInteger } from "../parse.ts";
 import { readId, type StreamId, ZERO_ID } from "./ids.ts";
 import { StreamValue } from "./stream-value.ts";
@@ -16,8 +15,8 @@ export const xsetid: Command = {
   since: "5.0.0",
   complexity: "O(1)",
   summary: "Sets the last ID of a stream. New entries must have a greater ID.",
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams", setId),
+  ring: { format: "allTypes" },
+  run: setId,
 };
 
 function setId(call: Call): void {

@@ -1,7 +1,7 @@
 // XTRIM key MAXLEN | MINID [= | ~] threshold [LIMIT count]
 
 import { type Command, ONE_KEY } from "../command.ts";
-import { needsAllTypes } from "../kernel-command.ts";
+import { runInKernel } from "../kernel-command.ts";
 
 export const xtrim: Command = {
   name: "xtrim",
@@ -14,6 +14,6 @@ export const xtrim: Command = {
   complexity: "O(N), N being the number of entries that are removed",
   summary: "Trims a stream by deleting its oldest entries.",
   kernel: { file: "streams", atExecutor: true },
-  ring: { needsAllTypes: true },
-  run: needsAllTypes("streams"),
+  ring: { format: "allTypes" },
+  run: runInKernel,
 };

@@ -24,7 +24,7 @@ it.each(["constructor", "__proto__"])("%s is not an option or a subcommand", (wo
 
 it.each([true, false])("a score bound needs digits, unless it is empty (types: %s)", (types) => {
   const db = new Harness({ types });
-  db.store.enableAllTypes();
+  db.store.useRingFormat();
   db.run("ZADD", "z", 0, "a", 1, "b");
   for (const bound of ["+", "-", "(+", "(-", " ", "( ", " +"]) {
     for (const command of [

@@ -10,7 +10,7 @@ it.each([
   { node: "a ring member", types: false, command: ["ZUNIONSTORE", "to", "1", "set"] },
 ])("$node stores a result of few elements completely or not at all", ({ types, command }) => {
   const db = new Harness({ types, ceilingBytes: 64 * 1024 * 1024 });
-  db.store.enableAllTypes();
+  db.store.useRingFormat();
   for (const member of MEMBERS) db.run("SADD", "set", member);
   db.run("SET", "to", "old");
   const pages: number[] = [];

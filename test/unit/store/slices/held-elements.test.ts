@@ -203,7 +203,7 @@ describe.each(Object.entries(models))("%s of very much", (_, make) => {
   ])("replies with the data as of its start, whatever others write, on %s", (_, isRing) => {
     for (let seed = 1; seed <= breadth(1, 2); seed++) {
       const harness = new Harness(isRing ? { tombstones: true } : { types: true });
-      if (isRing) harness.store.enableAllTypes();
+      if (isRing) harness.store.useRingFormat();
       const random = new RandomSource(seed);
       const model = make(harness, random);
       const begin = () => ({ work: harness.begin(...model.all), before: model.told() });
