@@ -42,7 +42,7 @@ function wrong({ name }, what, parent = "") {
 function checkRow(row, siblings, parent) {
   const say = (what) => wrong(row, what, parent);
   const { name, group, since, complexity, summary, flags, ring = {}, keys } = row;
-  if (!/^[a-z][a-z_:-]*$/.test(name ?? "")) say("name must be in lower case");
+  if (!/^[a-z][a-z_:.-]*$/.test(name ?? "")) say("name must be in lower case");
   if (siblings.filter((other) => other.name === name).length > 1)
     say("another row has the same name");
   if (typeof row.run !== "function") say("run is missing");

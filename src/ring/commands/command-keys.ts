@@ -77,7 +77,9 @@ export function partsOf(
     const { set, positions } = [...parts.values()][0]!;
     return [{ set, positions, args, keys: indexes.map((index) => args[index]!) }];
   }
-  const { step } = command.keys;
+  const { last, step } = command.keys;
+  // Every part needs the arguments after the keys, such as the path of JSON.MGET.
+  const shared = last < -1 ? args.slice(last + 1) : [];
   return [...parts.values()].map(({ set, positions }) => ({
     set,
     positions,
@@ -85,6 +87,7 @@ export function partsOf(
     args: [
       args[0]!,
       ...positions.flatMap((position) => args.slice(indexes[position]!, indexes[position]! + step)),
+      ...shared,
     ],
   }));
 }

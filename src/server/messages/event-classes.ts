@@ -7,7 +7,7 @@ export interface WantedEvents {
   readonly byEvent: boolean;
   /**
    * The letters of the event classes. g: generic, $: string, l: list, s: set, h: hash, z: sorted
-   * set, x: expired, e: evicted, t: stream, n: new key, m: key miss.
+   * set, x: expired, e: evicted, t: stream, d: JSON, n: new key, m: key miss.
    */
   readonly classes: ReadonlySet<string>;
 }
@@ -42,7 +42,7 @@ export const knownLetters = (letters: string): string =>
 
 /** Returns true if any events are enabled that commands produce, beyond expiry and eviction. */
 export const wantsCommands = ({ classes }: WantedEvents): boolean =>
-  [...classes].some((letter) => !"xeKEd".includes(letter));
+  [...classes].some((letter) => !"xeKE".includes(letter));
 
 /** The error for event classes that a ring cannot produce. */
 export const UNSUPPORTED_IN_RING =

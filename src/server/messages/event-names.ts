@@ -37,7 +37,12 @@ export const ONLY_GONE: ReadonlySet<string> = new Set([
   "zunionstore",
 ]);
 /** Events that already imply that the key is gone, so that no "del" follows. */
-export const SAYS_GONE: ReadonlySet<string> = new Set(["gdel", "grename_from", "gmove_from"]);
+export const SAYS_GONE: ReadonlySet<string> = new Set([
+  "gdel",
+  "grename_from",
+  "gmove_from",
+  "djson.del",
+]);
 
 const EXPIRES = ["ex", "px", "exat", "pxat"];
 const hasExpiry = (words: readonly string[]): boolean =>
@@ -79,6 +84,20 @@ const FIXED: Readonly<Record<string, string>> = {
   incr: "$incrby",
   incrby: "$incrby",
   incrbyfloat: "$incrbyfloat",
+  "json.arrappend": "djson.arrappend",
+  "json.arrinsert": "djson.arrinsert",
+  "json.arrpop": "djson.arrpop",
+  "json.arrtrim": "djson.arrtrim",
+  "json.clear": "djson.clear",
+  "json.del": "djson.del",
+  "json.forget": "djson.del",
+  "json.merge": "djson.merge",
+  "json.mset": "djson.mset",
+  "json.numincrby": "djson.numincrby",
+  "json.nummultby": "djson.nummultby",
+  "json.set": "djson.set",
+  "json.strappend": "djson.strappend",
+  "json.toggle": "djson.toggle",
   linsert: "llinsert",
   lpop: "llpop",
   blpop: "llpop",
@@ -205,7 +224,7 @@ export function eventsOf(name: string): EventsOf | undefined {
 }
 
 /** Commands that send an event for each time that they name a key. */
-export const PER_ARGUMENT: ReadonlySet<string> = new Set(["mset", "msetnx"]);
+export const PER_ARGUMENT: ReadonlySet<string> = new Set(["mset", "msetnx", "json.mset"]);
 /** Commands that send "new" for the destination before any event for the source. */
 export const NEW_FIRST: ReadonlySet<string> = new Set(["move", "rename", "renamenx"]);
 /** Commands that send the event for their second key before that for the first key. */

@@ -1,0 +1,35 @@
+// JSON.CLEAR key [path]
+
+import { fromLatin1 } from "../../../base/latin1.ts";
+import { outermost, replaceValues, withChildren } from "../../json/edit.ts";
+import { WorkBudget } from "../../json/limits.ts";
+import { selectValues } from "../../json/select.ts";
+import { writeJson } from "../../json/stored.ts";
+import { isNumberAt, isOpening } from "../../json/text.ts";
+import type { Command } from "../command.ts";
+import { JSON_REMOVAL, readLastPath, requireDocument } from "./family.ts";
+
+export const jsonClear: Command = {
+  ...JSON_REMOVAL,
+  name: "json.clear",
+  arity: -2,
+  syntax: "key [path]",
+  since: "2.0.0",
+  summary: "Empties the arrays and objects at a path, and sets the numbers to 0.",
+  run(call) {
+    const { args, database, reply } = call;
+    const path = readLastPath(args);
+    const text = requireDocument(call);
+    const budget = new WorkBudget(text.length);
+    const values = outermost(selectValues(text, path, budget)).filter(
+      ({ start }) => isOpening(text[start]) || isNumberAt(text, start),
+    );
+    if (values.length > 0) {
+      writeJson(database, call.key(1), replaceValues(text, values, budget, cleared));
+    }
+    reply.integer(values.length);
+  },
+};
+
+const cleared = (value: Uint8Array): Uint8Array =>
+  isOpening(value[0]) ? withChildren(value, []) : fromLatin1("0");

@@ -1,0 +1,29 @@
+// JSON.DEL key [path]
+
+import { outermost, removeValues } from "../../json/edit.ts";
+import { selectValues } from "../../json/select.ts";
+import { readJson, writeJson } from "../../json/stored.ts";
+import type { Command } from "../command.ts";
+import { JSON_REMOVAL, readLastPath } from "./family.ts";
+
+export const jsonDel: Command = {
+  ...JSON_REMOVAL,
+  name: "json.del",
+  arity: -2,
+  syntax: "key [path]",
+  summary: "Deletes the values at a path. Deleting the root deletes the key.",
+  run(call) {
+    const { args, database, reply } = call;
+    const key = call.key(1);
+    const path = readLastPath(args);
+    const text = readJson(database, key);
+    if (text === undefined) {
+      reply.integer(0);
+      return;
+    }
+    const values = outermost(selectValues(text, path));
+    if (path.segments.length === 0) database.remove(key);
+    else if (values.length > 0) writeJson(database, key, removeValues(text, values));
+    reply.integer(values.length);
+  },
+};

@@ -1,0 +1,99 @@
+// JSON.GET key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]
+
+import { GrowingBytes } from "../../../base/growing-bytes.ts";
+import { fromLatin1 } from "../../../base/latin1.ts";
+import type { Arguments } from "../../arguments.ts";
+import { formatJson, type Layout } from "../../json/format.ts";
+import { WorkBudget } from "../../json/limits.ts";
+import { type JsonPath, parsePath } from "../../json/path.ts";
+import { selectValues } from "../../json/select.ts";
+import { readJson } from "../../json/stored.ts";
+import { CLOSE_ARRAY, CLOSE_OBJECT, COMMA, OPEN_ARRAY } from "../../json/text.ts";
+import type { LongReply } from "../../slices/steps.ts";
+import { type Command, CommandError } from "../command.ts";
+import { JSON_READ, missingPath, readPath } from "./family.ts";
+
+export const jsonGet: Command = {
+  ...JSON_READ,
+  name: "json.get",
+  arity: -2,
+  syntax: "key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]",
+  summary: "Returns the values at paths as JSON text.",
+  run(call) {
+    const { args, database, reply } = call;
+    const { paths, layout } = readOptions(args);
+    const text = readJson(database, call.key(1));
+    if (text === undefined) {
+      reply.null();
+      return;
+    }
+    const [path = parsePath(".")] = paths;
+    const json =
+      paths.length > 1 ? selectByPath(text, paths, reply) : selectText(text, path, reply);
+    if (json === undefined) throw missingPath(path);
+    reply.bulk(layout ? formatJson(json, layout, (bytes) => reply.checkLimit(bytes)) : json);
+  },
+};
+
+/** Returns the matches of a JSONPath as a JSON array, or the first match of a legacy path. */
+export function selectText(
+  text: Uint8Array,
+  path: JsonPath,
+  reply: LongReply,
+  budget?: WorkBudget,
+): Uint8Array | undefined {
+  const matches = selectValues(text, path, budget);
+  if (path.isLegacy) return matches[0] && text.subarray(matches[0].start, matches[0].end);
+  const bytes = matches.reduce((sum, { start, end }) => sum + end - start + 1, 1);
+  reply.checkLimit(bytes);
+  const output = new GrowingBytes(bytes);
+  output.addByte(OPEN_ARRAY);
+  for (const { start, end } of matches) {
+    if (output.length > 1) output.addByte(COMMA);
+    output.add(text.subarray(start, end));
+  }
+  output.addByte(CLOSE_ARRAY);
+  return output.taken;
+}
+
+/** Returns an object with a member for each path. One JSONPath makes all paths return arrays. */
+function selectByPath(text: Uint8Array, paths: readonly JsonPath[], reply: LongReply): Uint8Array {
+  const isLegacy = paths.every((path) => path.isLegacy);
+  const budget = new WorkBudget(text.length);
+  const output = new GrowingBytes();
+  for (const [source, path] of new Map(paths.map((each) => [each.source, each]))) {
+    const json = selectText(text, { ...path, isLegacy }, reply, budget);
+    if (json === undefined) throw missingPath(path);
+    reply.checkLimit(output.length + json.length);
+    output.add(fromLatin1(`${output.length === 0 ? "{" : ","}${JSON.stringify(source)}:`));
+    output.add(json);
+  }
+  output.addByte(CLOSE_OBJECT);
+  return output.taken;
+}
+
+/** Parsed paths take far more memory than their text. */
+const MAX_ARGUMENT_BYTES = 1024 * 1024;
+
+function readOptions(args: Arguments): { paths: JsonPath[]; layout: Layout | undefined } {
+  if (args.totalBytes - args.size(1) > MAX_ARGUMENT_BYTES) {
+    throw new CommandError(
+      `ERR the paths of JSON.GET are limited to ${MAX_ARGUMENT_BYTES} bytes in total`,
+    );
+  }
+  const paths: JsonPath[] = [];
+  let layout: Layout | undefined;
+  for (let i = 2; i < args.length; i++) {
+    const word = args.word(i);
+    const hasValue = i + 1 < args.length;
+    // NOESCAPE asks for non-ASCII characters without escapes, which is how they are stored.
+    if (word === "noescape") continue;
+    if (hasValue && word === "format") {
+      throw new CommandError("ERR the option FORMAT of JSON.GET is not supported");
+    }
+    const isLayout = word === "indent" || word === "newline" || word === "space";
+    if (hasValue && isLayout) layout = { ...layout, [word]: args.bytes(++i) };
+    else paths.push(readPath(args, i));
+  }
+  return { paths, layout };
+}

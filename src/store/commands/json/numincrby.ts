@@ -1,0 +1,16 @@
+// JSON.NUMINCRBY key path value
+
+import type { Command } from "../command.ts";
+import { runArithmetic } from "./arithmetic.ts";
+import { JSON_WRITE } from "./family.ts";
+
+export const jsonNumincrby: Command = {
+  ...JSON_WRITE,
+  name: "json.numincrby",
+  arity: 4,
+  syntax: "key path value:double",
+  summary: "Adds a number to the numbers at a path.",
+  run(call) {
+    runArithmetic(call, "+");
+  },
+};

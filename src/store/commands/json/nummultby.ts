@@ -1,0 +1,16 @@
+// JSON.NUMMULTBY key path value
+
+import type { Command } from "../command.ts";
+import { runArithmetic } from "./arithmetic.ts";
+import { JSON_WRITE } from "./family.ts";
+
+export const jsonNummultby: Command = {
+  ...JSON_WRITE,
+  name: "json.nummultby",
+  arity: 4,
+  syntax: "key path value:double",
+  summary: "Multiplies the numbers at a path by a number.",
+  run(call) {
+    runArithmetic(call, "*");
+  },
+};

@@ -1,0 +1,27 @@
+// JSON.OBJKEYS key [path]
+
+import { Children, countChildren, stringBytes } from "../../json/text.ts";
+import type { Command } from "../command.ts";
+import { JSON_READ, readLastPath } from "./family.ts";
+import { inspect } from "./matches.ts";
+
+export const jsonObjkeys: Command = {
+  ...JSON_READ,
+  name: "json.objkeys",
+  arity: -2,
+  syntax: "key [path]",
+  summary: "Returns the member names of the objects at a path.",
+  run(call) {
+    const { args, reply } = call;
+    inspect(call, readLastPath(args), {
+      type: "object",
+      withoutMatch: () => reply.null(),
+      each({ text, start }) {
+        reply.array(countChildren(text, start));
+        for (const member = new Children(text, start); member.next(); ) {
+          reply.bulk(stringBytes(text, member.name));
+        }
+      },
+    });
+  },
+};
