@@ -18,6 +18,9 @@ export interface Element {
 /** A member with its score, 1 in a set. The name has one character per byte. */
 export type Member = [name: string, score: number];
 
+/** Receives the start and end of a name in linear memory. The value or score follows the name. */
+type NameTest = (memory: Views, from: number, to: number) => boolean;
+
 const PAGE_BYTES = 65536;
 const FIRST_PAGES = 16;
 /** The bytes that the kernel writes for an element in addition to its name and value. */
@@ -54,19 +57,14 @@ export class OpenElements {
     return this.#read(rank, count, memberAt);
   }
 
-  /**
-   * Like members(), but returns only the members that `isMeant` accepts. `isMeant` receives the
-   * start and end of the name in linear memory. The score (8 bytes) follows the name.
-   */
-  someMembers(
-    rank: number,
-    count: number,
-    isMeant: (memory: Views, from: number, to: number) => boolean,
-  ): Member[] {
-    const told = this.#read(rank, count, (memory, name, value, end) =>
-      isMeant(memory, name, value) ? memberAt(memory, name, value, end) : undefined,
-    );
-    return told.filter((member) => member !== undefined);
+  /** Like read(), but returns only the elements that `accepts` selects. */
+  filter(rank: number, count: number, accepts: NameTest): Element[] {
+    return this.#filter(rank, count, accepts, copied);
+  }
+
+  /** Like members(), but returns only the members that `accepts` selects. */
+  someMembers(rank: number, count: number, accepts: NameTest): Member[] {
+    return this.#filter(rank, count, accepts, memberAt);
   }
 
   /** Returns the element with a rank in the stored order, without sorting an intset. */
@@ -135,6 +133,13 @@ export class OpenElements {
       return this.#kernel.collectionNeeds() === 0 ? this.#kernel.collectionStepped() : 0;
     }, copied);
     return { elements, next };
+  }
+
+  #filter<Told>(rank: number, count: number, accepts: NameTest, tell: Tell<Told>): Told[] {
+    const told = this.#read(rank, count, (memory, name, value, end) =>
+      accepts(memory, name, value) ? tell(memory, name, value, end) : undefined,
+    );
+    return told.filter((element) => element !== undefined);
   }
 
   #read<Told>(rank: number, count: number, tell: Tell<Told>): Told[] {
