@@ -1,0 +1,80 @@
+// The open cursors of FT.AGGREGATE on one node.
+
+import type { Runtime, Timer } from "../../base/runtime.ts";
+import { CommandError } from "../../store/commands/command.ts";
+import type { ByteString } from "../definition.ts";
+import { MAX_CURSORS, MAX_ROWS_BYTES } from "./limits.ts";
+import type { Result } from "./result.ts";
+
+export interface CursorOptions {
+  /** The number of rows in a page. */
+  readonly count: number;
+  readonly idleMs: number;
+}
+
+export interface Cursor extends CursorOptions {
+  readonly database: number;
+  readonly index: ByteString;
+  readonly result: Result;
+  readonly bytes: number;
+  readonly timeoutMs: number | undefined;
+  /** The number of rows that have been read. */
+  position: number;
+}
+
+/** IDs are random, so that an ID from another node or an earlier run finds no cursor. */
+const ID_BYTES = 5;
+
+export class Cursors {
+  readonly #runtime: Pick<Runtime, "after" | "randomBytes">;
+  readonly #open = new Map<number, { readonly cursor: Cursor; timer: Timer }>();
+  #bytes = 0;
+
+  constructor(runtime: Pick<Runtime, "after" | "randomBytes">) {
+    this.#runtime = runtime;
+  }
+
+  /** The estimated memory of all cursors. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Stores a cursor, and returns its ID. Throws if the node has too many. */
+  add(cursor: Cursor): number {
+    if (this.#open.size >= MAX_CURSORS || this.#bytes + cursor.bytes > MAX_ROWS_BYTES) {
+      throw new CommandError(
+        `ERR Too many cursors (the limits are ${MAX_CURSORS} cursors and ${MAX_ROWS_BYTES} bytes): read cursors to the end, or close them with FT.CURSOR DEL`,
+      );
+    }
+    let id = 1 + this.#runtime.randomBytes(ID_BYTES).reduce((sum, byte) => sum * 256 + byte, 0);
+    while (this.#open.has(id)) id++;
+    this.#open.set(id, { cursor, timer: this.#expire(id, cursor) });
+    this.#bytes += cursor.bytes;
+    return id;
+  }
+
+  /** Returns a cursor of an index, and restarts its idle timeout. */
+  use(id: number, database: number, index: ByteString): Cursor | undefined {
+    const open = this.#open.get(id);
+    if (open?.cursor.database !== database || open.cursor.index !== index) return undefined;
+    open.timer.cancel();
+    open.timer = this.#expire(id, open.cursor);
+    return open.cursor;
+  }
+
+  delete(id: number): void {
+    const open = this.#open.get(id);
+    if (open === undefined) return;
+    open.timer.cancel();
+    this.#bytes -= open.cursor.bytes;
+    this.#open.delete(id);
+  }
+
+  clear(): void {
+    for (const id of this.#open.keys()) this.delete(id);
+  }
+
+  #expire(id: number, { idleMs }: Cursor): Timer {
+    return this.#runtime.after(idleMs, () => this.delete(id));
+  }
+}

@@ -1,0 +1,64 @@
+// A stage is a run of APPLY and FILTER steps, followed by a step that needs all rows: GROUPBY, or
+// SORTBY with LIMIT.
+
+import type { Computation } from "../../store/slices/computation.ts";
+import type { Expression } from "./expression/operators.ts";
+import { checkRowsBytes } from "./limits.ts";
+import { isTrue, type Row, sizeOf } from "./value.ts";
+
+export interface Stage {
+  readonly transforms: readonly Transform[];
+  /** The stage returns all its rows, so the total of the previous stage still applies. */
+  readonly keepsTotal: boolean;
+  createCollector(): Collector;
+}
+
+/** APPLY stores the value of its expression in a slot. FILTER has no slot. */
+export interface Transform {
+  readonly expression: Expression<Row>;
+  readonly slot: number | undefined;
+}
+
+/** Collects the rows of a stage. */
+export interface Collector {
+  add(row: Row): Computation<void>;
+  /** Returns the state of one partition's collector, for merge(). */
+  partial(): Computation<Rows>;
+  merge(partial: Rows): Computation<void>;
+  finish(): Computation<Rows>;
+}
+
+export interface Rows {
+  readonly rows: Row[];
+  /** The number of rows before LIMIT. */
+  readonly total: number;
+}
+
+/** The number of rows that are read, or expressions that are evaluated, in one step. */
+export const STEP_ROWS = 32;
+
+/** Passes `count` rows through a stage. `rowAt` returns undefined for a row that is gone. */
+export function* runStage(
+  { transforms, createCollector }: Stage,
+  count: number,
+  rowAt: (index: number) => Row | undefined,
+): Computation<Collector> {
+  const collector = createCollector();
+  let work = 0;
+  for (let index = 0; index < count; index++) {
+    let row = rowAt(index);
+    let bytes = 0;
+    for (const { expression, slot } of transforms) {
+      if (row === undefined) break;
+      const value = expression(row);
+      if (slot !== undefined) row[slot] = value;
+      else if (!isTrue(value)) row = undefined;
+      bytes += sizeOf(value);
+      checkRowsBytes(bytes);
+      if (++work % STEP_ROWS === 0) yield;
+    }
+    if (row !== undefined) yield* collector.add(row);
+    if (++work % STEP_ROWS === 0) yield;
+  }
+  return collector;
+}
