@@ -11,21 +11,22 @@ import type { ReadDocument } from "../stored-document.ts";
  */
 export interface IndexView {
   readonly definition: IndexDefinition;
-  /** The number of documents. */
-  readonly size: number;
-  /** Counts what the scores of a query depend on, and expands its patterns. */
+  /** Counts what the scores of a query depend on. */
   statistics(query: Query): Computation<TextStatistics>;
   match(query: Query, options: MatchOptions): Computation<Matches>;
   key(document: number): ByteString;
   /** Returns the value by which a field is sorted, or undefined if the document has none. */
   sortValue(document: number, field: number): number | ByteString | undefined;
   tagValues(field: number): Computation<ByteString[]>;
-  counters(): IndexCounters;
+  counters(): Computation<IndexCounters>;
   readonly read: ReadDocument;
   close(): void;
 }
 
-/** Limits a view to the documents whose ring token it accepts. */
+/**
+ * Limits a view to the documents whose ring token it accepts. A scope must always give the same
+ * answer. Reusing the function for later views saves counting its documents again.
+ */
 export type Scope = (token: number) => boolean;
 
 export type Scorer = "BM25STD" | "BM25" | "TFIDF" | "TFIDF.DOCNORM" | "DISMAX" | "DOCSCORE";
@@ -53,7 +54,7 @@ export interface TextStatistics {
   readonly frequencies: readonly (readonly [term: ByteString, documents: number])[];
 }
 
-/** The counters of FT.INFO. */
+/** The counters of FT.INFO. Only the documents and the failures are limited to the scope. */
 export interface IndexCounters {
   readonly documents: number;
   readonly terms: number;
@@ -63,6 +64,7 @@ export interface IndexCounters {
   readonly totalBytes: number;
   /** The vectors that queries scan because they are not in the HNSW graph yet. */
   readonly unlinkedVectors: number;
+  /** The number of keys whose current value cannot be indexed. */
   readonly failures: number;
   readonly lastFailure?: { readonly key: ByteString; readonly reason: string };
 }

@@ -23,13 +23,16 @@ export function readNumber(
 /** Parses two arguments as a longitude and a latitude within the map. */
 export function readPlace(call: Pick<Call, "args">, index: number): Place {
   const place = { longitude: readNumber(call, index), latitude: readNumber(call, index + 1) };
-  const isInside = (degree: number, [least, most]: readonly [number, number]) =>
-    degree >= least && degree <= most;
-  if (isInside(place.longitude, MAP.longitude) && isInside(place.latitude, MAP.latitude)) {
-    return place;
-  }
+  if (isOnMap(place)) return place;
   const shown = `${sixDecimals(place.longitude)},${sixDecimals(place.latitude)}`;
   throw new CommandError(`ERR invalid longitude,latitude pair ${shown}`);
+}
+
+/** Returns true if a place can be encoded as a score. */
+export function isOnMap({ longitude, latitude }: Place): boolean {
+  const isInside = (degree: number, [least, most]: readonly [number, number]) =>
+    degree >= least && degree <= most;
+  return isInside(longitude, MAP.longitude) && isInside(latitude, MAP.latitude);
 }
 
 function sixDecimals(value: number): string {
@@ -38,7 +41,8 @@ function sixDecimals(value: number): string {
   return Math.abs(value) >= 1e21 ? `${BigInt(value)}.000000` : value.toFixed(6);
 }
 
-const UNITS: ReadonlyMap<string, number> = new Map([
+/** The length of each unit in meters. */
+export const UNITS: ReadonlyMap<string, number> = new Map([
   ["m", 1],
   ["km", 1000],
   ["ft", 0.3048],
