@@ -61,7 +61,10 @@ export class DocumentVectors {
     const first = this.#firstRows.get(previous);
     this.#firstRows.set(document, first);
     this.#digests.set(document, this.#digests.get(previous));
-    this.#formerOwners.set(first, (this.#formerOwners.get(first) ?? new Set<number>()).add(previous));
+    this.#formerOwners.set(
+      first,
+      (this.#formerOwners.get(first) ?? new Set<number>()).add(previous),
+    );
     for (let row = first; row !== 0; row = this.#nextRows.get(row)) this.#owners.set(row, document);
   }
 

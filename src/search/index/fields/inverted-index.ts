@@ -103,6 +103,12 @@ export class InvertedIndex {
     return address === 0 ? undefined : new Sequence(this.#arena.reader(address));
   }
 
+  /** Returns the size of a document's sequence, as a measure of the work to read it. */
+  sequenceBytes(document: number): number {
+    const address = this.#sequences.get(document);
+    return address === 0 ? 0 : this.#arena.length(address);
+  }
+
   /** Adds (1) or removes (-1) the postings for the sequence of a document, field by field. */
   *#changePostings(document: number, sign: 1 | -1, pace: Pace): Computation<void> {
     this.#changes++;

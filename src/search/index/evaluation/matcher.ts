@@ -1,0 +1,179 @@
+// Finds the documents that match a plan, one term at a time. An intersection starts with its rarest
+// operand, and the other operands only test the remaining candidates.
+//
+// Scores are always added up in the order of the query. The rounding of a score therefore does not
+// depend on the other documents of the partition.
+
+import type { Computation } from "../../../store/slices/computation.ts";
+import type { VectorRangeNode } from "../../query/tree.ts";
+import { OPERATION_UNITS } from "../pace.ts";
+import { VISIBILITY_UNITS } from "../snapshot.ts";
+import type { Selection } from "./accumulator.ts";
+import type { QueryContext } from "./context.ts";
+import { type Distances, documentsInRange } from "./neighbors.ts";
+import type { AndPlan, NumbersPlan, Plan, TermsPlan } from "./plan.ts";
+import { isPositional, Proximity } from "./proximity.ts";
+import type { Scoring } from "./scoring.ts";
+import { type Target, TermScan } from "./terms.ts";
+
+type Candidates = Target["candidates"];
+
+/** Evaluates the plan of one query. */
+export class Matcher {
+  /**
+   * The result of each vector range. A part of a plan may be evaluated again, but always for a
+   * subset of its first candidates.
+   */
+  readonly ranges = new Map<VectorRangeNode, Distances>();
+  readonly #context: QueryContext;
+
+  constructor(context: QueryContext) {
+    this.#context = context;
+  }
+
+  /** Returns the candidates that match a plan. */
+  *select(plan: Plan, candidates: Candidates, scoring?: Scoring): Computation<Selection> {
+    if (plan.kind === "and" && scoring === undefined) {
+      return { documents: yield* this.#intersection(plan, candidates), scores: undefined };
+    }
+    const { accumulators, snapshot, pace } = this.#context;
+    const matches = accumulators.take(snapshot.end);
+    matches.keepsBest = keepsBest(plan, scoring);
+    yield* this.#evaluate(plan, { candidates, scoring, matches });
+    const selection = yield* matches.drain(scoring !== undefined, pace);
+    accumulators.release(matches);
+    return selection;
+  }
+
+  *#evaluate(plan: Plan, target: Target): Computation<void> {
+    if (this.#context.pace.isDue(OPERATION_UNITS)) yield;
+    switch (plan.kind) {
+      case "all":
+        return yield* this.#addCandidates(target, always, target.scoring ? plan.weight : 0);
+      case "terms":
+        return yield* this.#terms(plan, target);
+      case "or":
+        for (const child of plan.children) yield* this.#operand(child, target);
+        return;
+      case "and": {
+        const narrowed = {
+          ...target,
+          candidates: yield* this.#intersection(plan, target.candidates),
+        };
+        yield* this.#addCandidates(narrowed, always);
+        if (target.scoring === undefined || narrowed.candidates.length === 0) return;
+        for (const child of plan.children.filter(canScore)) yield* this.#operand(child, narrowed);
+        return;
+      }
+      case "optional":
+        yield* this.#addCandidates(target, always);
+        return yield* this.#operand(plan.child, target);
+      case "not":
+        return yield* this.#complement(plan.child, target);
+      case "numbers":
+        return yield* this.#numbers(plan, target);
+      case "vectorRange":
+        return yield* this.#vectorRange(plan.node, target);
+    }
+  }
+
+  /** Evaluates an operand. It needs an accumulator of its own if it combines scores differently. */
+  *#operand(plan: Plan, target: Target): Computation<void> {
+    const { candidates, scoring, matches } = target;
+    if (keepsBest(plan, scoring) === matches.keepsBest) return yield* this.#evaluate(plan, target);
+    const { documents, scores } = yield* this.select(plan, candidates, scoring);
+    for (let i = 0; i < documents.length; i++) {
+      matches.add(documents[i]!, scores![i]!);
+      if (this.#context.pace.isDue(1)) yield;
+    }
+  }
+
+  *#terms(plan: TermsPlan, target: Target): Computation<void> {
+    for (const term of plan.terms) {
+      const scan = new TermScan(this.#context, plan, term, target);
+      while (scan.step()) yield;
+      if (this.#context.pace.isDue(OPERATION_UNITS)) yield;
+    }
+  }
+
+  *#intersection(plan: AndPlan, candidates: Candidates): Computation<Uint32Array> {
+    let remaining = candidates;
+    for (const child of plan.children.toSorted((a, b) => a.estimate - b.estimate)) {
+      remaining = (yield* this.select(child, remaining)).documents;
+      if (remaining.length === 0) return remaining;
+    }
+    return isPositional(plan) ? yield* this.#withinSlop(plan, remaining!) : remaining!;
+  }
+
+  /** Filters the documents in place. */
+  *#withinSlop(plan: AndPlan, documents: Uint32Array): Computation<Uint32Array> {
+    const { fields, pace } = this.#context;
+    const proximity = new Proximity(fields.text, plan.children);
+    let count = 0;
+    for (const document of documents) {
+      if (proximity.matches(document, plan)) documents[count++] = document;
+      const units = plan.children.length * OPERATION_UNITS + fields.text.sequenceBytes(document);
+      if (pace.isDue(units)) yield;
+    }
+    return documents.subarray(0, count);
+  }
+
+  *#complement(plan: Plan, target: Target): Computation<void> {
+    const excluded = (yield* this.select(plan, target.candidates)).documents;
+    let next = 0;
+    yield* this.#addCandidates(target, (document) => {
+      if (next === excluded.length || excluded[next] !== document) return true;
+      next++;
+      return false;
+    });
+  }
+
+  #numbers({ index, filter }: NumbersPlan, target: Target): Computation<void> {
+    const { snapshot, pace } = this.#context;
+    if (target.candidates !== undefined) {
+      return this.#addCandidates(target, (document) => index.matches(document, filter));
+    }
+    const report = (document: number) => {
+      if (snapshot.isWhole || snapshot.has(document)) target.matches.add(document, 0);
+    };
+    return index.scan(filter, report, pace);
+  }
+
+  *#vectorRange(node: VectorRangeNode, target: Target): Computation<void> {
+    const known = this.ranges.get(node);
+    if (known) return yield* this.#addCandidates(target, (document) => known.has(document));
+    const found = yield* documentsInRange(this.#context, node, target.candidates);
+    this.ranges.set(node, found);
+    for (const document of found.keys()) {
+      target.matches.add(document, 0);
+      if (this.#context.pace.isDue(1)) yield;
+    }
+  }
+
+  /** Tests the candidates in ascending order, and adds those that are accepted. */
+  *#addCandidates(
+    { candidates, matches }: Target,
+    accepts: (document: number) => boolean,
+    score = 0,
+  ): Computation<void> {
+    const { snapshot, pace } = this.#context;
+    for (let i = 0, end = candidates?.length ?? snapshot.end; i < end; i++) {
+      const document = candidates === undefined ? i : candidates[i]!;
+      const isCandidate = candidates !== undefined || snapshot.has(document);
+      if (isCandidate && accepts(document)) matches.add(document, score);
+      if (pace.isDue(VISIBILITY_UNITS)) yield;
+    }
+  }
+}
+
+const always = (): boolean => true;
+
+const canScore = ({ kind }: Plan): boolean =>
+  kind !== "not" && kind !== "numbers" && kind !== "vectorRange";
+
+/** Returns true if the score of a plan is that of its best alternative, and not their sum. */
+function keepsBest(plan: Plan, scoring: Scoring | undefined): boolean {
+  if (scoring === undefined) return false;
+  if (scoring.scorer === "DISMAX") return plan.kind === "or" || plan.kind === "terms";
+  return plan.kind === "terms" && plan.isPattern;
+}
