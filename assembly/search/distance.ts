@@ -3,6 +3,8 @@
 // A *distance* is what a query reports: the squared Euclidean distance for L2, 1 - cos for COSINE,
 // and 1 - a·b for IP. The graph is built from *separations*, which differ from distances only for
 // IP. An inner product does not measure closeness: a vector need not be its own nearest neighbor.
+// The separation for IP is |a - b|² / (|a|² |b|²), the squared distance after inversion in the unit
+// sphere. The inversion brings together the long vectors, which are the likely results.
 
 import { errorOf, queryOriginal, scaleOf, squaredLength } from "./codes";
 import { batch, codeOf, estimates, HEADER_BYTES, Metric, metric, originalOf, queryCode, width } from "./layout";
@@ -23,7 +25,7 @@ const MIN_COSINE_DISTANCE: f64 = 1e-14;
 export function distanceTo(id: u32): f32 {
   const original = originalOf(id);
   if (metric == Metric.InnerProduct) return <f32>(1 - dotProduct(queryOriginal, original));
-  return <f32>exactSeparation(queryOriginal, original);
+  return <f32>exactGap(queryOriginal, original);
 }
 
 /** Sets `estimates` to lower bounds of the distances between the query and the IDs in `batch`. */
@@ -95,10 +97,12 @@ function setEstimate(index: u32, value: f64): void {
 /** Turns the squared gap between the codes `a` and `b` into the separation of their vectors. */
 @inline
 function refine(gap: f64, a: usize, b: usize, originalOfA: usize, idOfB: u32): f64 {
-  return isTrusted(gap, a, b) ? gap : exactSeparation(originalOfA, originalOf(idOfB));
+  const refined = isTrusted(gap, a, b) ? gap : exactGap(originalOfA, originalOf(idOfB));
+  return metric == Metric.InnerProduct ? refined / (squaredLength(a) * squaredLength(b)) : refined;
 }
 
-function exactSeparation(a: usize, b: usize): f64 {
+/** Computes from two originals the value that `squaredGap` approximates. */
+function exactGap(a: usize, b: usize): f64 {
   if (metric != Metric.Cosine) return squaredDistance(a, b);
   const lengths = sqrt(squaredLength(a) * squaredLength(b));
   // A zero vector has no direction, and counts as orthogonal to all vectors.

@@ -19,7 +19,7 @@ import {
   stateOf,
 } from "./graph";
 import { candidateOf, distanceOf, idOf, itemAt, push, setItem, sortHeap } from "./heap";
-import { beam, degree, listAddress, originalOf } from "./layout";
+import { beam, codeOf, degree, listAddress, originalOf } from "./layout";
 import { beginWalk, descendTo, Purpose, searchLevel } from "./walk";
 
 /**
@@ -30,7 +30,7 @@ import { beginWalk, descendTo, Purpose, searchLevel } from "./walk";
  * - Many copies of one vector would link only to each other, and trap searches.
  */
 export function link(id: u32, ef: u32): bool {
-  if (squaredLength(originalOf(id)) == 0) return false;
+  if (squaredLength(codeOf(id)) == 0) return false;
   for (let level: u32 = 0; level <= levelOf(id); level++) setLinkCount(listAddress(id, level), 0);
   if (entry != NO_NODE) {
     chooseLinks(id, ef);
