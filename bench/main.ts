@@ -36,6 +36,7 @@ import { ringCommandsBench } from "./ring-commands.ts";
 import { hopBench } from "./ring-hop.ts";
 import { ringKernelBench } from "./ring-kernel.ts";
 import { ringBench } from "./ring-throughput.ts";
+import { unlessMissing } from "./search-peers.ts";
 import type { BenchSection } from "./section.ts";
 import { memoryBench } from "./server-memory.ts";
 import { pauseBench } from "./server-pause.ts";
@@ -46,6 +47,9 @@ import { strictFailoverBench } from "./strict-failover.ts";
 import { strictPauseBench } from "./strict-pause.ts";
 import type { BenchTable } from "./table.ts";
 import { typesBench } from "./types.ts";
+import { vectorCommandsBench } from "./vector-commands.ts";
+import { vectorRecallBench } from "./vector-recall.ts";
+import { vectorsBench } from "./vectors.ts";
 import { webSocketBench } from "./web-socket.ts";
 import { workerStartBench } from "./worker-start.ts";
 
@@ -163,6 +167,15 @@ async function run(
     case "offline-rebase":
       say(name);
       return offlineRebaseBench(options);
+    case "vectors":
+      say(name);
+      return unlessMissing(vectorsBench(options));
+    case "vector-recall":
+      say(name);
+      return unlessMissing(vectorRecallBench(options));
+    case "vector-commands":
+      say(name);
+      return unlessMissing(vectorCommandsBench(processes, options));
     case "adapters":
       say(name);
       return adaptersBench(options);
