@@ -37,6 +37,7 @@ const READS: Readonly<Record<string, Command>> = {
   list: ["LRANGE", 0, -1],
   stream: ["XRANGE", "-", "+"],
   string: ["GET"],
+  "ReJSON-RL": ["JSON.GET"],
 };
 
 /** Returns the command that reads the whole value of a key of the given type. */
@@ -156,6 +157,16 @@ export class TypedCommands {
         [2, () => [["GET", key]]],
         [1, () => [["DEL", key]]],
       ]),
+    documents: (base) => {
+      const key = `${base}#${this.#generation(base, 20)}`;
+      return this.#choose([
+        [4, () => [["JSON.SET", key, "$", `["${this.#value()}"]`]]],
+        [6, () => [["JSON.ARRAPPEND", key, ".", `"${this.#value()}"`]]],
+        [2, () => [["JSON.GET", key]]],
+        [1, () => [["DEL", key]]],
+        [0.5, () => [this.#add("hash", key)]],
+      ]);
+    },
     lists: (key, variant) => {
       const random = this.#random;
       const side = () => random.pick(["LEFT", "RIGHT"]);

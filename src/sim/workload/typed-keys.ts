@@ -22,6 +22,8 @@ export const ROLES = {
   resets: ["integer", "float", "hash", "zset"],
   hyperloglogs: ["merged", "deleted"],
   strings: ["appended"],
+  /** Writes to a whole JSON document and to a part of it. */
+  documents: ["json"],
   lists: ["queue", "edited", "moved"],
   streams: ["stream"],
   groups: ["stream"],

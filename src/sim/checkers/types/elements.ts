@@ -11,6 +11,7 @@ import type { Step, Timing } from "./steps.ts";
 
 const EXPIRY = "expiry";
 const STRING = "string/";
+const DOCUMENT = "ReJSON-RL";
 const EVERYTHING = () => true;
 
 /** The type that each command reads completely. */
@@ -21,6 +22,7 @@ const READS: Readonly<Record<string, string>> = {
   LRANGE: "list",
   XRANGE: "stream",
   GET: "string",
+  "JSON.GET": DOCUMENT,
 };
 
 const ofType = (type: string) => (name: string) => name.startsWith(`${type}/`);
@@ -75,6 +77,8 @@ export class ElementHistory {
         return new Map(items.map((value) => [this.#placeOf(value), value]));
       case "stream":
         return new Map(entriesOf(reply).map(([id, value]) => [`stream/${value}`, id]));
+      case DOCUMENT:
+        return new Map(typeof reply === "string" ? [[`${DOCUMENT}/`, documentId(reply)]] : []);
       default:
         // The last appended piece and the length identify the write that produced a string.
         return new Map(typeof reply === "string" ? [[STRING, textId(reply, reply.length)]] : []);
@@ -272,6 +276,12 @@ function addedBy(step: Step): Added | undefined {
       return { type: "stream", elements: [[third, ifOk(String(step.reply))]] };
     case "SET":
       return ifChanged({ type: "string", elements: [["", textId(first, first.length)]] });
+    case "JSON.SET":
+      return { type: DOCUMENT, elements: [["", documentId(args[1]!)]] };
+    case "JSON.ARRAPPEND": {
+      const id = textId(JSON.parse(args[1]!), Number(step.reply));
+      return { type: DOCUMENT, elements: [["", ifOk(id)]] };
+    }
     case "APPEND":
       return { type: "string", elements: [["", ifOk(textId(first, Number(step.reply)))]] };
     default:
@@ -281,6 +291,12 @@ function addedBy(step: Step): Added | undefined {
 
 function textId(text: string, length: number): string {
   return `${text.split(",").at(-1)} ending at ${length}`;
+}
+
+/** A document is an array. Its last element and its length identify the write that produced it. */
+function documentId(text: string): string {
+  const array: string[] = JSON.parse(text);
+  return textId(array.at(-1)!, array.length);
 }
 
 function compareIds(one: string, other: string): number {
