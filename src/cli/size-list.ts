@@ -1,11 +1,13 @@
 // Measures the keys of a snapshot, so that a node can check whether it has enough memory. The
 // format of the size list is described in entropy/fit-check.ts.
 
+import { RING_FORMAT, type RingFormatName } from "../base/ring-format.ts";
 import { sameBytes } from "../base/same-bytes.ts";
 import type { Codec } from "../codec/codec.ts";
 import { kindOf } from "../entropy/any-snapshot.ts";
 import { nameOf, readCommands, selected } from "../entropy/commands/read-commands.ts";
 import { SIZE_LIST_HEAD } from "../entropy/fit-check.ts";
+import { formatOfRecord } from "../entropy/needed-formats.ts";
 import { PlainRecords } from "../entropy/plain-records.ts";
 import { beginningOf, type StreamBytes } from "../entropy/snapshot.ts";
 import { hasMergeStates, readFrames } from "../entropy/snapshot-body.ts";
@@ -14,21 +16,20 @@ import { loadKernel } from "../runtime/node/kernel.ts";
 import { nodeRuntime } from "../runtime/node/node-runtime.ts";
 import { Scale } from "../runtime/node/redis-files/scale.ts";
 import { commands as rows } from "../store/commands/commands.ts";
-import { hasElements } from "../store/replication/element-frames.ts";
 
 /** A record or a command that writes a key. */
 interface Write {
   readonly database: number;
   readonly key: Uint8Array;
-  /** True if a ring accepts it only after it has switched to all types. */
-  readonly needsAllTypes: boolean;
+  /** The ring format that it needs. */
+  readonly format: RingFormatName;
   to(scale: Scale): void;
 }
 
 /** Snapshots use RESTORE only for streams and the types of modules. */
-const NEWER_COMMANDS: ReadonlySet<string> = new Set([
-  "restore",
-  ...rows.filter(({ ring }) => ring?.format).map(({ name }) => name),
+const COMMAND_FORMATS: ReadonlyMap<string, RingFormatName | undefined> = new Map([
+  ...rows.map(({ name, ring }) => [name, ring?.format] as const),
+  ["restore", "allTypes"],
 ]);
 
 /** Yields the size list in pieces. All writes of a key must follow each other in the streams. */
@@ -38,10 +39,10 @@ export async function* sizeList(
 ): AsyncGenerator<Uint8Array> {
   const [full, ring] = [new Scale(false, Date.now()), new Scale(true, Date.now())];
   let current: Write | undefined;
-  let needsAllTypes = false;
+  let format: number = RING_FORMAT.initial;
   const finish = ({ database, key }: Write) => {
     const sizes = [full.finishKey(), ring.finishKey()];
-    return codec.writeRequest([String(database), key, ...sizes, Number(needsAllTypes)]);
+    return codec.writeRequest([String(database), key, ...sizes, format - 1]);
   };
   yield SIZE_LIST_HEAD;
   for await (const stream of streams) {
@@ -53,12 +54,12 @@ export async function* sizeList(
           (write.database !== current.database || !sameBytes(write.key, current.key))
         ) {
           entries.push(finish(current));
-          needsAllTypes = false;
+          format = RING_FORMAT.initial;
         }
         current = write;
         write.to(full);
         write.to(ring);
-        needsAllTypes ||= write.needsAllTypes;
+        format = Math.max(format, RING_FORMAT[write.format]);
       }
       yield Buffer.concat(entries);
     }
@@ -84,7 +85,7 @@ async function* writesOf(stream: StreamBytes, codec: Codec): AsyncGenerator<Writ
         writes.push({
           database,
           key,
-          needsAllTypes: NEWER_COMMANDS.has(name),
+          format: COMMAND_FORMATS.get(name) ?? "initial",
           to: (scale) => scale.run(index, command),
         });
       }
@@ -100,8 +101,8 @@ async function* recordsOf(stream: StreamBytes): AsyncGenerator<Write[]> {
   const writes = (frame: Uint8Array, isFor: (scale: Scale) => boolean): Write[] => {
     if (frameHead(frame).type !== FRAME.write) return [];
     const { database, key } = decodeWrite(frame);
-    const needsAllTypes = plain !== undefined || hasElements(frame);
-    return [{ database, key, needsAllTypes, to: (scale) => isFor(scale) && scale.apply(frame) }];
+    const format = formatOfRecord(frame, plain !== undefined);
+    return [{ database, key, format, to: (scale) => isFor(scale) && scale.apply(frame) }];
   };
   const converted = (frames: readonly Uint8Array[]) =>
     frames.flatMap((frame) => writes(frame, ({ isRing }) => !isRing));

@@ -3,15 +3,16 @@
 
 import { RingletError } from "../base/errors.ts";
 import { FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
-import { KIND, TYPE_NAMES } from "../store/kernel/kernel-types.ts";
+import { KIND } from "../store/kernel/kernel-types.ts";
 import { AUX_ELEMENTS, ELEMENT, ELEMENT_BYTES } from "../store/replication/element-frames.ts";
+import { typeOfKind } from "../store/types/registry.ts";
 
 /**
  * A collection's elements in the order of a Redis reply: fields with values for a hash, and members
  * with scores for a sorted set. A stream has the names and values that the kernel stores.
  */
 export interface CollectionElements {
-  readonly type: (typeof TYPE_NAMES)[number];
+  readonly type: string;
   readonly items: readonly Uint8Array[];
   /** The hash fields that expire, with their expiry in ms since the epoch. */
   readonly expiring: readonly (readonly [field: Uint8Array, expiry: number])[];
@@ -31,16 +32,18 @@ export interface PlainElement {
 /** Decodes a complete collection. Throws RingletError BAD_FRAME if it is malformed. */
 export function readElements(frame: Uint8Array, write: WriteFrame): CollectionElements {
   const kind = write.value[0]!;
+  const type = typeOfKind(kind);
   const items: Uint8Array[] = [];
   const expiring: [Uint8Array, number][] = [];
   for (const { name, value, expiry } of plainElements(frame, write)) {
+    check(type!.module?.isValid({ name, value }) ?? true);
     items.push(name);
     if (kind === KIND.hash || kind === KIND.stream) items.push(value);
     if (expiry !== 0) expiring.push([name, expiry]);
     if (kind !== KIND.zset) continue;
     items.push(scoreText(new DataView(value.buffer, value.byteOffset).getFloat64(0, true)));
   }
-  return { type: TYPE_NAMES[kind]!, items, expiring };
+  return { type: type!.name, items, expiring };
 }
 
 /** Yields the elements of a complete collection. Throws RingletError BAD_FRAME. */
@@ -52,7 +55,7 @@ export function* plainElements(
   const aux = new DataView(frame.buffer, frame.byteOffset).getUint16(6, true);
   check(aux === AUX_ELEMENTS.whole && (flags & FRAME_FLAG.object) !== 0 && value.length > 4);
   const kind = value[0]!;
-  check(kind >= KIND.hash && kind <= KIND.stream);
+  check(kind !== KIND.string && typeOfKind(kind) !== undefined);
   let at: number = ELEMENT_BYTES.head;
   const take = (length: number): Uint8Array => {
     check(length <= value.length - at);

@@ -6,11 +6,13 @@
  * RESP array for each key:
  *
  *   database, key, bytes in a standalone or strict database, bytes in a ring, and
- *   1 if a ring stores the key only after it has switched to all types, or else 0
+ *   the ring format that the key needs, minus 1
  *
  * A key may be listed several times, and its sizes then add up. Older nodes refuse the stream.
  */
+
 import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { RING_FORMAT, type RingFormatName } from "../base/ring-format.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { RespRequestFace } from "../codec/resp-request.ts";
@@ -20,7 +22,7 @@ import { KnownKeys } from "./commands/known-keys.ts";
 import { readCommands } from "./commands/read-commands.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { freeMemory, lackOfMemory } from "./free-memory.ts";
-import { typesRefusal } from "./merge-states.ts";
+import { typesRefusal } from "./needed-formats.ts";
 import {
   beginningOf,
   NOTHING_TAKEN,
@@ -35,6 +37,7 @@ import { nextTurn } from "./turns.ts";
 export const SIZE_LIST_HEAD: Uint8Array = fromLatin1("RINGLET\x02sizes\r\n");
 /** The memory that a key uses in the index, in addition to its record. */
 const SLOT_BYTES = 16;
+const FORMAT_NAMES = Object.keys(RING_FORMAT) as readonly RingFormatName[];
 
 export async function isSizeList(stream: StreamBytes): Promise<boolean> {
   return latin1(await beginningOf(stream, SIZE_LIST_HEAD.length)) === latin1(SIZE_LIST_HEAD);
@@ -95,7 +98,7 @@ export class FitCheck implements StreamSink {
         const store = storeOf(index!);
         const database = store?.databases[index!];
         if (store === undefined || database === undefined) continue;
-        const refusal = latin1(entry[4]!) === "1" ? typesRefusal(store) : undefined;
+        const refusal = typesRefusal(store, FORMAT_NAMES[Number(latin1(entry[4]!))] ?? "initial");
         if (refusal !== undefined) {
           throw misfit(`database ${index} cannot store the key ${shownKey(key)}: ${refusal}`);
         }

@@ -2,14 +2,19 @@
  * Applies snapshots to strict databases. Records are appended to the Raft log unchanged, in
  * batches, and every member applies them by stamp like a standalone node (see TableSnapshot).
  */
+
 import type { Runtime } from "../base/runtime.ts";
 import { concat } from "../codec/concat.ts";
 import { frameHead } from "../link/frame.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { requireTypeOf } from "./needed-formats.ts";
 import type { StreamBytes, StreamSink, TakenStream } from "./snapshot.ts";
 import { checkRecord, readFrames } from "./snapshot-body.ts";
 import { nextTurn } from "./turns.ts";
 
 export interface RecordsLog {
+  /** This member's table, or undefined if it has none yet. */
+  readonly store?: EmbeddedStore | undefined;
   /** Returns true if a database is replicated through the log. */
   covers(database: number): boolean;
   /** Applies concatenated frames on all members. Rejects with EntropyError ENTROPY_NOT_APPLIED. */
@@ -28,7 +33,10 @@ export class LogSnapshot implements StreamSink {
   async take(stream: StreamBytes): Promise<TakenStream> {
     const taken = { records: 0, applied: 0, refused: 0, elsewhere: 0 };
     for await (const frames of readFrames(stream)) {
-      for (const frame of frames) checkRecord(frame);
+      for (const frame of frames) {
+        checkRecord(frame);
+        if (this.#log.covers(frameHead(frame).database)) requireTypeOf(this.#log.store, frame);
+      }
       await nextTurn(this.#runtime);
     }
     for await (const frames of readFrames(stream)) {

@@ -3,16 +3,16 @@
  * state frames of a ring (assembly/kernel/merge/state-format.ts). The result is what a single write
  * with the record's stamp would have produced, so every member derives the same state from it.
  */
+
 import { FieldWriter } from "../base/fields.ts";
 import { concat } from "../codec/concat.ts";
 import { decodeWrite, encodeWrite, FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
-import { CommandError } from "../store/commands/command.ts";
-import { requireRingFormat } from "../store/commands/ring-formats.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
 import { type Applied, applyFrame } from "../store/replication/apply.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
 import { malformedState } from "../store/replication/object-state-error.ts";
+import { typeOfKind } from "../store/types/registry.ts";
 import { type PlainElement, plainElements } from "./collection-elements.ts";
 
 const FRAME_BYTES = 1024 * 1024;
@@ -23,8 +23,8 @@ const HEADER_BYTES = 28;
 const ELEMENT_HEADER_BYTES = 20;
 
 /**
- * Throws RingletError MALFORMED_OBJECT unless the lengths in a state add up. The kernel validates
- * the rest when it applies the state.
+ * Throws RingletError MALFORMED_OBJECT unless the lengths in a state add up, and the elements of a
+ * module type are valid. The kernel validates the rest when it applies the state.
  */
 export function checkState(value: Uint8Array): void {
   const data = new DataView(value.buffer, value.byteOffset, value.length);
@@ -32,28 +32,22 @@ export function checkState(value: Uint8Array): void {
     if (at + 4 > value.length) throw malformedState("it is cut off");
     return data.getUint32(at, true);
   };
+  const module = typeOfKind(value[0]!)?.module;
   let at = HEADER_BYTES;
   for (let left = u32(HEADER_BYTES - 4); left > 0; left--) {
     const flags = value[at + 11]!;
-    at += ELEMENT_HEADER_BYTES + u32(at + 12) + u32(at + 16) + (flags & HAS_EXPIRY ? 8 : 0);
+    const isLive = value[at + 10] === 1;
+    const start = at + ELEMENT_HEADER_BYTES;
+    const nameEnd = start + u32(at + 12);
+    const end = nameEnd + u32(at + 16);
+    if (module !== undefined && isLive) {
+      const element = { name: value.subarray(start, nameEnd), value: value.subarray(nameEnd, end) };
+      if (!module.isValid(element)) throw malformedState("an element is invalid");
+    }
+    at = end + (flags & HAS_EXPIRY ? 8 : 0);
     if (flags & HAS_EXTRA) at += 4 + u32(at);
   }
   if (at !== value.length) throw malformedState("its length is wrong");
-}
-
-/** Returns the reason if a store belongs to a ring that has not switched to all types. */
-export function typesRefusal(store: EmbeddedStore): string | undefined {
-  try {
-    requireRingFormat(
-      store,
-      "allTypes",
-      "lists, sets, sorted sets, streams or hash fields that expire",
-    );
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    return error.message.replace(/^ERR |; nothing was changed/g, "");
-  }
 }
 
 /** Like applyFrame(), but a ring also accepts the plain record of a collection. */

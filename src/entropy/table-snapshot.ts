@@ -9,12 +9,12 @@ import { decodeWrite, FRAME, frameHead } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
-import { hasElements } from "../store/replication/element-frames.ts";
 import { splitFrames } from "../store/replication/state-frames.ts";
 import { type PagePlace, TablePages } from "../store/replication/table-pages.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { inStreams, type Unit } from "./in-streams.ts";
-import { applyRecord, typesRefusal } from "./merge-states.ts";
+import { applyRecord } from "./merge-states.ts";
+import { requireTypeOf } from "./needed-formats.ts";
 import type { StreamBytes, StreamSink, StreamSource, TakenStream } from "./snapshot.ts";
 import {
   BODY_HEAD,
@@ -89,10 +89,7 @@ export class TableSnapshot implements StreamSource, StreamSink {
 
   #check(frame: Uint8Array, anyState: boolean): void {
     checkRecord(frame, anyState);
-    if (!(anyState || hasElements(frame)) || !this.#covers(frame)) return;
-    const refusal = typesRefusal(this.#parts.store);
-    if (refusal === undefined) return;
-    throw new EntropyError("ENTROPY_BAD_RECORD", `nothing of the stream was applied: ${refusal}`);
+    if (this.#covers(frame)) requireTypeOf(this.#parts.store, frame, anyState);
   }
 
   #covers(frame: Uint8Array): boolean {

@@ -21,7 +21,7 @@ import { FitCheck } from "../entropy/fit-check.ts";
 import { InTurn } from "../entropy/in-turn.ts";
 import { joinedSinks, joinedSources } from "../entropy/joined-snapshots.ts";
 import { LogSnapshot, type RecordsLog } from "../entropy/log-snapshot.ts";
-import { typesRefusal } from "../entropy/merge-states.ts";
+import { typesRefusal } from "../entropy/needed-formats.ts";
 import { plainSink } from "../entropy/plain-records.ts";
 import {
   programSink,
@@ -150,11 +150,13 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
   }
   const limits: RequestLimits = limitsOf(settings, backend !== undefined);
   const ask = backend && ((command: readonly string[]) => askServer(backend, command));
-  const newer = new Set(commands.flatMap(({ name, ring }) => (ring?.format ? [name] : [])));
-  const unsupported = (name: string, database: number) =>
-    backend === undefined && !isStrict(database) && newer.has(name)
-      ? typesRefusal(store)
-      : undefined;
+  const formats = new Map(commands.map(({ name, ring }) => [name, ring?.format]));
+  const ownStore = backend === undefined ? store : undefined;
+  const storeOf = (database: number) => (isStrict(database) ? strict!()!.store : ownStore);
+  const unsupported = (name: string, database: number) => {
+    const target = storeOf(database);
+    return target && typesRefusal(target, formats.get(name) ?? "initial");
+  };
   const replay = {
     runtime,
     log,
@@ -181,8 +183,6 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
         : turn.sink(plain(new RecordReplay(replay))),
     commands: turn.sink(new CommandReplay(replay)),
   });
-  const ownStore = backend === undefined ? store : undefined;
-  const storeOf = (database: number) => (isStrict(database) ? strict!()!.store : ownStore);
   const holds = (key: Uint8Array) => ring?.holds(key) ?? true;
   return new FitCheck({ runtime, settings, codec, storeOf, holds }, snapshots);
 }

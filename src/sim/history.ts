@@ -107,6 +107,7 @@ const DATA_ERRORS = [
   "not an integer",
   "not a valid float",
   "no such key",
+  "a key that doesn't exist",
   "index out of range",
   "requires the key to exist",
 ];

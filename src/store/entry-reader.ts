@@ -2,7 +2,7 @@
 
 import { latin1 } from "../base/latin1.ts";
 import { RECORD } from "./kernel/kernel.ts";
-import { COLLECTION, encodingOf, KIND, listEncoding } from "./kernel/kernel-types.ts";
+import { COLLECTION, KIND, listEncoding } from "./kernel/kernel-types.ts";
 import { flagsOf, isTagged, stampTime } from "./records.ts";
 import type { Entry, Table } from "./table.ts";
 import { typeOfKind } from "./types/registry.ts";
@@ -42,8 +42,14 @@ export class EntryReader {
   /** Returns the Redis name of a collection's encoding. */
   encoding(entry: Entry): string {
     const { listListpackSize, memory, types } = this.store;
-
-    if (this.type(entry) !== "list") return encodingOf(memory.bytes, this.valuePointer(entry));
+    const { kind, encoding, items } = this.valueType(entry);
+    if (items === undefined) return encoding;
+    if (kind !== KIND.list) {
+      const first = memory.bytes[this.valuePointer(entry)]!;
+      const flags = (first >>> COLLECTION.flagsShift) & COLLECTION.flagsMask;
+      if (flags === COLLECTION.numbers) return "intset";
+      return flags === COLLECTION.spread ? encoding : "listpack";
+    }
     types.collectionOpen(this.index, this.#key(entry), this.#keyLength(entry));
     const bytes = this.length(entry) + types.collectionBytes(entry);
     return listEncoding(types.collectionSize() >>> 0, bytes, listListpackSize);

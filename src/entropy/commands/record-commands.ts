@@ -9,12 +9,13 @@ import { TAG_BYTES } from "../../store/kernel/kernel.ts";
 import { hasElements } from "../../store/replication/element-frames.ts";
 import { decodeHashState } from "../../store/replication/hash-state.ts";
 import { isNewer, stampFrom } from "../../store/replication/stamp.ts";
-import { readElements } from "../collection-elements.ts";
+import { typeOfKind } from "../../store/types/registry.ts";
+import { plainElements, readElements } from "../collection-elements.ts";
 import { expiring, word, words } from "./command-words.ts";
 import type { Command } from "./read-commands.ts";
 import { commandsOfStream } from "./stream-commands.ts";
 import { streamOfElements } from "./stream-elements.ts";
-import { commandsOfItems } from "./value-commands.ts";
+import { commandsOfItems, commandsOfModule } from "./value-commands.ts";
 
 /** The commands for one record. */
 export interface RecordCommands {
@@ -57,6 +58,12 @@ export class RecordTranslator {
   #collection(frame: Uint8Array, write: WriteFrame): RecordCommands | undefined {
     const { database, key, expiry } = write;
     if (expiry !== 0n && Number(expiry) <= this.#now()) return undefined;
+    const module = typeOfKind(write.value[0]!)?.module;
+    if (module !== undefined) {
+      const elements = plainElements(frame, write);
+      const commands = commandsOfModule(module, key, elements, expiryTime(Number(expiry)));
+      return { database, commands, continues: false };
+    }
     const { type, items, expiring: fields } = readElements(frame, write);
     if (type === "stream") {
       const made = commandsOfStream(key, streamOfElements(items));

@@ -3,7 +3,9 @@
 
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
-import { expiring, type Words, words } from "./command-words.ts";
+import { typeNamed } from "../../store/types/registry.ts";
+import type { ModuleElement, ModuleRules } from "../../store/types/value-type.ts";
+import { expiring, words } from "./command-words.ts";
 import type { Command } from "./read-commands.ts";
 import { bytesOf, itemsOf } from "./reply-values.ts";
 import { commandsOfStream, streamOfInfo } from "./stream-commands.ts";
@@ -12,21 +14,11 @@ import { commandsOfStream, streamOfInfo } from "./stream-commands.ts";
 const ITEMS_AT_ONCE = 1000;
 const BYTES_AT_ONCE = 64 * 1024;
 
-const COLLECTIONS: Readonly<
-  Record<string, { readonly read: Words; readonly write: string; readonly step: 1 | 2 }>
-> = {
-  list: { read: ["LRANGE", "0", "-1"], write: "RPUSH", step: 1 },
-  set: { read: ["SMEMBERS"], write: "SADD", step: 1 },
-  // ZRANGE returns the score after the member, and ZADD takes it before the member.
-  zset: { read: ["ZRANGE", "0", "-1", "WITHSCORES"], write: "ZADD", step: 2 },
-  hash: { read: ["HGETALL"], write: "HSET", step: 2 },
-};
-
 /** Returns the command that reads a complete value. */
 export function readingOf(type: string, key: Uint8Array): readonly RequestArgument[] {
   if (type === "string") return ["GET", key];
   if (type === "stream") return ["XINFO", "STREAM", key, "FULL", "COUNT", "0"];
-  const collection = COLLECTIONS[type];
+  const collection = typeNamed(type)?.items;
   // Module types are copied in the server's own DUMP format.
   if (collection === undefined) return ["DUMP", key];
   const [name, ...more] = collection.read;
@@ -43,7 +35,7 @@ export function commandsOfValue(
   value: RespValue,
   expiry: bigint,
 ): readonly Command[] {
-  const collection = COLLECTIONS[type];
+  const collection = typeNamed(type)?.items;
   if (collection === undefined && type !== "stream") {
     if (value.type !== "bulk") return [];
     if (type === "string") return [words(["SET", key, value.bytes]), ...expiring(key, expiry)];
@@ -70,8 +62,19 @@ export function commandsOfItems(
   expiry: bigint,
 ): readonly Command[] {
   if (items.length === 0) return [];
-  const { write, step } = COLLECTIONS[type]!;
-  return [words(["DEL", key]), ...additions(write, key, items, step), ...expiring(key, expiry)];
+  const { add, perElement } = typeNamed(type)!.items!;
+  return [words(["DEL", key]), ...additions(add, key, items, perElement), ...expiring(key, expiry)];
+}
+
+/** Returns the commands that recreate a value of a module type from its elements. */
+export function commandsOfModule(
+  module: ModuleRules,
+  key: Uint8Array,
+  elements: Iterable<ModuleElement>,
+  expiry: bigint,
+): readonly Command[] {
+  const added = Array.from(elements, (element) => words(module.commandOf(key, element)));
+  return [words(["DEL", key]), ...added, ...expiring(key, expiry)];
 }
 
 function additions(
@@ -84,6 +87,7 @@ function additions(
   let bytes = BYTES_AT_ONCE;
   for (let at = 0; at < items.length; at += step) {
     const added = items.slice(at, at + step);
+    // ZRANGE returns the score after the member, and ZADD takes it before the member.
     if (name === "ZADD") added.reverse();
     if (bytes >= BYTES_AT_ONCE || commands.at(-1)!.length > ITEMS_AT_ONCE) {
       commands.push([...words([name, key])]);

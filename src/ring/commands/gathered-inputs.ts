@@ -13,6 +13,7 @@
  *   hash         each requested field that exists, followed by its value
  *   stream       nothing
  */
+
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
 import { type Call, type Command, NO_KEYS } from "../../store/commands/command.ts";
@@ -23,6 +24,7 @@ import { Elements } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import type { Computation } from "../../store/slices/computation.ts";
+import { typeOfKind } from "../../store/types/registry.ts";
 
 const FIRST_KEY = 3;
 const STEP_ELEMENTS = 500;
@@ -94,7 +96,7 @@ function* encode(
   for (const [i, source] of sources.entries()) {
     const { kind, size } = source;
     writer.u8(kind);
-    if (kind !== KIND.set && kind !== KIND.list && kind !== KIND.zset) {
+    if (!isSentWhole(kind)) {
       writer.list(values[i]!);
       continue;
     }
@@ -112,15 +114,13 @@ function* encode(
   return writer.length > maxBytes ? undefined : writer.done();
 }
 
-const ADDING: Readonly<Record<number, string>> = {
-  [KIND.set]: "sadd",
-  [KIND.list]: "rpush",
-  [KIND.zset]: "zadd",
-};
+/** Returns true if all elements of a value are sent, because commands on several keys read them. */
+const isSentWhole = (kind: number): boolean =>
+  kind === KIND.set || kind === KIND.list || kind === KIND.zset;
 
 /**
- * Writes the values in a reply to the staging index, under the keys `names`. A hash or a stream
- * becomes a hash with an extra field, so that the key exists. Throws OutOfMemory.
+ * Writes the values in a reply to the staging index, under the keys `names`. A collection that is
+ * not sent whole becomes a hash with an extra field, so that the key exists. Throws OutOfMemory.
  */
 export function* loadInputs(
   store: EmbeddedStore,
@@ -131,8 +131,7 @@ export function* loadInputs(
   const staging = { store, database: store.staging };
   for (const name of names) {
     const kind = reader.u8();
-    const adding = ADDING[kind];
-    if (adding === undefined) {
+    if (!isSentWhole(kind)) {
       const values = reader.list();
       if (kind === KIND.string) store.staging.set(store.place(name), values[0]!);
       else if (kind !== 0) runWords(staging, [fromLatin1("hset"), name, EMPTY, EMPTY, ...values]);
@@ -140,7 +139,7 @@ export function* loadInputs(
       continue;
     }
     for (let left = reader.u32(); left > 0; ) {
-      const words: Uint8Array[] = [fromLatin1(adding), name];
+      const words: Uint8Array[] = [fromLatin1(typeOfKind(kind)!.items!.add), name];
       for (let i = 0; i < STEP_ELEMENTS && left > 0; i++, left--) {
         // runWords() takes a number as a zero byte followed by its 8 bytes.
         const isScore = kind === KIND.zset && i % 2 === 0;
@@ -156,6 +155,6 @@ export function* loadInputs(
 export function elementsIn(encoded: Uint8Array): Uint8Array[] {
   const reader = new FieldReader(encoded);
   const kind = reader.u8();
-  if (ADDING[kind] === undefined) return [];
+  if (!isSentWhole(kind)) return [];
   return reader.list().filter((_, i) => kind !== KIND.zset || i % 2 === 1);
 }

@@ -1,6 +1,7 @@
 // Parses the cursor and the options of SCAN, HSCAN and related commands.
 
 import type { ArgumentReader } from "../arguments.ts";
+import { VALUE_TYPES } from "../types/registry.ts";
 import { CommandError, syntaxError } from "./command.ts";
 import { Glob } from "./glob.ts";
 import { readInteger } from "./parse.ts";
@@ -59,7 +60,8 @@ export function readScanOptions(args: ArgumentReader, from: number, own?: ScanWo
     } else if (option === "match") {
       options.pattern = new Glob(args.bytes(i + 1));
     } else if (option === "type" && own === "type") {
-      options.type = args.word(i + 1);
+      const word = args.word(i + 1);
+      options.type = VALUE_TYPES.find(({ name }) => name.toLowerCase() === word)?.name ?? word;
     } else {
       throw syntaxError();
     }

@@ -292,11 +292,8 @@ export const READY = { room: 1024 } as const;
 /** The results of collectionTake(). */
 export const TAKEN = { done: 0, stale: 1, noMemory: 2, broken: 3, equal: 4 } as const;
 
-/** The kinds of value at a key (assembly/kernel/collections/kinds.ts). */
+/** The kinds of the types that the kernel implements (assembly/kernel/collections/kinds.ts). */
 export const KIND = { hash: 1, set: 2, zset: 3, list: 4, stream: 5, string: 15 } as const;
-
-/** Redis's type names, by kind. Index 0 is for values that are not collections. */
-export const TYPE_NAMES = ["string", "hash", "set", "zset", "list", "stream"] as const;
 
 /**
  * The first byte of a collection's value holds its kind, its encoding flags, and whether it is
@@ -317,15 +314,6 @@ export const COLLECTION = {
   scores: 20,
 } as const;
 
-/** Returns Redis's name for the encoding of the collection whose value starts at an address. */
-export function encodingOf(bytes: Uint8Array, value: number): string {
-  const kind = bytes[value]! & COLLECTION.kindMask;
-  const flags = (bytes[value]! >>> COLLECTION.flagsShift) & COLLECTION.flagsMask;
-  if (kind === KIND.stream) return "stream";
-  if (flags === COLLECTION.numbers) return "intset";
-  return flags === COLLECTION.spread ? SPREAD_NAMES[kind]! : "listpack";
-}
-
 /** The sizes in bytes for which list-max-listpack-size uses -1, -2 and so on. */
 const LIST_BYTES = [4096, 8192, 16384, 32768, 65536];
 
@@ -338,10 +326,3 @@ export function listEncoding(elements: number, bytes: number, limit: number): st
   const most = LIST_BYTES[isCount ? 1 : Math.min(-limit, LIST_BYTES.length) - 1]!;
   return bytes > most || (isCount && elements > Math.max(1, limit)) ? "quicklist" : "listpack";
 }
-
-const SPREAD_NAMES: Readonly<Record<number, string>> = {
-  [KIND.hash]: "hashtable",
-  [KIND.set]: "hashtable",
-  [KIND.zset]: "skiplist",
-  [KIND.list]: "quicklist",
-};

@@ -7,6 +7,8 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { MAX_KEY_EXPIRY } from "../far-expiry.ts";
+import { passModule } from "./module-items.ts";
+import { type ModuleContents, moduleName, readModuleValue } from "./module-values.ts";
 import { broken, RdbError } from "./rdb-error.ts";
 import type { RdbInput } from "./rdb-input.ts";
 import { FIRST_OF_VALKEY, kindOf, TYPE, type ValueKind } from "./value-types.ts";
@@ -36,21 +38,24 @@ const FIRST_WITH_SUM = 5;
 /** The auxiliary fields that mark the RDB part of an append-only file, before and since Redis 7. */
 const AOF_MARKS: ReadonlySet<string> = new Set(["aof-preamble", "aof-base"]);
 
+interface KeyHead {
+  readonly is: "key";
+  readonly database: number;
+  readonly key: Uint8Array;
+  /** In ms since the epoch, or 0 for no expiry. */
+  readonly expiry: bigint;
+  readonly type: number;
+}
+
 export type FilePart =
   /**
    * A key. The input is positioned at its value, which the caller must read before it requests the
    * next part.
    */
-  | {
-      readonly is: "key";
-      readonly database: number;
-      readonly key: Uint8Array;
-      /** In ms since the epoch, or 0 for no expiry. */
-      readonly expiry: bigint;
-      readonly type: number;
-      readonly kind: ValueKind;
-    }
-  /** A key with a module's type. Its value has been skipped. */
+  | (KeyHead & { readonly kind: ValueKind })
+  /** A key with a module type that Ringlet has. Its value has been read. */
+  | (KeyHead & { readonly kind: "module"; readonly contents: ModuleContents })
+  /** A key with any other module's type. Its value has been skipped. */
   | { readonly is: "key of a module"; readonly key: Uint8Array; readonly module: string }
   /** Auxiliary data of a module, which has been skipped. */
   | { readonly is: "facts of a module"; readonly module: string }
@@ -142,27 +147,15 @@ export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
           break;
         }
         const key = input.string();
-        if (part === TYPE.module) {
-          const module = moduleName(input.integer());
-          passModule(input);
-          yield { is: "key of a module", key, module };
-        } else {
-          yield {
-            is: "key",
-            database,
-            key,
-            expiry,
-            type: part,
-            kind: kindOfKey(part, version, key),
-          };
-        }
+        yield readKey(input, { is: "key", database, key, expiry, type: part }, version);
         expiry = 0n;
       }
     }
   }
 }
 
-function kindOfKey(type: number, version: number, key: Uint8Array): ValueKind {
+function readKey(input: RdbInput, head: KeyHead, version: number): FilePart {
+  const { key, type } = head;
   if (type === TYPE.array && version < FIRST_OF_VALKEY) {
     throw new RdbError(
       "RDB_DOES_NOT_FIT",
@@ -170,7 +163,11 @@ function kindOfKey(type: number, version: number, key: Uint8Array): ValueKind {
     );
   }
   try {
-    return kindOf(type, version);
+    if (type !== TYPE.module) return { ...head, kind: kindOf(type, version) };
+    const id = input.integer();
+    const contents = readModuleValue(input, id);
+    if (contents === undefined) return { is: "key of a module", key, module: moduleName(id) };
+    return { ...head, kind: "module", contents };
   } catch (error) {
     if (!(error instanceof RdbError)) throw error;
     throw new RdbError(error.code, `the key ${shownKey(key)} cannot be read: ${error.message}`);
@@ -187,43 +184,6 @@ export function shownKey(key: Uint8Array): string {
 
 function pass(input: RdbInput, lengths: number): void {
   for (let left = lengths; left > 0; left--) input.length();
-}
-
-/** Skips the data of a module, in which each item is preceded by its type, and 0 marks the end. */
-function passModule(input: RdbInput): void {
-  for (;;) {
-    switch (input.length()) {
-      case 0:
-        return;
-      case 1:
-      case 2:
-        input.length();
-        break;
-      case 3:
-        input.take(4);
-        break;
-      case 4:
-        input.take(8);
-        break;
-      case 5:
-        input.string();
-        break;
-      default:
-        throw broken("a module value is malformed");
-    }
-  }
-}
-
-const LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-
-/**
- * Returns the name in a module type's ID: nine characters of 6 bits each, followed by the version.
- */
-function moduleName(id: bigint): string {
-  return Array.from(
-    { length: 9 },
-    (_, at) => LETTERS[Number((id >> BigInt(58 - at * 6)) & 63n)],
-  ).join("");
 }
 
 function checkSum(input: RdbInput, version: number): void {

@@ -9,6 +9,9 @@ import { requireRingFormat } from "../commands/ring-formats.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { storedExpiry } from "../far-expiry.ts";
 import { COLLECTION, KIND } from "../kernel/kernel-types.ts";
+import { ModuleValue } from "../types/module-value.ts";
+import { typeNamed } from "../types/registry.ts";
+import { readModuleValue } from "./module-values.ts";
 import { NewCollection } from "./new-collection.ts";
 import { type OpenPayload, openPayload } from "./payload.ts";
 import { RdbError } from "./rdb-error.ts";
@@ -16,7 +19,7 @@ import { RdbInput } from "./rdb-input.ts";
 import { readElements, type SomeElements } from "./read-value.ts";
 import { restoreStream } from "./restore-stream.ts";
 import { addElements, restoreStaged } from "./staged-restore.ts";
-import { kindOf, newerType, TYPE, type ValueKind } from "./value-types.ts";
+import { kindOf, newerType, TYPE, unknownModule, type ValueKind } from "./value-types.ts";
 
 /**
  * Values up to this size are decoded once and held in memory. A larger value is decoded twice:
@@ -84,13 +87,17 @@ function readOptions(args: Arguments) {
 function prepare(call: Call, { version, body }: OpenPayload, expiry: number): () => void {
   try {
     const type = body[0] ?? Number.NaN;
+    if (type === TYPE.module && call.store.logVersion >= LOG_VERSION.jsonAndSearch) {
+      return prepareModule(call, RdbInput.of(body.subarray(1)), expiry);
+    }
     const kind = kindOf(type, version);
     if (type === TYPE.stream5 && call.store.logVersion < LOG_VERSION.deterministicScripts) {
       throw newerType(type);
     }
     const value = { key: call.args.bytes(1), expiry, bytes: body.subarray(1), type };
     if (kind === "string") return prepareString(call, value);
-    if (kind !== "hash") requireRingFormat(call.store, "allTypes", PLURALS[kind]);
+    const { ringFormat, plural } = typeNamed(kind)!;
+    requireRingFormat(call.store, ringFormat, plural);
     if (kind === "stream") return restoreStream(call, value);
     return (call.store.hasRingKernel ? prepareStaged : prepareCollection)(call, value, kind);
   } catch (error) {
@@ -100,7 +107,24 @@ function prepare(call: Call, { version, body }: OpenPayload, expiry: number): ()
   }
 }
 
-const PLURALS = { list: "lists", set: "sets", zset: "sorted sets", stream: "streams" } as const;
+function prepareModule(call: Call, input: RdbInput, expiry: number): () => void {
+  const { store } = call;
+  const contents = readModuleValue(input, input.integer());
+  if (contents === undefined || store.logVersion < (contents.type.logVersion ?? 0)) {
+    throw unknownModule();
+  }
+  const { type, elements } = contents;
+  if (elements.length === 0) throw emptyValue();
+  requireRingFormat(store, type.ringFormat, type.plural);
+  return () =>
+    restoreStaged(call, expiry, (staged) => {
+      const restored = new ModuleValue(staged.database, staged.key(1), type);
+      for (const { name, value } of elements) {
+        if (!store.makeRoom(name.length + value.length)) throw store.outOfMemory();
+        restored.set(name, value);
+      }
+    });
+}
 
 function prepareString({ database, store }: Call, { key, expiry, bytes }: Restored): () => void {
   const value = RdbInput.of(bytes).string();

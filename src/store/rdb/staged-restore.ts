@@ -1,12 +1,13 @@
-// RESTORE of a collection in a ring. The value is built in the staging index and then renamed to
-// its key, which gives every element the stamp of the command. If memory runs out before that, the
-// key keeps its old value.
+// RESTORE of a module type, or of a collection in a ring. The value is built in the staging index
+// and then renamed to its key, which gives every element the stamp of the command. If memory runs
+// out before that, the key keeps its old value.
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import type { Call } from "../commands/command.ts";
 import { numberWord, runWords, withWords } from "../commands/kernel-words.ts";
 import { MAX_EXPIRY_MS } from "../commands/parse.ts";
 import { StagingKey } from "../slices/staging-key.ts";
+import { typeNamed } from "../types/registry.ts";
 import type { SomeElements } from "./read-value.ts";
 
 /** The key that a value is written to, as argument 1. */
@@ -36,13 +37,11 @@ export function restoreStaged(
   }
 }
 
-const ADDING = { list: "rpush", set: "sadd", zset: "zadd", hash: "hset" } as const;
-
 /** Adds a batch of elements to a staging key. Hash fields that have expired are left out. */
 export function addElements(
   staged: Target,
   name: Uint8Array,
-  kind: keyof typeof ADDING,
+  kind: string,
   { items, scores, expiries }: SomeElements,
 ): void {
   const { store, database } = staged;
@@ -52,7 +51,7 @@ export function addElements(
       ? items.filter((_, at) => isLive(at))
       : items.flatMap((member, at) => [numberWord(scores[at]!), member]);
   if (words.length === 0) return;
-  runWords(staged, [fromLatin1(ADDING[kind]), name, ...words]);
+  runWords(staged, [fromLatin1(typeNamed(kind)!.items!.add), name, ...words]);
   if (expiries === undefined) return;
   const key = staged.key(1);
   store.types.collectionOpen(database.index, key.pointer, key.length);

@@ -99,11 +99,12 @@ export function kindOf(type: number, version: number): ValueKind {
   const kind = isValkey && type > TYPE.hashExpiring ? undefined : KINDS[type];
   if (kind !== undefined) return kind;
   if (isValkey && type === TYPE.hashExpiring) return "hash";
-  if (type === TYPE.module || type === TYPE.moduleBefore) {
-    throw new RdbError("RDB_MODULE", "the value belongs to a module of Redis");
-  }
+  if (type === TYPE.module || type === TYPE.moduleBefore) throw unknownModule();
   throw newerType(type);
 }
+
+export const unknownModule = (): RdbError =>
+  new RdbError("RDB_MODULE", "the value belongs to a module of Redis");
 
 export const newerType = (type: number): RdbError =>
   new RdbError("RDB_UNKNOWN", `a newer release has written it (type ${type})`);

@@ -4,8 +4,8 @@ import { compareBytes } from "../../base/compare-bytes.ts";
 import type { Source } from "../commands/sources.ts";
 import type { Element } from "../elements.ts";
 import { type Computation, sorted } from "../slices/computation.ts";
-import { decodeSuggestion, type Suggestion } from "./dictionary.ts";
 import type { Prefix } from "./prefix.ts";
+import { decodeSuggestion, type Suggestion } from "./suggestion.ts";
 
 export interface Completion extends Suggestion {
   readonly text: Uint8Array;

@@ -1,8 +1,5 @@
 // Suggestion dictionaries for autocompletion. Each suggestion is one element of the key, so a ring
 // merges concurrent changes to different suggestions.
-//
-//   name:  the string
-//   value: | score: f64, little-endian | payload |
 
 import { LOG_VERSION } from "../../base/log-version.ts";
 import { type Call, CommandError, ONE_KEY } from "../commands/command.ts";
@@ -19,13 +16,6 @@ export const SUGGESTION_FACTS = {
 } as const;
 
 const MAX_SUGGESTION_BYTES = 4096;
-const SCORE_BYTES = 8;
-
-export interface Suggestion {
-  readonly score: number;
-  /** Empty if there is none. */
-  readonly payload: Uint8Array;
-}
 
 /** Opens the dictionary that the first argument names. Throws WRONGTYPE. */
 export function dictionaryOf(call: Call): ModuleValue {
@@ -38,18 +28,6 @@ export function readSuggestion({ args }: Call): Uint8Array {
   throw new CommandError(
     `ERR a suggestion or prefix can have at most ${MAX_SUGGESTION_BYTES} bytes`,
   );
-}
-
-export function encodeSuggestion({ score, payload }: Suggestion): Uint8Array {
-  const value = new Uint8Array(SCORE_BYTES + payload.length);
-  new DataView(value.buffer).setFloat64(0, score, true);
-  value.set(payload, SCORE_BYTES);
-  return value;
-}
-
-export function decodeSuggestion(value: Uint8Array): Suggestion {
-  const score = new DataView(value.buffer, value.byteOffset).getFloat64(0, true);
-  return { score, payload: value.subarray(SCORE_BYTES) };
 }
 
 export function unknownOption({ args }: Call, index: number): CommandError {

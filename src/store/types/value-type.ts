@@ -1,14 +1,58 @@
-// The description of a data type.
+// The description of a data type, for code that handles keys of any type.
+
+import type { RingFormatName } from "../../base/ring-format.ts";
 
 export interface ValueType {
   /** The name that TYPE returns. */
   readonly name: string;
   /** The number of the type in records and frames (assembly/kernel/collections/kinds.ts). */
   readonly kind: number;
+  /** The name of its values in messages. */
+  readonly plural: string;
+  /** The first ring format that has the type. */
+  readonly ringFormat: RingFormatName;
+  /** The first log version in which strict databases have the type. By default, all have it. */
+  readonly logVersion?: number;
+  /** A read command with a key as its only argument, which fails on a node without the type. */
+  readonly probe?: string;
+  /** The reply to OBJECT ENCODING for a value that has no compact encoding in Redis. */
+  readonly encoding: string;
+  /** Set if one command reads all elements as a flat list of items, and another adds them. */
+  readonly items?: ItemCommands;
+  /** Set if the host implements the type (module-value.ts). */
+  readonly module?: ModuleRules;
 }
 
-/** Returns the kind of the module type with a number. Stored data depends on that number. */
-export const moduleKind = (number: 0 | 1 | 2 | 3): number => 7 | (number << 4);
+export interface ItemCommands {
+  /** The name of the command, and its arguments after the key. */
+  readonly read: readonly string[];
+  readonly add: string;
+  readonly perElement: 1 | 2;
+}
 
-/** Returns the kind in the first byte of a collection. */
-export const kindIn = (first: number): number => first & ((first & 7) === 7 ? 0x37 : 7);
+export interface ModuleElement {
+  readonly name: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+export interface ModuleRules {
+  /** Returns true if an imported element is one that the type's commands could have stored. */
+  isValid(element: ModuleElement): boolean;
+  /** Returns the command that adds an element to a key. */
+  commandOf(key: Uint8Array, element: ModuleElement): readonly (string | Uint8Array)[];
+}
+
+export type ModuleType = ValueType & { readonly module: ModuleRules };
+
+/** All module types share these bits, and have their number in place of the encoding flags. */
+const MODULE_KIND = 0x07;
+const MODULE_NUMBER_MASK = 0x30;
+
+/** Returns the kind of the module type with a number. Stored data depends on that number. */
+export const moduleKind = (number: 0 | 1 | 2 | 3): number => MODULE_KIND | (number << 4);
+
+/** Returns the kind in the first byte of a stored collection. */
+export function kindIn(first: number): number {
+  const kind = first & MODULE_KIND;
+  return kind === MODULE_KIND ? kind | (first & MODULE_NUMBER_MASK) : kind;
+}

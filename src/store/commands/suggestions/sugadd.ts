@@ -1,13 +1,12 @@
 // FT.SUGADD key string score [INCR] [PAYLOAD payload]
 
 import {
-  decodeSuggestion,
   dictionaryOf,
-  encodeSuggestion,
   readSuggestion,
   SUGGESTION_FACTS,
   unknownOption,
 } from "../../suggestions/dictionary.ts";
+import { decodeSuggestion, encodeSuggestion } from "../../suggestions/suggestion.ts";
 import { type Call, type Command, CommandError } from "../command.ts";
 import { readNumber } from "../geo/coordinates.ts";
 

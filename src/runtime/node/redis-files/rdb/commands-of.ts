@@ -1,9 +1,10 @@
 // The commands that create a key of an RDB file in a node. A stream is sent with RESTORE. All other
-// types are sent as commands that run in the kernel, a large value in several of them.
+// types are sent as their own write commands, a large value in several of them.
 
 import { fromLatin1 } from "../../../../base/latin1.ts";
 import { expiring, word, words } from "../../../../entropy/commands/command-words.ts";
 import type { Command } from "../../../../entropy/commands/read-commands.ts";
+import { commandsOfModule } from "../../../../entropy/commands/value-commands.ts";
 import { MAX_EXPIRY_MS } from "../../../../store/commands/parse.ts";
 import { scoreText } from "../../../../store/commands/score-text.ts";
 import { sealPayload } from "../../../../store/rdb/payload.ts";
@@ -13,16 +14,11 @@ import type { FilePart } from "../../../../store/rdb/read-file.ts";
 import { readStream } from "../../../../store/rdb/read-stream.ts";
 import { readElements } from "../../../../store/rdb/read-value.ts";
 import { versionOf } from "../../../../store/rdb/value-types.ts";
+import { typeNamed } from "../../../../store/types/registry.ts";
 import type { RdbFile } from "./rdb-file.ts";
 
 export type KeyPart = Extract<FilePart, { readonly is: "key" }>;
 
-const ADDING = {
-  list: word("RPUSH"),
-  set: word("SADD"),
-  zset: word("ZADD"),
-  hash: word("HSET"),
-} as const;
 const SET = word("SET");
 const DEL = word("DEL");
 /** Maximum number of arguments, and of bytes, in one command. */
@@ -59,9 +55,14 @@ export function* commandsOf(
 function* commandsOfValue(
   file: RdbFile,
   input: RdbInput,
-  { key, expiry, kind, type }: KeyPart,
+  part: KeyPart,
   now: number,
 ): Generator<Command, void, void> {
+  const { key, expiry, kind, type } = part;
+  if (kind === "module") {
+    yield* commandsOfModule(part.contents.type.module, key, part.contents.elements, expiry);
+    return;
+  }
   if (kind === "string") {
     const value = input.string();
     yield expiry === 0n ? [SET, key, value] : words(["SET", key, value, "PXAT", String(expiry)]);
@@ -78,7 +79,8 @@ function* commandsOfValue(
   }
   yield [DEL, key];
   const step = kind === "hash" ? 2 : 1;
-  let command = [ADDING[kind], key];
+  const adding = word(typeNamed(kind)!.items!.add);
+  let command = [adding, key];
   let bytes = 0;
   let fieldExpiries: Command[] = [];
   for (const { items, scores, expiries } of readElements(input, type)) {
@@ -90,7 +92,7 @@ function* commandsOfValue(
       if (command.length >= MOST_ITEMS || (bytes > 0 && bytes + added > MOST_BYTES)) {
         yield command;
         yield* fieldExpiries;
-        command = [ADDING[kind], key];
+        command = [adding, key];
         bytes = 0;
         fieldExpiries = [];
       }

@@ -9,18 +9,11 @@ import { RdbOutput } from "../../../../store/rdb/rdb-output.ts";
 import { shownKey } from "../../../../store/rdb/read-file.ts";
 import { TYPE, versionOf } from "../../../../store/rdb/value-types.ts";
 import { writeRest } from "../../../../store/rdb/write-stream.ts";
-import { type Feature, moduleKeysRefusal, type RdbContents } from "./look-through.ts";
+import { typeNamed } from "../../../../store/types/registry.ts";
+import { moduleKeysRefusal, type RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
 const PROBE_KEY = "ringlet:import:probe";
-/** Read commands that fail in a database that does not have a feature. */
-const PROBES: Readonly<Partial<Record<Feature, readonly string[]>>> = {
-  list: ["LLEN", PROBE_KEY],
-  set: ["SCARD", PROBE_KEY],
-  zset: ["ZCARD", PROBE_KEY],
-  stream: ["XLEN", PROBE_KEY],
-  "expiring field": ["HTTL", PROBE_KEY, "FIELDS", "1", "field"],
-};
 /** The size of a command without its key and its longest argument: see commands-of.ts. */
 const COMMAND_MARGIN_BYTES = 1024;
 
@@ -38,7 +31,7 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
       throw misfit(`it has keys in database ${database}, and the node says: ${refusal}`);
     }
     for (const [feature, key] of features) {
-      const probe = PROBES[feature];
+      const probe = probeOf(feature);
       const reason = probe && errorOf(await node.probe(...probe));
       if (!reason) continue;
       throw misfit(`database ${database} cannot store the key ${shownKey(key)}: ${reason}`);
@@ -53,6 +46,13 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
     }
   }
   await requireLength(node, contents);
+}
+
+/** Returns a read command that fails in a database that does not have a feature. */
+function probeOf(feature: string): readonly string[] | undefined {
+  if (feature === "expiring field") return ["HTTL", PROBE_KEY, "FIELDS", "1", "field"];
+  const name = typeNamed(feature)?.probe;
+  return name === undefined ? undefined : [name, PROBE_KEY];
 }
 
 /** Returns the newest encoding of streams that the node reads in all databases with streams. */

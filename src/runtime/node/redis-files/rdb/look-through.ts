@@ -5,13 +5,12 @@ import type { RdbInput } from "../../../../store/rdb/rdb-input.ts";
 import { readFile } from "../../../../store/rdb/read-file.ts";
 import { readStream } from "../../../../store/rdb/read-stream.ts";
 import { readElements } from "../../../../store/rdb/read-value.ts";
-import type { ValueKind } from "../../../../store/rdb/value-types.ts";
 import type { Progress } from "../progress.ts";
 import { hasPassed, type KeyPart } from "./commands-of.ts";
 import type { RdbFile } from "./rdb-file.ts";
 
-/** The requirements that an import places on one database of the target. */
-export type Feature = ValueKind | "expiring field";
+/** What an import requires of a database: the name of a type, or "expiring field". */
+type Feature = string;
 
 export interface RdbContents {
   keys: number;
@@ -82,7 +81,7 @@ export function lookThrough(input: RdbInput, now: number, progress: Progress): R
 }
 
 /**
- * Builds the error for a file with module keys. `which` names the modules, as in "of ReJSON-RL".
+ * Builds the error for a file with module keys. `which` names the modules, as in "of MBbloom--".
  */
 export const moduleKeysRefusal = (which: string): RdbError =>
   new RdbError(
@@ -107,7 +106,8 @@ function addKey(contents: RdbContents, part: KeyPart, size: ValueSize, now: numb
   contents.keys++;
   const features = contents.databases.get(database) ?? new Map<Feature, Uint8Array>();
   contents.databases.set(database, features);
-  if (!features.has(kind)) features.set(kind, key.slice());
+  const typeName = kind === "module" ? part.contents.type.name : kind;
+  if (!features.has(typeName)) features.set(typeName, key.slice());
   if (size.hasExpiringFields) features.set("expiring field", key.slice());
   if (kind === "stream") contents.streamTypes.add(part.type);
   contents.mostBytes +=
@@ -119,7 +119,8 @@ function addKey(contents: RdbContents, part: KeyPart, size: ValueSize, now: numb
 }
 
 /** Reads a value. Hash fields that have expired are not counted. */
-function sizeOfValue(input: RdbInput, { kind, type }: KeyPart, now: number): ValueSize {
+function sizeOfValue(input: RdbInput, part: KeyPart, now: number): ValueSize {
+  const { kind, type } = part;
   const size: ValueSize = { elements: 0, bytes: 0, longest: 0, hasExpiringFields: false };
   const add = ({ length }: Uint8Array) => {
     size.elements++;
@@ -127,7 +128,12 @@ function sizeOfValue(input: RdbInput, { kind, type }: KeyPart, now: number): Val
     if (length > size.longest) size.longest = length;
   };
   if (kind === "string") add(input.string());
-  else if (kind === "stream") {
+  else if (kind === "module") {
+    for (const { name, value } of part.contents.elements) {
+      add(name);
+      add(value);
+    }
+  } else if (kind === "stream") {
     const begin = input.position;
     for (const entries of readStream(input, type)) {
       for (const { items } of entries) items.forEach(add);

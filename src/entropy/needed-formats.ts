@@ -1,0 +1,57 @@
+// Checks that a cluster has switched to the formats that the contents of a snapshot need.
+
+import type { RingFormatName } from "../base/ring-format.ts";
+import { decodeWrite, FRAME, FRAME_FLAG, frameHead } from "../link/frame.ts";
+import { CommandError } from "../store/commands/command.ts";
+import { requireRingFormat } from "../store/commands/ring-formats.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { hasElements } from "../store/replication/element-frames.ts";
+import { typeOfKind, VALUE_TYPES } from "../store/types/registry.ts";
+import { EntropyError } from "./entropy-error.ts";
+
+/** Returns the ring format that a record needs. `anyState` is hasMergeStates() of its stream. */
+export function formatOfRecord(frame: Uint8Array, anyState: boolean): RingFormatName {
+  if (!anyState && !hasElements(frame)) return "initial";
+  const head = frameHead(frame);
+  const isCollection = head.type === FRAME.write && (head.flags & FRAME_FLAG.object) !== 0;
+  const type = isCollection ? typeOfKind(decodeWrite(frame).value[0]!) : undefined;
+  return type?.module === undefined ? "allTypes" : type.ringFormat;
+}
+
+/** Throws EntropyError ENTROPY_BAD_RECORD if a store cannot hold the type of a record yet. */
+export function requireTypeOf(
+  store: EmbeddedStore | undefined,
+  frame: Uint8Array,
+  anyState = false,
+): void {
+  const refusal = typesRefusal(store, formatOfRecord(frame, anyState));
+  if (refusal === undefined) return;
+  throw new EntropyError("ENTROPY_BAD_RECORD", `nothing of the stream was applied: ${refusal}`);
+}
+
+/**
+ * Returns the reason if a store cannot yet hold the types that came with a ring format. `store` is
+ * undefined for strict databases that have not started.
+ */
+export function typesRefusal(
+  store: EmbeddedStore | undefined,
+  format: RingFormatName,
+): string | undefined {
+  if (format === "initial") return undefined;
+  const types = VALUE_TYPES.filter(({ ringFormat }) => ringFormat === format);
+  const missing = types.find(({ logVersion = 0 }) => logVersion > (store?.logVersion ?? 0));
+  if (missing !== undefined) {
+    return `${missing.plural} need log version ${missing.logVersion}, which the strict databases use once all members are upgraded and running`;
+  }
+  const features =
+    format === "allTypes"
+      ? "lists, sets, sorted sets, streams or hash fields that expire"
+      : types.map(({ plural }) => plural).join(" or ");
+  try {
+    if (store !== undefined) requireRingFormat(store, format, features);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    return error.message.replace(/^ERR |; nothing was changed/g, "");
+  }
+}
