@@ -22,7 +22,7 @@ export { findFrom as listSearch } from "./commands/list-search";
 export { insertElement as listInsert, removeElement as listRemove } from "./types/lists";
 export { putSlice as collectionSlice, putWhole as collectionFrame, sliceBytes as collectionSliceBytes, wholeBytes as collectionFrameBytes } from "./disk/elements";
 export { deferExpiry, dropDeferred } from "./disk/restore-elements";
-export { settle as collectionSettle } from "./types/collection";
+export { hasUsedModules, settle as collectionSettle } from "./types/collection";
 export { moduleFind, moduleFoundLength, modulePut, moduleRemove } from "./types/modules";
 export { fieldExpire, fieldExpiry } from "./types/fields";
 export { createStream as streamMake, putEntry as streamPut, rankOfName as streamRank, removeFrom as streamRemove } from "./types/streams";

@@ -81,6 +81,13 @@ let key: u32 = 0;
 let keyLength: u32 = 0;
 let keyHash: u32 = 0;
 
+let hasCreatedModule: bool = false;
+
+/** Returns true if this kernel has ever created or loaded a value of a module type. */
+export function hasUsedModules(): bool {
+  return hasCreatedModule;
+}
+
 /** Opens the collection of a key. `at` is the record of a collection, or 0 if there is none. */
 export function openRecord(at: u32, ofDatabase: u32, hash: u32, keyAt: u32, length: u32): void {
   if (RING) completeWrite();
@@ -145,6 +152,7 @@ export function create(ofKind: u32, count: u32, bytes: u32): bool {
   if (!write(isWide ? live + count : live, 0, true)) return false;
   store<u32>(root, ofKind | (isWide ? WIDE : 0));
   kind = ofKind & KIND_MASK;
+  if (kind == MODULE) hasCreatedModule = true;
   isLarge = false;
   if (RING) beginState(wasVisible, wasOtherKind);
   return true;

@@ -2,7 +2,9 @@
 // elements like the fields of a hash. Only the host knows what the elements mean.
 
 import { bytesInLeaf, valueAt, valueLength } from "../collections/element";
-import { recordValue, recordValueLength } from "../records/record";
+import { MAX_LEAF } from "../collections/nodes";
+import { arenaHasRoom } from "../records/arena";
+import { recordSize, recordValue, recordValueLength } from "../records/record";
 import { create, openRoot, record, settle } from "./collection";
 import { find, put, PUT_NOTHING, remove } from "./named";
 
@@ -19,6 +21,8 @@ export function moduleFoundLength(): u32 {
 
 /** Writes an element to the open key, which may be missing. Returns false if there is no memory. */
 export function modulePut(kind: u32, name: u32, length: u32, value: u32, bytes: u32): bool {
+  // put() removes the old element before it enlarges the record, so that step must not fail.
+  if (record != 0 && !arenaHasRoom(recordSize(record) + MAX_LEAF)) return false;
   if (record == 0 && !create(kind, 1, bytesInLeaf(length, bytes, true))) return false;
   const outcome = put(name, length, value, bytes);
   settle();

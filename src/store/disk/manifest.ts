@@ -9,20 +9,24 @@
  * renaming it. The other lines are appended about once per second and never synced. A torn line is
  * ignored.
  */
+
 import { crc32 } from "../../base/crc32.ts";
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { LATEST_RING_FORMAT, RING_FORMAT } from "../../base/ring-format.ts";
+import type { EmbeddedStore } from "../embedded-store.ts";
 import { damaged } from "./damage.ts";
 import type { Disk, DiskFile } from "./disk.ts";
 import { DRAFT_END, type Facts } from "./files.ts";
 
 export const MANIFEST = "manifest";
 /**
- * The newest directory version, which has a single file or the records of offline devices. Version
- * 1 has no manifest. A release refuses to open a directory with a version that it does not know.
+ * The newest directory version, which has module types or search indexes. Version 1 has no
+ * manifest. A release refuses to open a directory with a version that it does not know.
  */
-const FOLDER_VERSION = 5;
+const FOLDER_VERSION = 6;
+/** The version of a directory that has a single file or the records of offline devices. */
+const SINGLE_FILE_VERSION = 5;
 /** The version of a directory whose member has switched to a newer ring format. */
 const RING_FORMAT_VERSION = 4;
 /** The version of a folder that stores collections by element, and has no `ringFormat`. */
@@ -50,7 +54,12 @@ export interface TableContents {
   readonly isSingle?: boolean | undefined;
   /** True if the files may contain the records of offline devices. */
   readonly hasDevices?: boolean | undefined;
+  /** True if the files may contain values of module types, or definitions of search indexes. */
+  readonly hasModules?: boolean | undefined;
 }
+
+/** Returns the value of TableContents.hasModules for a store. */
+export const hasModules = (store: EmbeddedStore): boolean => store.types.hasUsedModules() !== 0;
 
 export interface RecordsContents {
   /** The ID of the last durable transaction. */
@@ -225,7 +234,8 @@ const MOST_GROWTHS = 600;
 
 /** Returns the lowest version that describes a folder, so that older releases can open it. */
 function versionOf({ ringFormat, table }: Contents): number {
-  if (table?.isSingle === true || table?.hasDevices === true) return FOLDER_VERSION;
+  if (table?.hasModules === true) return FOLDER_VERSION;
+  if (table?.isSingle === true || table?.hasDevices === true) return SINGLE_FILE_VERSION;
   if (ringFormat !== undefined) return RING_FORMAT_VERSION;
   return table?.hasElements === true ? ELEMENTS_VERSION : PLAIN_VERSION;
 }

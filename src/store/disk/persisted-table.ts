@@ -274,6 +274,7 @@ export class PersistedTable implements Settling {
 
   #append(entry: Uint8Array): boolean {
     try {
+      if (this.#files.isSingle) this.#files.updateVersion();
       this.#files.changes.append(entry);
     } catch (error) {
       this.counters.failures++;

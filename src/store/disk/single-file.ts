@@ -11,7 +11,7 @@ import { withoutCeiling } from "./ceiling.ts";
 import type { Disk } from "./disk.ts";
 import { EntryRoom } from "./entries.ts";
 import { type Facts, factsFrame, fileName, HEAD, type Owner } from "./files.ts";
-import { MANIFEST, manifestLine, readManifest } from "./manifest.ts";
+import { hasModules, MANIFEST, manifestLine, readManifest } from "./manifest.ts";
 import type { Restored } from "./restore.ts";
 import type { MemberFacts } from "./table-files.ts";
 import { PAGE_BYTES, tablePages } from "./table-writer.ts";
@@ -54,6 +54,8 @@ export class SingleFile {
   readonly #hasNewFacts: boolean;
   #facts: Facts;
   #ringFormat: number | undefined;
+  /** The value of `hasModules` in the stored manifest. */
+  #hasModules: boolean;
   /** The newest stamp that the file is known to cover. */
   #storedStamp: bigint;
 
@@ -77,6 +79,7 @@ export class SingleFile {
     this.#storedStamp = store.newestStamp;
     const manifest = readManifest(disk);
     this.#ringFormat = manifest.state === "whole" ? manifest.contents.ringFormat : undefined;
+    this.#hasModules = manifest.state === "whole" && manifest.contents.table?.hasModules === true;
   }
 
   /** True if there is no intact single file yet, so that nothing may be appended. */
@@ -122,6 +125,14 @@ export class SingleFile {
     return store.changes.isComplete && hasOnlyExpiredKeys(store);
   }
 
+  /**
+   * Raises the directory's version if the next write needs that. Throws RingletError DISK_FULL or
+   * DISK_FAILED.
+   */
+  updateVersion(): void {
+    if (!this.#hasModules && hasModules(this.#parts.store)) this.#writeManifest();
+  }
+
   /** Records that the file has all changes so far. */
   noteStored(): void {
     this.#storedStamp = this.#parts.store.newestStamp;
@@ -147,7 +158,7 @@ export class SingleFile {
       snapshot.bytes += write([start]);
       for (const frames of batched(tablePages(store, "in slices"))) snapshot.bytes += write(frames);
       write([factsFrame({ ...this.#facts, snapshot })]);
-      if (this.needsSnapshot) this.#writeManifest();
+      if (this.needsSnapshot || hasModules(store) !== this.#hasModules) this.#writeManifest();
     };
     try {
       withoutCeiling(store.kernel, () => disk.replaceSingleFile(replace));
@@ -160,13 +171,19 @@ export class SingleFile {
   }
 
   #writeManifest(): void {
-    const { disk } = this.#parts;
-    const table = { files: { [SINGLE_FILE]: HEAD.length }, power: disk.power, isSingle: true };
+    const { disk, store } = this.#parts;
+    const table = {
+      files: { [SINGLE_FILE]: HEAD.length },
+      power: disk.power,
+      isSingle: true,
+      ...(hasModules(store) && { hasModules: true }),
+    };
     const ringFormat = this.#ringFormat;
     disk.replace(
       MANIFEST,
       manifestLine({ table, ...(ringFormat !== undefined && { ringFormat }) }),
     );
+    this.#hasModules = hasModules(store);
   }
 
   async close(): Promise<void> {}

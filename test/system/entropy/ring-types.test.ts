@@ -32,6 +32,9 @@ const LINES = [
   ...["XADD stream 1-1 f 1", "XADD stream 2-1 f 2", "XADD stream 3-1 f 3", "XDEL stream 3-1"],
   ...["XGROUP CREATE stream g 0", "XREADGROUP GROUP g c COUNT 1 STREAMS stream >"],
   "XGROUP CREATE empty g $ MKSTREAM",
+  ...['JSON.SET json $ {"2":1.0,"1":["é"]}', "PEXPIREAT json 9000000000000"],
+  ...[`JSON.SET vector $ [${numbers}]`, "JSON.ARRPOP vector"],
+  ...["FT.SUGADD words one 1.5 PAYLOAD p", "FT.SUGADD words two 2", "FT.SUGDEL words two"],
   ...["SELECT 3", `RPUSH long ${numbers.join(" ")}`, `SADD many ${numbers.join(" ")}`],
   ...[`HSET wide f ${"v".repeat(1_200_000)} g w`, "SELECT 0"],
 ];
@@ -73,7 +76,7 @@ async function expectEverywhere(ring: InProcessRing, contents: unknown): Promise
 it("a ring's snapshot loads into a ring, a standalone node and strict databases", async () => {
   const source = await startRing(2);
   const { path, contents } = await exported(source.node(0));
-  expect(Object.keys(contents)).toHaveLength(14);
+  expect(Object.keys(contents)).toHaveLength(17);
 
   const ring = await startRing(2);
   await importTo(ring.node(1), path);

@@ -71,6 +71,10 @@ async function readValue(
         recordOf(await ask("XINFO", "STREAM", key, "FULL", "COUNT", 0)),
         idleConsumers,
       );
+    case "ReJSON-RL":
+      return ask("JSON.GET", key);
+    case "trietype0":
+      return ask("DUMP", key);
     default:
       return ask("GET", key);
   }

@@ -31,6 +31,18 @@ describe("a page", () => {
     expect(await page.get("a:string")).toBeUndefined();
   });
 
+  it("replays its change of a JSON path on the server's newer document", async () => {
+    const stage = new Stage();
+    stage.server("JSON.SET", "a:doc", "$", '{"mine":0,"theirs":0}');
+    const { page } = await stage.online(stage.browser());
+    void page.execute(["JSON.NUMINCRBY", "a:doc", "$.mine", "1"]);
+    stage.server("JSON.SET", "a:doc", "$.theirs", "2");
+    expect(read(page, "JSON.GET", "a:doc")).toBe('{"mine":1,"theirs":0}');
+    await stage.world.advance(1000);
+    expect(read(page, "JSON.GET", "a:doc")).toBe('{"mine":1,"theirs":2}');
+    expect(stage.server("JSON.GET", "a:doc")).toContain('{"mine":1,"theirs":2}');
+  });
+
   it("sees a write at once, and resolves it only when it is durable", async () => {
     const stage = new Stage();
     const browser = stage.browser();

@@ -73,6 +73,10 @@ export function contentOf(harness: Harness, key: string): string {
       return `zset ${items("zrange", key, 0, -1, "withscores").join(" ")}`;
     case "list":
       return `list ${items("lrange", key, 0, -1).join(" ")}`;
+    case "ReJSON-RL":
+      return `json ${harness.run("json.get", key)}`;
+    case "trietype0":
+      return `${harness.run("ft.suglen", key)} suggestions`;
     default:
       return `stream ${items("xrange", key, "-", "+").join(" ")}`;
   }

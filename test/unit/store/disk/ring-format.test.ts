@@ -60,6 +60,14 @@ test("the format survives a restart and a rewrite of the table", async () => {
   expect(formatOn(second)).toBe(2);
 });
 
+test("a second switch is stored although the first is still being written", async () => {
+  const node = await started();
+  const outcomes = switchAndWrite(node);
+  node.table.storeRingFormat(3);
+  await node.runtime.advance(500);
+  expect([outcomes, formatOn(node)]).toEqual([[true], 3]);
+});
+
 test("a full disk refuses writes until it has stored the format", async () => {
   const node = await started();
   node.disk.maxBytes = node.disk.usedBytes;
