@@ -4,6 +4,7 @@
 import { RingletError } from "../base/errors.ts";
 import { FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
+import { moduleFormatOf } from "../store/rdb/module-values.ts";
 import { AUX_ELEMENTS, ELEMENT, ELEMENT_BYTES } from "../store/replication/element-frames.ts";
 import { typeOfKind } from "../store/types/registry.ts";
 
@@ -32,18 +33,18 @@ export interface PlainElement {
 /** Decodes a complete collection. Throws RingletError BAD_FRAME if it is malformed. */
 export function readElements(frame: Uint8Array, write: WriteFrame): CollectionElements {
   const kind = write.value[0]!;
-  const type = typeOfKind(kind);
+  const module = moduleFormatOf(kind);
   const items: Uint8Array[] = [];
   const expiring: [Uint8Array, number][] = [];
   for (const { name, value, expiry } of plainElements(frame, write)) {
-    check(type!.module?.isValid({ name, value }) ?? true);
+    check(module?.isValid({ name, value }) ?? true);
     items.push(name);
     if (kind === KIND.hash || kind === KIND.stream) items.push(value);
     if (expiry !== 0) expiring.push([name, expiry]);
     if (kind !== KIND.zset) continue;
     items.push(scoreText(new DataView(value.buffer, value.byteOffset).getFloat64(0, true)));
   }
-  return { type: type!.name, items, expiring };
+  return { type: typeOfKind(kind)!.name, items, expiring };
 }
 
 /** Yields the elements of a complete collection. Throws RingletError BAD_FRAME. */

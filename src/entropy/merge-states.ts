@@ -9,10 +9,10 @@ import { concat } from "../codec/concat.ts";
 import { decodeWrite, encodeWrite, FRAME_FLAG, type WriteFrame } from "../link/frame.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { KIND } from "../store/kernel/kernel-types.ts";
+import { moduleFormatOf } from "../store/rdb/module-values.ts";
 import { type Applied, applyFrame } from "../store/replication/apply.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
 import { malformedState } from "../store/replication/object-state-error.ts";
-import { typeOfKind } from "../store/types/registry.ts";
 import { type PlainElement, plainElements } from "./collection-elements.ts";
 
 const FRAME_BYTES = 1024 * 1024;
@@ -32,7 +32,7 @@ export function checkState(value: Uint8Array): void {
     if (at + 4 > value.length) throw malformedState("it is cut off");
     return data.getUint32(at, true);
   };
-  const module = typeOfKind(value[0]!)?.module;
+  const module = moduleFormatOf(value[0]!);
   let at = HEADER_BYTES;
   for (let left = u32(HEADER_BYTES - 4); left > 0; left--) {
     const flags = value[at + 11]!;

@@ -15,7 +15,7 @@ export function formatOfRecord(frame: Uint8Array, anyState: boolean): RingFormat
   const head = frameHead(frame);
   const isCollection = head.type === FRAME.write && (head.flags & FRAME_FLAG.object) !== 0;
   const type = isCollection ? typeOfKind(decodeWrite(frame).value[0]!) : undefined;
-  return type?.module === undefined ? "allTypes" : type.ringFormat;
+  return type === undefined || type.ringFormat === "initial" ? "allTypes" : type.ringFormat;
 }
 
 /** Throws EntropyError ENTROPY_BAD_RECORD if a store cannot hold the type of a record yet. */

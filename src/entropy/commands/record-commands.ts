@@ -6,10 +6,10 @@ import { sameBytes } from "../../base/same-bytes.ts";
 import { decodeWrite, FRAME, FRAME_FLAG, frameHead, type WriteFrame } from "../../link/frame.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
 import { TAG_BYTES } from "../../store/kernel/kernel.ts";
+import { moduleFormatOf } from "../../store/rdb/module-values.ts";
 import { hasElements } from "../../store/replication/element-frames.ts";
 import { decodeHashState } from "../../store/replication/hash-state.ts";
 import { isNewer, stampFrom } from "../../store/replication/stamp.ts";
-import { typeOfKind } from "../../store/types/registry.ts";
 import { plainElements, readElements } from "../collection-elements.ts";
 import { expiring, word, words } from "./command-words.ts";
 import type { Command } from "./read-commands.ts";
@@ -58,10 +58,10 @@ export class RecordTranslator {
   #collection(frame: Uint8Array, write: WriteFrame): RecordCommands | undefined {
     const { database, key, expiry } = write;
     if (expiry !== 0n && Number(expiry) <= this.#now()) return undefined;
-    const module = typeOfKind(write.value[0]!)?.module;
-    if (module !== undefined) {
+    const kind = write.value[0]!;
+    if (moduleFormatOf(kind) !== undefined) {
       const elements = plainElements(frame, write);
-      const commands = commandsOfModule(module, key, elements, expiryTime(Number(expiry)));
+      const commands = commandsOfModule(kind, key, elements, expiryTime(Number(expiry)));
       return { database, commands, continues: false };
     }
     const { type, items, expiring: fields } = readElements(frame, write);

@@ -3,8 +3,9 @@
 
 import type { RequestArgument } from "../../codec/request-writer.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
+import { moduleFormatOf } from "../../store/rdb/module-values.ts";
 import { typeNamed } from "../../store/types/registry.ts";
-import type { ModuleElement, ModuleRules } from "../../store/types/value-type.ts";
+import type { ModuleElement } from "../../store/types/value-type.ts";
 import { expiring, words } from "./command-words.ts";
 import type { Command } from "./read-commands.ts";
 import { bytesOf, itemsOf } from "./reply-values.ts";
@@ -68,12 +69,13 @@ export function commandsOfItems(
 
 /** Returns the commands that recreate a value of a module type from its elements. */
 export function commandsOfModule(
-  module: ModuleRules,
+  kind: number,
   key: Uint8Array,
   elements: Iterable<ModuleElement>,
   expiry: bigint,
 ): readonly Command[] {
-  const added = Array.from(elements, (element) => words(module.commandOf(key, element)));
+  const format = moduleFormatOf(kind)!;
+  const added = Array.from(elements, (element) => words(format.commandOf(key, element)));
   return [words(["DEL", key]), ...added, ...expiring(key, expiry)];
 }
 

@@ -9,7 +9,7 @@ import type { EmbeddedStore } from "../embedded-store.ts";
 import { KIND } from "../kernel/kernel-types.ts";
 import { HeldElements } from "../slices/held-elements.ts";
 import type { LongReply, LongWork, Steps } from "../slices/steps.ts";
-import { writeModuleValue } from "./module-values.ts";
+import { moduleFormatOf, writeModuleValue } from "./module-values.ts";
 import { sealPayload } from "./payload.ts";
 import { RdbOutput } from "./rdb-output.ts";
 import { OLDEST_VERSION, TYPE, versionOf } from "./value-types.ts";
@@ -38,13 +38,14 @@ export function dumpValue(call: Call, streamType: number = TYPE.stream2): void {
     return;
   }
   const output = new RdbOutput();
-  const valueType = database.valueType(entry);
-  if (valueType.kind === KIND.string) {
+  const { kind } = database.valueType(entry);
+  const module = moduleFormatOf(kind);
+  if (kind === KIND.string) {
     output.u8(TYPE.string).string(database.value(entry));
-  } else if (valueType.module !== undefined) {
+  } else if (module !== undefined) {
     const elements = new Elements(store, database.index, call.key(1));
-    writeModuleValue(output.u8(TYPE.module), valueType, elements.read(0, elements.size));
-  } else if (valueType.kind === KIND.stream) {
+    writeModuleValue(output.u8(TYPE.module), module, elements.read(0, elements.size));
+  } else if (kind === KIND.stream) {
     writeStream(output.u8(streamType), streamType, StreamValue.at(call, 1)!);
     reply.bulk(sealPayload(output, versionOf(streamType)));
     return;

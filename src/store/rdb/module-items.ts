@@ -1,18 +1,22 @@
 // The data of a Redis module in the RDB format: a sequence of items, each preceded by its type.
 
-import type { ModuleElement, ModuleType } from "../types/value-type.ts";
+import type { ModuleElement, ValueType } from "../types/value-type.ts";
 import { broken } from "./rdb-error.ts";
 import type { RdbInput } from "./rdb-input.ts";
 import type { RdbOutput } from "./rdb-output.ts";
 
-/** The serialization of a module type. Versions are the encoding versions of the Redis module. */
+/** Imports and exports a module type. Versions are the RDB encoding versions of the Redis module. */
 export interface ModuleFormat {
-  readonly type: ModuleType;
+  readonly type: ValueType;
   readonly readVersions: readonly number[];
   /** Returns valid elements. Throws RdbError. */
   read(input: ModuleInput, version: number): ModuleElement[];
   readonly writeVersion: number;
   write(output: ModuleOutput, elements: readonly ModuleElement[]): void;
+  /** Returns true if an element in a snapshot is one that the type's commands could have stored. */
+  isValid(element: ModuleElement): boolean;
+  /** Returns the command that adds an element to a key. */
+  commandOf(key: Uint8Array, element: ModuleElement): readonly (string | Uint8Array)[];
 }
 
 const ITEM = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;

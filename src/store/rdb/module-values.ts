@@ -3,7 +3,7 @@
 
 import { JSON_FORMAT } from "../json/rdb/format.ts";
 import { SUGGESTIONS_FORMAT } from "../suggestions/rdb.ts";
-import type { ModuleElement, ModuleType, ValueType } from "../types/value-type.ts";
+import type { ModuleElement, ValueType } from "../types/value-type.ts";
 import { type ModuleFormat, ModuleInput, ModuleOutput, passModule } from "./module-items.ts";
 import { RdbError } from "./rdb-error.ts";
 import type { RdbInput } from "./rdb-input.ts";
@@ -19,9 +19,13 @@ const VERSION_MASK = 1023n;
 const shiftOf = (letter: number): bigint => BigInt(58 - letter * 6);
 
 export interface ModuleContents {
-  readonly type: ModuleType;
+  readonly type: ValueType;
   readonly elements: readonly ModuleElement[];
 }
+
+/** Returns the format of a kind, or undefined if the kind is not that of a module type. */
+export const moduleFormatOf = (kind: number): ModuleFormat | undefined =>
+  FORMATS.find(({ type }) => type.kind === kind);
 
 /** Returns the name of the type in an ID. */
 export function moduleName(id: bigint): string {
@@ -51,13 +55,12 @@ export function readModuleValue(input: RdbInput, id: bigint): ModuleContents | u
 /** Writes the ID and the value of a module type. */
 export function writeModuleValue(
   output: RdbOutput,
-  type: ValueType,
+  format: ModuleFormat,
   elements: readonly ModuleElement[],
 ): void {
-  const format = FORMATS.find((each) => each.type === type)!;
   let id = BigInt(format.writeVersion);
   for (let at = 0; at < NAME_LENGTH; at++) {
-    id |= BigInt(LETTERS.indexOf(type.name[at]!)) << shiftOf(at);
+    id |= BigInt(LETTERS.indexOf(format.type.name[at]!)) << shiftOf(at);
   }
   const items = new ModuleOutput(output.integer(id));
   format.write(items, elements);

@@ -3,9 +3,10 @@
 // Strings and payloads end with a zero byte.
 
 import { concat } from "../../codec/concat.ts";
+import { scoreText } from "../commands/score-text.ts";
 import type { ModuleFormat } from "../rdb/module-items.ts";
 import type { ModuleElement } from "../types/value-type.ts";
-import { decodeSuggestion, encodeSuggestion } from "./suggestion.ts";
+import { decodeSuggestion, encodeSuggestion, isSuggestion } from "./suggestion.ts";
 import { SUGGESTIONS_TYPE } from "./type.ts";
 
 const VERSION = { plain: 0, payloads: 1, counts: 2 } as const;
@@ -34,5 +35,11 @@ export const SUGGESTIONS_FORMAT: ModuleFormat = {
       output.double(score);
       output.string(concat([payload, TERMINATOR]));
     }
+  },
+  isValid: ({ value }) => isSuggestion(value),
+  commandOf(key, { name, value }) {
+    const { score, payload } = decodeSuggestion(value);
+    const options = payload.length === 0 ? [] : ["PAYLOAD", payload];
+    return ["FT.SUGADD", key, name, scoreText(score), ...options];
   },
 };

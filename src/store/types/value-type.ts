@@ -19,8 +19,6 @@ export interface ValueType {
   readonly encoding: string;
   /** Set if one command reads all elements as a flat list of items, and another adds them. */
   readonly items?: ItemCommands;
-  /** Set if the host implements the type (module-value.ts). */
-  readonly module?: ModuleRules;
 }
 
 export interface ItemCommands {
@@ -34,15 +32,6 @@ export interface ModuleElement {
   readonly name: Uint8Array;
   readonly value: Uint8Array;
 }
-
-export interface ModuleRules {
-  /** Returns true if an imported element is one that the type's commands could have stored. */
-  isValid(element: ModuleElement): boolean;
-  /** Returns the command that adds an element to a key. */
-  commandOf(key: Uint8Array, element: ModuleElement): readonly (string | Uint8Array)[];
-}
-
-export type ModuleType = ValueType & { readonly module: ModuleRules };
 
 /** All module types share these bits, and have their number in place of the encoding flags. */
 const MODULE_KIND = 0x07;

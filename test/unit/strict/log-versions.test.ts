@@ -66,7 +66,9 @@ it("a member that comes back as an older release is named, and its writes are re
   restart(old, { maxLogVersion: 1 });
   await cluster.until(() => leader.logged.length !== 0);
   expect(leader.logged).toEqual([
-    expect.stringMatching(`^${old.node.name} is refused .* supports log version 1, .* version 3`),
+    expect.stringMatching(
+      `^${old.node.name} is refused .* supports log version 1, .* version ${LATEST_LOG_VERSION}`,
+    ),
   ]);
   expect(await cluster.run(old, "SET", "k", "v")).toMatch(/^-/);
   expect(await cluster.run(leader, "GET", "k")).toBe("$-1");

@@ -1,5 +1,6 @@
-// JSON documents in the RDB formats of RedisJSON and valkey-json.
+// Imports and exports JSON documents. Their RDB encodings are those of RedisJSON.
 
+import { sameBytes } from "../../../base/same-bytes.ts";
 import { CommandError } from "../../commands/command.ts";
 import type { ModuleFormat, ModuleInput } from "../../rdb/module-items.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
@@ -27,6 +28,8 @@ export const JSON_FORMAT: ModuleFormat = {
   },
   writeVersion: VERSION.text,
   write: (output, [document]) => output.string(document!.value),
+  isValid: ({ name, value }) => name.length === 0 && isCompactJson(value),
+  commandOf: (key, { value }) => ["JSON.SET", key, "$", value],
 };
 
 function readText(input: ModuleInput, version: number): Uint8Array {
@@ -35,4 +38,13 @@ function readText(input: ModuleInput, version: number): Uint8Array {
   if (version === VERSION.nodes) convertNode(input, writer);
   else convertCbor(RdbInput.of(input.string()), writer);
   return writer.text;
+}
+
+function isCompactJson(text: Uint8Array): boolean {
+  try {
+    return sameBytes(compactJson(text), text);
+  } catch (error) {
+    if (error instanceof CommandError) return false;
+    throw error;
+  }
 }

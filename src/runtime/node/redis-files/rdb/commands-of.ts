@@ -60,7 +60,7 @@ function* commandsOfValue(
 ): Generator<Command, void, void> {
   const { key, expiry, kind, type } = part;
   if (kind === "module") {
-    yield* commandsOfModule(part.contents.type.module, key, part.contents.elements, expiry);
+    yield* commandsOfModule(part.contents.type.kind, key, part.contents.elements, expiry);
     return;
   }
   if (kind === "string") {
