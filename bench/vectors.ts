@@ -19,6 +19,8 @@ import {
 const GOALS = { insert: 1.5, query: 1.3, usearch: 1.5, Orama: 10 };
 const INSERTS_PER_TURN = 1000;
 const SCANS_PER_TURN = 5;
+/** Uncounted scans, which warm up the JIT compiler. */
+const WARM_UP_SCANS = 100;
 
 /** The processor time of one operation in µs. */
 interface Times {
@@ -35,7 +37,7 @@ export async function vectorsBench({ quick, repetitions }: BenchOptions): Promis
   const data = readVectorData(quick);
   const comparisons = [
     ...(await compareGraphs(data, repetitions)),
-    ...compareScans({ ...data, queries: data.queries.slice(0, SCANS_PER_TURN) }, repetitions),
+    ...compareScans(data, repetitions),
   ];
   const goals = comparisons.map(goalOf);
   const table = {
@@ -89,9 +91,11 @@ async function compareGraphs(
   return comparisons;
 }
 
-function compareScans(data: VectorData, repetitions: number): Comparison[] {
+function compareScans(all: VectorData, repetitions: number): Comparison[] {
+  const data = { ...all, queries: all.queries.slice(0, SCANS_PER_TURN) };
   const ours = new RingletVectors({ metric: "COSINE" });
   ours.add(data.vectors);
+  ours.search(all.queries.slice(0, WARM_UP_SCANS));
   const scanOurs = () => ours.search(data.queries);
   const peers = [
     ["usearch", usearchScan],

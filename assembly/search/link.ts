@@ -42,8 +42,8 @@ export function link(id: u32, ef: u32): bool {
   return true;
 }
 
-/** Searches for the neighbors of a node on each of its levels, and replaces its links. */
-export function chooseLinks(id: u32, ef: u32): void {
+/** Searches for the neighbors of a node on each of its levels, and links it to them. */
+function chooseLinks(id: u32, ef: u32): void {
   setQuery(originalOf(id));
   beginWalk(Purpose.Linking, u32.MAX_VALUE);
   const top = min(levelOf(id), levelOf(entry));
@@ -51,13 +51,13 @@ export function chooseLinks(id: u32, ef: u32): void {
   for (let level = <i32>top; level >= 0; level--) {
     beginWalk(Purpose.Linking, u32.MAX_VALUE);
     const list = listAddress(id, level);
-    selectLinks(id, list, searchLevel(start, level, ef), degree);
+    selectLinks(list, searchLevel(start, level, ef), degree);
     if (linkCount(list) > 0) start = linkAt(list, 0);
   }
 }
 
 /** Adds the reverse of each link of a node. */
-export function linkBack(id: u32): void {
+function linkBack(id: u32): void {
   for (let level: u32 = 0; level <= levelOf(id); level++) {
     const list = listAddress(id, level);
     for (let i: u32 = 0; i < linkCount(list); i++) addLink(linkAt(list, i), id, level);
@@ -80,7 +80,7 @@ export function addLink(source: u32, target: u32, level: u32): void {
     if (stateOf(id) == State.Linked) push(beam, size++, candidateOf(separation(source, id), id));
   }
   sortHeap(beam, size);
-  selectLinks(source, list, size, count);
+  selectLinks(list, size, count);
 }
 
 /** Returns false if a new node has no links, or if duplicates take a quarter of its M links. */
@@ -92,11 +92,11 @@ function hasUsefulLinks(id: u32): bool {
 }
 
 /** Fills a list with up to `limit` of the sorted candidates in `beam`, in different directions. */
-function selectLinks(id: u32, list: usize, candidates: u32, limit: u32): void {
+function selectLinks(list: usize, candidates: u32, limit: u32): void {
   let count: u32 = 0;
   for (let i: u32 = 0; i < candidates && count < limit; i++) {
     const candidate = itemAt(beam, i);
-    if (idOf(candidate) == id || isCovered(candidate, count)) continue;
+    if (isCovered(candidate, count)) continue;
     setItem(beam, count, candidate);
     setLink(list, count++, idOf(candidate));
   }

@@ -17,27 +17,23 @@ import {
   State,
   stateOf,
 } from "./graph";
-import { capacity, listAddress } from "./layout";
-import { addLink, chooseLinks, linkBack } from "./link";
+import { capacity, found, listAddress } from "./layout";
+import { addLink } from "./link";
+import { clearVisits, visit } from "./walk";
 
-/**
- * Replaces the links of a node that lead to removed nodes, and returns true if there were any. May
- * replace the current query.
- */
-export function repair(id: u32, ef: u32): bool {
+/** The most removed nodes that the search for one replacement passes through. */
+const MAX_CROSSED_NODES: u32 = 4096;
+
+/** Replaces the links of a node that lead to removed nodes. Returns true if there were any. */
+export function repair(id: u32): bool {
   if (stateOf(id) == State.Absent) return false;
   let changed = false;
   for (let level: u32 = 0; level <= levelOf(id); level++) {
     const list = listAddress(id, level);
-    const lost = countLostLinks(list);
-    if (lost == 0) continue;
-    changed = true;
-    if (lost * 2 > linkCount(list) && stateOf(id) == State.Linked) {
-      // Too little is left of the neighborhood to find good replacements in it.
-      chooseLinks(id, ef);
-      linkBack(id);
-    } else {
-      replaceLostLinks(id, level);
+    for (let i = <i32>linkCount(list) - 1; i >= 0; i--) {
+      if (stateOf(linkAt(list, i)) == State.Linked) continue;
+      replaceLink(id, level, i);
+      changed = true;
     }
   }
   return changed;
@@ -57,41 +53,48 @@ export function replaceEntry(): void {
   }
 }
 
-function countLostLinks(list: usize): u32 {
-  let lost: u32 = 0;
-  for (let i: u32 = 0; i < linkCount(list); i++) lost += u32(stateOf(linkAt(list, i)) != State.Linked);
-  return lost;
-}
-
-function replaceLostLinks(id: u32, level: u32): void {
+function replaceLink(id: u32, level: u32, index: u32): void {
   const list = listAddress(id, level);
-  for (let i = <i32>linkCount(list) - 1; i >= 0; i--) {
-    const target = linkAt(list, i);
-    if (stateOf(target) == State.Linked) continue;
-    const replacement = nearestNewNeighbor(id, list, listAddress(target, level));
-    if (replacement == NO_NODE) {
-      const last = linkCount(list) - 1;
-      setLink(list, i, linkAt(list, last));
-      setLinkCount(list, last);
-    } else {
-      setLink(list, i, replacement);
-      // The removed node may have been the only way to reach this node.
-      if (stateOf(id) == State.Linked) addLink(replacement, id, level);
-    }
+  const replacement = findReplacement(id, level, linkAt(list, index));
+  if (replacement == NO_NODE) {
+    const last = linkCount(list) - 1;
+    setLink(list, index, linkAt(list, last));
+    setLinkCount(list, last);
+  } else {
+    setLink(list, index, replacement);
+    // The removed node may have been the only way to reach this node.
+    if (stateOf(id) == State.Linked) addLink(replacement, id, level);
   }
 }
 
-/** Returns the nearest node in the list `offered` that is not yet in the node's own list. */
-function nearestNewNeighbor(id: u32, own: usize, offered: usize): u32 {
+/**
+ * Returns the nearest neighbor of the removed node to which `id` has no link yet. If there is none,
+ * searches breadth first through further removed nodes, so that links bridge a removed region.
+ */
+function findReplacement(id: u32, level: u32, removed: u32): u32 {
+  const own = listAddress(id, level);
+  const queue = found;
+  let queued: u32 = 1;
+  store<u32>(queue, removed);
+  clearVisits();
+  visit(id);
+  visit(removed);
+
   let nearest = NO_NODE;
   let smallest = f32.POSITIVE_INFINITY;
-  for (let i: u32 = 0; i < linkCount(offered); i++) {
-    const other = linkAt(offered, i);
-    if (other == id || stateOf(other) != State.Linked || hasLink(own, other)) continue;
-    const distance = separation(id, other);
-    if (distance > smallest) continue;
-    smallest = distance;
-    nearest = other;
+  for (let next: u32 = 0; nearest == NO_NODE && next < min(queued, MAX_CROSSED_NODES); next++) {
+    const offered = listAddress(load<u32>(queue + 4 * next), level);
+    for (let i: u32 = 0; i < linkCount(offered); i++) {
+      const other = linkAt(offered, i);
+      if (!visit(other)) continue;
+      if (stateOf(other) == State.Removed) {
+        store<u32>(queue + 4 * queued++, other);
+      } else if (!hasLink(own, other)) {
+        const distance = separation(id, other);
+        if (distance <= smallest) nearest = other;
+        smallest = min(smallest, distance);
+      }
+    }
   }
   return nearest;
 }

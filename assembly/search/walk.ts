@@ -20,7 +20,7 @@ const VISIT_OVERHEAD_BYTES: u32 = 256;
 
 let purpose: Purpose = Purpose.Query;
 let visitsLeft: i32 = 0;
-/** The value in `visited` of the nodes that have been seen on the current level. */
+/** The value in `visited` of the nodes that have been seen. */
 let visitMark: u32 = 0;
 
 /**
@@ -52,7 +52,7 @@ export function descendTo(level: u32): u32 {
 /** Writes up to `ef` candidates to `beam`, nearest first, and returns their number. */
 export function searchLevel(start: u32, level: u32, ef: u32): u32 {
   clearVisits();
-  store<u8>(visited + start, visitMark);
+  visit(start);
   setBatchId(0, start);
   let batchSize: u32 = 1;
   let beamSize: u32 = 0;
@@ -86,8 +86,7 @@ function visitLinks(list: usize): u32 {
   for (let i: u32 = 0, count = linkCount(list); i < count; i++) {
     const id = linkAt(list, i);
     setBatchId(size, id);
-    size += u32(load<u8>(visited + id) != visitMark);
-    store<u8>(visited + id, visitMark);
+    size += u32(visit(id));
   }
   return size;
 }
@@ -99,7 +98,15 @@ function isWanted(id: u32, level: u32): bool {
   return ((<u32>load<u8>(allowed + id / 8) >> id % 8) & 1) != 0;
 }
 
-function clearVisits(): void {
+/** Marks a node as seen. Returns false if it has been seen since the last `clearVisits`. */
+@inline
+export function visit(id: u32): bool {
+  const isNew = load<u8>(visited + id) != visitMark;
+  store<u8>(visited + id, visitMark);
+  return isNew;
+}
+
+export function clearVisits(): void {
   if (++visitMark <= <u32>u8.MAX_VALUE) return;
   memory.fill(visited, 0, capacity);
   visitMark = 1;

@@ -104,7 +104,7 @@ export class Graph {
     const nodes = this.#store.editGraph();
     for (let checked = 1; repair.nextId <= this.#highestId; checked++) {
       const id = repair.nextId++;
-      const changed = !repair.removed.has(id) && nodes.repair(id, this.#efConstruction);
+      const changed = !repair.removed.has(id) && nodes.repair(id);
       if (changed || checked === STEP_NODES) return;
     }
     this.#releaseAll(repair.removed);

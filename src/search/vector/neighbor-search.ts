@@ -19,6 +19,8 @@ const ALWAYS_SCANNED = 1000;
 const VISIT_COST = 3;
 /** The usual number of visits for each node that a search of the graph returns. */
 const VISITS_PER_RESULT = 8;
+/** The graph ranks by estimates, so it must return more than k nodes to be ranked exactly. */
+const MIN_EF_PER_RESULT = 1.25;
 /** A filter multiplies ef by up to this factor, because it moves the results away from the query. */
 const MAX_FILTER_WIDENING = 4;
 /** A range query starts with this ef, and multiplies it until the search passes the radius. */
@@ -40,7 +42,8 @@ export class NeighborSearch {
     const { graph } = this.#vectors;
     const list = new NeighborList(k, Number.POSITIVE_INFINITY);
     if (graph === undefined) return this.#scanAll(list);
-    const ef = Math.max(k, this.#options.efRuntime ?? graph.options.efRuntime);
+    const efRuntime = this.#options.efRuntime ?? graph.options.efRuntime;
+    const ef = Math.max(efRuntime, Math.ceil(k * MIN_EF_PER_RESULT));
     const found = this.#searchGraph(graph, ef);
     return found === undefined ? this.#scanAll(list) : this.#rank(found, graph, list);
   }

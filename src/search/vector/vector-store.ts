@@ -23,7 +23,7 @@ interface SearchExports {
   searchGraph(ef: number, isFiltered: boolean, maxVisits: number): number;
   link(id: number, ef: number): number;
   markRemoved(id: number): void;
-  repair(id: number, ef: number): number;
+  repair(id: number): number;
   release(id: number): void;
   replaceEntry(): void;
   clearGraph(): void;
@@ -101,7 +101,7 @@ export class VectorStore {
     return found.slice(0, this.#exports.searchGraph(ef, query.allowed !== undefined, maxVisits));
   }
 
-  /** Returns the functions that change the graph. They overwrite the encoded query. */
+  /** Returns the functions that change the graph. Linking overwrites the encoded query. */
   editGraph(): GraphExports {
     this.#encoded = undefined;
     return this.#exports;

@@ -94,6 +94,13 @@ describe("an HNSW index", () => {
     },
   );
 
+  it("bridges the gap if the middle of a line of vectors is removed", () => {
+    let position = 0;
+    const vectors = create({ dimensions: 1 }).add(SIZE, () => Float32Array.of(position++));
+    vectors.maintain().remove(vectors.ids().slice(1000, 2000)).maintain();
+    expect(vectors.recall(() => Float32Array.of(random.between(1490, 1510)))).toBe(1);
+  });
+
   it("does not lose vectors that are linked while a query runs", () => {
     const vectors = create().add(4000, draw).maintain(1500);
     const query = vectors.index.nearest(vectors.vectors.get(3999)!, 1, { policy: "graph" });
