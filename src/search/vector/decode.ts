@@ -1,6 +1,7 @@
 // Converts the binary vectors of hashes and query parameters to float32.
 
 import { RingletError } from "../../base/errors.ts";
+import { float16 } from "../../base/half-floats.ts";
 import type { VectorField } from "../definition.ts";
 
 export const ELEMENT_BYTES = {
@@ -40,7 +41,7 @@ function convert(type: VectorField["elementType"], buffer: ArrayBuffer): Float32
     case "FLOAT64":
       return new Float32Array(new Float64Array(buffer));
     case "FLOAT16":
-      return new Float32Array(new Uint16Array(buffer)).map(halfToNumber);
+      return new Float32Array(new Uint16Array(buffer)).map(float16);
     case "BFLOAT16":
       // A bfloat16 is the upper half of a float32.
       return new Float32Array(
@@ -51,13 +52,4 @@ function convert(type: VectorField["elementType"], buffer: ArrayBuffer): Float32
     case "UINT8":
       return new Float32Array(new Uint8Array(buffer));
   }
-}
-
-/** Decodes an IEEE 754 binary16: a sign, 5 bits of exponent and 10 bits of fraction. */
-function halfToNumber(bits: number): number {
-  const exponent = (bits >> 10) & 0x1f;
-  const fraction = bits & 0x3ff;
-  if (exponent === 0x1f) return Number.NaN;
-  const units = exponent === 0 ? fraction : (0x400 + fraction) * (1 << (exponent - 1));
-  return (bits & 0x8000 ? -units : units) / 2 ** 24;
 }
