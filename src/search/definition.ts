@@ -35,6 +35,8 @@ interface CommonField {
   readonly noIndex?: true;
   readonly indexMissing?: true;
   readonly indexEmpty?: true;
+  /** WITHSUFFIXTRIE, which FT.INFO reports. Suffix queries work on all fields. */
+  readonly suffixTrie?: true;
 }
 
 export interface TextField extends CommonField {

@@ -1,6 +1,5 @@
 // Errors that several FT.* commands share.
 
-import { fromLatin1 } from "../base/latin1.ts";
 import { CommandError } from "../store/commands/command.ts";
 import type { ByteString } from "./definition.ts";
 
@@ -8,7 +7,7 @@ const MAX_EXCERPT_BYTES = 128;
 
 /** Returns the start of a client's text, for use in an error. */
 export function excerpt(text: ByteString): string {
-  return new TextDecoder().decode(fromLatin1(text.slice(0, MAX_EXCERPT_BYTES)));
+  return text.slice(0, MAX_EXCERPT_BYTES);
 }
 
 /** Refuses a feature of Redis by its name. `advice` says what to do instead. */

@@ -14,9 +14,13 @@ export const MAX_EF_RUNTIME = 1_000_000;
 export const MAX_QUERY_BYTES = 4 * 1024 * 1024;
 /** The maximum nesting of parentheses and operators. */
 export const MAX_QUERY_DEPTH = 256;
-/** The maximum number of words, tags and ranges in a query. */
-export const MAX_QUERY_TERMS = 32_768;
+/** The maximum number of words, tags, fields and operators in a query. */
+export const MAX_QUERY_TERMS = 65_536;
 /** The maximum length of a fuzzy term or a wildcard pattern. */
 export const MAX_PATTERN_BYTES = 256;
 /** The maximum of the offset and of the count in LIMIT. */
 export const MAX_RESULTS = 1_000_000;
+/** The maximum number of fields in RETURN. */
+export const MAX_RETURNED_FIELDS = 4096;
+/** The maximum total size of the documents that one FT.SEARCH returns. */
+export const MAX_RESULT_BYTES = 512 * 1024 * 1024;
