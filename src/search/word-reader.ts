@@ -19,9 +19,9 @@ export class WordReader {
     return this.#next >= this.#words.length;
   }
 
-  /** Returns the next argument in upper case without consuming it, or "" at the end. */
-  peek(): string {
-    return this.#words[this.#next]?.toUpperCase() ?? "";
+  /** Returns an upcoming argument in upper case without consuming it, or "" at the end. */
+  peek(ahead = 0): string {
+    return this.#words[this.#next + ahead]?.toUpperCase() ?? "";
   }
 
   /** Consumes the next argument and returns it in upper case. */

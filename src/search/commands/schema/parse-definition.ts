@@ -1,0 +1,112 @@
+// Parses the arguments of FT.CREATE and FT.ALTER into an index definition.
+
+import { CommandError } from "../../../store/commands/command.ts";
+import { parsePath } from "../../../store/json/path.ts";
+import { compileExpression } from "../../aggregate/expression/compile.ts";
+import type { ByteString, IndexDefinition } from "../../definition.ts";
+import { excerpt, unsupported } from "../../errors.ts";
+import { MAX_DEFINITION_BYTES, MAX_FIELDS, MAX_TEXT_FIELDS } from "../../limits.ts";
+import type { WordReader } from "../../word-reader.ts";
+import { readLanguage } from "../query-options.ts";
+import { readField } from "./parse-field.ts";
+
+/** Reads `name [option ...] SCHEMA field ...`. */
+export function readDefinition(words: WordReader): IndexDefinition {
+  const name = words.value("FT.CREATE");
+  const index: IndexDefinition = { name, on: "hash", prefixes: [""], score: 1, fields: [] };
+  while (!words.take("SCHEMA")) {
+    if (words.done) throw new CommandError("ERR No schema found: add SCHEMA and the fields");
+    Object.assign(index, readIndexOption(words));
+  }
+  if (index.on === "json" && index.scoreField !== undefined) parsePath(index.scoreField);
+  return withFields(index, words);
+}
+
+/** Reads `SCHEMA ADD field ...`, and returns the extended definition. */
+export function readAlteration(index: IndexDefinition, words: WordReader): IndexDefinition {
+  if (words.take("SKIPINITIALSCAN")) throw initialScanRequired();
+  if (words.take("SCHEMA") && words.take("ADD")) return withFields(index, words);
+  throw new CommandError("ERR expected SCHEMA ADD after the name of the index");
+}
+
+function readIndexOption(words: WordReader): Partial<IndexDefinition> {
+  const option = words.keyword();
+  switch (option) {
+    case "ON":
+      return { on: words.choice(option, ["hash", "json"]) };
+    case "PREFIX": {
+      const prefixes = words.list(option);
+      return prefixes.length === 0 ? {} : { prefixes };
+    }
+    case "FILTER":
+      return { filter: checkedFilter(words.value(option)) };
+    case "SCORE":
+      return { score: words.number(option, 0, 1) };
+    case "SCORE_FIELD":
+      return { scoreField: words.value(option) };
+    case "STOPWORDS":
+      return { stopWords: words.list(option) };
+    case "NOOFFSETS":
+      return { noOffsets: true };
+    case "NOFIELDS":
+      return { noFields: true };
+    case "NOFREQS":
+      return { noFrequencies: true };
+    case "LANGUAGE":
+      readLanguage(words);
+      return {};
+    case "MAXTEXTFIELDS":
+    case "NOHL":
+      // Every index can have the maximum number of TEXT fields, and none stores highlighting data.
+      return {};
+    case "SKIPINITIALSCAN":
+      throw initialScanRequired();
+    case "TEMPORARY":
+      throw unsupported(option, "remove the index with FT.DROPINDEX when it is no longer needed");
+    case "INDEXALL":
+    case "LANGUAGE_FIELD":
+    case "PAYLOAD_FIELD":
+      throw unsupported(option, "remove the option");
+    default:
+      throw words.unknown();
+  }
+}
+
+function checkedFilter(filter: ByteString): ByteString {
+  compileExpression(filter, { property: () => () => null });
+  return filter;
+}
+
+function initialScanRequired(): CommandError {
+  return unsupported("SKIPINITIALSCAN", "an index always covers existing keys. Remove the option");
+}
+
+/** Adds the fields that the remaining arguments declare. */
+function withFields(index: IndexDefinition, words: WordReader): IndexDefinition {
+  if (words.done) throw new CommandError("ERR Fields arguments are missing");
+  const fields = [...index.fields];
+  while (!words.done) {
+    const field = readField(words, index.on);
+    if (fields.some(({ name }) => name === field.name)) {
+      throw new CommandError(`ERR Duplicate field in schema - ${excerpt(field.name)}`);
+    }
+    if (fields.push(field) > MAX_FIELDS) throw tooLarge(`${MAX_FIELDS} fields`);
+  }
+  const textFields = fields.filter(({ type }) => type === "text");
+  if (textFields.length > MAX_TEXT_FIELDS) throw tooLarge(`${MAX_TEXT_FIELDS} TEXT fields`);
+  const extended = { ...index, fields };
+  if (textBytes(extended) > MAX_DEFINITION_BYTES) throw tooLarge(`${MAX_DEFINITION_BYTES} bytes`);
+  if (index.on === "json") for (const { identifier } of fields) parsePath(identifier);
+  return extended;
+}
+
+/** Returns the total length of the strings in a value, with one more byte for each string. */
+function textBytes(value: unknown): number {
+  if (typeof value === "string") return value.length + 1;
+  if (typeof value !== "object" || value === null) return 0;
+  return Object.values(value).reduce<number>((sum, part) => sum + textBytes(part), 0);
+}
+
+function tooLarge(limit: string): CommandError {
+  return new CommandError(`ERR Schema is limited to ${limit}. No index was created or changed`);
+}

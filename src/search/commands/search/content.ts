@@ -1,0 +1,144 @@
+// Reads the fields that FT.SEARCH returns for each document.
+
+import { latin1 } from "../../../base/latin1.ts";
+import { CommandError } from "../../../store/commands/command.ts";
+import { type JsonPath, parsePath } from "../../../store/json/path.ts";
+import { selectValues } from "../../../store/json/select.ts";
+import { sourceOf, stringBytes, typeOf } from "../../../store/json/text.ts";
+import { fromLatin1 } from "../../../base/latin1.ts";
+import type { Computation } from "../../../store/slices/computation.ts";
+import type { ByteString } from "../../definition.ts";
+import type { IndexView } from "../../index/view.ts";
+import type { Operation } from "../../source.ts";
+import type { StoredDocument } from "../../stored-document.ts";
+
+export interface Projection {
+  readonly fields: readonly ReturnedField[];
+  /** The other fields of a hash are returned too. */
+  readonly wholeHash: boolean;
+  /** A JSONPath gives an array of all its matches, instead of the first match. */
+  readonly allMatches: boolean;
+}
+
+export interface ReturnedField {
+  /** A hash field or a JSONPath. */
+  readonly source: ByteString;
+  /** The name in the reply. */
+  readonly name: ByteString;
+}
+
+/** The returned fields of one document. The value is null for a JSON null. */
+export type Content = (readonly [name: ByteString, value: Uint8Array | null])[];
+
+export interface ContentRequest {
+  readonly projection: Projection;
+  readonly limitBytes: number;
+}
+
+/** The approximate memory of a field, in addition to its name and value. */
+const FIELD_OVERHEAD_BYTES = 128;
+const STEP_BYTES = 256 * 1024;
+
+export const CONTENT: Operation<ContentRequest & { keys: ByteString[] }, (Content | null)[]> = {
+  name: "content",
+  run: (view, request) => readContents(view, request.keys, request),
+};
+
+/** Returns the content of each key, or null for a key that has been deleted since it matched. */
+export function* readContents(
+  view: IndexView,
+  keys: readonly ByteString[],
+  request: ContentRequest,
+): Computation<(Content | null)[]> {
+  const { on } = view.definition;
+  const reader = new ContentReader(request, on === "json");
+  const contents: (Content | null)[] = [];
+  for (const key of keys) {
+    if (reader.isStepOver()) yield;
+    const document = view.read(key);
+    contents.push(document?.kind === on ? reader.read(document) : null);
+  }
+  return contents;
+}
+
+/** Copies fields out of the table, up to a limit on their total size. */
+class ContentReader {
+  readonly #projection: Projection;
+  readonly #limitBytes: number;
+  /** The path of each returned field. A name that is not a JSONPath matches nothing. */
+  readonly #paths: readonly (JsonPath | undefined)[];
+  #bytes = 0;
+  #stepBytes = 0;
+
+  constructor({ projection, limitBytes }: ContentRequest, isJson: boolean) {
+    this.#projection = projection;
+    this.#limitBytes = limitBytes;
+    this.#paths = projection.fields.map(({ source }) => (isJson ? pathOf(source) : undefined));
+  }
+
+  /** Returns true once for each step's worth of work. */
+  isStepOver(): boolean {
+    const isOver = this.#stepBytes > STEP_BYTES;
+    this.#stepBytes = isOver ? 0 : this.#stepBytes + FIELD_OVERHEAD_BYTES;
+    return isOver;
+  }
+
+  read(document: StoredDocument): Content {
+    const { fields, wholeHash } = this.#projection;
+    const content: Content = [];
+    for (const [i, { source, name }] of fields.entries()) {
+      this.#stepBytes += FIELD_OVERHEAD_BYTES;
+      const value =
+        document.kind === "hash" ? document.field(source) : this.#select(document.text, this.#paths[i]);
+      if (value !== undefined) content.push(this.#copy(name, value));
+    }
+    if (document.kind !== "hash" || !wholeHash) return content;
+    const returned = content.map(([name]) => name);
+    for (const field of document.fields()) {
+      const name = latin1(field.name);
+      if (!returned.includes(name)) content.push(this.#copy(name, field.value));
+    }
+    return content;
+  }
+
+  #select(text: Uint8Array, path: JsonPath | undefined): Uint8Array | null | undefined {
+    if (path === undefined) return undefined;
+    this.#stepBytes += text.length;
+    const spans = selectValues(text, path);
+    const [first] = spans;
+    if (first === undefined) return undefined;
+    if (this.#projection.allMatches) {
+      this.#checkLimit(spans.reduce((bytes, { start, end }) => bytes + end - start + 1, 0));
+      return fromLatin1(`[${spans.map((span) => sourceOf(text, span)).join(",")}]`);
+    }
+    switch (path.segments.length === 0 ? "root" : typeOf(text, first)) {
+      case "string":
+        return stringBytes(text, first);
+      case "boolean":
+        return fromLatin1(sourceOf(text, first) === "true" ? "1" : "0");
+      case "null":
+        return null;
+      default:
+        return text.subarray(first.start, first.end);
+    }
+  }
+
+  #copy(name: ByteString, value: Uint8Array | null): Content[number] {
+    const bytes = FIELD_OVERHEAD_BYTES + name.length + (value?.length ?? 0);
+    this.#checkLimit(bytes);
+    this.#bytes += bytes;
+    this.#stepBytes += bytes;
+    return [name, value && new Uint8Array(value)];
+  }
+
+  #checkLimit(moreBytes: number): void {
+    if (this.#bytes + moreBytes <= this.#limitBytes) return;
+    throw new CommandError(
+      `ERR the result needs more than ${this.#limitBytes} bytes: use a smaller LIMIT, or RETURN fewer fields`,
+    );
+  }
+}
+
+function pathOf(source: ByteString): JsonPath | undefined {
+  return source[0] === "$" || source[0] === "." ? parsePath(source) : undefined;
+}

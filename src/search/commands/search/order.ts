@@ -1,0 +1,31 @@
+// The order of search results. Ties are broken by key, so the order is the same in every mode.
+
+import type { ByteString } from "../../definition.ts";
+
+export type Order = { readonly descending: boolean } & (
+  | { readonly by: "score" }
+  | { readonly by: "field"; readonly field: number }
+  | { readonly by: "distance"; readonly name: ByteString }
+);
+
+/** The value by which a document is sorted, or null if it has none. */
+export type SortValue = number | ByteString | null;
+
+export interface Ranked {
+  readonly key: ByteString;
+  readonly value: SortValue;
+}
+
+export function comparator({ descending }: Order): (a: Ranked, b: Ranked) => number {
+  return (a, b) => compareSortValues(a.value, b.value, descending) || ascending(a.key, b.key);
+}
+
+/** Documents without a value come last in both directions. */
+export function compareSortValues(a: SortValue, b: SortValue, descending: boolean): number {
+  if (a === null || b === null) return Number(a === null) - Number(b === null);
+  return descending ? ascending(b, a) : ascending(a, b);
+}
+
+export function ascending(a: number | ByteString, b: number | ByteString): number {
+  return a < b ? -1 : Number(a !== b);
+}

@@ -1,0 +1,178 @@
+// Parses the arguments of FT.SEARCH.
+
+import { CommandError } from "../../../store/commands/command.ts";
+import type { ByteString, Field, IndexDefinition } from "../../definition.ts";
+import { excerpt } from "../../errors.ts";
+import type { Scorer } from "../../index/view.ts";
+import { MAX_FIELDS, MAX_RESULTS, MAX_RETURNED_FIELDS } from "../../limits.ts";
+import { fieldPosition, NO_FIELD } from "../../query/fields.ts";
+import { distanceNames, parseQuery } from "../../query/parse.ts";
+import { geoRadius, numericRange } from "../../query/ranges.ts";
+import type { Query, QueryNode } from "../../query/tree.ts";
+import { badArguments, WordReader } from "../../word-reader.ts";
+import { defaultQueryOptions, type QueryOptions, readQueryOption } from "../query-options.ts";
+import type { Projection, ReturnedField } from "./content.ts";
+import type { Order } from "./order.ts";
+
+export interface SearchPlan {
+  readonly query: Query;
+  /** Undefined if the result does not depend on scores. */
+  readonly scorer: Scorer | undefined;
+  readonly order: Order;
+  /** The first rank to return, and the rank after the last. */
+  readonly start: number;
+  readonly end: number;
+  /** Undefined if only keys are returned. */
+  readonly projection: Projection | undefined;
+  /** The returned distances, each with its position in distanceNames(). */
+  readonly distances: readonly { readonly name: ByteString; readonly position: number }[];
+  readonly withScores: boolean;
+  readonly withSortKeys: boolean;
+  readonly timeoutMs: number | undefined;
+}
+
+interface SearchOptions extends QueryOptions {
+  offset: number;
+  count: number;
+  readonly filters: QueryNode[];
+  sortBy?: { readonly name: ByteString; readonly descending: boolean };
+  returned?: ReturnedField[];
+  noContent?: true;
+  withScores?: true;
+  withSortKeys?: true;
+}
+
+const DEFAULT_COUNT = 10;
+
+/** Parses `FT.SEARCH index query [option ...]`. */
+export function planSearch(args: readonly ByteString[], definition: IndexDefinition): SearchPlan {
+  const options: SearchOptions = { ...defaultQueryOptions(), offset: 0, count: DEFAULT_COUNT, filters: [] };
+  const words = new WordReader(args, 3);
+  while (!words.done) readOption(words, options, definition);
+  const { offset, count, withScores = false, withSortKeys = false, timeoutMs } = options;
+  const query = withFilters(parseQuery(args[2]!, { ...options, definition }), options.filters);
+  const order = orderOf(options, query, definition);
+  const distances = distanceNames(query);
+  const returned = options.returned ?? defaultFields(distances, order, definition);
+  const stored = returned.filter(({ source }) => !distances.includes(source));
+  return {
+    query,
+    scorer: count > 0 && (withScores || order.by === "score") ? options.scorer : undefined,
+    order,
+    start: offset,
+    end: count === 0 ? 0 : offset + count,
+    projection: projectionOf(options, stored, definition),
+    distances: returned
+      .map(({ name, source }) => ({ name, position: distances.indexOf(source) }))
+      .filter(({ position }) => position >= 0),
+    withScores,
+    withSortKeys,
+    timeoutMs,
+  };
+}
+
+function readOption(words: WordReader, options: SearchOptions, definition: IndexDefinition): void {
+  const option = words.keyword();
+  switch (option) {
+    case "LIMIT":
+      options.offset = words.integer(option, 0, MAX_RESULTS);
+      options.count = words.integer(option, 0, MAX_RESULTS);
+      break;
+    case "SORTBY":
+      if (options.sortBy) throw badArguments(option, "use FT.AGGREGATE to sort by several fields");
+      options.sortBy = {
+        name: words.value(option).replace(/^@/, ""),
+        descending: !words.take("ASC") && words.take("DESC"),
+      };
+      break;
+    case "RETURN":
+      options.returned ??= [];
+      readReturnedFields(new WordReader(words.list(option)), options.returned);
+      break;
+    case "NOCONTENT":
+      options.noContent = true;
+      break;
+    case "WITHSCORES":
+      options.withScores = true;
+      break;
+    case "WITHSORTKEYS":
+      options.withSortKeys = true;
+      break;
+    case "FILTER":
+    case "GEOFILTER":
+      if (options.filters.push(readFilter(option, words, definition)) > MAX_FIELDS) {
+        throw badArguments(option, `at most ${MAX_FIELDS} filters are allowed`);
+      }
+      break;
+    default:
+      readQueryOption(option, words, options);
+  }
+}
+
+function readReturnedFields(words: WordReader, fields: ReturnedField[]): void {
+  while (!words.done) {
+    const source = words.value("RETURN");
+    const name = words.take("AS") ? words.value("RETURN ... AS") : source;
+    if (fields.some((field) => field.name === name)) continue;
+    if (fields.push({ source, name }) > MAX_RETURNED_FIELDS) {
+      throw badArguments("RETURN", `at most ${MAX_RETURNED_FIELDS} fields are allowed`);
+    }
+  }
+}
+
+function readFilter(option: string, words: WordReader, definition: IndexDefinition): QueryNode {
+  const type: Field["type"] = option === "FILTER" ? "numeric" : "geo";
+  const name = words.value(option);
+  const field = fieldPosition(definition, name);
+  if (definition.fields[field]?.type !== type) {
+    throw badArguments(option, `\`${excerpt(name)}\` is not a ${type.toUpperCase()} field`);
+  }
+  if (type === "geo") return geoRadius(field, words);
+  return numericRange(field, words.value(option), words.value(option));
+}
+
+function withFilters(query: Query, filters: readonly QueryNode[]): Query {
+  if (filters.length === 0) return query;
+  return { ...query, root: { kind: "and", children: [query.root, ...filters] } };
+}
+
+function orderOf({ sortBy }: SearchOptions, query: Query, definition: IndexDefinition): Order {
+  if (sortBy === undefined) {
+    if (query.knn === undefined) return { by: "score", descending: true };
+    return { by: "distance", name: query.knn.distanceName, descending: false };
+  }
+  const { name, descending } = sortBy;
+  if (distanceNames(query).includes(name)) return { by: "distance", name, descending };
+  const field = fieldPosition(definition, name);
+  if (field === NO_FIELD) {
+    throw new CommandError(`ERR Property \`${excerpt(name)}\` not loaded nor in schema`);
+  }
+  if (definition.fields[field]!.type === "vector") {
+    throw badArguments("SORTBY", "a vector has no order. Sort by the name of its distance");
+  }
+  return { by: "field", field, descending };
+}
+
+/** Without RETURN, the distances and the sort field come before the document. */
+function defaultFields(distances: readonly ByteString[], order: Order, definition: IndexDefinition): ReturnedField[] {
+  const names = [...distances];
+  if (order.by === "field") names.push(definition.fields[order.field]!.name);
+  if (definition.on === "json") names.push("$");
+  return names.map((name) => ({ source: name, name }));
+}
+
+function projectionOf(
+  { noContent, returned, dialect }: SearchOptions,
+  fields: readonly ReturnedField[],
+  definition: IndexDefinition,
+): Projection | undefined {
+  if (noContent || returned?.length === 0) return undefined;
+  return {
+    fields: fields.map(({ source, name }) => ({
+      source: definition.fields[fieldPosition(definition, source)]?.identifier ?? source,
+      name,
+    })),
+    wholeHash: returned === undefined,
+    allMatches: dialect >= 3,
+  };
+}

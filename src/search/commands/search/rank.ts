@@ -1,0 +1,105 @@
+// Finds the best matches of a query in one partition.
+
+import { type Computation, mapped, sorted } from "../../../store/slices/computation.ts";
+import type { IndexView, Matches, MatchOptions } from "../../index/view.ts";
+import { distanceNames } from "../../query/parse.ts";
+import type { Query } from "../../query/tree.ts";
+import type { Operation } from "../../source.ts";
+import { type Content, type ContentRequest, readContents } from "./content.ts";
+import { comparator, compareSortValues, type Order, type Ranked, type SortValue } from "./order.ts";
+
+interface RankRequest {
+  readonly query: Query;
+  readonly options: MatchOptions;
+  readonly order: Order;
+  /** The first rank to return, and the rank after the last. */
+  readonly start: number;
+  readonly end: number;
+  /** Null if the hits are returned without their content. */
+  readonly content: ContentRequest | null;
+}
+
+export interface Ranking {
+  /** The number of all matches. */
+  readonly total: number;
+  readonly hits: readonly Hit[];
+}
+
+export interface Hit extends Ranked {
+  readonly score: number;
+  /** The distances in the order of distanceNames(). */
+  readonly distances: readonly (number | null)[];
+  content: Content | null;
+}
+
+/** A match, with its position in Matches. */
+interface Candidate extends Ranked {
+  readonly position: number;
+}
+
+const STEP_MATCHES = 500;
+/** The minimum number of candidates that are collected between two sorts. */
+const MIN_BATCH = 32;
+
+export const RANK: Operation<RankRequest, Ranking> = {
+  name: "rank",
+  *run(view, { query, options, order, start, end, content }) {
+    const matches = yield* view.match(query, options);
+    const total = matches.documents.length;
+    if (start >= Math.min(end, total)) return { total, hits: [] };
+    const page = (yield* best(view, matches, order, end)).slice(start);
+    const contents = content && (yield* readContents(view, page.map(({ key }) => key), content));
+    const distances = distanceNames(query).map((name) => matches.distances.get(name));
+    const hits = yield* mapped(page, ({ key, value, position }, i) => ({
+      key,
+      value,
+      score: matches.scores?.[position] ?? 0,
+      distances: distances.map((column) => numberAt(column, position)),
+      content: contents?.[i] ?? null,
+    }));
+    return { total, hits };
+  },
+};
+
+/**
+ * Returns the first `count` matches in order. Candidates are sorted and cut to `count` in batches,
+ * so most matches need only one comparison, with the last candidate that made the cut.
+ */
+function* best(view: IndexView, matches: Matches, order: Order, count: number): Computation<Candidate[]> {
+  const { documents } = matches;
+  const valueAt = sortValues(view, matches, order);
+  const compare = comparator(order);
+  let candidates: Candidate[] = [];
+  let last: Candidate | undefined;
+  for (let position = 0; position < documents.length; position++) {
+    if ((position + 1) % STEP_MATCHES === 0) yield;
+    const value = valueAt(position);
+    const difference = last ? compareSortValues(value, last.value, order.descending) : -1;
+    if (difference > 0) continue;
+    const key = view.key(documents[position]!);
+    if (difference === 0 && key > last!.key) continue;
+    if (candidates.push({ key, value, position }) < 2 * count + MIN_BATCH) continue;
+    candidates = yield* firstInOrder(candidates, compare, count);
+    last = candidates.at(-1);
+  }
+  return yield* firstInOrder(candidates, compare, count);
+}
+
+/** Returns the first `count` items in order. `items` may be reordered. */
+export function* firstInOrder<Item>(items: Item[], compare: (a: Item, b: Item) => number, count: number): Computation<Item[]> {
+  const all = items.length <= STEP_MATCHES ? items.sort(compare) : yield* sorted(items, compare);
+  return all.slice(0, count);
+}
+
+function sortValues(view: IndexView, matches: Matches, order: Order): (position: number) => SortValue {
+  if (order.by === "field") {
+    return (position) => view.sortValue(matches.documents[position]!, order.field) ?? null;
+  }
+  const column = order.by === "score" ? matches.scores : matches.distances.get(order.name);
+  return (position) => numberAt(column, position);
+}
+
+function numberAt(column: Float64Array | undefined, position: number): number | null {
+  const value = column?.[position];
+  return value === undefined || Number.isNaN(value) ? null : value;
+}
