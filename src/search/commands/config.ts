@@ -3,8 +3,9 @@
 import { ownValue } from "../../base/own-value.ts";
 import type { Reply } from "../../store/reply.ts";
 import { excerpt, unsupported } from "../errors.ts";
-import { DEFAULT_TIMEOUT_MS, MAX_RESULTS } from "../limits.ts";
+import { MAX_RESULTS } from "../limits.ts";
 import type { Work } from "../source.ts";
+import { DEFAULT_TIMEOUT_MS } from "../table/deadline.ts";
 import { WordReader } from "../word-reader.ts";
 import type { SearchContext } from "./context.ts";
 import { DEFAULT_DIALECT } from "./query-options.ts";

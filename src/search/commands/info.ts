@@ -23,9 +23,8 @@ const MEBIBYTE = 1024 * 1024;
 export const STATUS: Operation<null, Status> = {
   name: "status",
   acceptsPartialIndex: true,
-  // biome-ignore lint/correctness/useYield: the counters are read in a single step
   *run(view, _request, progress) {
-    return { ...view.counters(), progress };
+    return { ...(yield* view.counters()), progress };
   },
 };
 
@@ -40,8 +39,16 @@ export function* info(context: SearchContext): Work<void> {
     hash_indexing_failures: status.failures,
     indexing: Number(status.progress < 1),
     percent_indexed: double(status.progress),
-    gc_stats: placeholders("bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms", "last_run_time_ms", "gc_numeric_trees_missed", "gc_blocks_denied"),
-    cursor_stats: context.cursors.statistics(context.database, index.name),
+    gc_stats: placeholders(
+      "bytes_collected",
+      "total_ms_run",
+      "total_cycles",
+      "average_cycle_time_ms",
+      "last_run_time_ms",
+      "gc_numeric_trees_missed",
+      "gc_blocks_denied",
+    ),
+    cursor_stats: placeholders("global_idle", "global_total", "index_capacity", "index_total"),
     ...(index.stopWords && { stopwords_list: [...index.stopWords] }),
     total_index_memory_sz_mb: double(status.totalBytes / MEBIBYTE),
     unlinked_vectors: status.unlinkedVectors,
@@ -74,7 +81,11 @@ function merged(parts: readonly Status[]): Status {
 }
 
 function definitionEntries(index: IndexDefinition, protocol: 2 | 3): Entries {
-  const options = [index.noFrequencies && "NOFREQS", index.noFields && "NOFIELDS", index.noOffsets && "NOOFFSETS"];
+  const options = [
+    index.noFrequencies && "NOFREQS",
+    index.noFields && "NOFIELDS",
+    index.noOffsets && "NOOFFSETS",
+  ];
   return {
     index_name: index.name,
     index_options: options.filter((option) => option !== undefined),

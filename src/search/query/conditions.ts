@@ -71,7 +71,10 @@ function readRange(scanner: Scanner, definition: IndexDefinition, resolve: Resol
 }
 
 /** Reads `ismissing(@field)`. Returns undefined if anything else is next. */
-export function readIsMissing(scanner: Scanner, definition: IndexDefinition): QueryNode | undefined {
+export function readIsMissing(
+  scanner: Scanner,
+  definition: IndexDefinition,
+): QueryNode | undefined {
   if (!scanner.match(IS_MISSING_START)) return undefined;
   scanner.requireDialect2("ismissing()");
   const name = readFieldName(scanner);

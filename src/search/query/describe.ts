@@ -2,15 +2,20 @@
 
 import type { ByteString, Field } from "../definition.ts";
 import { excerpt } from "../errors.ts";
-import { stemOf } from "../text/stem.ts";
+import { stemOf } from "../text/stems.ts";
 import { foldCase } from "../text/unicode.ts";
 import type { NumericNode, Query, QueryNode, Term, TextNode } from "./tree.ts";
 
 /** A line, or a block of lines. */
-type Outline = ByteString | { readonly head: ByteString; readonly body: Outline[]; readonly tail: ByteString };
+type Outline =
+  | ByteString
+  | { readonly head: ByteString; readonly body: Outline[]; readonly tail: ByteString };
 
 /** Returns the lines that describe a query. */
-export function describeQuery({ root, knn, keys }: Query, fields: readonly Field[]): Iterable<ByteString> {
+export function describeQuery(
+  { root, knn, keys }: Query,
+  fields: readonly Field[],
+): Iterable<ByteString> {
   let outline = outlineOf(root, fields);
   if (keys) outline = block("INTERSECT {", [block("IDS {", [...keys]), outline]);
   if (knn) {
@@ -44,7 +49,9 @@ function outlineOf(node: QueryNode, fields: readonly Field[]): Outline {
   ].filter(Boolean);
   if (attributes.length === 0) return outline;
   const suffix = ` => { ${attributes.join(" ")} }`;
-  return typeof outline === "string" ? outline + suffix : { ...outline, tail: outline.tail + suffix };
+  return typeof outline === "string"
+    ? outline + suffix
+    : { ...outline, tail: outline.tail + suffix };
 }
 
 function withoutAttributes(node: QueryNode, fields: readonly Field[]): Outline {

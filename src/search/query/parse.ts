@@ -19,7 +19,13 @@ import { foldCase } from "../text/unicode.ts";
 import { WordScanner } from "../text/words.ts";
 import { readAttributes, withAttributes, withProximity } from "./attributes.ts";
 import { readCondition, readIsMissing } from "./conditions.ts";
-import { fieldPosition, NO_FIELD, readFieldName, requireIndexEmpty, resolveField } from "./fields.ts";
+import {
+  fieldPosition,
+  NO_FIELD,
+  readFieldName,
+  requireIndexEmpty,
+  resolveField,
+} from "./fields.ts";
 import { Scanner, unescaped } from "./scanner.ts";
 import { NUMBER_WORD, readQuoted, readTerm } from "./terms.ts";
 import type { Query, QueryNode, Term } from "./tree.ts";
@@ -41,19 +47,32 @@ export interface ParseOptions {
 export function parseQuery(text: ByteString, options: ParseOptions): Query {
   const query = new Parser(text, options).query();
   checkDistanceNames(query, options.definition);
+  forEachNode(query.root, (node) => checkIndexOptions(node, options.definition));
   return options.inKeys === undefined ? query : { ...query, keys: options.inKeys };
 }
 
 /** Returns the names of the vector distances that a query yields. The KNN distance is first. */
 export function distanceNames({ root, knn }: Query): ByteString[] {
   const names = knn === undefined ? [] : [knn.distanceName];
-  const visit = (node: QueryNode): void => {
-    if ("children" in node) node.children.forEach(visit);
-    else if ("child" in node) visit(node.child);
-    else if ("distanceName" in node) names.push(node.distanceName);
-  };
-  visit(root);
+  forEachNode(root, (node) => {
+    if ("distanceName" in node) names.push(node.distanceName);
+  });
   return names;
+}
+
+function forEachNode(node: QueryNode, visit: (node: QueryNode) => void): void {
+  visit(node);
+  if ("children" in node) for (const child of node.children) forEachNode(child, visit);
+  else if ("child" in node) forEachNode(node.child, visit);
+}
+
+function checkIndexOptions(node: QueryNode, { noOffsets, noFields }: IndexDefinition): void {
+  if (noOffsets && ("slop" in node || "inOrder" in node)) {
+    throw new CommandError("ERR phrases, SLOP and INORDER need an index without NOOFFSETS");
+  }
+  if (noFields && "fields" in node) {
+    throw new CommandError("ERR searching a specific TEXT field needs an index without NOFIELDS");
+  }
 }
 
 function checkDistanceNames(query: Query, definition: IndexDefinition): void {
@@ -95,7 +114,9 @@ class Parser {
     if (inFields === undefined || inFields.length === 0) return;
     const names = new Set(inFields);
     this.#limitFields(
-      definition.fields.flatMap(({ type, name }, i) => (type === "text" && names.has(name) ? i : [])),
+      definition.fields.flatMap(({ type, name }, i) =>
+        type === "text" && names.has(name) ? i : [],
+      ),
     );
   }
 
@@ -147,12 +168,14 @@ class Parser {
     return this.#and(clauses);
   }
 
-  #and(clauses: readonly Clause[], slop = this.#options.slop, inOrder = this.#options.inOrder): Clause {
+  #and(
+    clauses: readonly Clause[],
+    slop = this.#options.slop,
+    inOrder = this.#options.inOrder,
+  ): Clause {
     const children = clauses.filter((clause) => clause !== undefined);
     if (children.length < 2) return children[0];
-    const usesPositions = slop !== undefined || inOrder;
-    const node = { kind: "and", children } as const;
-    return usesPositions ? withProximity(node, slop, inOrder) : node;
+    return withProximity({ kind: "and", children }, slop, inOrder);
   }
 
   #unary(): Clause {

@@ -71,7 +71,7 @@ function readVector(scanner: Scanner, field: VectorField): Uint8Array {
   try {
     decodeVector(field, vector);
   } catch (cause) {
-    const reason = (cause as Error).message.replace(/^ERR /, "");
+    const reason = `query ${(cause as Error).message}`;
     throw new CommandError(`ERR Error parsing vector similarity query: ${reason}`, { cause });
   }
   return vector;

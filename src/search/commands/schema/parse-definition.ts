@@ -2,9 +2,9 @@
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { parsePath } from "../../../store/json/path.ts";
-import { compileExpression } from "../../aggregate/expression/compile.ts";
-import type { ByteString, IndexDefinition } from "../../definition.ts";
+import type { IndexDefinition } from "../../definition.ts";
 import { excerpt, unsupported } from "../../errors.ts";
+import { documentFilter } from "../../index/document-filter.ts";
 import { MAX_DEFINITION_BYTES, MAX_FIELDS, MAX_TEXT_FIELDS } from "../../limits.ts";
 import type { WordReader } from "../../word-reader.ts";
 import { readLanguage } from "../query-options.ts";
@@ -18,7 +18,6 @@ export function readDefinition(words: WordReader): IndexDefinition {
     if (words.done) throw new CommandError("ERR No schema found: add SCHEMA and the fields");
     Object.assign(index, readIndexOption(words));
   }
-  if (index.on === "json" && index.scoreField !== undefined) parsePath(index.scoreField);
   return withFields(index, words);
 }
 
@@ -39,7 +38,7 @@ function readIndexOption(words: WordReader): Partial<IndexDefinition> {
       return prefixes.length === 0 ? {} : { prefixes };
     }
     case "FILTER":
-      return { filter: checkedFilter(words.value(option)) };
+      return { filter: words.value(option) };
     case "SCORE":
       return { score: words.number(option, 0, 1) };
     case "SCORE_FIELD":
@@ -72,9 +71,12 @@ function readIndexOption(words: WordReader): Partial<IndexDefinition> {
   }
 }
 
-function checkedFilter(filter: ByteString): ByteString {
-  compileExpression(filter, { property: () => () => null });
-  return filter;
+/** Throws if a JSONPath or the FILTER expression is invalid. */
+function checkSyntax(index: IndexDefinition): void {
+  documentFilter(index);
+  if (index.on === "hash") return;
+  for (const { identifier } of index.fields) parsePath(identifier);
+  if (index.scoreField !== undefined) parsePath(index.scoreField);
 }
 
 function initialScanRequired(): CommandError {
@@ -96,7 +98,7 @@ function withFields(index: IndexDefinition, words: WordReader): IndexDefinition 
   if (textFields.length > MAX_TEXT_FIELDS) throw tooLarge(`${MAX_TEXT_FIELDS} TEXT fields`);
   const extended = { ...index, fields };
   if (textBytes(extended) > MAX_DEFINITION_BYTES) throw tooLarge(`${MAX_DEFINITION_BYTES} bytes`);
-  if (index.on === "json") for (const { identifier } of fields) parsePath(identifier);
+  checkSyntax(extended);
   return extended;
 }
 

@@ -1,11 +1,10 @@
 // Reads the fields that FT.SEARCH returns for each document.
 
-import { latin1 } from "../../../base/latin1.ts";
+import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { CommandError } from "../../../store/commands/command.ts";
 import { type JsonPath, parsePath } from "../../../store/json/path.ts";
 import { selectValues } from "../../../store/json/select.ts";
 import { sourceOf, stringBytes, typeOf } from "../../../store/json/text.ts";
-import { fromLatin1 } from "../../../base/latin1.ts";
 import type { Computation } from "../../../store/slices/computation.ts";
 import type { ByteString } from "../../definition.ts";
 import type { IndexView } from "../../index/view.ts";
@@ -89,7 +88,9 @@ class ContentReader {
     for (const [i, { source, name }] of fields.entries()) {
       this.#stepBytes += FIELD_OVERHEAD_BYTES;
       const value =
-        document.kind === "hash" ? document.field(source) : this.#select(document.text, this.#paths[i]);
+        document.kind === "hash"
+          ? document.field(source)
+          : this.#select(document.text, this.#paths[i]);
       if (value !== undefined) content.push(this.#copy(name, value));
     }
     if (document.kind !== "hash" || !wholeHash) return content;

@@ -46,7 +46,12 @@ const DEFAULT_COUNT = 10;
 
 /** Parses `FT.SEARCH index query [option ...]`. */
 export function planSearch(args: readonly ByteString[], definition: IndexDefinition): SearchPlan {
-  const options: SearchOptions = { ...defaultQueryOptions(), offset: 0, count: DEFAULT_COUNT, filters: [] };
+  const options: SearchOptions = {
+    ...defaultQueryOptions(),
+    offset: 0,
+    count: DEFAULT_COUNT,
+    filters: [],
+  };
   const words = new WordReader(args, 3);
   while (!words.done) readOption(words, options, definition);
   const { offset, count, withScores = false, withSortKeys = false, timeoutMs } = options;
@@ -154,7 +159,11 @@ function orderOf({ sortBy }: SearchOptions, query: Query, definition: IndexDefin
 }
 
 /** Without RETURN, the distances and the sort field come before the document. */
-function defaultFields(distances: readonly ByteString[], order: Order, definition: IndexDefinition): ReturnedField[] {
+function defaultFields(
+  distances: readonly ByteString[],
+  order: Order,
+  definition: IndexDefinition,
+): ReturnedField[] {
   const names = [...distances];
   if (order.by === "field") names.push(definition.fields[order.field]!.name);
   if (definition.on === "json") names.push("$");

@@ -48,7 +48,13 @@ export const RANK: Operation<RankRequest, Ranking> = {
     const total = matches.documents.length;
     if (start >= Math.min(end, total)) return { total, hits: [] };
     const page = (yield* best(view, matches, order, end)).slice(start);
-    const contents = content && (yield* readContents(view, page.map(({ key }) => key), content));
+    const contents =
+      content &&
+      (yield* readContents(
+        view,
+        page.map(({ key }) => key),
+        content,
+      ));
     const distances = distanceNames(query).map((name) => matches.distances.get(name));
     const hits = yield* mapped(page, ({ key, value, position }, i) => ({
       key,
@@ -65,7 +71,12 @@ export const RANK: Operation<RankRequest, Ranking> = {
  * Returns the first `count` matches in order. Candidates are sorted and cut to `count` in batches,
  * so most matches need only one comparison, with the last candidate that made the cut.
  */
-function* best(view: IndexView, matches: Matches, order: Order, count: number): Computation<Candidate[]> {
+function* best(
+  view: IndexView,
+  matches: Matches,
+  order: Order,
+  count: number,
+): Computation<Candidate[]> {
   const { documents } = matches;
   const valueAt = sortValues(view, matches, order);
   const compare = comparator(order);
@@ -86,12 +97,20 @@ function* best(view: IndexView, matches: Matches, order: Order, count: number): 
 }
 
 /** Returns the first `count` items in order. `items` may be reordered. */
-export function* firstInOrder<Item>(items: Item[], compare: (a: Item, b: Item) => number, count: number): Computation<Item[]> {
+export function* firstInOrder<Item>(
+  items: Item[],
+  compare: (a: Item, b: Item) => number,
+  count: number,
+): Computation<Item[]> {
   const all = items.length <= STEP_MATCHES ? items.sort(compare) : yield* sorted(items, compare);
   return all.slice(0, count);
 }
 
-function sortValues(view: IndexView, matches: Matches, order: Order): (position: number) => SortValue {
+function sortValues(
+  view: IndexView,
+  matches: Matches,
+  order: Order,
+): (position: number) => SortValue {
   if (order.by === "field") {
     return (position) => view.sortValue(matches.documents[position]!, order.field) ?? null;
   }

@@ -12,7 +12,11 @@ import type { Hit, Ranking } from "./rank.ts";
 const FRAMING_BYTES = 6;
 const STEP_BYTES = 32 * 1024;
 
-export function* writeResults(reply: LongReply, plan: SearchPlan, { total, hits }: Ranking): Computation<void> {
+export function* writeResults(
+  reply: LongReply,
+  plan: SearchPlan,
+  { total, hits }: Ranking,
+): Computation<void> {
   const sizes = yield* mapped(hits, sizeOf);
   reply.expect(sizes.reduce((sum, size) => sum + size, 0));
   if (reply.protocol === 3) startResultMap(reply, total, hits.length);

@@ -32,7 +32,11 @@ export function* search(context: SearchContext): Work<void> {
   yield* writeResults(reply, plan, content ? withoutDeleted(page) : page);
 }
 
-function* findPage(partitions: Partitions, plan: SearchPlan, content: ContentRequest | null): Work<Ranking> {
+function* findPage(
+  partitions: Partitions,
+  plan: SearchPlan,
+  content: ContentRequest | null,
+): Work<Ranking> {
   const { query, order, start, end } = plan;
   const options = yield* matchOptions(partitions, query, plan.scorer);
   if (partitions.count === 1) {
@@ -42,7 +46,14 @@ function* findPage(partitions: Partitions, plan: SearchPlan, content: ContentReq
   // Any neighbor in a partition may be one of the k nearest, whatever its rank in the result.
   const count = end > 0 && query.knn ? query.knn.k : end;
   const readsLater = count > MAX_HITS_WITH_CONTENT;
-  const request = { query, options, order, start: 0, end: count, content: readsLater ? null : content };
+  const request = {
+    query,
+    options,
+    order,
+    start: 0,
+    end: count,
+    content: readsLater ? null : content,
+  };
   const rankings = yield* partitions.ask(RANK, request);
   const hits = yield* mergeRankings(rankings, plan);
   if (content && readsLater) yield* addContent(partitions, hits, content);
@@ -50,7 +61,10 @@ function* findPage(partitions: Partitions, plan: SearchPlan, content: ContentReq
   return { total: Math.min(total, query.knn?.k ?? total), hits };
 }
 
-function* mergeRankings(rankings: readonly Ranking[], { query, order, start, end }: SearchPlan): Computation<PlacedHit[]> {
+function* mergeRankings(
+  rankings: readonly Ranking[],
+  { query, order, start, end }: SearchPlan,
+): Computation<PlacedHit[]> {
   let hits: PlacedHit[] = [];
   for (const [partition, ranking] of rankings.entries()) {
     for (const batch of inParts(ranking.hits)) {
@@ -66,7 +80,11 @@ function nearestFirst(a: PlacedHit, b: PlacedHit): number {
   return compareSortValues(a.distances[0]!, b.distances[0]!, false) || ascending(a.key, b.key);
 }
 
-function* addContent(partitions: Partitions, hits: readonly PlacedHit[], request: ContentRequest): Work<void> {
+function* addContent(
+  partitions: Partitions,
+  hits: readonly PlacedHit[],
+  request: ContentRequest,
+): Work<void> {
   const groups = Array.from({ length: partitions.count }, (): Hit[] => []);
   for (const hit of hits) groups[hit.partition]!.push(hit);
   const requests = groups.map((group) =>

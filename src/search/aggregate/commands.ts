@@ -1,0 +1,129 @@
+// FT.AGGREGATE and FT.CURSOR.
+
+import { CommandError } from "../../store/commands/command.ts";
+import { mapped } from "../../store/slices/computation.ts";
+import { namedIndex, type SearchContext } from "../commands/context.ts";
+import { matchOptions } from "../commands/statistics.ts";
+import type { IndexDefinition } from "../definition.ts";
+import { noSuchIndex } from "../errors.ts";
+import { distanceNames, parseQuery } from "../query/parse.ts";
+import type { Work } from "../source.ts";
+import { WordReader } from "../word-reader.ts";
+import type { Cursor } from "./cursors.ts";
+import { completePage, gather, settleNeighbors } from "./gather.ts";
+import { compilePlan, type Pipeline } from "./plan.ts";
+import { type AggregateRequest, readRequest } from "./request.ts";
+import { expectResult, type Result, writeResult } from "./result.ts";
+import { sizeOf } from "./value.ts";
+
+/** FT.AGGREGATE index query [step …] */
+export function* aggregate(context: SearchContext): Work<void> {
+  const { cursors, database, reply, words } = context;
+  const index = yield* namedIndex(context, noSuchIndex);
+  const request = readRequest(new WordReader(words, 3));
+  const result = yield* resultOf(context, index, request);
+  if (request.cursor === undefined) {
+    yield* expectResult(reply, result);
+    return yield* writeResult(reply, result);
+  }
+  const bytes = (yield* mapped(result.rows, sizeOf)).reduce((sum, size) => sum + size, 0);
+  const { timeoutMs } = request.options;
+  const open = {
+    ...request.cursor,
+    database,
+    index: index.name,
+    result,
+    bytes,
+    timeoutMs,
+    position: 0,
+  };
+  const page = yield* nextPage(context, index, open, open.count);
+  yield* writePage(context, page, isExhausted(open) ? 0 : cursors.add(open));
+}
+
+/** FT.CURSOR READ index id [COUNT rows], and FT.CURSOR DEL index id */
+export function* cursor(context: SearchContext): Work<void> {
+  const { cursors, database, reply, source } = context;
+  const words = new WordReader(context.words, 1);
+  const action = words.choice("FT.CURSOR", ["READ", "DEL"]);
+  const name = words.value("FT.CURSOR");
+  const id = words.integer("the cursor ID");
+  const count = action === "READ" && words.take("COUNT") ? words.integer("COUNT") : 0;
+  words.end();
+  const index = yield* source.find(name);
+  if (index === undefined) throw noSuchIndex(name);
+  const open = cursors.use(id, database, index.name);
+  if (open === undefined)
+    throw action === "DEL" ? new CommandError("Cursor does not exist") : notFound(id);
+  if (action === "DEL") {
+    cursors.delete(id);
+    return reply.ok();
+  }
+  const page = yield* nextPage(context, index, open, count || open.count);
+  if (isExhausted(open)) cursors.delete(id);
+  yield* writePage(context, page, isExhausted(open) ? 0 : id);
+}
+
+function* resultOf(
+  { source, words }: SearchContext,
+  index: IndexDefinition,
+  request: AggregateRequest,
+): Work<Result> {
+  const { options, steps, addScores } = request;
+  const query = parseQuery(words[2]!, { ...options, definition: index });
+  const pipeline: Pipeline = {
+    steps,
+    addScores,
+    params: [...options.params],
+    dialect: options.dialect,
+    distances: distanceNames(query),
+  };
+  const plan = compilePlan(pipeline, index);
+  const defersOutputs = request.cursor !== undefined;
+  const rows = yield* source.query(index, options.timeoutMs, function* (partitions) {
+    return yield* gather(partitions, plan, {
+      options: yield* matchOptions(partitions, query, addScores ? options.scorer : undefined),
+      query: yield* settleNeighbors(partitions, index, query),
+      pipeline,
+      defersOutputs,
+    });
+  });
+  return { ...rows, columns: plan.columns, deferred: defersOutputs ? plan.outputs : [] };
+}
+
+/** Returns the next rows of a cursor. The cursor does not advance if this fails. */
+function* nextPage(
+  { reply, source }: SearchContext,
+  index: IndexDefinition,
+  open: Cursor,
+  count: number,
+): Work<Result> {
+  const { result, position, timeoutMs } = open;
+  const slice = { ...result, rows: result.rows.slice(position, position + count) };
+  const page =
+    result.deferred.length === 0
+      ? slice
+      : yield* source.query(index, timeoutMs, (partitions) => completePage(partitions, slice));
+  yield* expectResult(reply, page);
+  if (open.position !== position) {
+    throw new CommandError("ERR Another client has read this page of the cursor: read again");
+  }
+  open.position += slice.rows.length;
+  return page;
+}
+
+function* writePage({ reply }: SearchContext, page: Result, id: number): Work<void> {
+  reply.array(2);
+  yield* writeResult(reply, page);
+  reply.integer(id);
+}
+
+function isExhausted({ position, result }: Cursor): boolean {
+  return position === result.rows.length;
+}
+
+function notFound(id: number): CommandError {
+  return new CommandError(
+    `Cursor not found, id: ${id}. It was read to the end, has expired, or belongs to another node: run FT.AGGREGATE again`,
+  );
+}

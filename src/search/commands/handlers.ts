@@ -1,0 +1,50 @@
+// The handlers of the FT.* commands, by lower-case name.
+
+import { aggregate, cursor } from "../aggregate/commands.ts";
+import { unsupported } from "../errors.ts";
+import {
+  addAlias,
+  alter,
+  create,
+  deleteAlias,
+  drop,
+  dropIndex,
+  list,
+  updateAlias,
+} from "./catalog.ts";
+import { config } from "./config.ts";
+import type { Handler } from "./context.ts";
+import { explain, explainInLines } from "./explain.ts";
+import { info } from "./info.ts";
+import { search } from "./search/search.ts";
+import { tagValues } from "./tag-values.ts";
+
+export const HANDLERS: Readonly<Record<string, Handler>> = {
+  "ft._list": list,
+  "ft.aggregate": aggregate,
+  "ft.aliasadd": addAlias,
+  "ft.aliasdel": deleteAlias,
+  "ft.aliasupdate": updateAlias,
+  "ft.alter": alter,
+  "ft.config": config,
+  "ft.create": create,
+  "ft.cursor": cursor,
+  "ft.drop": drop,
+  "ft.dropindex": dropIndex,
+  "ft.explain": explain,
+  "ft.explaincli": explainInLines,
+  "ft.info": info,
+  "ft.search": search,
+  "ft.tagvals": tagValues,
+  ...refused(["ft.dictadd", "ft.dictdel", "ft.dictdump", "ft.spellcheck"], "use %fuzzy% terms"),
+  ...refused(["ft.syndump", "ft.synupdate"], "list the synonyms in the query, as in (car|auto)"),
+  ...refused(["ft.hybrid"], "combine scores and distances with FT.AGGREGATE ... ADDSCORES"),
+  ...refused(["ft.profile"], "FT.EXPLAIN shows how a query is parsed"),
+};
+
+function refused(names: readonly string[], advice: string): Record<string, Handler> {
+  const refuse: Handler = ({ words }) => {
+    throw unsupported(words[0]!.toUpperCase(), advice);
+  };
+  return Object.fromEntries(names.map((name) => [name, refuse]));
+}
