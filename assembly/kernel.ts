@@ -38,6 +38,7 @@ import { sweepInit } from "./kernel/table/sweep";
 import { chargedTableBytes, tableInit, tablePages, tableTombstones, tableVolatile } from "./kernel/table/table";
 import { walkInit } from "./kernel/table/table-walk";
 import { listingInit } from "./kernel/table/listing";
+import { dirtyKeysInit } from "./kernel/table/dirty-keys";
 import { observersInit } from "./kernel/table/observers";
 import { watchedInit } from "./kernel/table/watched";
 import { tombstonesInit } from "./kernel/records/tombstones";
@@ -181,6 +182,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, tombstones
   awaitedInit();
   expiredFieldsInit();
   fieldEventsInit();
+  dirtyKeysInit();
   setLogVersion(NO_LOG);
   collectionBlocksInit();
   releaseInit();

@@ -26,6 +26,7 @@ import { chargedTableBytes, tableInit, tablePages, tableVolatile } from "./kerne
 import { walkInit } from "./kernel/table/table-walk";
 import { listingInit } from "./kernel/table/listing";
 import { awaitedInit } from "./kernel/table/awaited";
+import { dirtyKeysInit } from "./kernel/table/dirty-keys";
 import { observersInit } from "./kernel/table/observers";
 import { watchedInit } from "./kernel/table/watched";
 import { expiredFields, expiredFieldsInit } from "./kernel/table/expired-fields";
@@ -95,6 +96,7 @@ export function reset(ceilingBytes: u32, seedLow: u64, seedHigh: u64, _: u32): v
   gravesInit();
   expiredFieldsInit();
   fieldEventsInit();
+  dirtyKeysInit();
   setLogVersion(NO_LOG);
   goneInit();
   entriesInit();

@@ -29,6 +29,8 @@ export { createStream as streamMake, putEntry as streamPut, rankOfName as stream
 export { streamIsLarge, streamMergedFrom, streamRemovedAt } from "./types/streams";
 export { streamOrigin, streamSkip, streamWriter } from "./types/stream-origins";
 export { fieldEventsEnable, fieldEventsLength, fieldEventsTake } from "./table/field-events";
+export { dirtyLength, dirtyPrefixes, dirtyTake, dirtyTakeStale } from "./table/dirty-keys";
+export { firstFieldExpiry } from "./table/expired-fields";
 export { earliestExpiry } from "./table/sweep";
 export { setLogVersion } from "./log-version";
 export { setPacked } from "./types/encoding";

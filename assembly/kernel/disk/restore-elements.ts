@@ -22,6 +22,7 @@ import { push } from "../types/lists";
 import { put, PUT_NOTHING, remove } from "../types/named";
 import { addMember, findMember, foundScore, moveMember, removeMember } from "../types/sorted";
 import { ID_BYTES, isEntryName, isStreamElement } from "../types/stream-elements";
+import { noteDirty } from "../table/dirty-keys";
 import { createStream, putEntry, removeEntry } from "../types/streams";
 import { AUX_WHOLE, ELEMENT_EXPIRING, ELEMENT_GONE, ELEMENT_RUN, ELEMENT_SET } from "./elements";
 
@@ -129,6 +130,7 @@ export function takeElements(frame: u32, hash: u32): i32 {
   recordStampWith(last, frameStamp(frame), frameExpiryAndNode(frame));
   slotSet(database, taken, last, expiry != 0 ? MARK_VOLATILE : 0);
   markFields(last);
+  noteDirty(last);
   return outcome == TAKEN && before != 0 && before == size() ? TAKEN_EQUAL : outcome;
 }
 

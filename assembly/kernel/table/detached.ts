@@ -6,6 +6,7 @@
 import { hasReleasedTrees, releaseSome } from "../collections/release";
 import { countCome, noteEmpty, noteUnknown } from "./digests";
 import { noteMovedRecord } from "../disk/changes";
+import { noteStale } from "./dirty-keys";
 import { drop } from "./entries";
 import { GONE, listingChanges } from "./listing";
 import { LISTS, observers } from "./observers";
@@ -67,6 +68,7 @@ function takeAway(database: u32): u32 {
   const index = indexAt(count++);
   tableHandOver(database, index);
   noteEmpty(database);
+  noteStale(database);
   store<u32>(entryOf(index), database);
   store<u32>(entryOf(index), 0, 4);
   return index;

@@ -36,6 +36,7 @@ import { keepsTombstones } from "../records/tombstones";
 import { noteReady } from "./awaited";
 import { hideCounter, writeCounterExpiry } from "./counter-strings";
 import { countGone, digestsOn, noteStamp, recordStampWith } from "./digests";
+import { noteDirty } from "./dirty-keys";
 import { expireFields } from "./expired-fields";
 import { GONE, listingChanges } from "./listing";
 import { expiryPlace } from "./lone-entries";
@@ -156,6 +157,7 @@ export function entryOverwrite(
 export function entryChanged(record: u32): void {
   if (isMerged(record)) makePlain(record);
   written(record);
+  noteDirty(record);
   if (!RING && observers & WAITS) noteReady(recordDatabase(record), recordHash(record));
   const stamp = mintStamp();
   if (RING && digestsOn) noteStamp(record, stamp, nodeIndex);
@@ -230,6 +232,7 @@ export function drop(database: u32, slot: u32): void {
   if (database < DATABASES) {
     countGone(record);
     noteGone(record, isEvicting);
+    noteDirty(record);
     if (isEvicting) evictedEntries++;
   }
   tableRemove(database, slot);

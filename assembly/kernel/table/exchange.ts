@@ -6,6 +6,7 @@ import { isLargeAt } from "../collections/shape";
 import { changesOn, noteFloor, noteWhole, noteWritten } from "../disk/changes";
 import { FLAG_DATABASE, recordFlags, recordSetFlags, recordSetStamp } from "../records/record";
 import { noteAllReady } from "./awaited";
+import { noteStale } from "./dirty-keys";
 import { slotRecord, SPARE } from "./table";
 import { tableHandOver } from "./table-grow";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
@@ -25,6 +26,7 @@ export function hostExchange(one: u32, other: u32): void {
 }
 
 function settleIn(database: u32, stamp: u64): void {
+  noteStale(database);
   let hash: u32 = 0;
   do {
     const first = tableSweep(database, hash);

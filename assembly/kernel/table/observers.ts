@@ -10,6 +10,8 @@ export const WATCHES: u32 = 1;
 export const LISTS: u32 = 2;
 /** Clients are blocked on keys (awaited.ts). */
 export const WAITS: u32 = 4;
+/** Search indexes follow some keys (dirty-keys.ts). */
+export const INDEXES: u32 = 8;
 
 /** The active observers, as a combination of the flags above. */
 export let observers: u32 = 0;

@@ -70,6 +70,7 @@ import { hasAllTypes } from "../ring-format";
 import { noteReady } from "./awaited";
 import { countGone, recordDigestWith } from "./digests";
 import { listingChanges } from "./listing";
+import { noteDirty } from "./dirty-keys";
 import { LISTS, observers, WAITS } from "./observers";
 import {
   COUNTED_FIELDS_ONLY,
@@ -190,6 +191,7 @@ export function statePublish(database: u32, record: u32, isVisible: bool): void 
   recordSetExpiry(record, expiry);
   slotSet(database, slot, record, marks);
   if (database >= DATABASES) return;
+  noteDirty(record);
   let counted: u8 = hasFields && expiry == 0 ? COUNTED_FIELDS_ONLY : 0;
   // An index of field expiries that has become empty remains until the next lookup.
   if (hasFields && load<u32>(recordValue(record) + SCORES_AT, TREE_COUNT) != 0) counted |= COUNTED_WITH_FIELDS;

@@ -18,6 +18,7 @@ import {
 } from "../records/record";
 import { stateOf } from "../records/state";
 import { noteReady } from "./awaited";
+import { noteDirty } from "./dirty-keys";
 import { observers, WAITS } from "./observers";
 
 /** Maximum number of bytes that a value may leave unused before its record is reallocated. */
@@ -48,6 +49,7 @@ export function fill(record: u32, database: u32, valueLength: u32, flags: u32): 
   recordSetAccess(record, accessClock, flags | database);
   // The journal needs the record's database, which is part of the flags.
   if (RING) written(record);
+  noteDirty(record);
   if (!RING && flags & FLAG_OBJECT && observers & WAITS) noteReady(database, recordHash(record));
 }
 

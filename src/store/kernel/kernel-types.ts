@@ -132,6 +132,13 @@ export interface TypesKernelExports extends StreamKernelExports {
   fieldEventsEnable(enabled: number): void;
   fieldEventsLength(): number;
   fieldEventsTake(): number;
+  /** The queue of changed keys for search indexes. See assembly/kernel/table/dirty-keys.ts. */
+  dirtyPrefixes(bytes: number): number;
+  dirtyLength(): number;
+  dirtyTake(): number;
+  dirtyTakeStale(): number;
+  /** Returns the earliest expiry of a field of a hash, in ms since the epoch, or Infinity. */
+  firstFieldExpiry(entry: number): number;
   /**
    * Returns the earliest expiry of a key or hash field in a standalone node's database, in ms since
    * the epoch, or Infinity.
