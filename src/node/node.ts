@@ -230,6 +230,7 @@ export class RingletNode {
   async close(): Promise<void> {
     this.#timer.cancel();
     this.#freeing?.cancel();
+    this.store.search?.close();
     await this.traps.despiteTraps([
       () => this.proxy?.close(),
       () => this.map.close(),

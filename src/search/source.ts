@@ -15,6 +15,7 @@ export interface SearchSource {
   /** Finds an index by its name or an alias. */
   find(name: ByteString): Work<IndexDefinition | undefined>;
   names(): Work<ByteString[]>;
+  aliases(): Work<[alias: ByteString, index: ByteString][]>;
   /** Applies a change, and stores and replicates it. Throws CommandError if it is invalid. */
   change(change: CatalogChange): Work<void>;
   /** Deletes the keys that an index covers. They are found in the table, not in the index. */

@@ -11,6 +11,8 @@ export interface CommandSet {
   readonly session: readonly SessionCommand[];
   /** Creates the scripting engine. Undefined if scripts are not supported. */
   readonly scripts?: MakeScripts | undefined;
+  /** Attaches the search engine. Undefined if search is not supported. */
+  readonly search?: ((dispatcher: PartialDispatcher) => void) | undefined;
   /**
    * Loads the remaining commands on demand (see lateCommands()). Undefined if the set is complete.
    */

@@ -79,6 +79,7 @@ export class Dispatcher implements CommandHost {
   readonly slicer: Slicer;
   /** The scripting engine. Created when the scripting commands are loaded. */
   scripts: Scripts | undefined;
+  readonly hasSearch: boolean;
   readonly migrate: Migrate | undefined;
   readonly #late: LazyCommands | undefined;
   readonly #queued: QueuedCommands;
@@ -89,7 +90,8 @@ export class Dispatcher implements CommandHost {
     this.settings = parts.settings;
     this.runtime = parts.runtime;
     this.log = parts.log;
-    const { keyspace, session, late, scripts } = parts.commands;
+    const { keyspace, session, late, scripts, search } = parts.commands;
+    this.hasSearch = search !== undefined || late !== undefined;
     this.table = new CommandTable(keyspace, session);
     this.#late = late?.(this);
     this.facts = parts.facts;
@@ -139,6 +141,7 @@ export class Dispatcher implements CommandHost {
       for (const { session } of this.clients) session.admit(undefined);
     });
     this.scripts = scripts?.(this);
+    search?.(this);
     this.clustering = new Clustering({
       runtime,
       clients: this.clients,

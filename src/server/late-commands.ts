@@ -32,6 +32,7 @@ class LateCommands implements LazyCommands {
         this.#loadAll = undefined;
         table.take(all.keyspace, all.session);
         dispatcher.scripts = all.scripts?.(dispatcher);
+        all.search?.(dispatcher);
       },
       (error: unknown) => {
         this.#loadAll = undefined;

@@ -57,6 +57,8 @@ export interface NodeFacts {
 
 /** The parts of the node that session commands can use. */
 export interface CommandHost {
+  /** True if the node has the search engine, or loads it on first use. */
+  readonly hasSearch: boolean;
   readonly store: EmbeddedStore;
   readonly settings: Settings;
   readonly clients: ClientRegistry;

@@ -182,6 +182,7 @@ export class Database extends EntryReader {
   flush(): void {
     const { kernel, replicated } = this.#store;
     kernel.hostFlush(this.index);
+    this.#store.indexCatalog?.clear(this.index);
     if (!replicated) return;
     // Later writes of the same transaction have the same stamp, and must stay above the floor.
     const floor = before(mintStamp(this.#store));

@@ -27,6 +27,8 @@ import { effectOf } from "./replication/effect.ts";
 import { LegacyDigests } from "./replication/legacy-digest.ts";
 import { splitFrames, takeEncoded } from "./replication/state-frames.ts";
 import { MAX_REPLY_BYTES } from "./reply.ts";
+import type { IndexCatalog } from "./search/index-catalog.ts";
+import type { SearchHooks } from "./search/search-hooks.ts";
 import type { Unfinished } from "./slices/steps.ts";
 import { KeyWaits } from "./waits/key-waits.ts";
 import { Walker } from "./walker.ts";
@@ -83,6 +85,10 @@ export class EmbeddedStore implements Table {
    * A ScriptRunner (commands/scripting/script-runner.ts). Undefined if scripts are not available.
    */
   scripts: unknown;
+  /** The search engine. Undefined if search is not available. */
+  search: SearchHooks | undefined;
+  /** The definitions of search indexes. Undefined until catalogOf() is called. */
+  indexCatalog: IndexCatalog | undefined;
   /**
    * A ValueFormat (rdb/value-format.ts), which reads and writes values in Redis's serialization
    * format. Undefined if it is not available.
@@ -132,6 +138,9 @@ export class EmbeddedStore implements Table {
   readonly #onRingFormat: (() => void)[] = [];
   #maxMemoryBytes = 0;
   #excessBytes = 0;
+  #searchBytes = 0;
+  /** The table's fraction of the memory that the table and the search indexes use together. */
+  #tableFraction = 1;
   #maxMemoryPolicy: MaxMemoryPolicy = "noeviction";
   #maxBulkBytes = 0;
   #refusal: string | undefined;
@@ -246,6 +255,7 @@ export class EmbeddedStore implements Table {
     if (milliseconds === this.#now) return;
     this.#now = milliseconds;
     this.kernel.setNow(milliseconds);
+    if (this.search !== undefined && this.types.dirtyLength() !== 0) this.search.wake();
   }
 
   /** Keys and fields with an expiry up to this time, in ms since the epoch, have expired. */
@@ -269,7 +279,7 @@ export class EmbeddedStore implements Table {
     const valueBytes =
       this.counter("usedBytes") - this.counter("liveBytes") - this.counter("indexBytes");
     // The kernel's memory is one page larger than its ceiling.
-    const room = share.linearBudget(valueBytes) - PAGE_BYTES;
+    const room = share.linearBudget(valueBytes + this.#searchBytes) - PAGE_BYTES;
     this.kernel.setCeiling(
       Math.max(0, Math.min(room, this.#ceilingBytes)),
       room < this.#ceilingBytes ? 1 : 0,
@@ -293,7 +303,28 @@ export class EmbeddedStore implements Table {
   setMaxMemory(bytes: number, policy: MaxMemoryPolicy): void {
     this.#maxMemoryBytes = bytes;
     this.#maxMemoryPolicy = policy;
-    this.kernel.setMaxMemory(bytes === 0 ? 0 : bytes + this.#excessBytes, POLICIES[policy]);
+    const limit = bytes === 0 ? 0 : this.tableLimit(bytes) + this.#excessBytes;
+    this.kernel.setMaxMemory(limit, POLICIES[policy]);
+  }
+
+  /**
+   * Returns the part of a memory limit that the search indexes leave to the table. Evicting a key
+   * also shrinks the indexes, so the table has to give up only its own share of any excess.
+   */
+  tableLimit(limitBytes: number): number {
+    return Math.max(limitBytes - this.#searchBytes, Math.ceil(limitBytes * this.#tableFraction));
+  }
+
+  /** The memory of the search indexes, which counts against the memory limit. */
+  get searchBytes(): number {
+    return this.#searchBytes;
+  }
+
+  setSearchBytes(bytes: number): void {
+    const tableBytes = Math.max(1, this.counter("usedBytes"));
+    this.#searchBytes = bytes;
+    this.#tableFraction = tableBytes / (tableBytes + bytes);
+    this.setMaxMemory(this.#maxMemoryBytes, this.#maxMemoryPolicy);
   }
 
   /** Lets the data exceed the memory limit by `bytes`, until this is called with 0. */
@@ -460,7 +491,7 @@ export class EmbeddedStore implements Table {
    */
   tick(expiring = true): void {
     this.kernel.tick(expiring ? TICK_SLOTS : 0, TICK_COMPACT_BYTES);
-
+    this.search?.wake();
     this.fieldEvents.deliver();
     if (!this.waits.isEmpty) this.waits.serve();
   }

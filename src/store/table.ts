@@ -46,6 +46,8 @@ export interface Table {
   readonly countsHits: boolean;
   hostHits: number;
   hostMisses: number;
+  /** The definitions of search indexes, which a flush drops. */
+  readonly indexCatalog: { clear(database: number): void } | undefined;
   /** Returns the error for a write that does not fit in memory. */
   outOfMemory(): Error;
   /** Copies bytes into linear memory as a key, which is valid until the next place(). */

@@ -76,9 +76,9 @@ export class Eviction {
    */
   readonly look = (): void => {
     const { settings, member } = this.#parts;
-    const limit = this.#maxBytes * FULL;
     if (this.#isDeleting) return;
-    const store = limit !== 0 && member.leads ? this.#parts.store() : undefined;
+    const store = this.#maxBytes !== 0 && member.leads ? this.#parts.store() : undefined;
+    const limit = store?.tableLimit(this.#maxBytes * FULL) ?? 0;
     const isFull = store !== undefined && usedAfterFreeing(store, limit) > limit;
     const policy = isFull ? settings.get("maxMemoryPolicy") : "noeviction";
     if (isFull && mayEvict(store, policy)) void this.#delete(this.#choose(store, policy, limit));

@@ -284,6 +284,9 @@ export class StrictKeyspace implements Keyspace {
     const isRead = !row.write && !keepsResults(row.facts);
     const { numbered } = session;
     session.numbered = undefined;
+    if (isRead && row.facts.group === "search") {
+      return this.#proposals.readInSlices(proposalOf(session, encodeRequest(words), true));
+    }
     return numbered === undefined
       ? this.#runWords(session, words, isRead, row.facts.readsClock)
       : this.#runOnce(session, words, numbered);

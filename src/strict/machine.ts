@@ -19,6 +19,7 @@ import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
 import { ANY_LINK, LATEST_STAMP } from "../store/kernel/kernel-ring.ts";
 import { splitFrames } from "../store/replication/state-frames.ts";
 import { TablePages } from "../store/replication/table-pages.ts";
+import { catalogOf, IndexCatalog } from "../store/search/index-catalog.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
 import {
   type Batch,
@@ -48,6 +49,8 @@ export interface MachineParts {
   readonly log: Logger;
   /** Adds scripting to a table. If omitted, the table cannot run scripts. */
   readonly addScripts?: (store: EmbeddedStore) => void;
+  /** Adds search to a table that has been loaded. If omitted, the table has no indexes. */
+  readonly addSearch?: (store: EmbeddedStore) => void;
   readonly ceilingBytes: number;
   readonly maxBulkBytes: number;
 }
@@ -187,7 +190,7 @@ export class StrictMachine {
 
   /** Resets the machine to an empty state at `index`. */
   beginAt(index: LogIndex): void {
-    this.#live = undefined;
+    this.#replace(undefined);
     this.#sessions = new DedupTable(MAX_SESSIONS);
     this.#time = 0;
     this.#digest = 0;
@@ -234,8 +237,9 @@ export class StrictMachine {
     this.#time = Math.max(this.#time, entry.time);
     let turn: Turn = "now";
     if (entry.kind === "begin" && this.#live === undefined) {
-      this.#live = this.#begin(entry.secret);
-      this.#onStore(this.#live.store);
+      const live = this.#begin(entry.secret);
+      this.#replace(live);
+      this.#onStore(live.store);
     }
     this.#live?.store.setNow(this.#time);
     if (entry.kind === "version") this.#switchTo(entry.version);
@@ -348,6 +352,7 @@ export class StrictMachine {
     if (store.logVersion === LOG_VERSION.initial) return head.done();
     head.u32(store.logVersion).list(this.unlogged.encode(this.#index));
     if (store.logVersion >= LOG_VERSION.offlineDevices) head.list(devicesOf(store).snapshot());
+    if (store.logVersion >= LOG_VERSION.jsonAndSearch) head.list(catalogOf(store).snapshot());
     return head.done();
   }
 
@@ -404,6 +409,8 @@ export class StrictMachine {
       unlogged = head.list();
       if (head.isAtEnd) return;
       for (const frame of head.list().flatMap(splitFrames)) devicesOf(live.store).load(frame);
+      if (head.isAtEnd) return;
+      for (const frame of head.list()) catalogOf(live.store).load(frame);
     };
     return {
       take: (part) => {
@@ -436,7 +443,7 @@ export class StrictMachine {
         live?.store.types.followStamp(stamp);
         // Restore watches last, so that loading the keys does not count as creating them.
         if (watches.length !== 0) live?.runner.watches.restore(watches);
-        this.#live = live;
+        this.#replace(live);
         this.#sessions = sessions;
         this.#time = time;
         this.#digest = digest;
@@ -448,12 +455,19 @@ export class StrictMachine {
     };
   }
 
+  #replace(live: Live | undefined): void {
+    this.#live?.store.search?.close();
+    this.#live = live;
+    if (live !== undefined) this.#parts.addSearch?.(live.store);
+  }
+
   #begin(secret: Uint8Array, counts: readonly number[] = []): Live {
     const { makeKernel, table, log, ceilingBytes, maxBulkBytes, addScripts } = this.#parts;
     const store = new EmbeddedStore(makeKernel(), secret, { ceilingBytes, maxBulkBytes });
     store.logVersion = LOG_VERSION.initial;
-    // The devices need no journal, because they are in the header of every snapshot.
+    // Devices and index definitions need no journal: they are in the header of every snapshot.
     store.devices = new DeviceTable();
+    store.indexCatalog = new IndexCatalog();
     // The proposing member has already checked argument lengths against its own limit.
     store.types.readAnyLength();
     // A fixed seed makes SCAN cursors valid on every member.

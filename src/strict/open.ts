@@ -14,6 +14,7 @@ import { commands } from "../store/commands/commands.ts";
 import { memcachedCommands } from "../store/commands/memcached/index.ts";
 import type { Disk } from "../store/disk/disk.ts";
 import type { FsyncMode } from "../store/disk/persisted-table.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
@@ -46,6 +47,8 @@ export interface OpeningParts {
   makeKernel(): KernelExports;
   /** Loads the Lua modules. */
   lua(): LuaModules;
+  /** Attaches a search engine to a table. If omitted, the FT.* commands are refused. */
+  addSearch?(store: EmbeddedStore): void;
 }
 
 /** The delay between becoming ready and loading Lua, in ms. Startup work takes priority. */
@@ -86,6 +89,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     log,
     ceilingBytes,
     maxBulkBytes,
+    addSearch: (store) => parts.addSearch?.(store),
     addScripts: (store) => {
       store.valueFormat = node.store.valueFormat;
       addLogScripts(store, log, guard, parts.lua, (...message) => {

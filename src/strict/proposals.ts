@@ -5,6 +5,7 @@
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { SessionClient } from "../engine/client.ts";
+import type { LaterReply } from "../engine/kernel-driver.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { Slicer } from "../store/slices/slicer.ts";
 import type { WaitRequest } from "../store/waits/wait-request.ts";
@@ -37,6 +38,9 @@ const LIMITS = ["maxBulkBytes", "maxMemoryBytes", "ceilingBytes", "requestTimeou
 /** The maximum age of the log's time for a local read that depends on the time, in ms. */
 const FRESH_MS = 5;
 const TEXT = new TextEncoder();
+/** A read that costs nothing, and that fails only if no read is possible. */
+const BARRIER = TEXT.encode("*1\r\n$6\r\nDBSIZE\r\n");
+const MINUS = 45;
 
 export class Proposals implements ProposalTaker {
   readonly #parts: ProposalsParts;
@@ -73,10 +77,11 @@ export class Proposals implements ProposalTaker {
   hasFreeMemory(bytes: number): boolean {
     const { store } = this.#parts.machine;
     if (store === undefined) return true;
-    const { maxMemoryBytes: most, ceilingBytes } = this.#limits;
+    const { maxMemoryBytes, ceilingBytes } = this.#limits;
     // The request is copied into the kernel's memory, and its data is stored from there.
     if (store.kernel.shrinkTo(admissionLimit(ceilingBytes) - 2 * bytes) === 0) return false;
-    if (most === 0) return true;
+    if (maxMemoryBytes === 0) return true;
+    const most = store.tableLimit(maxMemoryBytes);
     const used = usedAfterFreeing(store, most - bytes) + bytes;
     return used <= most || this.#isEvicted(store, bytes, used - most);
   }
@@ -161,6 +166,25 @@ export class Proposals implements ProposalTaker {
       ? this.#readLater(proposal)
       : this.propose(proposal).then((done) => done.replies);
     return later.catch((error: unknown) => this.errorReplies(error, 1));
+  }
+
+  /**
+   * Runs one read request in slices on any member. A cheap read takes the usual route first, after
+   * which the local table is recent enough. So a long read never delays the entries of the log.
+   */
+  async readInSlices(proposal: Proposal): LaterReply {
+    let replies = await this.perform({ ...proposal, bytes: BARRIER });
+    if (replies[0] === MINUS) return (reply) => reply.raw(replies);
+    let long: LongRead | undefined;
+    try {
+      await this.#parts.member.whenSettled(() => {
+        replies = this.#read(proposal, this.#slicerNow()).slice();
+        long = this.#long;
+      }, this.#limits.requestTimeoutMs);
+    } catch (error) {
+      replies = this.errorReplies(error, 1);
+    }
+    return long?.later ?? ((reply) => reply.raw(replies));
   }
 
   /** Runs a proposal through the log. Rejects with StrictError. */

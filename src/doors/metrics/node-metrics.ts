@@ -4,6 +4,7 @@
 import { KERNEL_COMMANDS } from "../../base/generated/commands.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import { TICKET_OUTCOMES } from "../../server/access.ts";
+import { searchCounter } from "../../server/commands/info/search.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { RespDoor } from "../resp/door.ts";
@@ -160,9 +161,24 @@ export function addNodeMetrics(
     name: "ringlet_memory_used_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Memory counted against maxmemory: live records, index, and values on the host.",
-    read: () => statistics.counter("usedBytes"),
+    help: "Memory counted against maxmemory: live records, the key index and search indexes.",
+    read: () => statistics.counter("usedBytes") + searchCounter(dispatcher, "bytes"),
   });
+  metrics.add({
+    name: "ringlet_memory_search_bytes",
+    type: "gauge",
+    unit: "bytes",
+    help: "Size of the search indexes.",
+    read: () => searchCounter(dispatcher, "bytes"),
+  });
+  for (const [name, counter, help] of [
+    ["ringlet_search_indexes", "indexes", "Search indexes in all databases."],
+    ["ringlet_search_documents", "documents", "Documents in the search indexes of this node."],
+    ["ringlet_search_pending_keys", "pendingKeys", "Changed keys that are not indexed yet."],
+    ["ringlet_search_unlinked_vectors", "unlinkedVectors", "Vectors not in their HNSW graph yet."],
+  ] as const) {
+    metrics.add({ name, type: "gauge", help, read: () => searchCounter(dispatcher, counter) });
+  }
   metrics.add({
     name: "ringlet_memory_limit_bytes",
     type: "gauge",

@@ -1,11 +1,17 @@
 /**
- * The full command set on Node.js, with scripting and the RDB value format. Simple in-memory nodes
- * load it on demand.
+ * The full command set on Node.js, with scripting, search and the RDB value format. Simple
+ * in-memory nodes load it on demand.
  */
 import { allCommands } from "../../server/all-commands.ts";
 import type { CommandSet } from "../../server/command-set.ts";
+import { makeSearch } from "../../server/search-commands.ts";
 import { nodeScripts } from "./lua.ts";
+import { loadSearchModule } from "./search.ts";
 
 export { redisValues } from "../../store/rdb/redis-values.ts";
 
-export const nodeCommands: CommandSet = { ...allCommands, scripts: nodeScripts };
+export const nodeCommands: CommandSet = {
+  ...allCommands,
+  scripts: nodeScripts,
+  search: (dispatcher) => makeSearch(dispatcher, loadSearchModule),
+};

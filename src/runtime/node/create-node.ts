@@ -324,6 +324,7 @@ async function startNode(given: NodeOptions): Promise<Node> {
         () => client?.close(),
         () => strict?.changes.close(),
         () => strict?.group.close(),
+        () => strict?.store?.search?.close(),
         () => served.close(),
         () => data?.close(),
       ])

@@ -1,6 +1,14 @@
 /** Sets up strict databases on Node.js. This module is loaded only if a node has any. */
-import { openStrict as open } from "../../strict/open.ts";
+import { SearchEngine } from "../../search/engine.ts";
+import { type OpeningParts, openStrict as open } from "../../strict/open.ts";
 import { loadLua } from "./lua.ts";
+import { loadSearchModule } from "./search.ts";
 
-export const openStrict = (parts: Omit<Parameters<typeof open>[0], "lua">) =>
-  open({ ...parts, lua: loadLua });
+export function openStrict(parts: Omit<OpeningParts, "lua" | "addSearch">) {
+  const { runtime, settings } = parts.node;
+  return open({
+    ...parts,
+    lua: loadLua,
+    addSearch: (store) => new SearchEngine({ store, runtime, settings }, loadSearchModule),
+  });
+}

@@ -18,7 +18,7 @@ export function loadModule<Exports>(name: ModuleName, module?: WebAssembly.Modul
   return exportsOf(module ?? readModule(name));
 }
 
-export type ModuleName = "codec" | "kernel" | "lua" | "relay" | "scripts" | "types";
+export type ModuleName = "codec" | "kernel" | "lua" | "relay" | "scripts" | "search" | "types";
 
 /**
  * Reads a module. Pass the name as a string literal: in the library that applications import, the

@@ -14,12 +14,14 @@ import {
 } from "./catalog.ts";
 import { config } from "./config.ts";
 import type { Handler } from "./context.ts";
+import { dump } from "./dump.ts";
 import { explain, explainInLines } from "./explain.ts";
 import { info } from "./info.ts";
 import { search } from "./search/search.ts";
 import { tagValues } from "./tag-values.ts";
 
 export const HANDLERS: Readonly<Record<string, Handler>> = {
+  "ft._dump": dump,
   "ft._list": list,
   "ft.aggregate": aggregate,
   "ft.aliasadd": addAlias,

@@ -6,6 +6,7 @@ import { REDIS_VERSION } from "../../engine/versions.ts";
 import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
 import { readInteger } from "../../store/commands/parse.ts";
 import { checkClientName } from "../client-name.ts";
+import { replyModules } from "../modules.ts";
 import type { SessionCall, SessionCommand } from "../session-command.ts";
 
 export const hello: SessionCommand = {
@@ -90,7 +91,7 @@ function describe({ host, session }: SessionCall, reply: RespWriter): void {
   reply.bulk("role");
   reply.bulk(isEnabled && role?.role === "slave" ? "replica" : "master");
   reply.bulk("modules");
-  reply.array(0);
+  replyModules(host, reply);
 }
 
 const mustAuthenticate = () =>

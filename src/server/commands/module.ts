@@ -1,6 +1,7 @@
-// MODULE: reports that no modules are loaded. Ringlet does not support Redis modules.
+// MODULE: lists the modules that are built in. Ringlet cannot load Redis modules.
 
 import { OF_SERVERS } from "../../store/commands/other-engines.ts";
+import { replyModules } from "../modules.ts";
 import { container, type SessionCommand, subcommand } from "../session-command.ts";
 
 const FAMILY = { group: "server", flags: ["admin", "noscript"] } as const;
@@ -11,14 +12,14 @@ export const module: SessionCommand = container(
     redisServer: { notInRing: { because: `each backend loads its own modules. ${OF_SERVERS}` } },
     group: "server",
     since: "4.0.0",
-    summary: "Reports that no modules are loaded. Redis modules are not supported.",
+    summary: "Lists the built-in modules. Redis modules cannot be loaded.",
   },
   [
     subcommand(
       FAMILY,
-      { name: "list", arity: 2, since: "4.0.0", summary: "Returns an empty list." },
-      ({ reply }) => {
-        reply.array(0);
+      { name: "list", arity: 2, since: "4.0.0", summary: "Lists the built-in modules." },
+      ({ host, reply }) => {
+        replyModules(host, reply);
       },
     ),
   ],

@@ -6,6 +6,7 @@ import { DEVICE_FRAME, devicesOf } from "../changes/devices.ts";
 import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { AUX_PART, RESTORE } from "../kernel/kernel-disk.ts";
 import { applyFrame } from "../replication/apply.ts";
+import { CATALOG_FRAME, catalogOf } from "../search/index-catalog.ts";
 import type { EntryReader, FileEntry } from "./entries.ts";
 import { type Facts, FILE_FRAME, readFacts } from "./files.ts";
 import { takeChangedHash } from "./host-values.ts";
@@ -130,6 +131,7 @@ export class EntryTaker {
     if (type === FILE_FRAME.facts) this.facts = readFacts(frame);
     else if (type === FILE_FRAME.end) this.isEnded = true;
     else if (type === DEVICE_FRAME) devicesOf(store).load(frame);
+    else if (type === CATALOG_FRAME) catalogOf(store).load(frame);
     else if (aux === AUX_PART) takeChangedHash(store, decodeWrite(frame));
     else if (applyFrame(store, frame) === "noMemory") throw store.outOfMemory();
   }

@@ -59,7 +59,8 @@ export interface TableContents {
 }
 
 /** Returns the value of TableContents.hasModules for a store. */
-export const hasModules = (store: EmbeddedStore): boolean => store.types.hasUsedModules() !== 0;
+export const hasModules = (store: EmbeddedStore): boolean =>
+  store.types.hasUsedModules() !== 0 || store.indexCatalog?.isUsed === true;
 
 export interface RecordsContents {
   /** The ID of the last durable transaction. */

@@ -91,6 +91,7 @@ export function* tablePages(
 ): Generator<readonly Uint8Array[]> {
   // The records of offline devices are read in one step, and carry the revision that they include.
   if (store.devices !== undefined) yield store.devices.snapshot();
+  if (store.indexCatalog?.isUsed === true) yield store.indexCatalog.snapshot();
   const { kernel } = store;
   const large: { database: number; key: Uint8Array }[] = [];
   const pageOptions: PageOptions = {

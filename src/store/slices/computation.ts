@@ -14,6 +14,12 @@ export function resultOf<Result>(computation: Computation<Result>): Result {
   }
 }
 
+/** Returns a computation without steps. */
+// biome-ignore lint/correctness/useYield: the result is already known
+export function* finished<Result>(result: Result): Computation<Result> {
+  return result;
+}
+
 /** The number of items that are sorted or merged in one step, and the number that are mapped. */
 const STEP_ITEMS = 1000;
 const STEP_MAPPED = 5000;

@@ -36,8 +36,8 @@ export function planSlice(store: EmbeddedStore, first: bigint, since: bigint, wo
 
 /** Returns a 64-bit digest that is equal on all members with the same data in the slice. */
 export function digestOf(store: EmbeddedStore, { first, last, since }: Slice): bigint {
-  // The first slice of a full scan covers the function libraries, too.
-  let digest = first === 0n && since === 0n ? digestOfLibraries(store) : 0n;
+  // The first slice of a full scan covers the function libraries and index definitions, too.
+  let digest = first === 0n && since === 0n ? digestOfDefinitions(store) : 0n;
   for (let database = databaseOf(first); database <= databaseOf(last); database++) {
     const from = database === databaseOf(first) ? first : 0n;
     const to = database === databaseOf(last) ? last : LAST_IN_DATABASE;
@@ -47,9 +47,10 @@ export function digestOf(store: EmbeddedStore, { first, last, since }: Slice): b
   return digest;
 }
 
-function digestOfLibraries({ scripts }: EmbeddedStore): bigint {
+function digestOfDefinitions({ scripts, indexCatalog }: EmbeddedStore): bigint {
+  const libraries = (scripts as Scripts | undefined)?.libraries.codes ?? [];
   let sum = 0;
-  for (const code of (scripts as Scripts | undefined)?.libraries.codes ?? []) {
+  for (const code of [...libraries, ...(indexCatalog?.snapshot() ?? [])]) {
     // FNV-1a
     let hash = 0x811c9dc5;
     for (let at = 0; at < code.length; at++) hash = Math.imul(hash ^ code[at]!, 0x01000193);

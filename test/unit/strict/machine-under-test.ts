@@ -1,8 +1,12 @@
 /** Runs the state machine of strict databases in isolation, for tests that write its entries. */
 import { SILENT } from "../../../src/base/logger.ts";
+import { Settings } from "../../../src/base/settings/settings.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
 import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
 import { loadTypes } from "../../../src/runtime/node/kernel.ts";
+import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
+import { loadSearchModule } from "../../../src/runtime/node/search.ts";
+import { SearchEngine } from "../../../src/search/engine.ts";
 import { commands } from "../../../src/store/commands/commands.ts";
 import { tableDigest } from "../../../src/store/replication/table-digest.ts";
 import {
@@ -33,6 +37,11 @@ export class Member {
     makeKernel: loadTypes,
     table: new CommandTable(commands, []),
     log: SILENT,
+    addSearch: (store) =>
+      new SearchEngine(
+        { store, runtime: nodeRuntime, settings: new Settings({}) },
+        loadSearchModule,
+      ),
     ceilingBytes: 2 ** 28,
     maxBulkBytes: 2 ** 20,
   });

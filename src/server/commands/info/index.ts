@@ -16,6 +16,7 @@ import { persistence } from "./persistence.ts";
 import { replication } from "./replication.ts";
 import { ring } from "./ring.ts";
 import { ringlet } from "./ringlet.ts";
+import { search } from "./search.ts";
 import type { Section } from "./section.ts";
 import { server } from "./server.ts";
 import { stats } from "./stats.ts";
@@ -89,6 +90,7 @@ const SECTIONS: readonly Section[] = [
   errorstats,
   cluster,
   keyspace,
+  search,
   ring,
   backend,
   ringlet,

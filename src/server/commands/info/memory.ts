@@ -1,6 +1,7 @@
 // INFO memory: the memory used by the data, according to the kernel's counters, and by the process.
 
 import type { Scripts } from "../../../scripts/scripts.ts";
+import { searchCounter } from "./search.ts";
 import { humanBytes, type Line, type Section } from "./section.ts";
 
 const NO_SCRIPTS = { count: 0, bytes: 0, usedBytes: 0 };
@@ -11,8 +12,9 @@ export const memory: Section = {
   lines({ settings, statistics, facts, clients, keyspaces }) {
     const scripts = keyspaces.storeOf(0).scripts as Scripts | undefined;
     const { count, bytes, usedBytes } = scripts?.counters ?? NO_SCRIPTS;
-    const used = statistics.counter("usedBytes");
-    const index = statistics.counter("indexBytes");
+    const searchBytes = searchCounter({ keyspaces }, "bytes");
+    const used = statistics.counter("usedBytes") + searchBytes;
+    const index = statistics.counter("indexBytes") + searchBytes;
     const peak = Math.max(used, statistics.peakBytes);
     const limit = settings.get("maxMemoryBytes");
     let buffered = 0;

@@ -29,7 +29,10 @@ export const swapdb: Command = {
     // number, not as out of range.
     const [first, second] = [indexAt(call, 1, "first"), indexAt(call, 2, "second")];
     const [one, other] = [databaseAt(store, first), databaseAt(store, second)];
-    if (one !== other) store.types.hostExchange(one.index, other.index);
+    if (one !== other) {
+      store.types.hostExchange(one.index, other.index);
+      store.indexCatalog?.swap(one.index, other.index);
+    }
     reply.ok();
   },
 };

@@ -11,7 +11,11 @@ describe("HELLO", () => {
     const fields = [
       "$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n",
       "$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n",
-      "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n",
+      "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*2\r\n",
+      ...["ReJSON", "search"].map(
+        (name) =>
+          `%4\r\n$4\r\nname\r\n$6\r\n${name}\r\n$3\r\nver\r\n:80000\r\n$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n`,
+      ),
     ];
     expect(client.raw("HELLO", 3)).toBe(`%7\r\n${fields.join("")}`);
     expect(client.raw("GET", "a")).toBe("_\r\n");
@@ -161,7 +165,9 @@ describe("small commands", () => {
     expect(client.run("TIME")).toEqual(["1700000000", "0"]);
     await node.runtime.advance(1234);
     expect(client.run("TIME")).toEqual(["1700000001", "234000"]);
-    expect(client.run("MODULE", "LIST")).toEqual([]);
+    expect(client.run("MODULE", "LIST")).toEqual(
+      ["ReJSON", "search"].map((name) => ["name", name, "ver", 80000, "path", "", "args", []]),
+    );
     expect(client.run("SLOWLOG", "GET")).toEqual([]);
     expect(client.run("SLOWLOG", "GET", -2)).toEqual(
       failed("ERR count should be greater than or equal to -1"),

@@ -1,0 +1,63 @@
+// The rules for creating, changing and dropping indexes and aliases, which are the same in all modes.
+
+import { CommandError } from "../store/commands/command.ts";
+import type { CatalogEdit } from "../store/search/index-catalog.ts";
+import type { ByteString } from "./definition.ts";
+import type { CatalogChange } from "./source.ts";
+
+/** The names in one database. */
+export interface CatalogNames {
+  readonly indexes: ReadonlyMap<ByteString, unknown>;
+  /** The name of the index of each alias. */
+  readonly aliases: ReadonlyMap<ByteString, ByteString>;
+}
+
+/** The maximum number of indexes in a database, and also of aliases. */
+const MAX_NAMES = 1000;
+
+/** Returns the edits that carry out a change. Throws CommandError if the change is invalid. */
+export function editsFor(change: CatalogChange, { indexes, aliases }: CatalogNames): CatalogEdit[] {
+  switch (change.kind) {
+    case "create":
+    case "alter": {
+      const { name } = change.definition;
+      if (change.kind === "alter") requireIndex(indexes, name);
+      else if (indexes.has(name)) throw new CommandError("Index already exists");
+      else if (aliases.has(name)) throw new CommandError("Alias already exists");
+      else requireSpace(indexes, "indexes");
+      return [{ kind: "index", name, value: JSON.stringify(change.definition) }];
+    }
+    case "drop": {
+      requireIndex(indexes, change.name);
+      const own = [...aliases.keys()].filter((alias) => aliases.get(alias) === change.name);
+      return [...own.map((alias) => deletion("alias", alias)), deletion("index", change.name)];
+    }
+    case "addAlias":
+    case "updateAlias": {
+      const { alias, name } = change;
+      requireIndex(indexes, name);
+      if (indexes.has(alias)) throw new CommandError("Alias conflicts with an existing index name");
+      if (!aliases.has(alias)) requireSpace(aliases, "aliases");
+      else if (change.kind === "addAlias") throw new CommandError("Alias already exists");
+      return [{ kind: "alias", name: alias, value: name }];
+    }
+    case "deleteAlias":
+      if (!aliases.has(change.alias)) throw new CommandError("Alias does not exist");
+      return [deletion("alias", change.alias)];
+  }
+}
+
+function deletion(kind: CatalogEdit["kind"], name: ByteString): CatalogEdit {
+  return { kind, name, value: undefined };
+}
+
+function requireIndex(indexes: CatalogNames["indexes"], name: ByteString): void {
+  if (!indexes.has(name)) throw new CommandError("Unknown index name");
+}
+
+function requireSpace({ size }: { readonly size: number }, what: string): void {
+  if (size < MAX_NAMES) return;
+  throw new CommandError(
+    `ERR a database can have at most ${MAX_NAMES} ${what}; nothing was changed. Remove the ${what} that you no longer use`,
+  );
+}

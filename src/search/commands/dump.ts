@@ -1,0 +1,96 @@
+// FT._DUMP returns the commands that recreate the indexes and aliases of a database, for backups.
+
+import type { ByteString, Field, IndexDefinition, VectorField } from "../definition.ts";
+import type { Work } from "../source.ts";
+import type { SearchContext } from "./context.ts";
+
+type Words = (ByteString | number)[];
+
+export function* dump({ source, reply }: SearchContext): Work<void> {
+  const commands: Words[] = [];
+  for (const name of yield* source.names()) {
+    const definition = yield* source.find(name);
+    if (definition !== undefined) commands.push(createCommand(definition));
+  }
+  for (const names of yield* source.aliases()) commands.push(["FT.ALIASUPDATE", ...names]);
+  reply.array(commands.length);
+  for (const words of commands) {
+    reply.array(words.length);
+    for (const word of words) reply.latin1(String(word));
+  }
+}
+
+function createCommand(index: IndexDefinition): Words {
+  return [
+    ...["FT.CREATE", index.name, "ON", index.on.toUpperCase()],
+    ...counted("PREFIX", index.prefixes),
+    ...counted("STOPWORDS", index.stopWords),
+    ...options({
+      FILTER: index.filter,
+      SCORE: index.score,
+      SCORE_FIELD: index.scoreField,
+      NOOFFSETS: index.noOffsets,
+      NOFIELDS: index.noFields,
+      NOFREQS: index.noFrequencies,
+    }),
+    "SCHEMA",
+    ...index.fields.flatMap(fieldWords),
+  ];
+}
+
+function fieldWords(field: Field): Words {
+  return [
+    ...[field.identifier, "AS", field.name, field.type.toUpperCase()],
+    ...typeWords(field),
+    ...options({
+      WITHSUFFIXTRIE: field.suffixTrie,
+      INDEXEMPTY: field.indexEmpty,
+      INDEXMISSING: field.indexMissing,
+      SORTABLE: field.sortable,
+      UNF: field.unnormalized,
+      NOINDEX: field.noIndex,
+    }),
+  ];
+}
+
+function typeWords(field: Field): Words {
+  switch (field.type) {
+    case "text":
+      return options({ WEIGHT: field.weight, NOSTEM: field.noStem });
+    case "tag":
+      return options({
+        SEPARATOR: field.separator || undefined,
+        CASESENSITIVE: field.caseSensitive,
+      });
+    case "vector":
+      return vectorWords(field);
+    case "numeric":
+    case "geo":
+      return [];
+  }
+}
+
+function vectorWords({ elementType, dimensions, metric, hnsw }: VectorField): Words {
+  const attributes = options({
+    TYPE: elementType,
+    DIM: dimensions,
+    DISTANCE_METRIC: metric,
+    M: hnsw?.m,
+    EF_CONSTRUCTION: hnsw?.efConstruction,
+    EF_RUNTIME: hnsw?.efRuntime,
+    EPSILON: hnsw?.epsilon,
+  });
+  return counted(hnsw === undefined ? "FLAT" : "HNSW", attributes);
+}
+
+/** Returns the options that are set. True stands for an option without a value. */
+function options(values: Record<string, ByteString | number | true | undefined>): Words {
+  return Object.entries(values).flatMap(([name, value]) => {
+    if (value === undefined) return [];
+    return value === true ? [name] : [name, value];
+  });
+}
+
+function counted(name: string, values: Readonly<Words> | undefined): Words {
+  return values === undefined ? [] : [name, values.length, ...values];
+}

@@ -1,0 +1,95 @@
+// The search engine of one table. It runs the FT.* commands, which reach it as `store.search`.
+
+import { type Call, CommandError } from "../store/commands/command.ts";
+import type { SearchRunner } from "../store/commands/search/family.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { catalogOf } from "../store/search/index-catalog.ts";
+import type { SearchCounters } from "../store/search/search-hooks.ts";
+import type { LongReply, Steps, Unfinished } from "../store/slices/steps.ts";
+import { Cursors } from "./aggregate/cursors.ts";
+import { HANDLERS } from "./commands/handlers.ts";
+import type { ByteString } from "./definition.ts";
+import type { SearchSource } from "./source.ts";
+import type { SearchParts, SearchRuntime } from "./table/indexer.ts";
+import { LocalSource } from "./table/local-source.ts";
+import { TableIndexes } from "./table/table-indexes.ts";
+import { VectorMemory } from "./vector/vector-memory.ts";
+
+/** How often a paused command checks whether a long script has ended, in ms. */
+const SCRIPT_POLL_MS = 2;
+
+export class SearchEngine implements SearchRunner {
+  readonly indexes: TableIndexes;
+  /** Returns what a command runs on. A ring replaces this function. */
+  sourceOf: (call: Call) => SearchSource;
+  readonly #store: EmbeddedStore;
+  readonly #runtime: SearchRuntime;
+  readonly #cursors: Cursors;
+  #isClosed = false;
+
+  /**
+   * Attaches the engine to a store, and starts to build the indexes in the store's catalog.
+   * `loadModule` returns search.wasm, and is called when the first vector field is defined.
+   */
+  constructor(parts: SearchParts, loadModule: () => WebAssembly.Module) {
+    const { store, runtime } = parts;
+    this.#store = store;
+    this.#runtime = runtime;
+    this.#cursors = new Cursors(runtime);
+    this.indexes = new TableIndexes(parts, new VectorMemory(loadModule));
+    const sources = store.databases.map(
+      ({ index }) => new LocalSource(this.indexes, runtime, index),
+    );
+    catalogOf(store).onChange = (database) => sources[database]!.followCatalog();
+    this.sourceOf = ({ database }) => sources[database.index]!;
+    store.search = this;
+  }
+
+  run(call: Call): void {
+    const { args, database } = call;
+    const words = Array.from({ length: args.length }, (_, index) => args.text(index));
+    const source = this.sourceOf(call);
+    call.goOn({ steps: (reply) => this.steps(words, source, database.index, reply) });
+  }
+
+  /** Returns the steps of a command. */
+  steps(words: ByteString[], source: SearchSource, database: number, reply: LongReply): Steps {
+    const handler = HANDLERS[words[0]!.toLowerCase()]!;
+    const steps = handler({ words, reply, source, database, cursors: this.#cursors });
+    // A command that starts while a script holds the changes is a part of that script.
+    return this.#store.changes.isHeld ? steps : this.betweenScripts(steps);
+  }
+
+  /** Pauses the steps while the table has the partial writes of a long script. */
+  *betweenScripts(steps: Steps): Steps {
+    const { changes } = this.#store;
+    while (changes.isHeld) yield this.#pause();
+    for (const step of steps) {
+      yield step;
+      while (changes.isHeld) yield this.#pause();
+    }
+  }
+
+  wake(): void {
+    this.indexes.wake();
+  }
+
+  counters(): SearchCounters {
+    return this.indexes.counters();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cursors.clear();
+    this.indexes.close();
+  }
+
+  #pause(): Unfinished {
+    if (this.#isClosed) {
+      throw new CommandError("TRYAGAIN the data was reloaded while the query ran. Send it again");
+    }
+    const over = new Promise<void>((resolve) => this.#runtime.after(SCRIPT_POLL_MS, resolve));
+    // Work that runs without interruption never pauses, so it never calls finish().
+    return { over, finish() {} };
+  }
+}

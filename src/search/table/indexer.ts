@@ -1,0 +1,122 @@
+// Updates the indexes of a table in the background, in one slice per event loop turn. Writers share
+// the thread, so longer slices slow them down when the indexes fall behind.
+
+import type { Runtime } from "../../base/runtime.ts";
+import type { Settings } from "../../base/settings/settings.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { DirtyKeys } from "./dirty-keys.ts";
+import type { LiveIndex } from "./live-index.ts";
+
+export type SearchRuntime = Pick<Runtime, "monotonic" | "after" | "nextTurn" | "randomBytes">;
+
+export interface SearchParts {
+  readonly store: EmbeddedStore;
+  readonly runtime: SearchRuntime;
+  readonly settings: Settings;
+}
+
+const SLICE_MS = 2;
+/** The length of a slice once the work has lasted for LAG_SLICES slices while keys were written. */
+const LAGGING_SLICE_MS = 6;
+const LAG_SLICES = 50;
+/** Limits a slice in runtimes whose clock does not advance within a turn. */
+const STEPS_PER_MS = 32;
+/** A slice does not end while an index has more dirty keys than this. */
+const MAX_PENDING_KEYS = 50_000;
+/** Above this fraction of maxmemory, a slice indexes all dirty keys, so that their memory counts. */
+const NEARLY_FULL = 0.5;
+
+export class Indexer {
+  readonly #store: EmbeddedStore;
+  readonly #runtime: SearchRuntime;
+  readonly #settings: Settings;
+  readonly #dirtyKeys: DirtyKeys;
+  #indexes: readonly LiveIndex[] = [];
+  /** The position of the index that gets the next step. */
+  #turn = 0;
+  /** The number of consecutive slices that have left work undone. */
+  #busySlices = 0;
+  #isScheduled = false;
+  #isClosed = false;
+
+  constructor({ store, runtime, settings }: SearchParts) {
+    this.#settings = settings;
+    this.#store = store;
+    this.#runtime = runtime;
+    this.#dirtyKeys = new DirtyKeys(store);
+    store.changes.onRelease(() => this.schedule());
+  }
+
+  get indexes(): readonly LiveIndex[] {
+    return this.#indexes;
+  }
+
+  /** Replaces the indexes. Call collect() before creating or dropping any of them. */
+  follow(indexes: readonly LiveIndex[]): void {
+    this.#indexes = indexes;
+    this.#dirtyKeys.follow(indexes);
+    this.schedule();
+  }
+
+  /** Stops without calling the kernel, which may have trapped. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  /** Moves the kernel's dirty keys to the indexes. */
+  collect(): void {
+    this.#dirtyKeys.deliver();
+  }
+
+  /** Runs a slice in the next turn. */
+  schedule(): void {
+    if (this.#isScheduled || (this.#indexes.length === 0 && this.#store.searchBytes === 0)) return;
+    this.#isScheduled = true;
+    if (this.#runtime.nextTurn === undefined) this.#runtime.after(0, this.#slice);
+    else this.#runtime.nextTurn(this.#slice);
+  }
+
+  readonly #slice = (): void => {
+    this.#isScheduled = false;
+    // While changes are held, the table has the partial writes of a script.
+    if (this.#isClosed || this.#store.changes.isHeld) return;
+    const isLagging = this.#busySlices >= LAG_SLICES && this.#store.types.dirtyLength() !== 0;
+    const lengthMs = isLagging ? LAGGING_SLICE_MS : SLICE_MS;
+    const end = this.#runtime.monotonic() + lengthMs;
+    this.collect();
+    let hasMore = true;
+    for (let steps = lengthMs * STEPS_PER_MS; hasMore && steps > 0; steps--) {
+      hasMore = this.#step();
+      if (this.#runtime.monotonic() >= end) break;
+    }
+    this.#limitBacklog();
+    this.#chargeMemory();
+    this.#busySlices = hasMore ? this.#busySlices + 1 : 0;
+    if (hasMore) this.schedule();
+  };
+
+  /** Does one step for the next index that has work. Returns false if none has. */
+  #step(): boolean {
+    for (let left = this.#indexes.length; left > 0; left--) {
+      this.#turn = (this.#turn + 1) % this.#indexes.length;
+      const live = this.#indexes[this.#turn]!;
+      // Continuous writes must not starve the scan, the graph or the garbage collection.
+      live.update();
+      if (live.build() || live.index.maintain() || live.pendingKeys !== 0) return true;
+    }
+    return false;
+  }
+
+  #limitBacklog(): void {
+    const usedBytes = this.#store.counter("usedBytes") + this.#store.searchBytes;
+    const limitBytes = this.#settings.get("maxMemoryBytes");
+    const maxKeys = limitBytes !== 0 && usedBytes > limitBytes * NEARLY_FULL ? 0 : MAX_PENDING_KEYS;
+    for (const live of this.#indexes) {
+      while (live.pendingKeys > maxKeys) live.update();
+    }
+  }
+
+  #chargeMemory(): void {
+    this.#store.setSearchBytes(this.#indexes.reduce((sum, { index }) => sum + index.bytes, 0));
+  }
+}

@@ -1,0 +1,160 @@
+// An index that follows the keys of one database.
+
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { Computation } from "../../store/slices/computation.ts";
+import type { ByteString, IndexDefinition } from "../definition.ts";
+import { SearchIndex } from "../index/search-index.ts";
+import type { IndexView, Scope } from "../index/view.ts";
+import type { VectorMemory } from "../vector/vector-memory.ts";
+import type { KeyFollower } from "./dirty-keys.ts";
+import { PrefixScan, readDocument } from "./documents.ts";
+
+/** What the indexes of one table share. */
+export interface IndexedTable {
+  readonly store: EmbeddedStore;
+  readonly vectors: VectorMemory;
+  /** Returns the ring token of a key. */
+  tokenOf(key: ByteString): number;
+}
+
+/** The bytes of documents that one step indexes. Each key adds KEY_BYTES. */
+const STEP_BYTES = 8192;
+const KEY_BYTES = 512;
+/** The progress that is reported between the end of the scan and the indexing of its last keys. */
+const ALMOST_DONE = 0.999;
+
+export class LiveIndex implements KeyFollower {
+  readonly database: number;
+  readonly definition: IndexDefinition;
+  /**
+   * True if no client can have seen this index complete. Only then may FT.INFO report a partial
+   * count, because some applications derive new keys from the number of documents.
+   */
+  isFirstBuild = false;
+  readonly #table: IndexedTable;
+  /** The index with its number of references: one from this object, and one from each query. */
+  #current: { readonly index: SearchIndex; references: number };
+  /** The scan of the existing keys. Undefined once all of them have been indexed. */
+  #scan: PrefixScan | undefined;
+  /** The keys that the scan has found and that have not been indexed yet. */
+  #scanned: ByteString[] = [];
+  readonly #dirty = new Set<ByteString>();
+  /** Yields the oldest dirty key. A new iterator would have to skip all deleted keys each time. */
+  readonly #oldest = this.#dirty.values();
+
+  constructor(table: IndexedTable, database: number, definition: IndexDefinition) {
+    this.#table = table;
+    this.database = database;
+    this.definition = definition;
+    this.#current = this.#begin();
+  }
+
+  get index(): SearchIndex {
+    return this.#current.index;
+  }
+
+  get pendingKeys(): number {
+    return this.#dirty.size;
+  }
+
+  get isBuilding(): boolean {
+    return this.#scan !== undefined;
+  }
+
+  /** The fraction of the existing keys that have been indexed. */
+  get progress(): number {
+    return this.#scan === undefined ? 1 : Math.min(this.#scan.progress, ALMOST_DONE);
+  }
+
+  markDirty(key: ByteString): void {
+    this.#dirty.add(key);
+  }
+
+  /** Marks the documents whose key or field has expired. The table removes those only later. */
+  markExpired(): void {
+    for (const key of this.index.expiredKeys(this.#table.store.expiredUpTo)) this.#dirty.add(key);
+  }
+
+  rebuild(): void {
+    this.isFirstBuild = false;
+    this.drop();
+    this.#current = this.#begin();
+  }
+
+  /** Frees the index as soon as no query reads it. */
+  drop(): void {
+    this.#dirty.clear();
+    this.#scan = undefined;
+    this.#scanned = [];
+    release(this.#current);
+  }
+
+  /** Indexes a few dirty keys, and returns their number. */
+  update(): number {
+    const before = this.#dirty.size;
+    for (let bytes = this.#resume(); bytes < STEP_BYTES && this.#dirty.size !== 0; ) {
+      const key = this.#oldest.next().value!;
+      this.#dirty.delete(key);
+      bytes += this.#indexKey(key);
+    }
+    return before - this.#dirty.size;
+  }
+
+  /** Does one step of the initial scan. Returns false if there was nothing to do. */
+  build(): boolean {
+    if (this.#scan === undefined) return false;
+    if (this.#scanned.length === 0) this.#scanned = this.#scan.next();
+    for (let bytes = this.#resume(); bytes < STEP_BYTES && this.#scanned.length !== 0; ) {
+      bytes += this.#indexKey(this.#scanned.pop()!);
+    }
+    if (this.#scanned.length === 0 && this.#scan.isDone) this.#scan = undefined;
+    return true;
+  }
+
+  /** Runs a computation on the documents that are indexed now. */
+  *read<Result>(
+    scope: Scope | undefined,
+    compute: (view: IndexView) => Computation<Result>,
+  ): Computation<Result> {
+    const { store } = this.#table;
+    const current = this.#current;
+    const read = (key: ByteString) => readDocument(store, this.database, key);
+    const view = current.index.open({ now: store.expiredUpTo, scope, read });
+    current.references++;
+    try {
+      return yield* compute(view);
+    } finally {
+      view.close();
+      release(current);
+    }
+  }
+
+  #begin() {
+    const scan = new PrefixScan(this.#table.store, this.database, this.definition);
+    this.#scan = scan.isDone ? undefined : scan;
+    return { index: new SearchIndex(this.definition, this.#table.vectors), references: 1 };
+  }
+
+  /** Continues with a document that is too large for one step. Returns the work, in bytes. */
+  #resume(): number {
+    if (!this.index.isBusy) return 0;
+    this.index.maintain();
+    return STEP_BYTES;
+  }
+
+  /** Makes the index reflect the current value of a key. Returns the work that it took, in bytes. */
+  #indexKey(key: ByteString): number {
+    const token = this.#table.tokenOf(key);
+    let bytes = KEY_BYTES;
+    const document = readDocument(this.#table.store, this.database, key, (read) => {
+      bytes += read;
+    });
+    if (document?.kind === this.definition.on) this.index.put(key, document, token);
+    else this.index.remove(key);
+    return bytes;
+  }
+}
+
+function release(counted: { readonly index: SearchIndex; references: number }): void {
+  if (--counted.references === 0) counted.index.free();
+}

@@ -1,0 +1,85 @@
+// The SearchSource of a standalone node and of a strict database, whose table has all documents.
+
+import { fromLatin1 } from "../../base/latin1.ts";
+import { catalogOf, type IndexCatalog } from "../../store/search/index-catalog.ts";
+import { finished } from "../../store/slices/computation.ts";
+import { editsFor } from "../catalog.ts";
+import type { ByteString, IndexDefinition } from "../definition.ts";
+import type { CatalogChange, Operation, Partitions, SearchSource, Work } from "../source.ts";
+import { Deadline } from "./deadline.ts";
+import { coveredKeys } from "./documents.ts";
+import type { SearchRuntime } from "./indexer.ts";
+import type { TableIndexes } from "./table-indexes.ts";
+
+export class LocalSource implements SearchSource {
+  readonly #indexes: TableIndexes;
+  readonly #catalog: IndexCatalog;
+  readonly #runtime: SearchRuntime;
+  readonly #database: number;
+  /** The definitions by their text in the catalog. */
+  #parsed = new Map<string, IndexDefinition>();
+
+  constructor(indexes: TableIndexes, runtime: SearchRuntime, database: number) {
+    this.#indexes = indexes;
+    this.#catalog = catalogOf(indexes.store);
+    this.#runtime = runtime;
+    this.#database = database;
+    this.followCatalog(true);
+  }
+
+  /** Creates and drops indexes so that they match the store's catalog. */
+  followCatalog(areRestored = false): void {
+    const texts = [...this.#catalog.entries(this.#database, "index").values()];
+    this.#parsed = new Map(texts.map((text) => [text, this.#parsed.get(text) ?? JSON.parse(text)]));
+    this.#indexes.define(this.#database, [...this.#parsed.values()], areRestored);
+  }
+
+  find(name: ByteString): Work<IndexDefinition | undefined> {
+    const resolved = this.#catalog.entries(this.#database, "alias").get(name) ?? name;
+    return finished(this.#indexes.definitionOf(this.#database, resolved));
+  }
+
+  names(): Work<ByteString[]> {
+    return finished([...this.#catalog.entries(this.#database, "index").keys()].sort());
+  }
+
+  aliases(): Work<[ByteString, ByteString][]> {
+    return finished([...this.#catalog.entries(this.#database, "alias")]);
+  }
+
+  change(change: CatalogChange): Work<void> {
+    const indexes = this.#catalog.entries(this.#database, "index");
+    const aliases = this.#catalog.entries(this.#database, "alias");
+    this.#catalog.edit(this.#database, editsFor(change, { indexes, aliases }));
+    return finished(undefined);
+  }
+
+  *deleteDocuments(index: IndexDefinition): Work<void> {
+    const { store } = this.#indexes;
+    const database = store.databases[this.#database]!;
+    for (const keys of coveredKeys(store, this.#database, index)) {
+      for (const key of keys) database.remove(store.place(fromLatin1(key)));
+      yield;
+    }
+  }
+
+  query<Result>(
+    index: IndexDefinition,
+    timeoutMs: number | undefined,
+    work: (partitions: Partitions) => Work<Result>,
+  ): Work<Result> {
+    const deadline = new Deadline(this.#runtime, timeoutMs);
+    const run = <Request, Part>(operation: Operation<Request, Part>, request: Request) =>
+      this.#indexes.run(this.#database, index, operation, request, { deadline });
+    const partitions: Partitions = {
+      count: 1,
+      *ask(operation, request) {
+        return [yield* run(operation, request)];
+      },
+      *askEach(operation, [request]) {
+        return [request === undefined ? undefined : yield* run(operation, request)];
+      },
+    };
+    return deadline.limit(work(partitions));
+  }
+}

@@ -1,0 +1,151 @@
+// All search indexes of one table. Runs the table's part of each query, in every mode.
+
+import { CommandError } from "../../store/commands/command.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { SearchCounters } from "../../store/search/search-hooks.ts";
+import type { Computation } from "../../store/slices/computation.ts";
+import type { ByteString, IndexDefinition } from "../definition.ts";
+import type { Scope } from "../index/view.ts";
+import type { Operation, Work } from "../source.ts";
+import type { VectorMemory } from "../vector/vector-memory.ts";
+import type { Deadline } from "./deadline.ts";
+import { Indexer, type SearchParts } from "./indexer.ts";
+import { type IndexedTable, LiveIndex } from "./live-index.ts";
+
+export interface RunOptions {
+  readonly scope?: Scope | undefined;
+  /** The time that the operation waits for indexing is exempted from this deadline. */
+  readonly deadline?: Deadline | undefined;
+}
+
+/** The steps of the initial scan for which FT.INFO waits, so that small indexes are complete. */
+const PARTIAL_BUILD_STEPS = 256;
+
+export class TableIndexes implements IndexedTable {
+  readonly store: EmbeddedStore;
+  readonly vectors: VectorMemory;
+  /** A ring replaces this function before it defines an index. */
+  tokenOf: (key: ByteString) => number = () => 0;
+  readonly #indexer: Indexer;
+  /** The indexes by database and name. */
+  readonly #databases = new Map<number, ReadonlyMap<ByteString, LiveIndex>>();
+
+  constructor(parts: SearchParts, vectors: VectorMemory) {
+    this.store = parts.store;
+    this.vectors = vectors;
+    this.#indexer = new Indexer(parts);
+  }
+
+  /**
+   * Sets all indexes of a database. New and changed indexes are built in the background.
+   * `areRestored` is true for definitions from before a restart.
+   */
+  define(database: number, definitions: readonly IndexDefinition[], areRestored = false): void {
+    const before = this.#databases.get(database);
+    if (before === undefined && definitions.length === 0) return;
+    this.#indexer.collect();
+    const after = new Map<ByteString, LiveIndex>();
+    for (const definition of definitions) {
+      const live = this.#find(database, definition) ?? new LiveIndex(this, database, definition);
+      if (!areRestored && before?.has(definition.name) !== true) live.isFirstBuild = true;
+      after.set(definition.name, live);
+    }
+    for (const [name, live] of before ?? []) {
+      if (after.get(name) !== live) live.drop();
+    }
+    this.#databases.set(database, after);
+    this.#indexer.follow([...this.#databases.values()].flatMap((named) => [...named.values()]));
+  }
+
+  definitionOf(database: number, name: ByteString): IndexDefinition | undefined {
+    return this.#databases.get(database)?.get(name)?.definition;
+  }
+
+  /**
+   * Runs an operation on an index that reflects all writes so far. Throws CommandError if the
+   * database no longer has an index with this definition.
+   */
+  *run<Request, Result>(
+    database: number,
+    definition: IndexDefinition,
+    operation: Operation<Request, Result>,
+    request: Request,
+    { scope, deadline }: RunOptions = {},
+  ): Work<Result> {
+    const live = this.#require(database, definition);
+    const buildSteps =
+      operation.acceptsPartialIndex && live.isFirstBuild
+        ? PARTIAL_BUILD_STEPS
+        : Number.POSITIVE_INFINITY;
+    const catchingUp = this.#catchUp(live, buildSteps);
+    yield* deadline?.exempt(catchingUp) ?? catchingUp;
+    return yield* live.read(scope, (view) => operation.run(view, request, live.progress));
+  }
+
+  /** Schedules background work. */
+  wake(): void {
+    this.#indexer.schedule();
+  }
+
+  counters(): SearchCounters {
+    const { indexes } = this.#indexer;
+    const sum = (of: (live: LiveIndex) => number) => indexes.reduce((n, live) => n + of(live), 0);
+    return {
+      indexes: indexes.length,
+      documents: sum(({ index }) => index.size),
+      pendingKeys: sum(({ pendingKeys }) => pendingKeys),
+      buildingIndexes: sum(({ isBuilding }) => Number(isBuilding)),
+      unlinkedVectors: sum(({ index }) => index.unlinkedVectors),
+      bytes: sum(({ index }) => index.bytes),
+    };
+  }
+
+  close(): void {
+    this.#databases.clear();
+    this.#indexer.close();
+  }
+
+  /**
+   * Ends at a moment when no key is dirty, so that a query never sees a part of a transaction. If
+   * writers keep up with it, each round does twice as much between pauses as the round before.
+   */
+  *#catchUp(live: LiveIndex, buildSteps: number): Computation<void> {
+    let buildStepsLeft = buildSteps;
+    for (let stride = 1; ; stride *= 2) {
+      if (this.#find(live.database, live.definition) !== live) throw indexChanged();
+      this.#indexer.collect();
+      live.markExpired();
+      let steps = 0;
+      for (; buildStepsLeft > 0 && live.build(); buildStepsLeft--) {
+        if (++steps % stride === 0) yield;
+      }
+      for (
+        let left = live.pendingKeys;
+        (left > 0 && live.pendingKeys !== 0) || live.index.isBusy;
+      ) {
+        left -= live.update();
+        if (++steps % stride === 0) yield;
+      }
+      if (steps !== 0) this.#indexer.schedule();
+      // Without a pause, nothing has been written since this round began.
+      if (steps < stride) return;
+    }
+  }
+
+  #find(database: number, definition: IndexDefinition): LiveIndex | undefined {
+    const live = this.#databases.get(database)?.get(definition.name);
+    if (live === undefined || live.definition === definition) return live;
+    return JSON.stringify(live.definition) === JSON.stringify(definition) ? live : undefined;
+  }
+
+  #require(database: number, definition: IndexDefinition): LiveIndex {
+    const live = this.#find(database, definition);
+    if (live === undefined) throw indexChanged();
+    return live;
+  }
+}
+
+const indexChanged = (): CommandError =>
+  new CommandError(
+    "TRYAGAIN the index was changed or dropped while the query ran. Send the query again",
+  );

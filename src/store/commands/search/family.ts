@@ -1,0 +1,39 @@
+// Metadata shared by the commands on search indexes. The search engine implements all of them.
+
+import { LOG_VERSION } from "../../../base/log-version.ts";
+import type { SearchHooks } from "../../search/search-hooks.ts";
+import { type Call, type Command, CommandError, NO_KEYS } from "../command.ts";
+import { OF_SERVERS } from "../other-engines.ts";
+
+export interface SearchRunner extends SearchHooks {
+  run(call: Call): void;
+}
+
+export const READING = {
+  flags: ["readonly"],
+  keys: NO_KEYS,
+  group: "search",
+  since: "8.0.0",
+  complexity: "O(1)",
+  logVersion: LOG_VERSION.jsonAndSearch,
+  redisServer: { notInRing: { because: `each backend has its own indexes. ${OF_SERVERS}` } },
+  run(call) {
+    const runner = call.store.search as SearchRunner | undefined;
+    if (runner === undefined) throw new CommandError(NO_SEARCH);
+    runner.run(call);
+  },
+} as const satisfies Partial<Command>;
+
+export const REMOVING = {
+  ...READING,
+  flags: ["write"],
+  notReplayable: "indexes exist only on the server",
+} as const satisfies Partial<Command>;
+
+export const ADDING = {
+  ...REMOVING,
+  flags: ["write", "denyoom"],
+} as const satisfies Partial<Command>;
+
+const NO_SEARCH =
+  "ERR this node has no search engine; nothing was run. In a Worker, import { search } from 'ringlet/search' and pass it as the option `search`";

@@ -1,0 +1,56 @@
+// The commands that query an index.
+
+import type { Command } from "../command.ts";
+import { READING } from "./family.ts";
+
+export const ftSearch: Command = {
+  ...READING,
+  name: "ft.search",
+  arity: -3,
+  syntax: "index:string query [option [option ...]]",
+  complexity: "O(N), N being the number of matching documents",
+  summary: "Returns the documents that match a query.",
+};
+
+export const ftAggregate: Command = {
+  ...READING,
+  name: "ft.aggregate",
+  arity: -3,
+  syntax: "index:string query [step [step ...]]",
+  complexity: "O(N), N being the number of matching documents",
+  summary: "Groups, transforms and sorts the documents that match a query.",
+};
+
+export const ftCursor: Command = {
+  ...READING,
+  name: "ft.cursor",
+  arity: -4,
+  syntax: "<READ | DEL> index:string cursor [COUNT count]",
+  complexity: "O(N), N being the number of returned rows",
+  summary: "Reads from or deletes a cursor of FT.AGGREGATE.",
+};
+
+export const ftTagvals: Command = {
+  ...READING,
+  name: "ft.tagvals",
+  arity: 3,
+  syntax: "index:string field",
+  complexity: "O(N), N being the number of tags",
+  summary: "Returns the distinct values of a TAG field.",
+};
+
+export const ftExplain: Command = {
+  ...READING,
+  name: "ft.explain",
+  arity: -3,
+  syntax: "index:string query [option [option ...]]",
+  summary: "Returns the parsed form of a query.",
+};
+
+export const ftExplaincli: Command = {
+  ...READING,
+  name: "ft.explaincli",
+  arity: -3,
+  syntax: "index:string query [option [option ...]]",
+  summary: "Returns the parsed form of a query as an array of lines.",
+};

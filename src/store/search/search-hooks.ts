@@ -1,0 +1,22 @@
+// The interface through which a store drives its search engine (src/search/engine.ts).
+
+export interface SearchHooks {
+  /** Schedules a slice of background work. */
+  wake(): void;
+  counters(): SearchCounters;
+  /** Stops all indexing. */
+  close(): void;
+}
+
+/** Totals over all indexes of a table. */
+export interface SearchCounters {
+  readonly indexes: number;
+  readonly documents: number;
+  /** The changed keys that have not been indexed yet. */
+  readonly pendingKeys: number;
+  /** The indexes that are still scanning the existing keys. */
+  readonly buildingIndexes: number;
+  /** The vectors that are not in their HNSW graph yet. */
+  readonly unlinkedVectors: number;
+  readonly bytes: number;
+}

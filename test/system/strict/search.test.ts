@@ -1,0 +1,45 @@
+/** Tests search indexes in strict databases, through every member and across restarts. */
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { places, startCluster } from "../cluster-harness.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+
+const words = (line: string) => line.split(" ");
+const COUNT = words("FT.SEARCH alias red LIMIT 0 0");
+const counted = (count: number) => [`*1\r\n:${count}\r\n`];
+const DELETE_FIRST = "return redis.call('DEL', redis.call('FT.SEARCH', 'i', 'red')[2])";
+
+it("every member finds what any member has acknowledged, also after all were killed", async () => {
+  const folder = temporaryFolder();
+  const cluster = await startCluster({
+    places: places(3),
+    flags: ["--strict", "all"],
+    flagsOf: (index) => ["--data", join(folder, String(index))],
+  });
+  await cluster.ready();
+  const { members } = cluster;
+  const [first, second] = members;
+  const expectCount = async (count: number) => {
+    for (const member of members) expect(await member.send(COUNT)).toEqual(counted(count));
+  };
+  await first!.send(...Array.from({ length: 3000 }, (_, n) => words(`HSET d:${n} t red`)));
+  await first!.send(words("FT.CREATE i PREFIX 1 d: SCHEMA t TEXT"), words("FT.ALIASADD alias i"));
+  await expectCount(3000);
+
+  for (const member of members) await member.send(["EVAL", DELETE_FIRST, "0"]);
+  await expectCount(2997);
+  const replies = await second!.send(["MULTI"], words("HSET d:new t red"), COUNT, ["EXEC"]);
+  expect(replies.at(-1)).toBe(`*2\r\n:1\r\n${counted(2998)}`);
+  await second!.send(words("PEXPIRE d:new 20"));
+  await expect.poll(() => first!.send(COUNT)).toEqual(counted(2997));
+
+  await Promise.all(members.map((member) => member.kill()));
+  await Promise.all(members.map((member) => member.start()));
+  await cluster.ready();
+  await expectCount(2997);
+  expect(await first!.page("/metrics")).toMatch(/^ringlet_search_documents\S* 2997$/m);
+  await second!.send(words("FT.DROPINDEX i DD"));
+  for (const member of members) {
+    expect(await member.send(["DBSIZE"], ["FT._LIST"])).toEqual([":0\r\n", "*0\r\n"]);
+  }
+});

@@ -1,0 +1,20 @@
+/** Tests that index definitions are a part of the replicated state of strict databases. */
+import { expect, it } from "vitest";
+import { LOG_VERSION } from "../../../../src/base/log-version.ts";
+import { digestOf, LAST_POSITION } from "../../../../src/strict/checks/slice.ts";
+import { Member } from "../../strict/machine-under-test.ts";
+
+const digest = ({ machine }: Member) =>
+  digestOf(machine.store!, { first: 0n, last: LAST_POSITION, since: 0n });
+
+it("a copy of the state has the indexes, and data checks cover their definitions", () => {
+  const source = new Member().begin().switchTo(LOG_VERSION.jsonAndSearch);
+  source.run("FT.CREATE i SCHEMA t TAG", "FT.ALIASADD a i", "HSET k t red");
+  const copy = new Member();
+  const parts = Array.from(source.machine.parts(), (part) => part.slice());
+  copy.machine.resume(parts, source.machine.index);
+  expect(copy.read("FT.SEARCH a @t:{red} NOCONTENT")).toBe("*2\r\n:1\r\n$1\r\nk\r\n");
+  expect(digest(copy)).toBe(digest(source));
+  copy.run("FT.ALIASDEL a");
+  expect(digest(copy)).not.toBe(digest(source));
+});
