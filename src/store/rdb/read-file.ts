@@ -11,6 +11,7 @@ import { passModule } from "./module-items.ts";
 import { type ModuleContents, moduleName, readModuleValue } from "./module-values.ts";
 import { broken, RdbError } from "./rdb-error.ts";
 import type { RdbInput } from "./rdb-input.ts";
+import { decodeSearchCommand, SEARCH_FIELD, type SearchCommand } from "./search-commands.ts";
 import { FIRST_OF_VALKEY, kindOf, TYPE, type ValueKind } from "./value-types.ts";
 
 const PART = {
@@ -59,6 +60,8 @@ export type FilePart =
   | { readonly is: "key of a module"; readonly key: Uint8Array; readonly module: string }
   /** Auxiliary data of a module, which has been skipped. */
   | { readonly is: "facts of a module"; readonly module: string }
+  /** A command that creates a search index or an alias. */
+  | { readonly is: "search"; readonly command: SearchCommand }
   /** The source code of a function library. */
   | { readonly is: "functions"; readonly code: Uint8Array };
 
@@ -110,10 +113,13 @@ export function* readFile(input: RdbInput): Generator<FilePart, FileEnd, void> {
       case PART.frequency:
         input.u8();
         break;
-      case PART.fact:
-        if (AOF_MARKS.has(latin1(input.string()))) isOfAof = latin1(input.string()) === "1";
-        else input.string();
+      case PART.fact: {
+        const name = latin1(input.string());
+        const value = input.string();
+        if (AOF_MARKS.has(name)) isOfAof = latin1(value) === "1";
+        if (name === SEARCH_FIELD) yield { is: "search", command: decodeSearchCommand(value) };
         break;
+      }
       case PART.functions:
         yield { is: "functions", code: input.string() };
         break;

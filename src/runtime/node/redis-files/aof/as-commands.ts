@@ -72,6 +72,10 @@ function* resultOf(
   const input = file.input();
   for (const part of readFile(input)) {
     if (part.is === "functions") yield words(["FUNCTION", "LOAD", "REPLACE", part.code]);
+    if (part.is === "search") {
+      yield* select(part.command.database);
+      yield [...part.command.words];
+    }
     if (part.is !== "key") continue;
     yield* select(part.database);
     // The node empties each key before its first command.

@@ -13,10 +13,12 @@ import {
 import { FUNCTIONS_VERSION } from "../../../../store/rdb/functions.ts";
 import { type OpenPayload, openPayload } from "../../../../store/rdb/payload.ts";
 import { RdbError } from "../../../../store/rdb/rdb-error.ts";
+import { encodeSearchCommand, SEARCH_FIELD } from "../../../../store/rdb/search-commands.ts";
 import { FIRST_OF_VALKEY } from "../../../../store/rdb/value-types.ts";
 import { type ExportTarget, forServer } from "./for-server.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { RdbWriter } from "./rdb-writer.ts";
+import { readIndexes } from "./search-indexes.ts";
 
 /** Number of databases of a node. A backend may have more, which INFO reports. */
 const DATABASES = 16;
@@ -109,6 +111,7 @@ class Export {
       const { body } = this.#open(functions.bytes);
       if (body.length > 0) this.#writer.parts(body, FUNCTIONS_VERSION);
     }
+    await this.#saveIndexes();
     for (const database of await this.#databases()) {
       await this.#node.require("SELECT", database);
       // SCAN may return a key twice, and a server refuses to load a file with duplicate keys.
@@ -131,6 +134,15 @@ class Export {
       }
     }
     return this.#keys;
+  }
+
+  async #saveIndexes(): Promise<void> {
+    const node = this.#node;
+    for (let database = 0; database < DATABASES && (await node.trySelect(database)); database++) {
+      for (const command of await readIndexes(node, database)) {
+        this.#writer.auxiliary(SEARCH_FIELD, encodeSearchCommand(command));
+      }
+    }
   }
 
   async #databases(): Promise<number[]> {

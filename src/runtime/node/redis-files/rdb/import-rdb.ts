@@ -15,6 +15,7 @@ import { requireMemory, ringDatabasesOf } from "./fit-memory.ts";
 import type { ImportSource } from "./import-source.ts";
 import { type CheckedFile, lookThrough, type RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
+import { createIndexes } from "./search-indexes.ts";
 import { writeKeys } from "./write-keys.ts";
 
 export interface ImportOptions {
@@ -121,7 +122,8 @@ async function importChecked(
       `the node reached its memory limit during the import and evicted ${evicted} keys, so some keys of the file may be missing. Give it a higher --maxmemory, and import the file again`,
     );
   }
-  return summaryOf(contents, path, at, functions === "skipped");
+  const indexes = await createIndexes(node, contents.searchCommands);
+  return summaryOf(contents, path, at, functions === "skipped") + indexes;
 }
 
 /** Returns a function that counts the keys that the node has evicted since this call. */

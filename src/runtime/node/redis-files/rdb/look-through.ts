@@ -5,6 +5,7 @@ import type { RdbInput } from "../../../../store/rdb/rdb-input.ts";
 import { readFile } from "../../../../store/rdb/read-file.ts";
 import { readStream } from "../../../../store/rdb/read-stream.ts";
 import { readElements } from "../../../../store/rdb/read-value.ts";
+import type { SearchCommand } from "../../../../store/rdb/search-commands.ts";
 import type { Progress } from "../progress.ts";
 import { hasPassed, type KeyPart } from "./commands-of.ts";
 import type { RdbFile } from "./rdb-file.ts";
@@ -24,6 +25,7 @@ export interface RdbContents {
   readonly modules: Map<string, number>;
   /** The code of each function library. */
   readonly functions: Uint8Array[];
+  readonly searchCommands: SearchCommand[];
   /** An upper bound of the memory that the data takes in a node, in bytes. */
   mostBytes: number;
   /** The longest argument of any command that imports a key. */
@@ -60,6 +62,7 @@ export function lookThrough(input: RdbInput, now: number, progress: Progress): R
     streamTypes: new Set(),
     modules: new Map(),
     functions: [],
+    searchCommands: [],
     mostBytes: 0,
     longest: { key: new Uint8Array(0), bytes: 0 },
     isOfAof: false,
@@ -71,6 +74,7 @@ export function lookThrough(input: RdbInput, now: number, progress: Progress): R
     progress.count("checking the file", input.position, input.position + input.left, "bytes");
     if (part.is === "key") addKey(contents, part, sizeOfValue(input, part, now), now);
     else if (part.is === "functions") contents.functions.push(part.code.slice());
+    else if (part.is === "search") contents.searchCommands.push(part.command);
     else {
       const count = contents.modules.get(part.module) ?? 0;
       contents.modules.set(part.module, count + (part.is === "key of a module" ? 1 : 0));

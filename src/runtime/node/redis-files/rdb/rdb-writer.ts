@@ -51,8 +51,13 @@ export class RdbWriter {
       ["redis-bits", "64"],
       ["ctime", now],
     ]) {
-      this.#output.u8(PART.fact).string(fromLatin1(name!)).string(fromLatin1(value!));
+      this.auxiliary(name!, fromLatin1(value!));
     }
+  }
+
+  /** Appends an auxiliary field. A server skips the fields that it does not know. */
+  auxiliary(name: string, value: Uint8Array): void {
+    this.#output.u8(PART.fact).string(fromLatin1(name)).string(value);
   }
 
   /** Appends encoded data. `version` is the RDB version that the encoding needs. */

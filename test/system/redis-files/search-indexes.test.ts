@@ -1,0 +1,58 @@
+/** The definitions of search indexes in RDB files and append-only files. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { temporaryFolder } from "../restartable-server.ts";
+import {
+  type Endpoint,
+  exportFrom,
+  importInto,
+  logOf,
+  runLines,
+  startServer,
+  startStandalone,
+} from "./servers.ts";
+
+const HASHES = [
+  "FT.CREATE hashes PREFIX 2 a: b: FILTER @n>0 SCORE 0.5 SCORE_FIELD s STOPWORDS 1 of NOFREQS SCHEMA",
+  "t TEXT WEIGHT 2 NOSTEM SORTABLE UNF g TAG SEPARATOR ; CASESENSITIVE INDEXEMPTY INDEXMISSING",
+  "n NUMERIC SORTABLE NOINDEX p GEO v VECTOR HNSW 8 TYPE FLOAT16 DIM 4 DISTANCE_METRIC IP M 5",
+].join(" ");
+const DOCUMENTS =
+  "FT.CREATE documents ON JSON STOPWORDS 0 SCHEMA $.g AS g TAG $.v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2";
+
+/** Returns the name, options, definition and attributes that FT.INFO reports. */
+async function describeIndex({ client }: Endpoint, database: number, name: string) {
+  await client.select(database);
+  return ((await client.call("FT.INFO", name)) as unknown[]).slice(0, 8);
+}
+
+it("an export has the indexes and aliases, and Redis still loads it", async (context) => {
+  const [source, target] = [await startStandalone(), await startStandalone()];
+  await runLines(source, HASHES, "FT.ALIASADD alias hashes", "HSET a:1 t red n 1");
+  await runLines(source, "SELECT 5", DOCUMENTS);
+  const folder = temporaryFolder();
+  const path = join(folder, "dump.rdb");
+  await exportFrom(source, path);
+
+  expect(await importInto(target, path)).toContain("created 3 of 3 search indexes and aliases");
+  expect(await target.client.call("FT.SEARCH", "alias", "red", "NOCONTENT")).toEqual(["1", "a:1"]);
+  for (const place of [
+    [0, "hashes"],
+    [5, "documents"],
+  ] as [number, string][]) {
+    expect(await describeIndex(target, ...place)).toEqual(await describeIndex(source, ...place));
+  }
+  expect(await importInto(target, path)).toContain('"hashes" was refused: Index already exists');
+
+  const redis = await startServer(context, "redis-server", folder);
+  expect(await redis.client.hget("a:1", "t")).toBe("red");
+});
+
+it("an import creates the indexes of an append-only file", async () => {
+  const path = join(temporaryFolder(), "appendonly.aof");
+  writeFileSync(path, logOf("FT.CREATE i SCHEMA t TEXT", "HSET k t red"));
+  const target = await startStandalone();
+  await importInto(target, path);
+  expect(await target.client.call("FT.SEARCH", "i", "red", "NOCONTENT")).toEqual(["1", "k"]);
+});
