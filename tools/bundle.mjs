@@ -21,6 +21,7 @@ const EXPORTS = {
   workers: "runtime/workers/exports",
   "workers-codec": "runtime/workers/codec",
   "workers-nodes": "runtime/workers/member-exports",
+  "workers-search": "runtime/workers/search",
   web: "runtime/web/exports",
   "web-codec": "runtime/web/codec",
   collections: "collections/collections",
@@ -141,11 +142,12 @@ const PARTS_OF_NODE = {
  * Groups the modules of PARTS_OF_NODE into chunks. Modules share a chunk if they belong to the same
  * part and are loaded by the same rows of INSTEAD. This keeps the number of files low without
  * making other entry points load code that they do not need. A small module without imports counts
- * as loaded by every row.
+ * as loaded by every row. Modules that no row loads are divided by whether ringlet/search needs them.
  */
 function filesOfNode() {
   const modules = { ...EXPORTS, ...APART };
   const rows = INSTEAD.map((row) => row.map((name) => importedBy(modules[name])));
+  const ofSearch = importedBy(EXPORTS["workers-search"]);
   const files = new Map();
   const parts = Object.entries(PARTS_OF_NODE).map(([name, module]) => [name, importedBy(module)]);
   for (const module of new Set(parts.flatMap(([, found]) => [...found]))) {
@@ -154,14 +156,17 @@ function filesOfNode() {
     const loading = rows.filter((row) => isSmall || row.some((found) => found.has(module)));
     const bits = rows.map((row) => (loading.includes(row) ? 1 : 0)).join("");
     const [part] = parts.find(([, found]) => found.has(module));
-    const name = `${part}-${bits}`;
-    const file = files.get(name) ?? { name, modules: new Set(), loading };
+    const isSearch = loading.length === 0 && ofSearch.has(module);
+    const name = `${part}-${isSearch ? "search" : bits}`;
+    const file = files.get(name) ?? { name, modules: new Set(), loading, isSearch };
     files.set(name, file);
     file.modules.add(module);
   }
   // A module's imports are in its own chunk or in a chunk that more rows load. Giving that chunk
   // priority prevents circular imports between chunks.
-  return [...files.values()].sort((a, b) => b.loading.length - a.loading.length);
+  return [...files.values()].sort(
+    (a, b) => b.loading.length - a.loading.length || b.isSearch - a.isSearch,
+  );
 }
 
 /** Returns true for a module that only the CLI loads. */

@@ -16,6 +16,7 @@ import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
 import { persistFunctions } from "../../scripts/persisted-functions.ts";
 import { persistScripts } from "../../scripts/persisted-scripts.ts";
 import { allCommands } from "../../server/all-commands.ts";
+import type { CommandSet } from "../../server/command-set.ts";
 import { logSkippedKeys } from "../../server/tickets/keys.ts";
 import { Tickets } from "../../server/tickets/tickets.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
@@ -95,7 +96,8 @@ export async function start(
   stopped: () => void,
 ): Promise<Running> {
   const { id, storage } = waking.state;
-  const { ticketKeys, log, scripts, isolateMemoryBytes, settings } = readObjectOptions(options);
+  const { ticketKeys, log, scripts, search, isolateMemoryBytes, settings } =
+    readObjectOptions(options);
   const codec = member?.codec ?? loadClientCodec();
   const tickets =
     ticketKeys === undefined ? undefined : await ticketsOf(ticketKeys, member?.name, log);
@@ -128,7 +130,10 @@ export async function start(
   const served = new ServedNode({
     node,
     facts: FACTS,
-    commands: scripts ? commandsWithLua(node) : allCommands,
+    commands: {
+      ...(scripts ? commandsWithLua(node) : allCommands),
+      search: search?.attach as CommandSet["search"],
+    },
     tickets,
     member: member?.doors,
   });

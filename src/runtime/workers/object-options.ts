@@ -1,6 +1,6 @@
 /** The options of a node in a Durable Object, and their validation. */
 import { type Logger, SILENT } from "../../base/logger.ts";
-import { readOptions } from "../../base/options/options.ts";
+import { type OptionReader, readOptions, wrongOption } from "../../base/options/options.ts";
 import { callable, type SizeOption, size, text, truth } from "../../base/options/readers.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import {
@@ -27,18 +27,32 @@ export interface NodeObjectOptions extends Omit<SettingOptions, "ticketKeys"> {
   readonly isolateMemoryBytes?: SizeOption | undefined;
   /** Whether the object runs Lua scripts and functions. Default: true. */
   readonly scripts?: boolean | undefined;
+  /** Enables the `FT.*` commands. Pass the `search` export of `ringlet/search`. */
+  readonly search?: SearchOption | undefined;
   /** Receives the node's log messages. You can pass `console`. By default, nothing is logged. */
   readonly log?: Logger | undefined;
 }
 
+/** The search engine, as `ringlet/search` exports it. */
+export interface SearchOption {
+  /** Called by the object when it starts. */
+  attach(dispatcher: never): void;
+}
+
 const MIB = 1024 ** 2;
 const DEFAULT_ISOLATE_BYTES = 96 * MIB;
+
+const searchOption: OptionReader<SearchOption> = (value, at) => {
+  if (typeof (value as SearchOption | null)?.attach === "function") return value as SearchOption;
+  throw wrongOption(at, 'the export `search` of "ringlet/search"', value);
+};
 
 const READERS = {
   ...SETTING_READERS,
   ticketKeys: text,
   isolateMemoryBytes: size(16 * MIB, 4096 * MIB),
   scripts: truth,
+  search: searchOption,
   log: callable<Logger>("debug", "info", "warn", "error"),
 } as const;
 
@@ -51,6 +65,7 @@ export function readObjectOptions(given: unknown) {
     ticketKeys,
     log = SILENT,
     scripts = true,
+    search,
     isolateMemoryBytes = DEFAULT_ISOLATE_BYTES,
     ...others
   } = readOptions(READERS, given);
@@ -68,5 +83,5 @@ export function readObjectOptions(given: unknown) {
       "a Durable Object has no strict databases; nothing was started. Remove this option, or run the members on Node.js, Deno or Bun",
     );
   }
-  return { ticketKeys, log, scripts, isolateMemoryBytes, settings };
+  return { ticketKeys, log, scripts, search, isolateMemoryBytes, settings };
 }

@@ -9,6 +9,7 @@ import { sessionCommands } from "../../../server/session-commands.ts";
 import type { KeyRange } from "../../../store/commands/command.ts";
 import { commands } from "../../../store/commands/commands.ts";
 import { patternIndexes } from "../../../store/commands/generic/sort-patterns.ts";
+import { searchKeys } from "./search-keys.ts";
 
 export type Words = readonly CommandArgument[];
 
@@ -33,12 +34,15 @@ type Merge = (replies: readonly Reply[]) => Reply;
 export const FIRST_SHARD = 0;
 
 const first: Merge = ([reply]) => reply!;
+const concatenated: Merge = (replies) => (replies as Reply[][]).flat();
 const sum: Merge = (replies) => (replies as number[]).reduce((total, count) => total + count);
 
 /** The commands that run on every shard. */
 const ON_ALL: ReadonlyMap<string, Merge> = new Map<string, Merge>([
   ["dbsize", sum],
-  ["keys", (replies) => (replies as Reply[][]).flat()],
+  ["keys", concatenated],
+  ["ft._list", concatenated],
+  ["ft._dump", concatenated],
   [
     "randomkey",
     (replies) => {
@@ -56,7 +60,7 @@ const ON_ALL: ReadonlyMap<string, Merge> = new Map<string, Merge>([
   ...[
     ...["flushall", "flushdb", "swapdb", "script|load", "script|flush"],
     ...["function|load", "function|delete", "function|flush", "function|restore"],
-    ...["config|set", "config|resetstat"],
+    ...["config|set", "config|resetstat", "ft.config"],
     // In a pipeline, these commands affect the commands that follow them on every shard.
     ...["select", "auth", "hello", "reset"],
   ].map((name) => [name, first] as const),
@@ -158,6 +162,14 @@ export class Planner {
   #keysOf(command: Words): Words {
     const row = this.#rowOf(command);
     if (row === undefined) return [];
+    if (row.facts.group === "search" && row.facts.keys.first === 0) {
+      const words = command.map((word) => latin1(bytesOf(word)));
+      const keys = searchKeys(row.fullName, words).map(fromLatin1);
+      if (keys.every((key) => this.#slot(key) === this.#slot(keys[0]!))) return keys;
+      throw crossSlot(
+        "an index covers one shard: give its name, its prefixes and its aliases the same {hash tag}",
+      );
+    }
     const indexes = row.findKeys?.(command.map(textOf)) ?? indexesIn(row.facts.keys, command);
     const keys = indexes.filter((at) => at < command.length).map((at) => command[at]!);
     if (row.keyspace?.patterns === undefined) return keys;
