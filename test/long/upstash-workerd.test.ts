@@ -188,6 +188,9 @@ describe("shards", () => {
     expect(await post("/", ["MSET", "a", 1, "b"])).toEqual([400, error(/wrong number/)]);
     expect(await post("/", ["SCAN", "x"])).toEqual([400, error(/invalid cursor/)]);
     expect(await post("/", {})).toEqual([400, error(/the body must be/)]);
+    await redis.json.mset(...KEYS.map((key, n) => ({ key: `j${key}`, path: "$", value: { n } })));
+    const documents = KEYS.map((key) => `j${key}`);
+    expect(await redis.json.mget(documents, "$.n")).toEqual(KEYS.map((_, n) => [n]));
     expect([await redis.flushall(), await redis.randomkey()]).toEqual(["OK", null]);
   });
 

@@ -12,7 +12,7 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { HALF_WRITTEN } from "../../base/outcome-texts.ts";
 import { concat } from "../../codec/concat.ts";
-import { syntaxError } from "../../store/commands/command.ts";
+import { syntaxError, wrongArity } from "../../store/commands/command.ts";
 import type { RingPort } from "../ring-api.ts";
 import { keyIndexes, type Merge, type Part } from "./command-keys.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
@@ -49,9 +49,12 @@ export class AcrossOwners {
   }
 
   async #runAll(command: Unplaced, parts: readonly Part[], merge: Merge): Promise<Uint8Array> {
+    // Only one part would notice that the last key has no value, and the others would be written.
+    const { args, found } = command;
+    if ((args.length - 1) % found.command.keys.step !== 0) throw wrongArity(found.name);
     const replies = await Promise.all(parts.map((part) => this.#run({ ...command, ...part })));
     const reply = mergeReplies(merge, parts, replies);
-    const isHalf = command.found.writes && isError(reply) && !replies.every(isError);
+    const isHalf = found.writes && isError(reply) && !replies.every(isError);
     return isHalf ? withMore(reply, HALF_WRITTEN) : reply;
   }
 

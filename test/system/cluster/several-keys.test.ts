@@ -87,6 +87,13 @@ describe.each([
     }
   }
 
+  it("writes and reads JSON documents of any owners", async () => {
+    await same([["JSON.MSET", ...range(8).flatMap((i) => [`j${i}`, "$", `{"n":${i}}`])]]);
+    await same([["JSON.MSET", ...range(8).flatMap((i) => [`j${i}`, "$.m", -i])]]);
+    await same([["JSON.MSET", ...range(8).flatMap((i) => [`j${i}`, "$", 0]), "j0", "$"]]);
+    await same(words(`JSON.MGET ${all("j")} none j0 $.*; JSON.MGET ${all("j")} $[`));
+  });
+
   it("reads keys of any owners", async () => {
     await same(DATA);
     const reads = words(`

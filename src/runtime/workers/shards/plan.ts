@@ -92,7 +92,7 @@ export class Planner {
     if (row?.fullName === "scan") return this.#scan(command);
     const kind = row?.facts.ring?.merge;
     const isSplit = kind === "sum" || kind === "items" || kind === "ok";
-    if (isSplit) return this.#split(command, row!.facts.keys.step, kind);
+    if (isSplit) return this.#split(command, row!.facts.keys, kind);
     return { parts: [{ shard: this.#shardOfAll(this.#keysOf(command)), command }] };
   }
 
@@ -112,20 +112,25 @@ export class Planner {
   }
 
   /** Splits MGET, MSET, DEL and similar commands, whose keys are independent of each other. */
-  #split(command: Words, step: number, kind: "sum" | "items" | "ok"): Plan {
+  #split(command: Words, { last, step }: KeyRange, kind: "sum" | "items" | "ok"): Plan {
     if ((command.length - 1) % step !== 0) return { parts: [{ shard: FIRST_SHARD, command }] };
     const groups = new Map<number, { command: CommandArgument[]; positions: number[] }>();
-    for (let at = 1; at < command.length; at += step) {
+    // Every part needs the arguments after the keys, such as the path of JSON.MGET.
+    const end = command.length + last + 1;
+    for (let at = 1; at < end; at += step) {
       const shard = this.shardOfKey(command[at]!);
       const group = groups.get(shard) ?? { command: [command[0]!], positions: [] };
       groups.set(shard, group);
       group.command.push(...command.slice(at, at + step));
       group.positions.push(at - 1);
     }
-    const parts = [...groups].map(([shard, group]) => ({ shard, command: group.command }));
+    const parts = [...groups].map(([shard, group]) => ({
+      shard,
+      command: [...group.command, ...command.slice(end)],
+    }));
     if (parts.length === 1) return { parts };
     const inOrder: Merge = (replies) => {
-      const items = new Array<Reply>(command.length - 1);
+      const items = new Array<Reply>(end - 1);
       for (const [part, { positions }] of [...groups.values()].entries()) {
         for (const [i, at] of positions.entries()) items[at] = (replies[part] as Reply[])[i]!;
       }
