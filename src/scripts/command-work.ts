@@ -29,6 +29,8 @@ interface Rate {
 
 /** By default, a slow command is assumed to read all of its keys in the kernel. */
 const DEFAULT_RATE: Rate = { perByte: 1 / 2 };
+/** The host scans a document several times for a path with a filter. */
+const JSON_RATE: Rate = { perByte: 16 };
 
 const RATE_GROUPS: readonly (readonly [Rate, names: string])[] = [
   // These seek to a position, and then return or remove what they visit.
@@ -73,7 +75,8 @@ export function workOf(
     return total(Math.min(database.size, visited) * WORK_PER_KEY);
   }
   const words = Array.from({ length: args.length }, (_, at) => args.view(at));
-  const { perByte = 0, perElement = 0 } = RATES.get(name) ?? DEFAULT_RATE;
+  const rate = facts.group === "json" ? JSON_RATE : RATES.get(name);
+  const { perByte = 0, perElement = 0 } = rate ?? DEFAULT_RATE;
   const sizes: number[] = [];
   let work = 0;
   for (const at of keyIndexes(keyspace, words)) {

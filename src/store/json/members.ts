@@ -1,5 +1,6 @@
 // Finds the members of JSON objects by name.
 
+import { crc32 } from "../../base/crc32.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { latin1 } from "../../base/latin1.ts";
 import {
@@ -16,9 +17,15 @@ import {
 /** Up to this number of names, comparing all pairs is faster than building a map. */
 const FEW_NAMES = 48;
 
-/** Returns the name that begins at `start`, with its quotes, as the key of a map. */
-export const nameAt = (text: Uint8Array, start: number): string =>
-  latin1(text, start, stringEnd(text, start) - start);
+/** V8 hashes a longer string by its length alone. */
+const MAX_HASHED_BYTES = 16_383;
+
+/** Returns a map key for the name that begins at `start`. */
+export function nameAt(text: Uint8Array, start: number): string {
+  const name = text.subarray(start, stringEnd(text, start));
+  // The checksum makes colliding names differ at their start, so they are compared quickly.
+  return name.length > MAX_HASHED_BYTES ? crc32(name) + latin1(name) : latin1(name);
+}
 
 /** Returns the values of the object at `start`, by nameAt(). */
 export function membersOf(text: Uint8Array, start: number): Map<string, Span> {

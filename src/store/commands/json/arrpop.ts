@@ -4,7 +4,7 @@ import { removeValues } from "../../json/edit.ts";
 import { Children, countChildren, sourceOf } from "../../json/text.ts";
 import type { Command } from "../command.ts";
 import { readInteger } from "../parse.ts";
-import { JSON_REMOVAL, limitArguments, readPath } from "./family.ts";
+import { JSON_REMOVAL, limitArguments, readPath, unsupportedOption } from "./family.ts";
 import { replyResults, update } from "./matches.ts";
 
 export const jsonArrpop: Command = {
@@ -15,6 +15,7 @@ export const jsonArrpop: Command = {
   summary: "Removes and returns an element of the arrays at a path, by default the last.",
   run(call) {
     const { args, reply } = call;
+    if (args.length > 4 && args.word(2) === "format") throw unsupportedOption("format");
     limitArguments(args, 4);
     const path = readPath(args, 2);
     const index = args.length > 3 ? Number(readInteger(args, 3)) : -1;

@@ -5,7 +5,7 @@ import { outermost, replaceValues, withChildren } from "../../json/edit.ts";
 import { WorkBudget } from "../../json/limits.ts";
 import { selectValues } from "../../json/select.ts";
 import { writeJson } from "../../json/stored.ts";
-import { isNumberAt, isOpening } from "../../json/text.ts";
+import { isClosing, isNumberAt, isOpening, numberOf, type Span } from "../../json/text.ts";
 import type { Command } from "../command.ts";
 import { JSON_REMOVAL, readLastPath, requireDocument } from "./family.ts";
 
@@ -21,8 +21,8 @@ export const jsonClear: Command = {
     const path = readLastPath(args);
     const text = requireDocument(call);
     const budget = new WorkBudget(text.length);
-    const values = outermost(selectValues(text, path, budget)).filter(
-      ({ start }) => isOpening(text[start]) || isNumberAt(text, start),
+    const values = outermost(selectValues(text, path, budget)).filter((span) =>
+      needsClearing(text, span),
     );
     if (values.length > 0) {
       writeJson(database, call.key(1), replaceValues(text, values, budget, cleared));
@@ -30,6 +30,11 @@ export const jsonClear: Command = {
     reply.integer(values.length);
   },
 };
+
+function needsClearing(text: Uint8Array, span: Span): boolean {
+  if (isOpening(text[span.start])) return !isClosing(text[span.start + 1]);
+  return isNumberAt(text, span.start) && numberOf(text, span) !== 0;
+}
 
 const cleared = (value: Uint8Array): Uint8Array =>
   isOpening(value[0]) ? withChildren(value, []) : fromLatin1("0");

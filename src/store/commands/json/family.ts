@@ -49,6 +49,9 @@ export function requireDocument(call: Call): Uint8Array {
   return text;
 }
 
+export const unsupportedOption = (option: string): CommandError =>
+  new CommandError(`ERR the option ${option.toUpperCase()} is not supported`);
+
 export const missingKey = (): CommandError =>
   new CommandError("ERR could not perform this operation on a key that doesn't exist");
 

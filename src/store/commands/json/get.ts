@@ -11,7 +11,7 @@ import { readJson } from "../../json/stored.ts";
 import { CLOSE_ARRAY, CLOSE_OBJECT, COMMA, OPEN_ARRAY } from "../../json/text.ts";
 import type { LongReply } from "../../slices/steps.ts";
 import { type Command, CommandError } from "../command.ts";
-import { JSON_READ, missingPath, readPath } from "./family.ts";
+import { JSON_READ, missingPath, readPath, unsupportedOption } from "./family.ts";
 
 export const jsonGet: Command = {
   ...JSON_READ,
@@ -31,7 +31,7 @@ export const jsonGet: Command = {
     const json =
       paths.length > 1 ? selectByPath(text, paths, reply) : selectText(text, path, reply);
     if (json === undefined) throw missingPath(path);
-    reply.bulk(layout ? formatJson(json, layout, (bytes) => reply.checkLimit(bytes)) : json);
+    reply.bulk(layout ? formatJson(json, layout) : json);
   },
 };
 
@@ -88,9 +88,7 @@ function readOptions(args: Arguments): { paths: JsonPath[]; layout: Layout | und
     const hasValue = i + 1 < args.length;
     // NOESCAPE asks for non-ASCII characters without escapes, which is how they are stored.
     if (word === "noescape") continue;
-    if (hasValue && word === "format") {
-      throw new CommandError("ERR the option FORMAT of JSON.GET is not supported");
-    }
+    if (hasValue && word === "format") throw unsupportedOption(word);
     const isLayout = word === "indent" || word === "newline" || word === "space";
     if (hasValue && isLayout) layout = { ...layout, [word]: args.bytes(++i) };
     else paths.push(readPath(args, i));

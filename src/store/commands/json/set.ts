@@ -1,9 +1,9 @@
 // JSON.SET key path value [NX | XX]
 
 import type { Arguments } from "../../arguments.ts";
-import { type Command, CommandError, syntaxError } from "../command.ts";
+import { type Command, syntaxError } from "../command.ts";
 import { type AssignMode, runAssignment } from "./assign.ts";
-import { JSON_WRITE } from "./family.ts";
+import { JSON_WRITE, unsupportedOption } from "./family.ts";
 
 export const jsonSet: Command = {
   ...JSON_WRITE,
@@ -20,9 +20,7 @@ function readMode(args: Arguments): AssignMode {
   let mode: AssignMode = "set";
   for (let i = 4; i < args.length; i++) {
     const option = args.word(i);
-    if (option === "fpha" || option === "format") {
-      throw new CommandError(`ERR the option ${option.toUpperCase()} of JSON.SET is not supported`);
-    }
+    if (option === "fpha" || option === "format") throw unsupportedOption(option);
     if (mode !== "set" || (option !== "nx" && option !== "xx")) throw syntaxError();
     mode = option;
   }
