@@ -3,6 +3,7 @@ import type { FuzzTarget } from "./target.ts";
 import { capabilitiesTarget } from "./targets/capabilities.ts";
 import { dnodeTarget } from "./targets/dnode.ts";
 import { entropyTarget } from "./targets/entropy.ts";
+import { jsonTargets } from "./targets/json.ts";
 import { kernelFeedTarget } from "./targets/kernel-feed.ts";
 import { memcachedReplyTarget, memcachedRequestTarget } from "./targets/memcached.ts";
 import { memcachedJoinedTarget } from "./targets/memcached-joined.ts";
@@ -14,6 +15,7 @@ import { peerFramesTarget } from "./targets/peer-frames.ts";
 import { relayReplyTarget, relayRequestTarget } from "./targets/resp-relay.ts";
 import { respReplyTarget } from "./targets/resp-reply.ts";
 import { respRequestTarget } from "./targets/resp-request.ts";
+import { searchExpressionTarget } from "./targets/search-expression.ts";
 
 export function fuzzTargets(): FuzzTarget[] {
   return [
@@ -32,5 +34,7 @@ export function fuzzTargets(): FuzzTarget[] {
     capabilitiesTarget(),
     entropyTarget(),
     peerFramesTarget(),
+    ...jsonTargets(),
+    searchExpressionTarget(),
   ];
 }

@@ -339,6 +339,32 @@ export const CALLS: readonly (readonly [call: (r: Redis) => Promise<unknown>, re
     [(r) => r.xgroup("x", { type: "DELCONSUMER", group: "g", consumer: "ada" }), 1],
     [(r) => r.xgroup("x", { type: "DESTROY", group: "g" }), 1],
 
+    // JSON, with the results that RedisJSON documents
+    [(r) => r.json.set("j", "$", { name: "Zoë", n: 1, on: true, list: [1] }), "OK"],
+    [(r) => r.json.set("j", "$.n", 2, { nx: true }), null],
+    [(r) => r.json.merge("j", "$", { more: { a: 1 } }), "OK"],
+    [(r) => r.json.numincrby("j", "$.n", 2), [3]],
+    [(r) => r.json.nummultby("j", "$.n", 1.5), [4.5]],
+    [(r) => r.json.toggle("j", "$.on"), [0]],
+    [(r) => r.json.strappend("j", "$.name", '"!"'), [5]],
+    [(r) => r.json.strlen("j", "$.name"), [5]],
+    [(r) => r.json.arrappend("j", "$.list", 3, { b: 4 }), [3]],
+    [(r) => r.json.arrinsert("j", "$.list", 1, 2), [4]],
+    [(r) => r.json.arrindex("j", "$.list", 3), [2]],
+    [(r) => r.json.arrpop("j", "$.list"), [{ b: 4 }]],
+    [(r) => r.json.arrtrim("j", "$.list", 1, 2), [2]],
+    [(r) => r.json.arrlen("j", "$.list"), [2]],
+    [(r) => r.json.resp("j", "$.list"), [["[", 2, 3]]],
+    [(r) => r.json.objkeys("j", "$.more"), [["a"]]],
+    [(r) => r.json.objlen("j", "$"), [5]],
+    [(r) => r.json.type("j", "$.n"), ["number"]],
+    [(r) => r.json.clear("j", "$.list"), 1],
+    [(r) => r.json.forget("j", "$.more"), 1],
+    [(r) => r.json.get("j"), { name: "Zoë!", n: 4.5, on: false, list: [] }],
+    [(r) => r.json.mset({ key: "j", path: "$.n", value: 7 }), "OK"],
+    [(r) => r.json.mget(["j", "missing"], "$.n"), [[7], null]],
+    [(r) => r.json.del("j"), 1],
+
     // Scripts and functions
     [(r) => r.scriptFlush({ sync: true }), "OK"],
     [

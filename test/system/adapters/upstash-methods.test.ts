@@ -35,11 +35,12 @@ describe.each([{}, { strict: true }])("with the settings %j", (settings) => {
   });
 });
 
-it("calls every method except those of arrays, JSON, search and vectors", () => {
+it("calls every method except those of arrays, search and vectors", () => {
   const source = CALLS.map(([call]) => String(call)).join();
   const redis = new Redis({ request: async () => ({}) });
   const methods = Object.entries(redis).filter(([, value]) => typeof value === "function");
   expect(methods.length).toBeGreaterThan(150);
+  expect(Object.keys(redis.json).filter((name) => !source.includes(`.json.${name}(`))).toEqual([]);
   const uncalled = methods
     .map(([name]) => name)
     .filter((name) => !new RegExp(`\\br\\s*\\.${name}\\(`).test(source) && !/^ar[a-z]/.test(name));
