@@ -12,17 +12,20 @@ export function otherMembers(port: RingPort): Member[] {
 
 /**
  * Sends a request to the members that are up, and resolves when they have responded or failed. It
- * does not wait for members that the failure detector suspects, and never rejects.
+ * does not wait for members that the failure detector suspects, and never rejects. The result lists
+ * the members that have responded without an error.
  */
 export async function broadcast(
   port: RingPort,
   kind: number,
   body: Uint8Array,
   timeoutMs: number,
-): Promise<void> {
+): Promise<Member[]> {
+  const acknowledged: Member[] = [];
   const awaited = otherMembers(port).map((member) => {
-    const response = port.request(member, kind, body, timeoutMs).catch(() => {});
+    const response = port.request(member, kind, body, timeoutMs).then(() => acknowledged.push(member), () => {});
     return port.isDoubted(member) ? undefined : response;
   });
   await Promise.all(awaited);
+  return acknowledged;
 }

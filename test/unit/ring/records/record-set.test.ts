@@ -1,11 +1,11 @@
 /** Tests that the records of function libraries converge in any order of delivery. */
 import { expect, it } from "vitest";
-import { LibraryRecords } from "../../../src/scripts/library-records.ts";
+import { RecordSet } from "../../../../src/ring/records/record-set.ts";
 
-const code = (text: string) => new TextEncoder().encode(text);
+const value = (text: string) => new TextEncoder().encode(text);
 
-function change(make: (records: LibraryRecords) => void): Uint8Array {
-  const records = new LibraryRecords();
+function change(make: (records: RecordSet) => void): Uint8Array {
+  const records = new RecordSet();
   make(records);
   return records.encode();
 }
@@ -19,35 +19,35 @@ function* permutations<T>(items: readonly T[]): Generator<T[]> {
 
 it("gives the same libraries for every order of the same changes", () => {
   const changes = [
-    change((records) => records.put("flushed", 5, code("old"))),
+    change((records) => records.put("flushed", 5, value("old"))),
     change((records) => records.flush(10)),
-    change((records) => records.put("tied", 11, code("one"))),
-    change((records) => records.put("tied", 11, code("two"))),
-    change((records) => records.put("deleted", 12, code("x"))),
+    change((records) => records.put("tied", 11, value("one"))),
+    change((records) => records.put("tied", 11, value("two"))),
+    change((records) => records.put("deleted", 12, value("x"))),
     change((records) => records.put("deleted", 12)),
   ];
   const outcomes = new Set<string>();
   for (const order of permutations(changes)) {
-    const records = new LibraryRecords();
+    const records = new RecordSet();
     for (const each of order) records.merge(each);
     expect(order.some((each) => records.merge(each))).toBe(false);
     expect(records.live.map(({ name }) => name)).toEqual(["tied"]);
-    outcomes.add(`${records.digest} ${records.live[0]!.code}`);
+    outcomes.add(`${records.digest} ${records.live[0]!.value}`);
   }
   expect(outcomes.size).toBe(1);
 });
 
 it("stamps a change above everything merged, even if the clock is behind", () => {
-  const records = new LibraryRecords();
-  records.merge(change((other) => other.put("lib", 5000, code("x"))));
+  const records = new RecordSet();
+  records.merge(change((other) => other.put("lib", 5000, value("x"))));
   expect(records.nextStamp(1000)).toBe(5001);
 });
 
 it("merges nothing from a truncated message", () => {
-  const records = new LibraryRecords();
+  const records = new RecordSet();
   const whole = change((other) => {
-    other.put("one", 1, code("x"));
-    other.put("two", 1, code("y"));
+    other.put("one", 1, value("x"));
+    other.put("two", 1, value("y"));
   });
   expect(() => records.merge(whole.subarray(0, -1))).toThrow("malformed");
   expect(records.live).toEqual([]);
