@@ -4,6 +4,7 @@ import type { MetricRegistry } from "../base/metrics.ts";
 import { RingReport } from "../ring/report/report.ts";
 import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
 import type { Ring } from "../ring/ring.ts";
+import { RingSearch } from "../ring/search/ring-search.ts";
 import { RingNotifier } from "../server/messages/ring-notifier.ts";
 import { RingKeyspace, type RingKeyspaceParts } from "../server/ring-keyspace.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -17,6 +18,7 @@ export const memberDoors = {
   clients: (parts: RingKeyspaceParts & { readonly ring: Ring }): RingKeyspace =>
     new RingKeyspace({
       ...parts,
+      search: (parts.server ?? parts.items) === undefined ? new RingSearch(parts) : undefined,
       describe: (extras) =>
         withExtras(describeRing(new RingReport(parts.ring, parts.store)), extras),
     }),

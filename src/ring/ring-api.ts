@@ -103,6 +103,12 @@ export const REQUEST_KIND = {
   look: 40,
   /** Negotiates which member is the executor of a replica set (commands/claims.ts). */
   claim: 41,
+  /** Exchanges index definitions (search/ring-catalog.ts). */
+  searchCatalog: 60,
+  /** Asks whether the receiver or other members have missed writes (search/survey.ts). */
+  searchSurvey: 61,
+  /** Runs one member's share of a search command (search/share-request.ts). */
+  searchShare: 62,
 } as const;
 
 /**

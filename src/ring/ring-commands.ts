@@ -12,7 +12,11 @@ import { Gather } from "./all-keys/gather.ts";
 import { EmbeddedKeys, GatherServer } from "./all-keys/gather-server.ts";
 import { runOverAll } from "./all-keys/over-all-owners.ts";
 import { AcrossOwners, type Unplaced } from "./commands/across-owners.ts";
-import type { ClientCommand, ClientOptions } from "./commands/client-command.ts";
+import {
+  type ClientCommand,
+  type ClientOptions,
+  WaitingCaller,
+} from "./commands/client-command.ts";
 import {
   keyIndexes,
   ownersOfAll,
@@ -35,6 +39,7 @@ import { RememberedWrites } from "./commands/remembered-writes.ts";
 import { errorReply } from "./commands/reply-parts.ts";
 import type { RingContext } from "./commands/ring-context.ts";
 import {
+  changesIndexes,
   crossOwner,
   failureText,
   noAnswer,
@@ -46,6 +51,7 @@ import {
 import { RingScripts } from "./commands/ring-scripts.ts";
 import { RunBatches } from "./commands/run-batches.ts";
 import { RunExecutor } from "./commands/run-executor.ts";
+import { runSplit } from "./commands/split-transaction.ts";
 import { decodeReplies, joinSets, runTransaction, watchedFor } from "./commands/transactions.ts";
 import { DnodeReplicas } from "./dynomite/dnode-replicas.ts";
 import { PeerCommands } from "./dynomite/peer-commands.ts";
@@ -192,6 +198,7 @@ export class RingCommands {
     const refusal = mayLearn ? undefined : this.#refusalOf(found, command.args);
     if (refusal !== undefined) throw new CommandError(latin1(refusal.subarray(1, -2)));
     if (found.command.ring?.overAll) {
+      if (found.isSearch && found.writes) throw changesIndexes();
       // The cursor of SCAN would not be valid outside the transaction.
       this.#context.store.tryRingFormat(RING_FORMAT.allTypes);
       const owners = this.#hasAllTypes && found.name !== "scan" ? ownersOfAll(port) : undefined;
@@ -306,6 +313,20 @@ export class RingCommands {
     });
   }
 
+  /** Runs a transaction as one transaction per replica set. See commands/split-transaction.ts. */
+  splitTransaction(
+    queued: readonly QueuedCommand[],
+    client: ClientOptions,
+    after?: Promise<void>,
+  ): Promise<TransactionReplies> {
+    const { commands } = this.#context;
+    return runSplit(queued, {
+      ownersOf: ({ args }) => this.join(undefined, { name: commands.find(args)!.name, args })!,
+      run: async (set, part) => (await this.transaction(set, part, [], client, after))!,
+      textOf: (error) => this.textOf(error, "exec"),
+    });
+  }
+
   #runWide(
     server: ServerKeys,
     found: KeyspaceCommand,
@@ -392,6 +413,7 @@ export class RingCommands {
     }
     if (after !== undefined) await after;
     const options = this.#optionsOf(found, client);
+    if (found.isSearch) return local.read(found, args, options, new WaitingCaller(client));
     const here = () => local.run(found, args, options);
     return runOverAll(
       this.#overAllOwners,

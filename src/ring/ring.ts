@@ -247,6 +247,14 @@ export class Ring implements RingDriver {
     return this.#own.catchingUp.isBusy;
   }
 
+  get isCatchingUpLocally(): boolean {
+    return this.#own.catchingUp.isBusyLocally;
+  }
+
+  owesWrites({ index }: Member): boolean {
+    return (this.hints.oldestOf(index) ?? this.#own.heldBack.oldestMissed(index)) !== undefined;
+  }
+
   /**
    * True if this node has just started and has not yet reached a quorum of the replicas of every
    * range. Requests for those ranges would fail, although their replicas may only need to be

@@ -8,7 +8,11 @@
  *   u8 CATCH_UP        response: empty, after the member has caught up with the Raft log
  */
 import { broadcast } from "../ring/commands/broadcast.ts";
-import { ReplicatedRecords, type ReplicationParts, type SaveRecords } from "../ring/records/replicated-records.ts";
+import {
+  ReplicatedRecords,
+  type ReplicationParts,
+  type SaveRecords,
+} from "../ring/records/replicated-records.ts";
 import { REQUEST_KIND } from "../ring/ring-api.ts";
 import type { Libraries, LibraryChange } from "./libraries.ts";
 
@@ -43,7 +47,11 @@ export class RingLibraries {
       return;
     }
     const merged = () => this.#install();
-    this.#replicated = new ReplicatedRecords(parts, { kind, subject: "function libraries", merged });
+    this.#replicated = new ReplicatedRecords(parts, {
+      kind,
+      subject: "function libraries",
+      merged,
+    });
     libraries.persistWith((change) => this.#publish(change));
   }
 

@@ -188,6 +188,7 @@ export class Dispatcher implements CommandHost {
     this.statistics.sample(this.runtime.monotonic());
     this.clustering.tick();
     this.scripts?.ringLibraries?.tick();
+    this.ring?.search?.catalog.tick();
   }
 
   /** True while EXEC is running a queued command. */

@@ -9,6 +9,7 @@ import type { LaterReply } from "../engine/kernel-driver.ts";
 import { laterBytes } from "../engine/kernel-driver.ts";
 import type {
   EndedTransaction,
+  KeyOwner,
   QueuedCommand,
   RunQueued,
   WatchedKey,
@@ -20,10 +21,10 @@ import { runBlocking } from "../ring/blocking/blocked-client.ts";
 import { type BlockingCommand, readBlocking } from "../ring/blocking/blocking-command.ts";
 import { ServedKeys } from "../ring/blocking/served-keys.ts";
 import { Waiters } from "../ring/blocking/waiters.ts";
-import type { ClientOptions } from "../ring/commands/client-command.ts";
-import { keyIndexes } from "../ring/commands/command-keys.ts";
+import type { ClientCommand, ClientOptions } from "../ring/commands/client-command.ts";
+import { isSameSet, keyIndexes } from "../ring/commands/command-keys.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/own-copy.ts";
-import { ringErrorText } from "../ring/commands/ring-error.ts";
+import { crossOwnerTransaction, ringErrorText } from "../ring/commands/ring-error.ts";
 import type { PeerCommandHandler } from "../ring/dynomite/dnode-peers.ts";
 import type { HintsView } from "../ring/hints/hints-view.ts";
 import type { MemberCapabilities } from "../ring/peers/member-capabilities.ts";
@@ -36,6 +37,7 @@ import type { MemberExtras, RingDescription } from "../ring/report/view.ts";
 import type { RingPort } from "../ring/ring-api.ts";
 import { RingCommands } from "../ring/ring-commands.ts";
 import type { RingCommandsParts } from "../ring/ring-commands-parts.ts";
+import type { RingSearch } from "../ring/search/ring-search.ts";
 import type { RetryHandler } from "../ring/turns.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, runsScripts } from "../store/commands/command.ts";
@@ -89,6 +91,8 @@ export interface RingKeyspaceParts extends KeyspaceParts {
   /** The backend that stores the keys in proxy mode (see RingCommandsParts). */
   readonly server: RingCommandsParts["server"];
   readonly items: RingCommandsParts["items"];
+  /** Undefined in proxy mode. */
+  readonly search?: RingSearch | undefined;
   /** Describes the ring for operators. */
   readonly describe?: (extras: MemberExtras) => RingDescription;
 }
@@ -101,6 +105,7 @@ export class RingKeyspace extends LocalKeyspace {
   /** The clients of this member that are in a blocking command. */
   readonly waiters: Waiters;
   readonly describe: RingKeyspaceParts["describe"];
+  readonly search: RingSearch | undefined;
   readonly #hasBackend: boolean;
   readonly #served: ServedKeys;
   readonly #parts: RingKeyspaceParts;
@@ -110,6 +115,7 @@ export class RingKeyspace extends LocalKeyspace {
     const { ring, settings } = parts;
     const hasBackend = parts.server !== undefined || parts.items !== undefined;
     this.describe = parts.describe;
+    this.search = parts.search;
     this.#hasBackend = hasBackend;
     const events = wantedEvents(settings.get("keyspaceEvents"));
     if (hasBackend && parts.strict === undefined && wantsCommands(events)) {
@@ -169,12 +175,26 @@ export class RingKeyspace extends LocalKeyspace {
     if (row.denyOom && row.keyspace === undefined) super.admit(client, row, args);
     if (transaction === undefined || row.facts.isRunInMulti) return;
     try {
-      const before = (transaction.owner ?? watched.owner) as ReplicaSet | undefined;
-      transaction.owner = this.commands.join(before, { name: row.fullName, args: args.copy() });
+      const command = { name: row.fullName, args: args.copy() };
+      const before = transaction.owner ?? watched.owner;
+      transaction.owner = this.#ownerWith(before, command, watched.size === 0);
     } catch (error) {
       if (error instanceof RingletError) throw new CommandError(ringErrorText(error));
       throw error;
     }
+  }
+
+  /** Returns the owner of a transaction after a command has been queued. Throws like join(). */
+  #ownerWith(
+    before: KeyOwner | undefined,
+    command: Pick<ClientCommand, "name" | "args">,
+    canSplit: boolean,
+  ): KeyOwner | undefined {
+    const set = this.commands.join(undefined, command);
+    if (before === undefined || set === undefined) return before ?? set;
+    if (before === SEVERAL_OWNERS || isSameSet(before as ReplicaSet, set)) return before;
+    if (canSplit && this.#parts.settings.get("splitTransactions")) return SEVERAL_OWNERS;
+    throw crossOwnerTransaction(this.ring.topology.hashTag !== undefined, canSplit);
   }
 
   override run(
@@ -344,13 +364,10 @@ export class RingKeyspace extends LocalKeyspace {
     if (set === undefined) return merge([], runQueued);
     try {
       const client = this.#optionsOf(session);
-      const replies = await commands.transaction(
-        set,
-        onKeys,
-        watched,
-        client,
-        this.#earlier(session),
-      );
+      const after = this.#earlier(session);
+      const replies = await (owner === SEVERAL_OWNERS
+        ? commands.splitTransaction(onKeys, client, after)
+        : commands.transaction(set, onKeys, watched, client, after));
       session.writtenSet = this.ring.sets.indexOf(set);
       return merge(replies, runQueued);
     } catch (error) {
@@ -410,3 +427,5 @@ const keysOf = (row: CommandRow, args: readonly Uint8Array[]): Uint8Array[] =>
 /** The index of the first key of EVAL and similar commands, after the script and the key count. */
 const FIRST_KEY_OF_SCRIPT = 3;
 const DOLLAR = 36;
+/** The owner of a transaction that will be split by replica set. */
+const SEVERAL_OWNERS: KeyOwner = Object.freeze({});

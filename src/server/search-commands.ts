@@ -1,6 +1,8 @@
 // Connects the search engine to the dispatcher.
 
+import { OPERATIONS } from "../search/commands/operations.ts";
 import { SearchEngine } from "../search/engine.ts";
+import { coveredKeys } from "../search/table/documents.ts";
 import type { PartialDispatcher } from "./command-set.ts";
 
 /** Attaches a search engine to the node's own table. `loadModule` returns search.wasm. */
@@ -8,5 +10,8 @@ export function makeSearch(
   dispatcher: PartialDispatcher,
   loadModule: () => WebAssembly.Module,
 ): void {
-  if (dispatcher.backend === undefined) new SearchEngine(dispatcher, loadModule);
+  const { backend, ring } = dispatcher;
+  if (backend !== undefined) return;
+  const engine = new SearchEngine(dispatcher, loadModule);
+  ring?.search?.attach({ engine, operations: OPERATIONS, coveredKeys, commands: ring.commands });
 }

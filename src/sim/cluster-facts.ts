@@ -55,7 +55,7 @@ export interface ClusterFacts {
   readonly services?: (
     node: RingletNode,
     storage: OpeningParts["disk"],
-  ) => Pick<ServedNodeParts, "strict" | "tickets">;
+  ) => Partial<Pick<ServedNodeParts, "strict" | "tickets" | "commands">>;
 }
 
 export interface LogLine {

@@ -65,6 +65,14 @@ export const RING_SETTINGS = {
     description:
       "Polling interval for blocking commands, such as BLPOP and XREAD BLOCK, in a ring with Redis backends.",
   },
+  splitTransactions: {
+    type: "boolean",
+    default: false,
+    flag: "split-transactions",
+    atRunTime: true,
+    description:
+      "Accept a transaction without WATCH whose commands have different owners, and run it as one transaction per set of owners. Each part is atomic, but the whole is not. Use it for libraries that send MULTI only to batch their writes, such as LangChain.",
+  },
   rememberedWrites: {
     type: "integer",
     unit: "",

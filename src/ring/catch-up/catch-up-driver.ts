@@ -156,6 +156,11 @@ export class CatchingUp {
     return this.#catchUp.busy;
   }
 
+  /** Like isBusy, for copies from this node's own datacenter. */
+  get isBusyLocally(): boolean {
+    return this.#catchUp.busyLocally;
+  }
+
   /** True if missed writes are on their way to this node, as copies or as hints. */
   get isBehind(): boolean {
     return this.isBusy || this.#parts.peers.open.some(({ state }) => state?.missed !== undefined);

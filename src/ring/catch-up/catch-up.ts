@@ -166,10 +166,19 @@ export class CatchUp {
   /** True if a copy is in progress or waiting to start. */
   get busy(): boolean {
     if (this.#fenced || this.#running.size > 0) return true;
+    return this.#partners.some(({ index }) => this.#copiesFrom(index));
+  }
+
+  /** True if a copy from this node's own datacenter is in progress or waiting to start. */
+  get busyLocally(): boolean {
     return this.#partners.some(
-      ({ index }) =>
-        this.#up.has(index) && (this.#owed.has(index) || this.#lossesOf(index).length > 0),
+      ({ index, datacenter }) => datacenter === this.#self.datacenter && this.#copiesFrom(index),
     );
+  }
+
+  #copiesFrom(link: number): boolean {
+    if (this.#running.has(link)) return true;
+    return this.#up.has(link) && (this.#owed.has(link) || this.#lossesOf(link).length > 0);
   }
 
   /** The oldest stamp that is being copied or remains to be copied. Undefined if there is none. */

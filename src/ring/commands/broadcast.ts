@@ -23,7 +23,10 @@ export async function broadcast(
 ): Promise<Member[]> {
   const acknowledged: Member[] = [];
   const awaited = otherMembers(port).map((member) => {
-    const response = port.request(member, kind, body, timeoutMs).then(() => acknowledged.push(member), () => {});
+    const response = port.request(member, kind, body, timeoutMs).then(
+      () => acknowledged.push(member),
+      () => {},
+    );
     return port.isDoubted(member) ? undefined : response;
   });
   await Promise.all(awaited);

@@ -13,6 +13,15 @@ export interface ClientOptions {
   readonly writeLevel: ConsistencyLevel;
 }
 
+/** Call.client of a command that may wait for other members, unlike one in MULTI or in a script. */
+export class WaitingCaller {
+  readonly options: ClientOptions;
+
+  constructor(options: ClientOptions) {
+    this.options = options;
+  }
+}
+
 export interface ClientCommand {
   /** The name in lower case. A subcommand is written as "object|encoding". */
   readonly name: string;

@@ -1,6 +1,7 @@
 // Runs commands on this member's own table, for clients of any member. Takes the arguments as byte
 // arrays, and returns the reply in RESP.
 
+import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import { ReplyTooLong, RespWriter } from "../../codec/resp-writer.ts";
@@ -15,7 +16,9 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
 import type { LongWork } from "../../store/slices/steps.ts";
+import type { WaitingCaller } from "./client-command.ts";
 import { inputsCommand } from "./gathered-inputs.ts";
+import { ringErrorText } from "./ring-error.ts";
 import type { ScriptReach } from "./script-reach.ts";
 
 /** A command on keys, with the metadata that routing needs. */
@@ -38,6 +41,8 @@ export interface KeyspaceCommand {
   readonly reads: boolean;
   /** True if the command runs a script or function. */
   readonly isScript?: boolean;
+  /** True for the FT.* commands. */
+  readonly isSearch?: boolean;
 }
 
 /** Looks up commands on keys. */
@@ -111,6 +116,7 @@ export class LocalCommands implements CommandTable {
       reads: has("readonly"),
       needsRoom: has("denyoom"),
       isScript: runsScripts(command),
+      isSearch: command.group === "search",
     });
     for (const sub of command.subcommands ?? []) this.#add(sub, `${name}|${sub.name}`);
   }
@@ -145,17 +151,18 @@ export class LocalCommands implements CommandTable {
   }
 
   /**
-   * Like run(), for a read-only command. A long command yields to other clients, but its reply
-   * still reflects the data at the time of this call.
+   * Like run(), for a command that writes no keys.
+   * A long command yields to other clients, but its reply still reflects the data at the time of
+   * this call.
    */
   read(
     found: Pick<KeyspaceCommand, "name">,
     args: readonly Uint8Array[],
     options: RunOptions,
-    reach?: ScriptReach,
+    caller?: ScriptReach | WaitingCaller,
   ): Uint8Array | Promise<Uint8Array> {
     let left: LongWork | undefined;
-    const reply = this.#run(found, args, options, reach, (work) => {
+    const reply = this.#run(found, args, options, caller, (work) => {
       left = work;
       return undefined;
     });
@@ -171,7 +178,8 @@ export class LocalCommands implements CommandTable {
       const steps = work.steps(reply);
       while (!(await this.#slicer.next(steps, () => false)));
     } catch (error) {
-      reply.errorInstead(0, this.#textOf(error, name));
+      const text = error instanceof RingletError ? ringErrorText(error) : this.#textOf(error, name);
+      reply.errorInstead(0, text);
     }
     return reply.view();
   }
@@ -180,7 +188,7 @@ export class LocalCommands implements CommandTable {
     { name }: Pick<KeyspaceCommand, "name">,
     args: readonly Uint8Array[],
     options: RunOptions,
-    client: ScriptReach | undefined,
+    client: ScriptReach | WaitingCaller | undefined,
     onWork?: (work: LongWork) => undefined,
   ): Uint8Array {
     const { row, reads, needsRoom } = this.#byName.get(name)!;

@@ -4,6 +4,7 @@ import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import { UNKNOWN } from "../../base/outcome-texts.ts";
 import { errorText } from "../../engine/error-text.ts";
+import { CommandError } from "../../store/commands/command.ts";
 import type { OutOfMemory } from "../../store/embedded-store.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
@@ -32,6 +33,7 @@ export class HeldElsewhere extends RingletError {
 const HAS_CODE_WORD: ReadonlySet<string> = new Set([
   "NOT_COORDINATING",
   "OUT_OF_MEMORY",
+  "SEARCH_FAILED",
   "SERVER_TROUBLE",
   "TRANSACTION_REFUSED",
 ]);
@@ -94,11 +96,14 @@ export const notWithDnode = (why: string): RingletError =>
     `Dynomite: a Dynomite node holds a replica, and ${why}; nothing was done`,
   );
 
-/** The keys of a transaction have different owners. */
-export function crossOwnerTransaction(hasHashTag: boolean): RingletError {
+/** The keys of a transaction have different owners. `canSplit` is true if splitting would help. */
+export function crossOwnerTransaction(hasHashTag: boolean, canSplit = false): RingletError {
+  const split = canSplit
+    ? ". If the transaction need not be atomic, start the nodes with --split-transactions"
+    : "";
   return new RingletError(
     "CROSS_OWNER",
-    `Dynomite: the keys of a transaction, watched ones included, must belong to the same owners; ${remedy(hasHashTag)}`,
+    `Dynomite: the keys of a transaction, watched ones included, must belong to the same owners; ${remedy(hasHashTag)}${split}`,
   );
 }
 
@@ -107,6 +112,12 @@ export const notInTransaction = (command: string): RingletError =>
   new RingletError(
     "NOT_IN_TRANSACTION",
     `Dynomite: '${command}' works on all owners and cannot be part of a transaction, which one of them runs`,
+  );
+
+/** A change of an index needs a quorum of every range, for which an executor cannot wait. */
+export const changesIndexes = (): CommandError =>
+  new CommandError(
+    "ERR in a ring, a transaction or a script cannot change indexes or aliases; this command was not run. Send it on its own",
   );
 
 /**

@@ -32,6 +32,8 @@ export interface Placement {
   replicasOf(key: Uint8Array): ReplicaSet;
   /** Returns the element of `intervals` that contains a key. */
   rangeOf(key: Uint8Array): Interval;
+  /** Returns the position of a key on the ring, which is the same in every placement. */
+  positionOf(key: Uint8Array): bigint;
 }
 
 /** Hashes a key as the codec does. */
@@ -97,13 +99,14 @@ export function buildPlacement(topology: Topology, hashKey: HashKey): Placement 
     if (intervals.at(-1)?.set === set) intervals.pop();
     intervals.push({ end, set });
   }
-  const rangeOf = (key: Uint8Array): Interval =>
-    rangeOfToken(intervals, hashKey(topology.hash, hashedPart(key, topology.hashTag)));
+  const tokenOf = (key: Uint8Array) => hashKey(topology.hash, hashedPart(key, topology.hashTag));
+  const rangeOf = (key: Uint8Array): Interval => rangeOfToken(intervals, tokenOf(key));
   return {
     topology,
     intervals,
     sets,
     rangeOf,
+    positionOf: (key) => ringPosition(tokenOf(key)),
     replicasOf: (key) => sets[rangeOf(key).set]!,
   };
 }

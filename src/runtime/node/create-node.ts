@@ -334,6 +334,7 @@ async function startNode(given: NodeOptions): Promise<Node> {
   try {
     const { scripts } = served.dispatcher;
     if (scripts) await data?.persistFunctions(scripts);
+    if (data) await served.dispatcher.ring?.search?.catalog.persistIn(data.persistence);
     await node.start();
     await strict?.group.start();
     await data?.begun();

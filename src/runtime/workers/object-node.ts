@@ -143,6 +143,7 @@ export async function start(
       await persistScripts(engine, persistence, log);
       await persistFunctions(engine, persistence);
     }
+    await served.dispatcher.ring?.search?.catalog.persistIn(persistence);
     await node.start();
     const door = await new Promise<WebDoor>((resolve, reject) => {
       const listen = async (opened: WebDoor) => {

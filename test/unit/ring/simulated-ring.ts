@@ -4,7 +4,13 @@ import { fromLatin1 } from "../../../src/base/latin1.ts";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import { type Reply, ReplyReader } from "../../../src/sim/client/replies.ts";
 import { encodeCommands } from "../../../src/sim/client/requests.ts";
-import { type NodePlace, places, SimCluster, type SimNode } from "../../../src/sim/cluster.ts";
+import {
+  type ClusterFacts,
+  type NodePlace,
+  places,
+  SimCluster,
+  type SimNode,
+} from "../../../src/sim/cluster.ts";
 import { CALM_PATH, Network } from "../../../src/sim/network.ts";
 import { World } from "../../../src/sim/world.ts";
 import type { ByteStream } from "../../../src/transport/stream.ts";
@@ -35,16 +41,25 @@ export class SimulatedRing {
   readonly cluster: SimCluster;
   readonly #clients = this.network.transport(this.world.process("clients"), "10.9.9.9");
 
-  private constructor(shape: readonly NodePlace[], settings: Partial<SettingValues>) {
+  private constructor(
+    shape: readonly NodePlace[],
+    settings: Partial<SettingValues>,
+    facts: Partial<ClusterFacts>,
+  ) {
     this.cluster = new SimCluster(this.world, this.network, platform, {
       places: shape,
       settings,
       cluster: { hashTag: "{}" },
+      ...facts,
     });
   }
 
-  static async start(shape = THREE, settings: Partial<SettingValues> = {}): Promise<SimulatedRing> {
-    const ring = new SimulatedRing(shape, settings);
+  static async start(
+    shape = THREE,
+    settings: Partial<SettingValues> = {},
+    facts: Partial<ClusterFacts> = {},
+  ): Promise<SimulatedRing> {
+    const ring = new SimulatedRing(shape, settings, facts);
     onTestFinished(() => {
       ring.cluster.end();
       expect(ring.world.failures).toEqual([]);
@@ -134,7 +149,10 @@ export class Connection {
 
   /** Sends commands as one pipeline. Arguments are separated by spaces, or by "|" if there is one. */
   send(...lines: readonly string[]): void {
-    const commands = lines.map((line) => line.split(line.includes("|") ? "|" : " "));
+    this.sendWords(...lines.map((line) => line.split(line.includes("|") ? "|" : " ")));
+  }
+
+  sendWords(...commands: readonly (readonly string[])[]): void {
     this.#stream.write(encodeCommands(commands));
   }
 

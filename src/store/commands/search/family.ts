@@ -16,6 +16,7 @@ export const READING = {
   since: "8.0.0",
   complexity: "O(1)",
   logVersion: LOG_VERSION.jsonAndSearch,
+  ring: { overAll: true, format: "jsonAndSearch" },
   redisServer: { notInRing: { because: `each backend has its own indexes. ${OF_SERVERS}` } },
   run(call) {
     const runner = call.store.search as SearchRunner | undefined;
@@ -23,6 +24,9 @@ export const READING = {
     runner.run(call);
   },
 } as const satisfies Partial<Command>;
+
+/** Listing needs no ring format, so that a backup does not make the cluster switch. */
+export const LISTING = { ...READING, ring: { overAll: true } } as const satisfies Partial<Command>;
 
 export const REMOVING = {
   ...READING,

@@ -1,7 +1,7 @@
 // The commands that create, change, describe and drop indexes.
 
 import type { Command } from "../command.ts";
-import { ADDING, READING, REMOVING } from "./family.ts";
+import { ADDING, LISTING, READING, REMOVING } from "./family.ts";
 
 export const ftCreate: Command = {
   ...ADDING,
@@ -46,7 +46,7 @@ export const ftInfo: Command = {
 };
 
 export const ftList: Command = {
-  ...READING,
+  ...LISTING,
   name: "ft._list",
   arity: 1,
   complexity: "O(N), N being the number of indexes",
@@ -62,7 +62,7 @@ export const ftConfig: Command = {
 };
 
 export const ftDump: Command = {
-  ...READING,
+  ...LISTING,
   name: "ft._dump",
   arity: 1,
   complexity: "O(N), N being the number of indexes",

@@ -1,4 +1,4 @@
-/** Tests that the records of function libraries converge in any order of delivery. */
+/** Tests that replicated records converge in any order of delivery. */
 import { expect, it } from "vitest";
 import { RecordSet } from "../../../../src/ring/records/record-set.ts";
 
@@ -17,7 +17,7 @@ function* permutations<T>(items: readonly T[]): Generator<T[]> {
   }
 }
 
-it("gives the same libraries for every order of the same changes", () => {
+it("gives the same records for every order of the same changes", () => {
   const changes = [
     change((records) => records.put("flushed", 5, value("old"))),
     change((records) => records.flush(10)),

@@ -1,0 +1,152 @@
+/**
+ * The index definitions and aliases of a ring, as replicated records. Every member holds all of
+ * them, whether or not it has a search engine.
+ *
+ *   name    "<database> <index or alias> <name>"
+ *   value   u64 stamp, text (the definition as JSON, or the name of the alias's index)
+ *
+ * The stamp in the value comes from the clock that stamps keys. FLUSHDB therefore drops an index as
+ * it deletes a key: when the floor of the database reaches the stamp.
+ */
+import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import type { ByteString, IndexDefinition } from "../../search/definition.ts";
+import { AREA, type Persistence } from "../../store/persistence.ts";
+import type { CatalogEdit } from "../../store/search/index-catalog.ts";
+import type { Member } from "../placement/topology.ts";
+import type { NamedRecord } from "../records/record-set.ts";
+import { ReplicatedRecords } from "../records/replicated-records.ts";
+import { REQUEST_KIND } from "../ring-api.ts";
+import { floorIn } from "../stamps/floors.ts";
+import type { MemberParts } from "./search-ring.ts";
+
+export interface DatabaseCatalog {
+  readonly indexes: Map<ByteString, IndexDefinition>;
+  readonly aliases: Map<ByteString, ByteString>;
+  /** The floor of the database when the records were read. */
+  readonly floor: bigint;
+}
+
+const DISK_KEY = Uint8Array.of(AREA.indexes);
+
+export class RingCatalog {
+  readonly replicated: ReplicatedRecords;
+  /** True while the records are being loaded from disk. */
+  isRestoring = false;
+  readonly #parts: MemberParts;
+  readonly #changed: () => void;
+  readonly #databases = new Map<number, DatabaseCatalog>();
+  /** The parsed definitions, so that a change parses only the records that are new. */
+  readonly #definitions = new WeakMap<NamedRecord, IndexDefinition>();
+
+  constructor(parts: MemberParts, changed: () => void) {
+    const { ring, settings } = parts;
+    const kind = REQUEST_KIND.searchCatalog;
+    this.#parts = parts;
+    this.#changed = changed;
+    this.replicated = new ReplicatedRecords(
+      {
+        ...parts,
+        onMembers: (listener) => ring.onMembers(listener),
+        requestTimeoutMs: () => settings.get("requestTimeoutMs"),
+      },
+      { kind, subject: "index definitions", merged: () => this.#read() },
+    );
+    ring.onRequest(kind, ({ body }) => this.replicated.serve(body));
+  }
+
+  /** Loads the stored records, and persists all later changes. */
+  async persistIn(persistence: Persistence): Promise<void> {
+    const stored = await persistence.get(DISK_KEY);
+    this.isRestoring = true;
+    this.replicated.persistWith(stored, (value) =>
+      persistence.write([{ kind: "put", key: DISK_KEY, value }], true),
+    );
+    this.isRestoring = false;
+  }
+
+  tick(): void {
+    this.#followFloors();
+    this.replicated.tick();
+  }
+
+  of(database: number): DatabaseCatalog {
+    this.#followFloors();
+    return this.#catalogOf(database);
+  }
+
+  /** Finds an index by its name or an alias. */
+  find(database: number, name: ByteString): IndexDefinition | undefined {
+    const { indexes, aliases } = this.of(database);
+    return indexes.get(aliases.get(name) ?? name);
+  }
+
+  names(database: number): ByteString[] {
+    return [...this.of(database).indexes.keys()].sort();
+  }
+
+  /** Applies edits, and resolves to the other members that have acknowledged them. */
+  publish(database: number, edits: readonly CatalogEdit[]): Promise<Member[]> {
+    const { store, runtime } = this.#parts;
+    const { records } = this.replicated;
+    const version = records.nextStamp(runtime.now());
+    const clocks = [
+      BigInt(Math.floor(store.now)) << 16n,
+      store.newestStamp,
+      this.#floorOf(database),
+    ];
+    const stamp = clocks.reduce((a, b) => (a > b ? a : b)) + 1n;
+    const changed = edits.map(({ kind, name, value }) => {
+      const encoded =
+        value === undefined ? undefined : new FieldWriter().u64(stamp).text(value).done();
+      return records.put(`${database} ${kind} ${name}`, version, encoded);
+    });
+    this.#read();
+    return this.replicated.publish(changed);
+  }
+
+  #followFloors(): void {
+    const databases = [...this.#databases];
+    if (databases.some(([database, { floor }]) => floor !== this.#floorOf(database))) this.#read();
+  }
+
+  /** Rebuilds the catalogs from the records. */
+  #read(): void {
+    this.#databases.clear();
+    for (const record of this.replicated.records.live.toReversed()) this.#add(record);
+    // One member may have added an alias while another dropped its index.
+    for (const { indexes, aliases } of this.#databases.values()) {
+      for (const [alias, name] of aliases) if (!indexes.has(name)) aliases.delete(alias);
+    }
+    this.#changed();
+  }
+
+  #add(record: NamedRecord): void {
+    const [database, kind, ...words] = record.name.split(" ");
+    const name = words.join(" ");
+    const catalog = this.#catalogOf(Number(database));
+    const reader = new FieldReader(record.value);
+    const stamp = reader.u64();
+    if (stamp <= catalog.floor) {
+      this.replicated.records.put(record.name, record.stamp);
+      return;
+    }
+    // A later flush then chooses a floor above the stamp, whatever its member's wall clock says.
+    this.#parts.store.kernel.hostObserve(stamp);
+    this.#databases.set(Number(database), catalog);
+    if (kind === "alias") {
+      catalog.aliases.set(name, reader.text());
+      return;
+    }
+    if (!this.#definitions.has(record)) this.#definitions.set(record, JSON.parse(reader.text()));
+    catalog.indexes.set(name, this.#definitions.get(record)!);
+  }
+
+  #catalogOf(database: number): DatabaseCatalog {
+    const known = this.#databases.get(database);
+    return known ?? { indexes: new Map(), aliases: new Map(), floor: this.#floorOf(database) };
+  }
+
+  #floorOf(database: number): bigint {
+    return floorIn(this.#parts.store, database)?.stamp ?? 0n;
+  }
+}

@@ -1,0 +1,43 @@
+/** The interfaces through which search on a ring uses the ring and the search engine. */
+
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import type { Settings } from "../../base/settings/settings.ts";
+import type { OPERATIONS } from "../../search/commands/operations.ts";
+import type { SearchEngine } from "../../search/engine.ts";
+import type { coveredKeys } from "../../search/table/documents.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { Slicer } from "../../store/slices/slicer.ts";
+import type { RingLinks } from "../peers/ring-links.ts";
+import type { Placement } from "../placement/placement.ts";
+import type { Member } from "../placement/topology.ts";
+import type { RingPort } from "../ring-api.ts";
+import type { RingCommands } from "../ring-commands.ts";
+
+export interface SearchRing extends RingPort, Pick<RingLinks, "onMembers"> {
+  readonly placement: Placement;
+  /** True while this node copies writes that it may have missed from its own datacenter. */
+  readonly isCatchingUpLocally: boolean;
+  /** Returns true if this node has writes that it could not send to a member yet. */
+  owesWrites(member: Member): boolean;
+  /** Sends the queued writes to the other members now. */
+  flushLinks(): void;
+}
+
+/** The dependencies that all parts of search on a ring share. */
+export interface MemberParts {
+  readonly ring: SearchRing;
+  readonly store: EmbeddedStore;
+  readonly runtime: Runtime;
+  readonly settings: Settings;
+  readonly log: Logger;
+  readonly slicer: Slicer;
+}
+
+/** What queries need. It is passed in, so that a member without search does not bundle it. */
+export interface EngineParts {
+  readonly engine: SearchEngine;
+  readonly operations: typeof OPERATIONS;
+  readonly coveredKeys: typeof coveredKeys;
+  readonly commands: Pick<RingCommands, "run">;
+}

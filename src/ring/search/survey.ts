@@ -1,0 +1,177 @@
+/**
+ * Asks the members of the datacenter for their state before a search. A search reads only one
+ * replica of each range, so it must not choose a replica that has missed writes. A replica cannot
+ * know that by itself, but the members that failed to send the writes do.
+ *
+ * Links deliver in order. After a survey, this member has therefore received every write that the
+ * responding members sent to it before the survey began. It also has their index definitions.
+ *
+ * REQUEST_KIND.searchSurvey has an empty body. The response is a MemberReport:
+ *
+ *   u8 canSearch, u8 isCatchingUp, u8 isIndexing, u64 catalogDigest,
+ *   owed and reached, each as u16 count and u16 member indexes
+ */
+import { RingletError } from "../../base/errors.ts";
+import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import type { Member } from "../placement/topology.ts";
+import { waitMs } from "../quorum/speculative-retry.ts";
+import type { ReplicatedRecords } from "../records/replicated-records.ts";
+import { REQUEST_KIND } from "../ring-api.ts";
+import type { MemberParts } from "./search-ring.ts";
+
+export interface MemberReport {
+  /** False if the member is fenced, or was built without search. */
+  readonly canSearch: boolean;
+  readonly isCatchingUp: boolean;
+  /** True while the member builds an index, which delays queries. */
+  readonly isIndexing: boolean;
+  readonly catalogDigest: bigint;
+  /** The members for which the member has undelivered writes. */
+  readonly owed: readonly number[];
+  /** The members that respond to the member, including itself. */
+  readonly reached: readonly number[];
+}
+
+/** The reports by member index, including this member's own. */
+export type Reports = ReadonlyMap<number, MemberReport>;
+
+/** A request that a member has not answered yet. Surveys that begin meanwhile share `next`. */
+interface Probe {
+  readonly sentAt: number;
+  readonly report: Promise<MemberReport | undefined>;
+  next?: Promise<MemberReport | undefined>;
+}
+
+export class Survey {
+  readonly #parts: MemberParts;
+  readonly #catalog: ReplicatedRecords;
+  readonly #probes = new Map<number, Probe>();
+
+  constructor(parts: MemberParts, catalog: ReplicatedRecords) {
+    this.#parts = parts;
+    this.#catalog = catalog;
+    parts.ring.onRequest(REQUEST_KIND.searchSurvey, () =>
+      encodeReport(this.#ownReport((member) => this.#isResponsive(member))),
+    );
+  }
+
+  /**
+   * Collects the reports. Slow members are awaited only until the indexes of the members that have
+   * responded satisfy `isEnough`, and at most for the request timeout.
+   */
+  async take(isEnough: (responded: ReadonlySet<number>) => boolean = () => true): Promise<Reports> {
+    const { ring, runtime, settings } = this.#parts;
+    const { self } = ring.topology;
+    const reports = new Map<number, MemberReport>();
+    const responded = new Set([self.index]);
+    const pending = new Set(this.#others().filter((member) => ring.isUp(member)));
+    const deadline = runtime.monotonic() + settings.get("requestTimeoutMs");
+    let wake = (): void => {};
+    for (const member of pending) {
+      void this.#probe(member).then((report) => {
+        if (report !== undefined) {
+          reports.set(member.index, report);
+          responded.add(member.index);
+        }
+        pending.delete(member);
+        wake();
+      });
+    }
+    while (pending.size > 0 && runtime.monotonic() < deadline) {
+      if (![...pending].some((member) => this.#isResponsive(member)) && isEnough(responded)) break;
+      const timer = runtime.after(waitMs(settings) / CHECKS_PER_WAIT, () => wake());
+      await new Promise<void>((resolve) => {
+        wake = resolve;
+      });
+      timer.cancel();
+    }
+    const own = this.#ownReport(({ index }) => responded.has(index));
+    return new Map(reports).set(self.index, own);
+  }
+
+  /** Returns a report that the member makes after this call, or undefined if it fails to. */
+  #probe(member: Member): Promise<MemberReport | undefined> {
+    const running = this.#probes.get(member.index);
+    if (running !== undefined) {
+      running.next ??= running.report.then(() => this.#probe(member));
+      return running.next;
+    }
+    const report = this.#request(member).finally(() => this.#probes.delete(member.index));
+    this.#probes.set(member.index, { sentAt: this.#parts.runtime.monotonic(), report });
+    return report;
+  }
+
+  async #request(member: Member): Promise<MemberReport | undefined> {
+    const { ring, settings } = this.#parts;
+    const timeoutMs = settings.get("requestTimeoutMs");
+    try {
+      const body = await ring.request(member, REQUEST_KIND.searchSurvey, NOTHING, timeoutMs);
+      const report = decodeReport(body);
+      if (report.catalogDigest !== this.#catalog.records.digest)
+        await this.#catalog.compare(member);
+      return report;
+    } catch (error) {
+      if (error instanceof RingletError) return undefined;
+      throw error;
+    }
+  }
+
+  #isResponsive(member: Member): boolean {
+    const { ring, runtime, settings } = this.#parts;
+    if (!ring.isUp(member)) return false;
+    const probe = this.#probes.get(member.index);
+    return probe === undefined
+      ? !ring.isDoubted(member)
+      : runtime.monotonic() - probe.sentAt < waitMs(settings);
+  }
+
+  #ownReport(isReached: (member: Member) => boolean): MemberReport {
+    const { ring, store } = this.#parts;
+    // Each earlier write is then either on its link before the report, or listed as owed.
+    ring.flushLinks();
+    const others = this.#others();
+    return {
+      canSearch: store.search !== undefined && !ring.isFenced,
+      isCatchingUp: ring.isCatchingUpLocally,
+      isIndexing: (store.search?.counters().buildingIndexes ?? 0) > 0,
+      catalogDigest: this.#catalog.records.digest,
+      owed: others.filter((member) => ring.owesWrites(member)).map(({ index }) => index),
+      reached: [ring.topology.self, ...others.filter(isReached)].map(({ index }) => index),
+    };
+  }
+
+  #others(): Member[] {
+    const { self, members } = this.#parts.ring.topology;
+    return members.filter((member) => member !== self && member.datacenter === self.datacenter);
+  }
+}
+
+const NOTHING = new Uint8Array(0);
+/** How often a survey checks for slow members within the delay of a speculative retry. */
+const CHECKS_PER_WAIT = 4;
+
+function encodeReport(report: MemberReport): Uint8Array {
+  const writer = new FieldWriter()
+    .u8(Number(report.canSearch))
+    .u8(Number(report.isCatchingUp))
+    .u8(Number(report.isIndexing))
+    .u64(report.catalogDigest);
+  for (const indexes of [report.owed, report.reached]) {
+    writer.u16(indexes.length);
+    for (const index of indexes) writer.u16(index);
+  }
+  return writer.done();
+}
+
+function decodeReport(body: Uint8Array): MemberReport {
+  const reader = new FieldReader(body);
+  const indexes = () => Array.from({ length: reader.u16() }, () => reader.u16());
+  return {
+    canSearch: reader.u8() === 1,
+    isCatchingUp: reader.u8() === 1,
+    isIndexing: reader.u8() === 1,
+    catalogDigest: reader.u64(),
+    owed: indexes(),
+    reached: indexes(),
+  };
+}

@@ -1,0 +1,141 @@
+// Compares search results with brute force while members fail, join and leave.
+import { describe, expect, it } from "vitest";
+import type { Ring } from "../../../../src/ring/ring.ts";
+import { PEER_PORT, type SimNode } from "../../../../src/sim/cluster.ts";
+import { Random } from "../../../../src/sim/random.ts";
+import { breadth } from "../../../breadth.ts";
+import { SEED } from "../../../seed.ts";
+import { QUORUM, SIX, type SimulatedRing, THREE } from "../simulated-ring.ts";
+import { senderTo, startSearchRing } from "./searching-ring.ts";
+import { Workload } from "./workload.ts";
+
+/** Starts a fault, and returns the function that ends it. */
+type Fault = (ring: SimulatedRing, victim: SimNode, other: SimNode) => () => void;
+
+const FAULTS = {
+  kill(_, victim) {
+    victim.crash("process");
+    return () => victim.start();
+  },
+  loseDisk(_, victim) {
+    victim.crash("power");
+    victim.empty();
+    return () => victim.start();
+  },
+  pause(_, victim) {
+    victim.pause();
+    return () => victim.resume();
+  },
+  isolate(ring, victim) {
+    ring.partition("block", victim);
+    return () => ring.partition("unblock", victim);
+  },
+  cutOneLink({ network }, victim, other) {
+    network.block(victim.host, other.host);
+    return () => network.unblock(victim.host, other.host);
+  },
+} satisfies Record<string, Fault>;
+
+/** Delivers hints slowly, so that queries meet replicas that are catching up. */
+const SLOW_HINTS = { hintBytesPerSecond: 1024 };
+const SEEDS = Array.from({ length: breadth(1, 20) }, (_, run) => `${SEED}/${run}`);
+
+async function filled(ring: SimulatedRing, seed: string): Promise<Workload> {
+  const workload = new Workload(seed);
+  const send = await senderTo(ring, ring.nodes[0]!);
+  await workload.write(send, 60);
+  await workload.createIndex(send);
+  return workload;
+}
+
+async function runFaults(ring: SimulatedRing, seed: string, faults: readonly Fault[]) {
+  const random = new Random(`faults ${seed}`);
+  const workload = await filled(ring, seed);
+  for (const fault of random.shuffled(faults)) {
+    const [victim, writer, reader] = random.shuffled(ring.nodes) as [SimNode, SimNode, SimNode];
+    const [write, read] = [await senderTo(ring, writer), await senderTo(ring, reader)];
+    // The fault begins in the middle of a query.
+    let end = () => {};
+    ring.world.schedule(random.fraction(), "fault", () => {
+      end = fault(ring, victim, writer);
+    });
+    await workload.check(read);
+    for (const pauseMs of [0, 12_000]) {
+      await ring.settle(pauseMs);
+      await workload.write(write, 10);
+      await workload.check(write);
+      await workload.check(read);
+      if (victim.isRunning && !victim.isPaused)
+        await workload.check(await senderTo(ring, victim), true);
+    }
+    end();
+    await ring.until(() => victim.served?.node.ring?.peers.some(({ session }) => session) === true);
+    const returned = await senderTo(ring, victim);
+    for (let round = 0; round < 3; round++) {
+      await workload.check(returned, true);
+      await workload.check(read);
+      await ring.settle(random.below(300));
+    }
+    await ring.whole();
+    await workload.check(returned);
+  }
+}
+
+describe.each(SEEDS)("with seed %s", (seed) => {
+  it.each([
+    ["full replicas", THREE],
+    ["a sharded ring", SIX],
+  ])("results on %s are exact while one member fails", async (_, shape) => {
+    const ring = await startSearchRing(shape, { ...QUORUM, ...SLOW_HINTS }, { disks: true });
+    await runFaults(ring, seed, Object.values(FAULTS));
+  });
+
+  it.each([
+    ["DC_ONE", {}],
+    ["DC_QUORUM", QUORUM],
+  ])("results at %s are exact while members join and leave", async (_, levels) => {
+    const ring = await startSearchRing(THREE, levels, { areChanging: true });
+    const { cluster } = ring;
+    const random = new Random(`changes ${seed}`);
+    const workload = await filled(ring, seed);
+    const [leaving, ...staying] = ring.nodes as [SimNode, SimNode, SimNode];
+    const clients = [await senderTo(ring, staying[0]), await senderTo(ring, staying[1])];
+    const steps = new Set<string | undefined>();
+    const workUntil = async (isDone: () => boolean) => {
+      while (!isDone()) {
+        const { version, change } = cluster.document!;
+        steps.add(change?.step);
+        await workload.write(random.pick(clients), 2);
+        await workload.check(random.pick(clients));
+        await ring.world.until(() => cluster.document!.version !== version, 400);
+      }
+    };
+    for (const [i, { place }] of [leaving, ...staying].entries()) {
+      const joined = cluster.join({ ...place, host: `10.0.8.${i + 1}` });
+      await workUntil(() => cluster.isWhole);
+      clients.push(await senderTo(ring, joined));
+      await workload.check(clients.at(-1)!);
+    }
+    await ring.settle(3000);
+    await clients[0]!(["RINGLET", "MEMBER", "LEAVE", `${leaving.host}:${PEER_PORT}`]);
+    await workUntil(() => cluster.document!.change?.step === "settling");
+    void leaving.served!.node.ring!.keeper.letGo().then(() => cluster.letGo(leaving));
+    await workUntil(() => leaving.hasLeft && cluster.isWhole);
+    for (const client of clients) await workload.check(client);
+    expect([...steps]).toEqual(expect.arrayContaining(["copying", "reading"]));
+  });
+});
+
+it("finds a wrong result if members do not report missed writes", async () => {
+  const hideLag = (ring: Ring) => {
+    ring.owesWrites = () => false;
+    Object.defineProperty(ring, "isCatchingUpLocally", { value: false });
+  };
+  const ring = await startSearchRing(
+    THREE,
+    { ...QUORUM, ...SLOW_HINTS },
+    { sabotage: { ring: hideLag } },
+  );
+  const faults = [FAULTS.pause, FAULTS.isolate, FAULTS.cutOneLink];
+  await expect(runFaults(ring, "control", faults)).rejects.toThrow("wrong result");
+});
