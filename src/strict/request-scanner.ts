@@ -30,6 +30,8 @@ export interface PlainCommand {
   /** See Proposal.readsClock. */
   readonly readsClock: boolean;
   readonly runsLua: boolean;
+  /** Returns false while the log version lacks the command, so that the dispatcher refuses it. */
+  readonly isEnabled?: (() => boolean) | undefined;
   /** See RequestScanner.tally(). */
   readonly calls: { total: number };
 }
@@ -65,7 +67,7 @@ export class RequestScanner {
   readonly #head = new RequestHead<Known>();
 
   constructor(commands: Iterable<PlainCommand>) {
-    for (const { name, writes, readsClock, runsLua, calls } of commands) {
+    for (const { name, writes, readsClock, runsLua, isEnabled, calls } of commands) {
       const bytes = fromLatin1(name);
       const hash = hashOf(bytes, 0, bytes.length);
       this.#known.set(hash, {
@@ -73,6 +75,7 @@ export class RequestScanner {
         writes,
         readsClock,
         runsLua,
+        isEnabled,
         calls,
         next: this.#known.get(hash),
       });
@@ -123,6 +126,7 @@ export class RequestScanner {
       }
       if (known === undefined) break;
       if (known !== running) {
+        if (known.isEnabled?.() === false) break;
         running = known;
         if (known.readsClock) this.readsClock = true;
         if (known.runsLua) this.runsLua = true;

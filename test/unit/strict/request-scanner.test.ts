@@ -114,3 +114,15 @@ it.each([
     expect(own.count, `a 7 at ${at}`).toBe(text[at] === "7" ? 1 : 0);
   }
 });
+
+it("accepts a command only while it is enabled", () => {
+  let isEnabled = false;
+  const own = new RequestScanner([
+    { ...commands[0]!, name: "json.get", isEnabled: () => isEnabled },
+  ]);
+  const bytes = new TextEncoder().encode(request("JSON.GET", "key").repeat(2));
+  for (isEnabled of [false, true, false]) {
+    own.scan(bytes, 0, 100);
+    expect(own.count).toBe(isEnabled ? 2 : 0);
+  }
+});
