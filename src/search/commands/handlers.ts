@@ -1,7 +1,6 @@
 // The handlers of the FT.* commands, by lower-case name.
 
 import { aggregate, cursor } from "../aggregate/commands.ts";
-import { unsupported } from "../errors.ts";
 import {
   addAlias,
   alter,
@@ -38,15 +37,4 @@ export const HANDLERS: Readonly<Record<string, Handler>> = {
   "ft.info": info,
   "ft.search": search,
   "ft.tagvals": tagValues,
-  ...refused(["ft.dictadd", "ft.dictdel", "ft.dictdump", "ft.spellcheck"], "use %fuzzy% terms"),
-  ...refused(["ft.syndump", "ft.synupdate"], "list the synonyms in the query, as in (car|auto)"),
-  ...refused(["ft.hybrid"], "combine scores and distances with FT.AGGREGATE ... ADDSCORES"),
-  ...refused(["ft.profile"], "FT.EXPLAIN shows how a query is parsed"),
 };
-
-function refused(names: readonly string[], advice: string): Record<string, Handler> {
-  const refuse: Handler = ({ words }) => {
-    throw unsupported(words[0]!.toUpperCase(), advice);
-  };
-  return Object.fromEntries(names.map((name) => [name, refuse]));
-}

@@ -7,13 +7,15 @@ import { type Scanner, unescaped } from "./scanner.ts";
 import { readQuoted } from "./terms.ts";
 import type { AndNode, QueryNode } from "./tree.ts";
 
-const ATTRIBUTES_START = /=>\s*\{/y;
+/** The lookahead is bounded, because each enclosing clause repeats it. */
+const ATTRIBUTES_START = /=>\s{0,1024}\{/y;
 const VALUE = /[^\0- ;{}[\]$]+/y;
 
 /** Reads the attributes that follow, if any, and returns their names and values in turn. */
 export function readAttributes(scanner: Scanner): ByteString[] {
   const words: ByteString[] = [];
   while (scanner.peek() === "=" && scanner.match(ATTRIBUTES_START) !== "") {
+    scanner.countTerm();
     while (scanner.take("$")) {
       words.push(scanner.word());
       scanner.expect(":");

@@ -95,7 +95,8 @@ const SEPARATORS = /(?:(?<=[\w\x80-\xff])')?[\0- !#&+,./<>?^`\x7f]*(?:=+(?!>))?/
 const CLAUSES_END = /[|)]|=>/y;
 const LONE_STAR = /\*(?![\w\\\x80-\xff$"'])/y;
 const WORD_START = /[\w\\\x80-\xff]/y;
-const ALTERNATIVE_IN_FIELD = /\|(?![\s(~-]*@)/y;
+/** An alternative that does not start with a field of its own. */
+const ALTERNATIVE_IN_FIELD = /\|(?![\s(~-]{0,1024}@)/y;
 
 class Parser {
   readonly #scanner: Scanner;

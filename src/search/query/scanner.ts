@@ -8,7 +8,7 @@ import { MAX_QUERY_BYTES, MAX_QUERY_TERMS } from "../limits.ts";
 import { isSeparator } from "../text/words.ts";
 
 const SPACES = /[\0- ]*/y;
-const NEARBY_TEXT = /[^\0- ]{0,32}/y;
+const NEARBY_TEXT = /[^\0- ]{0,32}/;
 const BACKSLASH = 0x5c;
 
 export class Scanner {
@@ -100,8 +100,7 @@ export class Scanner {
 
   /** Returns a syntax error. It has no error code, because packages test how the text starts. */
   syntaxError(reason: string, offset = this.offset): CommandError {
-    NEARBY_TEXT.lastIndex = offset;
-    const nearby = NEARBY_TEXT.exec(this.#text)?.[0];
+    const nearby = NEARBY_TEXT.exec(this.#text.slice(offset))?.[0];
     const place = nearby ? `${offset} near ${nearby}` : offset;
     return new CommandError(`Syntax error at offset ${place}: ${reason}`);
   }

@@ -2,7 +2,7 @@
 
 import { CommandError } from "../../../store/commands/command.ts";
 import { parsePath } from "../../../store/json/path.ts";
-import type { IndexDefinition } from "../../definition.ts";
+import type { ByteString, IndexDefinition } from "../../definition.ts";
 import { excerpt, unsupported } from "../../errors.ts";
 import { documentFilter } from "../../index/document-filter.ts";
 import { MAX_DEFINITION_BYTES, MAX_FIELDS, MAX_TEXT_FIELDS } from "../../limits.ts";
@@ -75,8 +75,17 @@ function readIndexOption(words: WordReader): Partial<IndexDefinition> {
 function checkSyntax(index: IndexDefinition): void {
   documentFilter(index);
   if (index.on === "hash") return;
-  for (const { identifier } of index.fields) parsePath(identifier);
-  if (index.scoreField !== undefined) parsePath(index.scoreField);
+  for (const { identifier } of index.fields) checkPath(identifier);
+  if (index.scoreField !== undefined) checkPath(index.scoreField);
+}
+
+function checkPath(path: ByteString): void {
+  try {
+    parsePath(path);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    throw new CommandError(`${error.message}, in \`${excerpt(path)}\``);
+  }
 }
 
 function initialScanRequired(): CommandError {

@@ -4,7 +4,7 @@ import { CommandError } from "../../../store/commands/command.ts";
 import type { ByteString, Field, IndexDefinition } from "../../definition.ts";
 import { excerpt } from "../../errors.ts";
 import type { Scorer } from "../../index/view.ts";
-import { MAX_FIELDS, MAX_RESULTS, MAX_RETURNED_FIELDS } from "../../limits.ts";
+import { MAX_FIELDS, MAX_RESULTS, MAX_RETURN_ARGUMENTS } from "../../limits.ts";
 import { fieldPosition, NO_FIELD } from "../../query/fields.ts";
 import { distanceNames, parseQuery } from "../../query/parse.ts";
 import { geoRadius, numericRange } from "../../query/ranges.ts";
@@ -36,7 +36,8 @@ interface SearchOptions extends QueryOptions {
   count: number;
   readonly filters: QueryNode[];
   sortBy?: { readonly name: ByteString; readonly descending: boolean };
-  returned?: ReturnedField[];
+  /** The arguments of all RETURN options. */
+  returned?: ByteString[];
   noContent?: true;
   withScores?: true;
   withSortKeys?: true;
@@ -58,7 +59,9 @@ export function planSearch(args: readonly ByteString[], definition: IndexDefinit
   const query = withFilters(parseQuery(args[2]!, { ...options, definition }), options.filters);
   const order = orderOf(options, query, definition);
   const distances = distanceNames(query);
-  const returned = options.returned ?? defaultFields(distances, order, definition);
+  const returned = options.returned
+    ? returnedFields(options.returned)
+    : defaultFields(distances, order, definition);
   const stored = returned.filter(({ source }) => !distances.includes(source));
   return {
     query,
@@ -92,7 +95,10 @@ function readOption(words: WordReader, options: SearchOptions, definition: Index
       break;
     case "RETURN":
       options.returned ??= [];
-      readReturnedFields(new WordReader(words.list(option)), options.returned);
+      for (const word of words.list(option)) options.returned.push(word);
+      if (options.returned.length > MAX_RETURN_ARGUMENTS) {
+        throw badArguments(option, `at most ${MAX_RETURN_ARGUMENTS} arguments are allowed`);
+      }
       break;
     case "NOCONTENT":
       options.noContent = true;
@@ -114,15 +120,16 @@ function readOption(words: WordReader, options: SearchOptions, definition: Index
   }
 }
 
-function readReturnedFields(words: WordReader, fields: ReturnedField[]): void {
+/** Parses `field [AS name] ...`. If a name is repeated, its first field is returned. */
+function returnedFields(args: readonly ByteString[]): ReturnedField[] {
+  const words = new WordReader(args);
+  const fields = new Map<ByteString, ReturnedField>();
   while (!words.done) {
     const source = words.value("RETURN");
     const name = words.take("AS") ? words.value("RETURN ... AS") : source;
-    if (fields.some((field) => field.name === name)) continue;
-    if (fields.push({ source, name }) > MAX_RETURNED_FIELDS) {
-      throw badArguments("RETURN", `at most ${MAX_RETURNED_FIELDS} fields are allowed`);
-    }
+    if (!fields.has(name)) fields.set(name, { source, name });
   }
+  return [...fields.values()];
 }
 
 function readFilter(option: string, words: WordReader, definition: IndexDefinition): QueryNode {
