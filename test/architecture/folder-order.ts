@@ -31,6 +31,7 @@ export const RING_ORDER: FolderOrder = {
     "sessions",
     "membership",
     "commands",
+    "records",
     "all-keys",
     "server-interfaces.ts",
     "dynomite",
@@ -46,6 +47,7 @@ export const RING_ORDER: FolderOrder = {
     "ring.ts",
     "ring-commands-parts.ts",
     "ring-commands.ts",
+    "search",
   ],
 };
 

@@ -90,6 +90,31 @@ describe.each(SEEDS)("with seed %s", (seed) => {
     await runFaults(ring, seed, Object.values(FAULTS));
   });
 
+  it("results at DC_ONE are exact while one member stops and returns", async () => {
+    const ring = await startSearchRing(SIX, {}, { disks: true });
+    await runFaults(ring, seed, [FAULTS.kill, FAULTS.loseDisk, FAULTS.pause]);
+  });
+
+  it("results are exact if a member fails while ranges move", async () => {
+    const ring = await startSearchRing(THREE, QUORUM, { disks: true, areChanging: true });
+    const { cluster } = ring;
+    const random = new Random(`moving ${seed}`);
+    const workload = await filled(ring, seed);
+    const [entry, ...others] = random.shuffled(ring.nodes);
+    const client = await senderTo(ring, entry!);
+    const joined = cluster.join({ ...entry!.place, host: "10.0.8.1" });
+    const step = random.pick(["writing", "copying", "reading"]);
+    await ring.until(() => cluster.document!.change?.step === step);
+    const end = random.pick([FAULTS.kill, FAULTS.pause])(ring, random.pick([joined, ...others]));
+    for (let round = 0; round < 12 || !cluster.isWhole; round++) {
+      if (round === 8) end();
+      await workload.check(client);
+      await workload.write(client, 3);
+      await ring.settle(random.below(1000));
+    }
+    await workload.check(await senderTo(ring, joined));
+  });
+
   it.each([
     ["DC_ONE", {}],
     ["DC_QUORUM", QUORUM],
