@@ -247,8 +247,8 @@ export class Ring implements RingDriver {
     return this.#own.catchingUp.isBusy;
   }
 
-  get isCatchingUpLocally(): boolean {
-    return this.#own.catchingUp.isBusyLocally;
+  hurryCatchUp(): boolean {
+    return this.#own.catchingUp.hurry();
   }
 
   owesWrites({ index }: Member): boolean {

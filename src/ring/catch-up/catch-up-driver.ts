@@ -156,11 +156,6 @@ export class CatchingUp {
     return this.#catchUp.busy;
   }
 
-  /** Like isBusy, for copies from this node's own datacenter. */
-  get isBusyLocally(): boolean {
-    return this.#catchUp.busyLocally;
-  }
-
   /** True if missed writes are on their way to this node, as copies or as hints. */
   get isBehind(): boolean {
     return this.isBusy || this.#parts.peers.open.some(({ state }) => state?.missed !== undefined);
@@ -196,6 +191,19 @@ export class CatchingUp {
   setSets(sets: readonly ReplicaSet[]): void {
     this.#catchUp.setSets(sets);
     this.#considerFence();
+  }
+
+  /**
+   * Copies the writes of lost peers now, instead of waiting for those peers to reconnect. Returns
+   * true while writes that this node has missed are on their way from its own datacenter.
+   */
+  hurry(): boolean {
+    const { ring, peers } = this.#parts;
+    this.#openedAt = Number.NEGATIVE_INFINITY;
+    this.begin();
+    const hasHints = ({ member, state }: Peer) =>
+      state?.missed !== undefined && member.datacenter === ring.topology.self.datacenter;
+    return this.#catchUp.busyLocally || peers.open.some(hasHints);
   }
 
   /** Starts the copies that are due. */

@@ -16,8 +16,11 @@ import type { RingCommands } from "../ring-commands.ts";
 
 export interface SearchRing extends RingPort, Pick<RingLinks, "onMembers"> {
   readonly placement: Placement;
-  /** True while this node copies writes that it may have missed from its own datacenter. */
-  readonly isCatchingUpLocally: boolean;
+  /**
+   * Starts any deferred copies of missed writes. Returns true while this node may lack writes that
+   * other members of its datacenter have.
+   */
+  hurryCatchUp(): boolean;
   /** Returns true if this node has writes that it could not send to a member yet. */
   owesWrites(member: Member): boolean;
   /** Sends the queued writes to the other members now. */

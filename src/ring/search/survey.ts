@@ -132,7 +132,7 @@ export class Survey {
     const others = this.#others();
     return {
       canSearch: store.search !== undefined && !ring.isFenced,
-      isCatchingUp: ring.isCatchingUpLocally,
+      isCatchingUp: ring.hurryCatchUp(),
       isIndexing: (store.search?.counters().buildingIndexes ?? 0) > 0,
       catalogDigest: this.#catalog.records.digest,
       owed: others.filter((member) => ring.owesWrites(member)).map(({ index }) => index),

@@ -151,10 +151,26 @@ describe.each(SEEDS)("with seed %s", (seed) => {
   });
 });
 
+it.each(["kill", "isolate"] as const)(
+  "results are exact after the fault '%s' has interrupted the delivery of hints",
+  async (fault) => {
+    const ring = await startSearchRing(THREE, { ...QUORUM, ...SLOW_HINTS });
+    const workload = await filled(ring, "hints");
+    const [executor, lagging] = ring.executorFirst("p:0");
+    const heal = FAULTS.isolate(ring, lagging);
+    await ring.settle(12_000);
+    await workload.write(await senderTo(ring, executor), 100);
+    heal();
+    await ring.whole();
+    FAULTS[fault](ring, executor);
+    await workload.check(await senderTo(ring, lagging));
+  },
+);
+
 it("finds a wrong result if members do not report missed writes", async () => {
   const hideLag = (ring: Ring) => {
     ring.owesWrites = () => false;
-    Object.defineProperty(ring, "isCatchingUpLocally", { value: false });
+    ring.hurryCatchUp = () => false;
   };
   const ring = await startSearchRing(
     THREE,
