@@ -149,7 +149,7 @@ class Side {
 
   constructor(server: Server, commands: Commands, data: VectorData) {
     this.server = server;
-    this.client = new Redis(server.port, "127.0.0.1");
+    this.client = new Redis(server.port, "127.0.0.1", { protocol: 2 });
     this.#commands = commands;
     this.#data = data;
   }

@@ -4,7 +4,7 @@ import { RingletError } from "../../base/errors.ts";
 import { float16 } from "../../base/half-floats.ts";
 import type { VectorField } from "../definition.ts";
 
-export const ELEMENT_BYTES = {
+const ELEMENT_BYTES = {
   FLOAT32: 4,
   FLOAT64: 8,
   FLOAT16: 2,
