@@ -1,5 +1,9 @@
 /** Tests the query language by the documents that each query finds. */
 import { expect, it } from "vitest";
+import { breadth } from "../../../breadth.ts";
+import { runFuzz } from "../../../fuzz/run-fuzz.ts";
+import { searchQueryTarget } from "../../../fuzz/targets/search-query.ts";
+import { SEED } from "../../../seed.ts";
 import { withAnimals } from "./search-client.ts";
 
 const run = await withAnimals();
@@ -120,4 +124,8 @@ it("explains a query", async () => {
 `;
   expect(await run("FT.EXPLAIN i", query)).toBe(expected);
   expect(await run("FT.EXPLAINCLI i", query)).toEqual(expected.split("\n"));
+});
+
+it("parses or refuses random queries", () => {
+  expect(runFuzz(searchQueryTarget(), breadth(5000, 50_000), SEED).failures).toEqual([]);
 });
