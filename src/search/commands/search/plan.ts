@@ -32,6 +32,7 @@ export interface SearchPlan {
 }
 
 interface SearchOptions extends QueryOptions {
+  readonly definition: IndexDefinition;
   offset: number;
   count: number;
   readonly filters: QueryNode[];
@@ -48,16 +49,18 @@ const DEFAULT_COUNT = 10;
 /** Parses `FT.SEARCH index query [option ...]`. */
 export function planSearch(args: readonly ByteString[], definition: IndexDefinition): SearchPlan {
   const options: SearchOptions = {
-    ...defaultQueryOptions(),
+    definition,
     offset: 0,
     count: DEFAULT_COUNT,
     filters: [],
+    // V8 is slow to add properties after a leading spread.
+    ...defaultQueryOptions(),
   };
   const words = new WordReader(args, 3);
-  while (!words.done) readOption(words, options, definition);
+  while (!words.done) readOption(words, options);
   const { offset, count, withScores = false, withSortKeys = false, timeoutMs } = options;
-  const query = withFilters(parseQuery(args[2]!, { ...options, definition }), options.filters);
-  const order = orderOf(options, query, definition);
+  const query = withFilters(parseQuery(args[2]!, options), options.filters);
+  const order = orderOf(options, query);
   const distances = distanceNames(query);
   const returned = options.returned
     ? returnedFields(options.returned)
@@ -69,7 +72,7 @@ export function planSearch(args: readonly ByteString[], definition: IndexDefinit
     order,
     start: offset,
     end: count === 0 ? 0 : offset + count,
-    projection: projectionOf(options, stored, definition),
+    projection: projectionOf(options, stored),
     distances: returned
       .map(({ name, source }) => ({ name, position: distances.indexOf(source) }))
       .filter(({ position }) => position >= 0),
@@ -79,7 +82,7 @@ export function planSearch(args: readonly ByteString[], definition: IndexDefinit
   };
 }
 
-function readOption(words: WordReader, options: SearchOptions, definition: IndexDefinition): void {
+function readOption(words: WordReader, options: SearchOptions): void {
   const option = words.keyword();
   switch (option) {
     case "LIMIT":
@@ -111,7 +114,7 @@ function readOption(words: WordReader, options: SearchOptions, definition: Index
       break;
     case "FILTER":
     case "GEOFILTER":
-      if (options.filters.push(readFilter(option, words, definition)) > MAX_FIELDS) {
+      if (options.filters.push(readFilter(option, words, options.definition)) > MAX_FIELDS) {
         throw badArguments(option, `at most ${MAX_FIELDS} filters are allowed`);
       }
       break;
@@ -148,7 +151,7 @@ function withFilters(query: Query, filters: readonly QueryNode[]): Query {
   return { ...query, root: { kind: "and", children: [query.root, ...filters] } };
 }
 
-function orderOf({ sortBy }: SearchOptions, query: Query, definition: IndexDefinition): Order {
+function orderOf({ sortBy, definition }: SearchOptions, query: Query): Order {
   if (sortBy === undefined) {
     if (query.knn === undefined) return { by: "score", descending: true };
     return { by: "distance", name: query.knn.distanceName, descending: false };
@@ -178,9 +181,8 @@ function defaultFields(
 }
 
 function projectionOf(
-  { noContent, returned, dialect }: SearchOptions,
+  { noContent, returned, dialect, definition }: SearchOptions,
   fields: readonly ReturnedField[],
-  definition: IndexDefinition,
 ): Projection | undefined {
   if (noContent || returned?.length === 0) return undefined;
   return {

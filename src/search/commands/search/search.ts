@@ -68,7 +68,7 @@ function* mergeRankings(
   let hits: PlacedHit[] = [];
   for (const [partition, ranking] of rankings.entries()) {
     for (const batch of inParts(ranking.hits)) {
-      for (const hit of batch) hits.push({ ...hit, partition });
+      for (const hit of batch) hits.push({ partition, ...hit });
       yield;
     }
   }
