@@ -16,6 +16,7 @@ import { relayReplyTarget, relayRequestTarget } from "./targets/resp-relay.ts";
 import { respReplyTarget } from "./targets/resp-reply.ts";
 import { respRequestTarget } from "./targets/resp-request.ts";
 import { searchExpressionTarget } from "./targets/search-expression.ts";
+import { searchQueryTarget } from "./targets/search-query.ts";
 
 export function fuzzTargets(): FuzzTarget[] {
   return [
@@ -35,6 +36,7 @@ export function fuzzTargets(): FuzzTarget[] {
     entropyTarget(),
     peerFramesTarget(),
     ...jsonTargets(),
+    searchQueryTarget(),
     searchExpressionTarget(),
   ];
 }

@@ -49,7 +49,8 @@ function filter(random: Random, depth: number): string {
   return [
     random.pick(["@", "@.a", "@[0]", "$.a", "$[-1][0]"]),
     random.pick(["==", "!=", "<", "<=", ">", ">="]),
-    random.oneIn(4) ? "@" : random.pick(LITERALS),
+    // Two paths are never compared, because json-p3 takes {} and [] for equal.
+    random.pick(LITERALS),
   ].join(space(random));
 }
 

@@ -13,10 +13,10 @@ import { expectSame, type FuzzTarget } from "../target.ts";
 
 export const jsonTargets = (): FuzzTarget[] => [
   target("json", ["unchanged", "compacted"], randomJson, checkJson),
-  target("json-path", ["match", "no match", "extension"], randomPath, checkPath),
+  target("json-path", ["match", "no match"], randomPath, checkPath),
   target(
     "json-regex",
-    ["match", "no match", "extension"],
+    ["match", "no match"],
     (random) => latin1(Buffer.from(randomRegex(random))),
     checkRegex,
   ),
@@ -67,34 +67,38 @@ function compactByParsing(json: string): string {
   );
 }
 
+/**
+ * A mutated path must give values or an error reply. Only unmutated paths are compared, because
+ * both implementations extend RFC 9535, each in its own way.
+ */
 function checkPath(input: Uint8Array, random: Random): string {
   const text = compactJson(fromLatin1(randomJson(random)));
-  const source = latin1(input);
-  const spans = unless(CommandError, () => selectValues(text, parsePath(source)));
-  const query = unless(Error, () => jsonpath.compile(UTF8.decode(input)));
-  if (spans === undefined) return "invalid";
-  // In RFC 9535, unlike in RedisJSON, two missing values are equal.
-  if (query === undefined || /=\s*[@$]\s*[.[]/.test(source)) return "extension";
+  const parse = (json: Uint8Array) => JSON.parse(UTF8.decode(json));
+  const select = (path: string) =>
+    selectValues(text, parsePath(path)).map(({ start, end }) => parse(text.subarray(start, end)));
+  const standard = randomPath(random);
   // In a nested filter, json-p3 takes $ for the current value of the outer filter.
-  if (/\?.*\?.*\$/s.test(source)) return "extension";
-  const values = spans.map(({ start, end }) => JSON.parse(UTF8.decode(text.subarray(start, end))));
-  expectSame(source, values, query.query(JSON.parse(UTF8.decode(text))).values());
-  return values.length > 0 ? "match" : "no match";
+  if (!/\?.*\?.*\$/s.test(standard)) {
+    const expected = jsonpath.query(UTF8.decode(fromLatin1(standard)), parse(text));
+    expectSame(standard, select(standard), expected.values());
+  }
+  return outcome(() => select(latin1(input)).length > 0);
 }
 
+/** As with paths, only unmutated patterns are compared. */
 function checkRegex(input: Uint8Array, random: Random): string {
-  const flags = random.pick(["", "i", "m", "s"]);
-  const pattern = Buffer.concat([Buffer.from(flags && `(?${flags})`), input]);
-  const regex = unless(CommandError, () => new Regex(pattern, new WorkBudget(0)));
-  if (regex === undefined) return "invalid";
-  const subject = Array.from({ length: random.below(6) }, () => random.pick([..."aabBéÉ1. \n"]));
-  const matches = regex.test(Buffer.from(subject.join("")));
-  const expected = unless(Error, () => new RegExp(UTF8.decode(input), `u${flags}`));
-  // Only in JavaScript can a class be empty.
-  if (expected === undefined || /\[\^?\]/.test(expected.source)) return "extension";
-  expectSame(`${expected} on ${subject.join("")}`, matches, expected.test(subject.join("")));
-  return matches ? "match" : "no match";
+  const letters = Array.from({ length: random.below(6) }, () => random.pick([..."aabBéÉ1. \n"]));
+  const subject = letters.join("");
+  const matches = (pattern: Uint8Array) =>
+    new Regex(pattern, new WorkBudget(0)).test(Buffer.from(subject));
+  const standard = new RegExp(randomRegex(random), random.pick(["", "i", "m", "s"]));
+  const pattern = (standard.flags && `(?${standard.flags})`) + standard.source;
+  expectSame(`${pattern} on ${subject}`, matches(Buffer.from(pattern)), standard.test(subject));
+  return outcome(() => matches(input));
 }
+
+const outcome = (hasMatch: () => boolean): string =>
+  unless(CommandError, () => (hasMatch() ? "match" : "no match")) ?? "invalid";
 
 /** Returns undefined if `run` throws an error of a class. */
 function unless<T>(errorClass: new () => Error, run: () => T): T | undefined {

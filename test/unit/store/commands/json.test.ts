@@ -112,6 +112,13 @@ it("has the RESP3 replies of RedisJSON", () => {
   ]);
 });
 
+it("compares arrays and objects by their contents", () => {
+  const equal = '{"a":[1,{}],"b":2},{"b":2.0,"a":[1,{}]}';
+  const others = '{"a":[1,[]],"b":2},{"a":[{},1],"b":2},{"a":[1,{}],"c":2},{"b":2}';
+  run("SET k $", `[${equal},${others}]`);
+  expect(run("GET k $[?@==$[0]]")).toBe(`[${equal}]`);
+});
+
 it("compares 64-bit integers exactly", () => {
   run("SET k $ [9007199254740992,9007199254740993]");
   expect(run("GET k $[?@>9007199254740992]")).toBe("[9007199254740993]");
