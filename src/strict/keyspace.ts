@@ -164,9 +164,10 @@ export class StrictKeyspace implements Keyspace {
     });
     const guard = new CrossDatabaseGuard(parts.databases);
     const plain = commands.filter(
-      ({ name, subcommands, flags, logVersion }) =>
+      ({ name, subcommands, flags, group, keys }) =>
         subcommands === undefined &&
-        logVersion === undefined &&
+        // Commands on indexes have no keys. They are dispatched, so that queries run in slices.
+        (group !== "search" || keys.first !== 0) &&
         !flags.includes("blocking") &&
         !guard.concerns(name),
     );
@@ -176,6 +177,10 @@ export class StrictKeyspace implements Keyspace {
         writes: command.flags.includes("write") || keepsResults(command),
         readsClock: command.readsClock === true,
         runsLua: LUA_COMMANDS.has(command.name),
+        isEnabled:
+          command.logVersion === undefined
+            ? undefined
+            : () => machine.logVersion >= command.logVersion!,
         calls: this.counters.counterFor(command.name),
       })),
     );
