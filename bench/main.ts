@@ -12,6 +12,7 @@ import { replyBench, requestBench } from "./codec-resp.ts";
 import { durableBench } from "./durable.ts";
 import { groupsBench } from "./groups.ts";
 import { hintBench } from "./hint-replay.ts";
+import { indexingBench } from "./indexing.ts";
 import { killedMemberBench } from "./killed-member.ts";
 import { linkFramesBench } from "./link-frames.ts";
 import { membersBench } from "./members.ts";
@@ -167,6 +168,9 @@ async function run(
     case "offline-rebase":
       say(name);
       return offlineRebaseBench(options);
+    case "indexing":
+      say(name);
+      return unlessMissing(indexingBench(processes, options));
     case "vectors":
       say(name);
       return unlessMissing(vectorsBench(options));

@@ -26,6 +26,7 @@ export const SECTIONS = [
   "memcached",
   "members",
   "groups",
+  "indexing",
   "vectors",
   "vector-recall",
   "vector-commands",
