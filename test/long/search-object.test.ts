@@ -22,8 +22,8 @@ it("an object searches if it imports the engine, also after a restart and as a s
 
   const documents = [1, 60, 120].map((n) => `JSON.SET d${n} $ {"t":"running","v":[${n},${n}]}`);
   await run("one", `FT.CREATE i ON JSON SCHEMA ${SCHEMA}`, ...documents);
-  expect(await run("one", NEAREST)).toEqual([1, "d60"]);
-  expect(await run("one", "reset", NEAREST)).toEqual([1, "d60"]);
+  expect(await run("one", NEAREST)).toMatchObject({ results: [{ id: "d60" }] });
+  expect(await run("one", "reset", NEAREST)).toMatchObject({ results: [{ id: "d60" }] });
   expect(JSON.stringify(await run("one", "MODULE LIST"))).toContain("search");
 
   expect(await run("plain", "FT._LIST")).toContain("ringlet/search");
@@ -34,7 +34,9 @@ it("an object searches if it imports the engine, also after a restart and as a s
   );
   for (const tag of ["{a}", "{b}"]) {
     await run("shards", `FT.CREATE ${tag}i PREFIX 1 ${tag}: SCHEMA t TAG`, `HSET ${tag}:1 t x`);
-    expect(await run("shards", `FT.SEARCH ${tag}i * NOCONTENT`)).toEqual([1, `${tag}:1`]);
+    expect(await run("shards", `FT.SEARCH ${tag}i * NOCONTENT`)).toMatchObject({
+      results: [{ id: `${tag}:1` }],
+    });
   }
   expect(await run("shards", "FT._LIST")).toHaveLength(2);
 });

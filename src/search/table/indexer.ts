@@ -100,7 +100,7 @@ export class Indexer {
     for (let left = this.#indexes.length; left > 0; left--) {
       this.#turn = (this.#turn + 1) % this.#indexes.length;
       const live = this.#indexes[this.#turn]!;
-      // Continuous writes must not starve the scan, the graph or the garbage collection.
+      // Continuous writes must not starve the scan or the linking of vectors.
       live.update();
       if (live.build() || live.index.maintain() || live.pendingKeys !== 0) return true;
     }
@@ -110,7 +110,8 @@ export class Indexer {
   #limitBacklog(): void {
     const usedBytes = this.#store.counter("usedBytes") + this.#store.searchBytes;
     const limitBytes = this.#settings.get("maxMemoryBytes");
-    const maxKeys = limitBytes !== 0 && usedBytes > limitBytes * NEARLY_FULL ? 0 : MAX_PENDING_KEYS;
+    const isNearlyFull = limitBytes !== 0 && usedBytes > limitBytes * NEARLY_FULL;
+    const maxKeys = isNearlyFull || this.#store.isSmall ? 0 : MAX_PENDING_KEYS;
     for (const live of this.#indexes) {
       while (live.pendingKeys > maxKeys) live.update();
     }

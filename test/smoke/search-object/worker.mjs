@@ -26,6 +26,7 @@ export default {
         line === "reset" ? target.reset() : target.execute(line.split(" "), { as: "text" });
       last = await reply.catch(({ message }) => `-${message}`);
     }
-    return Response.json(last);
+    const plain = (_, value) => (value instanceof Map ? Object.fromEntries(value) : value);
+    return new Response(JSON.stringify(last, plain));
   },
 };

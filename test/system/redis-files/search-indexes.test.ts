@@ -36,7 +36,7 @@ it("an export has the indexes and aliases, and Redis still loads it", async (con
   await exportFrom(source, path);
 
   expect(await importInto(target, path)).toContain("created 3 of 3 search indexes and aliases");
-  expect(await target.client.call("FT.SEARCH", "alias", "red", "NOCONTENT")).toEqual(["1", "a:1"]);
+  expect(String(await target.client.call("FT.SEARCH", "alias", "red"))).toContain(",id,a:1,");
   for (const place of [
     [0, "hashes"],
     [5, "documents"],
@@ -54,5 +54,5 @@ it("an import creates the indexes of an append-only file", async () => {
   writeFileSync(path, logOf("FT.CREATE i SCHEMA t TEXT", "HSET k t red"));
   const target = await startStandalone();
   await importInto(target, path);
-  expect(await target.client.call("FT.SEARCH", "i", "red", "NOCONTENT")).toEqual(["1", "k"]);
+  expect(String(await target.client.call("FT.SEARCH", "i", "red"))).toContain(",id,k,");
 });

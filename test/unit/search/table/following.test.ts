@@ -133,6 +133,19 @@ describe("an index", () => {
     expect(await run("SWAPDB 0 1", "FT.SEARCH i * NOCONTENT")).toEqual([1, "d:0"]);
   });
 
+  it("reports the progress of its first build in FT.INFO, which waits for a rebuild", async () => {
+    const { writer, run, fill } = start();
+    const counter = async (name: string) => {
+      const items = (await run("FT.INFO i")) as unknown[];
+      return Number(items[items.indexOf(name) + 1]);
+    };
+    fill(20_000);
+    writer.run(..."FT.CREATE i SCHEMA n NUMERIC".split(" "));
+    expect(await counter("percent_indexed")).toBeLessThan(1);
+    writer.run(..."FT.ALTER i SCHEMA ADD g TAG".split(" "));
+    expect(await counter("num_docs")).toBe(20_000);
+  });
+
   it("deletes only the documents that it covers with DD", async () => {
     const { run } = start();
     await run("FT.CREATE i PREFIX 1 d: FILTER @n>1 SCHEMA n NUMERIC", "SET d:text 1");
