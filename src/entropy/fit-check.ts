@@ -11,37 +11,26 @@
  * A key may be listed several times, and its sizes then add up. Older nodes refuse the stream.
  */
 
-import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { latin1 } from "../base/latin1.ts";
 import { RING_FORMAT, type RingFormatName } from "../base/ring-format.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { RespRequestFace } from "../codec/resp-request.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
-import { shownKey } from "../store/rdb/read-file.ts";
+import { shownKey } from "../store/rdb/shown-key.ts";
 import { KnownKeys } from "./commands/known-keys.ts";
 import { readCommands } from "./commands/read-commands.ts";
 import { EntropyError } from "./entropy-error.ts";
 import { freeMemory, lackOfMemory } from "./free-memory.ts";
 import { typesRefusal } from "./needed-formats.ts";
-import {
-  beginningOf,
-  NOTHING_TAKEN,
-  type StreamBytes,
-  type StreamSink,
-  type TakenStream,
-} from "./snapshot.ts";
+import { isSizeList } from "./size-list-head.ts";
+import { NOTHING_TAKEN, type StreamBytes, type StreamSink, type TakenStream } from "./snapshot.ts";
 import { badRecord } from "./snapshot-body.ts";
 import { nextTurn } from "./turns.ts";
 
-/** The header of a size list. It parses as an inline command without arguments. */
-export const SIZE_LIST_HEAD: Uint8Array = fromLatin1("RINGLET\x02sizes\r\n");
 /** The memory that a key uses in the index, in addition to its record. */
 const SLOT_BYTES = 16;
 const FORMAT_NAMES = Object.keys(RING_FORMAT) as readonly RingFormatName[];
-
-export async function isSizeList(stream: StreamBytes): Promise<boolean> {
-  return latin1(await beginningOf(stream, SIZE_LIST_HEAD.length)) === latin1(SIZE_LIST_HEAD);
-}
 
 export interface FitCheckParts {
   readonly runtime: Runtime;

@@ -5,7 +5,7 @@ import { typeName } from "../base/type-name.ts";
 import { concat } from "../codec/concat.ts";
 import { MAX_SNAPSHOT_BYTES } from "../codec/entropy-format.ts";
 import { EntropyError } from "./entropy-error.ts";
-import { isSizeList } from "./fit-check.ts";
+import { isSizeList } from "./size-list-head.ts";
 import {
   NOTHING_TAKEN,
   type StreamBytes,

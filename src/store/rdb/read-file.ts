@@ -12,6 +12,7 @@ import { type ModuleContents, moduleName, readModuleValue } from "./module-value
 import { broken, RdbError } from "./rdb-error.ts";
 import type { RdbInput } from "./rdb-input.ts";
 import { decodeSearchCommand, SEARCH_FIELD, type SearchCommand } from "./search-commands.ts";
+import { shownKey } from "./shown-key.ts";
 import { FIRST_OF_VALKEY, kindOf, TYPE, type ValueKind } from "./value-types.ts";
 
 const PART = {
@@ -178,14 +179,6 @@ function readKey(input: RdbInput, head: KeyHead, version: number): FilePart {
     if (!(error instanceof RdbError)) throw error;
     throw new RdbError(error.code, `the key ${shownKey(key)} cannot be read: ${error.message}`);
   }
-}
-
-/** The maximum number of bytes of a key that an error message quotes. */
-const SHOWN = 60;
-
-export function shownKey(key: Uint8Array): string {
-  const text = new TextDecoder().decode(key.subarray(0, SHOWN));
-  return JSON.stringify(key.length > SHOWN ? `${text}…` : text);
 }
 
 function pass(input: RdbInput, lengths: number): void {

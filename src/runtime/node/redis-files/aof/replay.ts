@@ -9,7 +9,8 @@ import { type Command, nameOf } from "../../../../entropy/commands/read-commands
 import { errorOf } from "../../../../entropy/commands/reply-values.ts";
 import { RdbError } from "../../../../store/rdb/rdb-error.ts";
 import type { RdbInput } from "../../../../store/rdb/rdb-input.ts";
-import { readFile, shownKey } from "../../../../store/rdb/read-file.ts";
+import { readFile } from "../../../../store/rdb/read-file.ts";
+import { shownKey } from "../../../../store/rdb/shown-key.ts";
 import { commandsOf, weightOf } from "../rdb/commands-of.ts";
 import { saveKeys } from "../rdb/export-rdb.ts";
 import type { SourcePart } from "../rdb/import-source.ts";

@@ -6,7 +6,7 @@ import { DATABASES } from "../../../../store/kernel/kernel.ts";
 import { sealPayload } from "../../../../store/rdb/payload.ts";
 import { RdbError } from "../../../../store/rdb/rdb-error.ts";
 import { RdbOutput } from "../../../../store/rdb/rdb-output.ts";
-import { shownKey } from "../../../../store/rdb/read-file.ts";
+import { shownKey } from "../../../../store/rdb/shown-key.ts";
 import { TYPE, versionOf } from "../../../../store/rdb/value-types.ts";
 import { writeRest } from "../../../../store/rdb/write-stream.ts";
 import { typeNamed } from "../../../../store/types/registry.ts";

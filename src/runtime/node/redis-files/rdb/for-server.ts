@@ -6,9 +6,9 @@ import type { OpenPayload } from "../../../../store/rdb/payload.ts";
 import { RdbError } from "../../../../store/rdb/rdb-error.ts";
 import { RdbInput } from "../../../../store/rdb/rdb-input.ts";
 import { RdbOutput } from "../../../../store/rdb/rdb-output.ts";
-import { shownKey } from "../../../../store/rdb/read-file.ts";
 import { readRest } from "../../../../store/rdb/read-stream.ts";
 import { readElements } from "../../../../store/rdb/read-value.ts";
+import { shownKey } from "../../../../store/rdb/shown-key.ts";
 import { FIRST_OF_VALKEY, TYPE, versionOf } from "../../../../store/rdb/value-types.ts";
 import { writeRest } from "../../../../store/rdb/write-stream.ts";
 

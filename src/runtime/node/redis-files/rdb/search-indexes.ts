@@ -1,8 +1,8 @@
 // Exports and imports the definitions of search indexes over a client connection.
 
 import { bytesOf, errorOf, itemsOf } from "../../../../entropy/commands/reply-values.ts";
-import { shownKey } from "../../../../store/rdb/read-file.ts";
 import type { SearchCommand } from "../../../../store/rdb/search-commands.ts";
+import { shownKey } from "../../../../store/rdb/shown-key.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
 /**
