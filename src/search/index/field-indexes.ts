@@ -1,6 +1,7 @@
 // The data structures for all fields of a schema, and how a document enters and leaves them.
 
 import { latin1 } from "../../base/latin1.ts";
+import { CommandError } from "../../store/commands/command.ts";
 import type { Computation } from "../../store/slices/computation.ts";
 import type { ByteString, Field, IndexDefinition, VectorField } from "../definition.ts";
 import type { StoredDocument } from "../stored-document.ts";
@@ -18,6 +19,8 @@ import { OPERATION_UNITS, type Pace } from "./pace.ts";
 import { Arena } from "./storage/arena.ts";
 import { ValueColumn } from "./storage/columns.ts";
 
+/** The maximum total size of the indexed values of a document. */
+const MAX_INDEXED_BYTES = 16 * 1024 * 1024;
 /** The memory for a document in the columns of one field. */
 const COLUMN_BYTES = 8;
 const STRING_HEADER_BYTES = 28;
@@ -92,10 +95,16 @@ export class FieldIndexes {
     return this.postingBytes + this.vectorBytes + this.#sortTextBytes + columns;
   }
 
-  /** Copies the values of all fields. Throws CommandError if one has the wrong JSON type. */
+  /** Copies the values of all fields. Throws CommandError for a wrong type or size. */
   read(stored: StoredDocument): FieldValues[] {
+    let bytes = 0;
+    const copy = (value: Uint8Array) => {
+      bytes += value.length;
+      if (bytes <= MAX_INDEXED_BYTES) return new Uint8Array(value);
+      throw new CommandError(`The indexed fields have more than ${MAX_INDEXED_BYTES} bytes`);
+    };
     return this.readers.map((reader) => {
-      const values = reader.read(stored)?.map((value) => new Uint8Array(value));
+      const values = reader.read(stored)?.map(copy);
       const digest = new Digest();
       for (const value of values ?? []) digest.addBytes(value);
       return { values, digest: values === undefined ? 0 : digest.value };

@@ -6,13 +6,7 @@ import { isOnMap } from "../../store/commands/geo/coordinates.ts";
 import { scoreOf } from "../../store/commands/geo/grid.ts";
 import { type JsonPath, parsePath } from "../../store/json/path.ts";
 import { selectValues } from "../../store/json/select.ts";
-import {
-  elementsOf,
-  type JsonType,
-  type Span,
-  stringBytes,
-  typeOf,
-} from "../../store/json/text.ts";
+import { Children, type JsonType, type Span, stringBytes, typeOf } from "../../store/json/text.ts";
 import type { ByteString, Field, TagField, VectorField } from "../definition.ts";
 import { excerpt } from "../errors.ts";
 import { parseNumber } from "../numbers.ts";
@@ -28,6 +22,8 @@ const JSON_TYPES: Readonly<Record<Field["type"], readonly JsonType[]>> = {
   vector: ["array"],
 };
 
+/** The maximum number of JSON values in one field of a document. */
+const MAX_FIELD_VALUES = 100_000;
 const DECODER = new TextDecoder();
 /** Longer text is neither a number nor a pair of coordinates. */
 const MAX_NUMBER_BYTES = 1024;
@@ -60,8 +56,10 @@ export class ValueReader {
     if (matches.length === 0) return undefined;
     const values: Uint8Array[] = [];
     for (const match of matches) {
-      const isList = this.#type !== "vector" && typeOf(text, match) === "array";
-      for (const span of isList ? elementsOf(text, match) : [match]) this.#add(text, span, values);
+      if (this.#type !== "vector" && typeOf(text, match) === "array") {
+        const element = new Children(text, match.start);
+        while (element.next()) this.#add(text, element, values);
+      } else this.#add(text, match, values);
     }
     return values;
   }
@@ -83,6 +81,11 @@ export class ValueReader {
     if (this.#type !== undefined && !JSON_TYPES[this.#type].includes(type)) {
       throw new CommandError(
         `Invalid JSON type: the ${type} at ${excerpt(this.#identifier)} cannot be indexed as ${this.#type.toUpperCase()}`,
+      );
+    }
+    if (values.length === MAX_FIELD_VALUES) {
+      throw new CommandError(
+        `${excerpt(this.#identifier)} has more than ${MAX_FIELD_VALUES} values`,
       );
     }
     values.push(type === "string" ? stringBytes(text, span) : text.subarray(span.start, span.end));

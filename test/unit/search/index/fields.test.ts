@@ -123,6 +123,14 @@ describe("a field", () => {
     expect(counters()).toMatchObject({ documents: 1, failures: 0 });
   });
 
+  it.each([
+    ["100000 values", () => Array(100_001).fill("x")],
+    ["16777216 bytes", () => "x".repeat(2 ** 24 + 1)],
+  ])("with more than %s is a failure", (limit, value) => {
+    const subject = indexOf("ON JSON SCHEMA $.f TEXT", value());
+    expect(subject.read((view) => view.counters()).lastFailure?.reason).toContain(limit);
+  });
+
   it("decides through FILTER whether its document is indexed", () => {
     const subject = indexOf("FILTER @f>9&&@__key!='2' SCHEMA f NUMERIC", "10", "8", "10");
     expect(subject.keys("*")).toBe("0");
