@@ -47,6 +47,7 @@ import { strictAwayBench } from "./strict-away.ts";
 import { strictFailoverBench } from "./strict-failover.ts";
 import { strictPauseBench } from "./strict-pause.ts";
 import type { BenchTable } from "./table.ts";
+import { textSearchBench } from "./text-search.ts";
 import { typesBench } from "./types.ts";
 import { vectorCommandsBench } from "./vector-commands.ts";
 import { vectorRecallBench } from "./vector-recall.ts";
@@ -171,6 +172,9 @@ async function run(
     case "indexing":
       say(name);
       return unlessMissing(indexingBench(processes, options));
+    case "text-search":
+      say(name);
+      return unlessMissing(textSearchBench(processes, options));
     case "vectors":
       say(name);
       return unlessMissing(vectorsBench(options));

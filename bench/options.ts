@@ -27,6 +27,7 @@ export const SECTIONS = [
   "members",
   "groups",
   "indexing",
+  "text-search",
   "vectors",
   "vector-recall",
   "vector-commands",
@@ -56,6 +57,8 @@ export interface BenchOptions {
   readonly pipelines: readonly number[];
   /** The number of keys inserted while pauses are measured. */
   readonly pauseKeys: number;
+  /** The folder with the Cranfield collection. */
+  readonly cranfield: string | undefined;
   /** Whether to use fewer and shorter runs. */
   readonly quick: boolean;
   /** Whether to write the publishable results to docs/performance.md. */
@@ -71,6 +74,7 @@ export const USAGE = `npm run bench -- [flags]
   --reps <number>         alternating repetitions (default 7)
   --sizes <bytes>         value sizes for a standalone node (default 3,100,1024,16384)
   --pipelines <numbers>   pipeline depths (default 1,16,128)
+  --cranfield <folder>    the Cranfield collection, for text-search
   --publish               writes the results of overview, types, programs, ring-commands, moving and strict* to docs/performance.md
 The results are written to build/RESULTS.md.
 `;
@@ -88,6 +92,7 @@ export function readOptions(args: readonly string[]): BenchOptions | "help" {
     valueBytes: wholeNumbers("sizes", sizes ?? (quick ? "3,1024" : "3,100,1024,16384")),
     pipelines: wholeNumbers("pipelines", pipelines ?? "1,16,128"),
     pauseKeys: quick ? 1_000_000 : 5_000_000,
+    cranfield: values.cranfield,
     quick,
     publish,
   };
@@ -102,6 +107,7 @@ function parse(args: readonly string[]) {
         quick: { type: "boolean" },
         publish: { type: "boolean" },
         only: { type: "string" },
+        cranfield: { type: "string" },
         reps: { type: "string" },
         sizes: { type: "string" },
         pipelines: { type: "string" },
