@@ -18,6 +18,9 @@ import { type Target, TermScan } from "./terms.ts";
 
 type Candidates = Target["candidates"];
 
+/** The maximum total size of the intersections that one query caches. */
+const MAX_CACHED_DOCUMENTS = 4_000_000;
+
 /** Evaluates the plan of one query. */
 export class Matcher {
   /**
@@ -25,7 +28,10 @@ export class Matcher {
    * subset of its first candidates.
    */
   readonly ranges = new Map<VectorRangeNode, Distances>();
+  /** Scoring would otherwise repeat an intersection once for each intersection around it. */
+  readonly #intersections = new Map<AndPlan, Uint32Array>();
   readonly #context: QueryContext;
+  #cachedDocuments = 0;
 
   constructor(context: QueryContext) {
     this.#context = context;
@@ -97,6 +103,15 @@ export class Matcher {
   }
 
   *#intersection(plan: AndPlan, candidates: Candidates): Computation<Uint32Array> {
+    const known = this.#intersections.get(plan);
+    if (known !== undefined) return yield* this.#filter(candidates!, isAmong(known), () => 1);
+    const documents = yield* this.#intersect(plan, candidates);
+    this.#cachedDocuments += documents.length;
+    if (this.#cachedDocuments <= MAX_CACHED_DOCUMENTS) this.#intersections.set(plan, documents);
+    return documents;
+  }
+
+  *#intersect(plan: AndPlan, candidates: Candidates): Computation<Uint32Array> {
     let remaining = candidates;
     for (const child of plan.children.toSorted((a, b) => a.estimate - b.estimate)) {
       remaining = (yield* this.select(child, remaining)).documents;
@@ -105,27 +120,33 @@ export class Matcher {
     return isPositional(plan) ? yield* this.#withinSlop(plan, remaining!) : remaining!;
   }
 
-  /** Filters the documents in place. */
-  *#withinSlop(plan: AndPlan, documents: Uint32Array): Computation<Uint32Array> {
-    const { fields, pace } = this.#context;
-    const proximity = new Proximity(fields.text, plan.children);
+  #withinSlop(plan: AndPlan, documents: Uint32Array): Computation<Uint32Array> {
+    const { text } = this.#context.fields;
+    const proximity = new Proximity(text, plan.children);
+    return this.#filter(
+      documents,
+      (document) => proximity.matches(document, plan),
+      (document) => plan.children.length * OPERATION_UNITS + text.sequenceBytes(document),
+    );
+  }
+
+  *#filter(
+    documents: Uint32Array,
+    accepts: (document: number) => boolean,
+    unitsOf: (document: number) => number,
+  ): Computation<Uint32Array> {
+    const accepted = new Uint32Array(documents.length);
     let count = 0;
     for (const document of documents) {
-      if (proximity.matches(document, plan)) documents[count++] = document;
-      const units = plan.children.length * OPERATION_UNITS + fields.text.sequenceBytes(document);
-      if (pace.isDue(units)) yield;
+      if (accepts(document)) accepted[count++] = document;
+      if (this.#context.pace.isDue(unitsOf(document))) yield;
     }
-    return documents.subarray(0, count);
+    return accepted.slice(0, count);
   }
 
   *#complement(plan: Plan, target: Target): Computation<void> {
-    const excluded = (yield* this.select(plan, target.candidates)).documents;
-    let next = 0;
-    yield* this.#addCandidates(target, (document) => {
-      if (next === excluded.length || excluded[next] !== document) return true;
-      next++;
-      return false;
-    });
+    const isExcluded = isAmong((yield* this.select(plan, target.candidates)).documents);
+    yield* this.#addCandidates(target, (document) => !isExcluded(document));
   }
 
   #numbers({ index, filter }: NumbersPlan, target: Target): Computation<void> {
@@ -167,6 +188,15 @@ export class Matcher {
 }
 
 const always = (): boolean => true;
+
+/** Returns a test for membership in a sorted list. It must be called in ascending order. */
+function isAmong(documents: Uint32Array): (document: number) => boolean {
+  let next = 0;
+  return (document) => {
+    while (next < documents.length && documents[next]! < document) next++;
+    return documents[next] === document;
+  };
+}
 
 const canScore = ({ kind }: Plan): boolean =>
   kind !== "not" && kind !== "numbers" && kind !== "vectorRange";

@@ -167,3 +167,12 @@ it("intersects a rare tag with common terms without reading all their postings",
   expect(pausesOf("x")).toBeGreaterThan(1);
   expect(pausesOf("x @n:[0 +inf] -@n:[0 9000] @id:{u11000}")).toBe(0);
 });
+
+it("scores nested intersections with work in proportion to their depth", () => {
+  const subject = indexOf("SCHEMA f TEXT", ...Array(500).fill("x"));
+  const pausesAt = (depth: number) => {
+    const query = subject.parse(`${"(x|(x ".repeat(depth)}x${"))".repeat(depth)}`);
+    return [...subject.open().match(query, { scorer: "BM25STD" })].length;
+  };
+  expect(pausesAt(60)).toBeLessThan(pausesAt(20) * 4);
+});
