@@ -13,10 +13,13 @@ const FULL_BLOCK_BYTES = 90;
 /** Inserting splits a block that exceeds this length. */
 const MAX_BLOCK_BYTES = 120;
 /** The memory for a block's place in the array of its list. */
-const BLOCK_REFERENCE_BYTES = 16;
+const BLOCK_REFERENCE_BYTES = 24;
 
 export interface PostingList {
-  /** The addresses of all blocks except the last. Most lists have a single block. */
+  /**
+   * Two numbers for each block except the last: its address, and the key at which the range of the
+   * next block begins. Most lists have a single block.
+   */
   blocks: number[] | undefined;
   /** The address of the last block, or 0 if the list is empty. */
   lastBlock: number;
@@ -46,7 +49,7 @@ export class Postings {
   /** Removes a key that is in the list. */
   remove(list: PostingList, key: number): void {
     this.size--;
-    const index = findBlock(this.#arena, list, key);
+    const index = findBlock(list, key);
     const block = this.#seek(list, index, key);
     const { start, previousKey } = block;
     this.#output.length = 0;
@@ -66,13 +69,13 @@ export class Postings {
       this.#splice(list, lastIndex(list), length, length);
     } else {
       this.#write(key, count);
-      this.#addBlockAfter(list, lastIndex(list));
+      this.#addBlockAfter(list, lastIndex(list), key);
     }
     list.lastKey = key;
   }
 
   #insert(list: PostingList, key: number, count: number): void {
-    const index = findBlock(this.#arena, list, key);
+    const index = findBlock(list, key);
     const block = this.#seek(list, index, key);
     this.#output.length = 0;
     this.#write(key - block.previousKey, count);
@@ -86,12 +89,12 @@ export class Postings {
     const length = this.#arena.length(blockAt(list, index));
     const block = this.#seek(list, index, 0);
     while (block.end < length / 2) block.next();
-    const middle = block.end;
+    const { end: middle, key: lastKept } = block;
     this.#output.length = 0;
     for (let previous = 0; block.next(); previous = block.key) {
       this.#write(block.key - previous, block.count);
     }
-    this.#addBlockAfter(list, index);
+    this.#addBlockAfter(list, index, lastKept + 1);
     this.#output.length = 0;
     this.#splice(list, index, middle, length);
   }
@@ -113,12 +116,12 @@ export class Postings {
     setBlock(list, index, this.#arena.splice(blockAt(list, index), from, to, this.#output));
   }
 
-  /** Stores the output as a new block. */
-  #addBlockAfter(list: PostingList, index: number): void {
+  /** Stores the output as a new block, for the keys from `firstKey` onwards. */
+  #addBlockAfter(list: PostingList, index: number, firstKey: number): void {
     if (list.lastBlock !== 0) {
       const address = blockAt(list, index);
-      if (list.blocks === undefined) list.blocks = [address];
-      else list.blocks.splice(index, 0, address);
+      if (list.blocks === undefined) list.blocks = [address, firstKey];
+      else list.blocks.splice(index * 2, 0, address, firstKey);
       this.bytes += BLOCK_REFERENCE_BYTES;
     }
     setBlock(list, index + 1, this.#arena.store(this.#output));
@@ -127,8 +130,8 @@ export class Postings {
   #removeBlock(list: PostingList, index: number): void {
     this.#arena.free(blockAt(list, index));
     if (lastIndex(list) > 0) this.bytes -= BLOCK_REFERENCE_BYTES;
-    if (index === lastIndex(list)) list.lastBlock = list.blocks?.pop() ?? 0;
-    else list.blocks!.splice(index, 1);
+    if (index === lastIndex(list)) list.lastBlock = list.blocks?.splice(-2)[0] ?? 0;
+    else list.blocks!.splice(index * 2, 2);
   }
 }
 
@@ -152,7 +155,7 @@ export class PostingCursor {
 
   /** Moves to the first posting that is not before `key`. */
   restart(key: number): void {
-    this.#open(findBlock(this.#arena, this.#list, key));
+    this.#open(findBlock(this.#list, key));
     while (this.key < key) this.next();
   }
 
@@ -216,19 +219,17 @@ class BlockReader {
   }
 }
 
-const lastIndex = (list: PostingList): number => list.blocks?.length ?? 0;
+const lastIndex = (list: PostingList): number => (list.blocks?.length ?? 0) >>> 1;
 
 const blockAt = (list: PostingList, index: number): number =>
-  index < lastIndex(list) ? list.blocks![index]! : list.lastBlock;
+  index < lastIndex(list) ? list.blocks![index * 2]! : list.lastBlock;
 
 function setBlock(list: PostingList, index: number, address: number): void {
-  if (index < lastIndex(list)) list.blocks![index] = address;
+  if (index < lastIndex(list)) list.blocks![index * 2] = address;
   else list.lastBlock = address;
 }
 
-/** Returns the index of the last block that does not start after `key`, or else 0. */
-function findBlock(arena: Arena, list: PostingList, key: number): number {
-  if (key === 0 || list.blocks === undefined) return 0;
-  const firstKey = (index: number) => Math.floor(arena.reader(blockAt(list, index)).read() / 2);
-  return firstNotBefore(0, lastIndex(list), (index) => firstKey(index + 1) <= key);
+/** Returns the index of the block whose range has a key. */
+function findBlock(list: PostingList, key: number): number {
+  return firstNotBefore(0, lastIndex(list), (index) => list.blocks![index * 2 + 1]! <= key);
 }

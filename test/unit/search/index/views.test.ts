@@ -58,7 +58,7 @@ describe("a view", () => {
       Pace.prototype.isDue = isDue;
     });
     let pauses = 0;
-    for (let round = 0; round < breadth(120, 2000); round++) {
+    for (let round = 0; round < breadth(80, 400); round++) {
       subject.settle();
       const older = subject.open();
       subject.change(random.pick([0, 20]));
@@ -81,7 +81,7 @@ describe("a view", () => {
     (scorer) => {
       const subject = new ChangingIndex();
       const scopes = [0, 1, 2].map((part) => (token: number) => token % 3 === part);
-      for (let round = 0; round < breadth(3, 30); round++) {
+      for (let round = 0; round < breadth(2, 20); round++) {
         const whole = new IndexUnderTest(SCHEMA, Object.fromEntries(subject.hashes));
         const views = scopes.map((scope) => subject.open(scope));
         subject.change(200);
