@@ -145,11 +145,12 @@ function jsonValue(text: Uint8Array, span: Span, isNumeric: boolean): Value {
     case "boolean":
       return Number(sourceOf(text, span) === "true");
     case "number":
-      return numberOf(text, span);
     case "integer": {
-      // A large ID keeps its digits.
+      // An ID that a double cannot hold keeps its digits.
       const number = numberOf(text, span);
-      return isNumeric || Number.isSafeInteger(number) ? number : sourceOf(text, span);
+      return isNumeric || Math.abs(number) <= Number.MAX_SAFE_INTEGER
+        ? number
+        : sourceOf(text, span);
     }
     case "array":
     case "object":

@@ -18,3 +18,9 @@ export function compareRows(order: Order, a: Readonly<Row>, b: Readonly<Row>): n
   }
   return 0;
 }
+
+/** Returns the order by `keys`, with ties in the previous order. No slot is compared twice. */
+export function refineOrder(keys: Order, previous: Order): Order {
+  const seen = new Set<number>();
+  return [...keys, ...previous].filter(({ slot }) => !seen.has(slot) && seen.add(slot));
+}

@@ -7,7 +7,7 @@ import { excerpt } from "../errors.ts";
 import { compileExpression } from "./expression/compile.ts";
 import { Groups } from "./groups.ts";
 import { KEY_SLOT, type Load, type Source, storedSource } from "./loads.ts";
-import type { Order } from "./order.ts";
+import { type Order, refineOrder } from "./order.ts";
 import { compileReducer } from "./reducers.ts";
 import type { ArrangeStep, GroupStep, LoadedField, Step } from "./request.ts";
 import type { Column } from "./result.ts";
@@ -174,7 +174,7 @@ class Planner {
       slot: this.#slotOf(key.property),
       descending: key.descending,
     }));
-    const order = [...first, ...this.#order];
+    const order = refineOrder(first, this.#order);
     const keepsTotal =
       count === Number.POSITIVE_INFINITY &&
       this.#transforms.every(({ slot }) => slot !== undefined);

@@ -66,7 +66,7 @@ export function readRequest(words: WordReader): AggregateRequest {
     readArgument(words, request);
     checkCount(request.steps.length);
   }
-  if (JSON.stringify(request.steps).length > MAX_PIPELINE_BYTES) {
+  if (textBytes(request.steps) > MAX_PIPELINE_BYTES) {
     throw new CommandError(`ERR The pipeline is longer than ${MAX_PIPELINE_BYTES} bytes`);
   }
   return request;
@@ -191,4 +191,10 @@ function checkCount(count: number): void {
   throw new CommandError(
     `ERR A pipeline can have at most ${MAX_PIPELINE_ITEMS} steps, and a step as many arguments`,
   );
+}
+
+/** Returns the total length of the strings in plain data, with one separator for each string. */
+function textBytes(data: unknown): number {
+  if (typeof data === "string") return data.length + 1;
+  return Object.values(data ?? {}).reduce((sum: number, part) => sum + textBytes(part), 0);
 }

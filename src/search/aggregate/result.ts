@@ -2,6 +2,7 @@
 
 import type { Computation } from "../../store/slices/computation.ts";
 import type { LongReply } from "../../store/slices/steps.ts";
+import { startResultMap } from "../commands/search/reply.ts";
 import type { ByteString } from "../definition.ts";
 import type { Load } from "./loads.ts";
 import type { Rows } from "./stage.ts";
@@ -49,21 +50,14 @@ export function* writeResult(reply: LongReply, result: Result): Computation<void
     for (const row of rows) yield* writer.write(propertiesOf(row));
     return;
   }
-  reply.map(5);
-  writeEmptyList(reply, "attributes");
-  reply.simple("format");
-  reply.simple("STRING");
-  reply.simple("results");
-  reply.array(rows.length);
+  startResultMap(reply, total, rows.length);
   for (const row of rows) {
     reply.map(2);
     reply.simple("extra_attributes");
     yield* writer.write(propertiesOf(row));
-    writeEmptyList(reply, "values");
+    reply.simple("values");
+    reply.array(0);
   }
-  reply.simple("total_results");
-  reply.integer(total);
-  writeEmptyList(reply, "warning");
 }
 
 /** Returns a function that lists a row's properties. A named column hides a field of LOAD *. */
@@ -85,11 +79,6 @@ function propertyReader(columns: readonly Column[]): (row: Row) => Property[] {
 function replyBytes(value: Value): number {
   if (isList(value)) return value.reduce((sum: number, item) => sum + replyBytes(item), 0);
   return FRAMING_BYTES + (typeof value === "string" ? value.length : 0);
-}
-
-function writeEmptyList(reply: LongReply, name: string): void {
-  reply.simple(name);
-  reply.array(0);
 }
 
 /** Writes properties in steps, however the values are distributed over rows and lists. */

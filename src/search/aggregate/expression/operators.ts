@@ -26,7 +26,8 @@ export const OPERATORS: Readonly<Record<string, readonly [precedence: number, co
     "+": [4, arithmetic((a, b) => a + b)],
     "-": [4, arithmetic((a, b) => a - b)],
     "*": [5, arithmetic((a, b) => a * b)],
-    "/": [5, arithmetic((a, b) => a / b)],
+    // As in Redis, any division by zero gives NaN.
+    "/": [5, arithmetic((a, b) => (b === 0 ? Number.NaN : a / b))],
     "%": [5, arithmetic((a, b) => a % b)],
     "^": [6, arithmetic(power)],
   };

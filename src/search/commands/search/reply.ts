@@ -35,7 +35,7 @@ export function* writeResults(
 }
 
 /** Writes a RESP3 result up to its rows, of which `count` must follow. */
-function startResultMap(reply: Reply, total: number, count: number): void {
+export function startResultMap(reply: Reply, total: number, count: number): void {
   reply.map(5);
   reply.simple("attributes");
   reply.array(0);
