@@ -27,6 +27,14 @@ it("examples/adapters.mjs uses two clients in memory, and exits", async () => {
   expect(await runExample("adapters")).toEqual(["[ 'jobs', 'resize' ]", "1"]);
 });
 
+it("examples/search.mjs finds products by text and by vector, and aggregates them", async () => {
+  expect(await runExample("search")).toEqual([
+    "[ 'Running shoes' ]",
+    "[ 'Hiking boots' ]",
+    "[ 'clothes: 110', 'shoes: 120' ]",
+  ]);
+});
+
 it("examples/cluster.mjs reads at a quorum with one node gone, and is refused with two gone", async () => {
   const lines = await runExample("cluster", String(await threePorts()));
   const events = lines.filter((line) => line.includes(" is "));
