@@ -34,11 +34,6 @@ export class Cursors {
     this.#runtime = runtime;
   }
 
-  /** The estimated memory of all cursors. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   /** Stores a cursor, and returns its ID. Throws if the node has too many. */
   add(cursor: Cursor): number {
     if (this.#open.size >= MAX_CURSORS || this.#bytes + cursor.bytes > MAX_ROWS_BYTES) {

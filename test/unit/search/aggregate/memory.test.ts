@@ -27,7 +27,8 @@ it("frees a cursor when it has been idle for too long", async () => {
     expect(cursors.use(id, 0, "items")).toBe(CURSOR);
   }
   await runtime.advance(1000);
-  expect([cursors.bytes, cursors.use(id, 0, "items")]).toEqual([0, undefined]);
+  expect(cursors.use(id, 0, "items")).toBeUndefined();
+  expect(() => cursors.add({ ...CURSOR, bytes: MAX_ROWS_BYTES })).not.toThrow();
 });
 
 it("finds a cursor only through its own database and index", () => {
