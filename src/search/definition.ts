@@ -16,6 +16,8 @@ export interface IndexDefinition {
   readonly scoreField?: ByteString;
   /** Replaces the default stop words. */
   readonly stopWords?: readonly ByteString[];
+  /** TEMPORARY: a node frees the index after this time without a query. */
+  readonly idleSeconds?: number;
   readonly noOffsets?: true;
   readonly noFields?: true;
   readonly noFrequencies?: true;

@@ -29,6 +29,7 @@ function createCommand(index: IndexDefinition): Words {
       FILTER: index.filter,
       SCORE: index.score,
       SCORE_FIELD: index.scoreField,
+      TEMPORARY: index.idleSeconds,
       NOOFFSETS: index.noOffsets,
       NOFIELDS: index.noFields,
       NOFREQS: index.noFrequencies,

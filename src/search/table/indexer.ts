@@ -83,6 +83,7 @@ export class Indexer {
     const isLagging = this.#busySlices >= LAG_SLICES && this.#store.types.dirtyLength() !== 0;
     const lengthMs = isLagging ? LAGGING_SLICE_MS : SLICE_MS;
     const end = this.#runtime.monotonic() + lengthMs;
+    for (const live of this.#indexes) live.suspendIfIdle();
     this.collect();
     let hasMore = true;
     for (let steps = lengthMs * STEPS_PER_MS; hasMore && steps > 0; steps--) {

@@ -41,11 +41,16 @@ export class LiveIndex implements KeyFollower {
   readonly #dirty = new Set<ByteString>();
   /** Yields the oldest dirty key. A new iterator would have to skip all deleted keys each time. */
   readonly #oldest = this.#dirty.values();
+  /** The time of the last query or of the creation, in ms since the epoch. */
+  #usedAt: number;
+  /** True while an idle TEMPORARY index is empty and ignores writes. */
+  #isSuspended = false;
 
   constructor(table: IndexedTable, database: number, definition: IndexDefinition) {
     this.#table = table;
     this.database = database;
     this.definition = definition;
+    this.#usedAt = table.store.now;
     this.#current = this.#begin();
   }
 
@@ -67,7 +72,27 @@ export class LiveIndex implements KeyFollower {
   }
 
   markDirty(key: ByteString): void {
-    this.#dirty.add(key);
+    if (!this.#isSuspended) this.#dirty.add(key);
+  }
+
+  /** Restarts the idle time, and rebuilds the index if it is suspended. */
+  markUsed(): void {
+    this.#usedAt = this.#table.store.now;
+    if (!this.#isSuspended) return;
+    this.#isSuspended = false;
+    this.rebuild();
+  }
+
+  /**
+   * Frees a TEMPORARY index that is idle. Its definition and its documents remain, because other
+   * members may still receive queries for it.
+   */
+  suspendIfIdle(): void {
+    const { idleSeconds } = this.definition;
+    if (idleSeconds === undefined || this.#isSuspended || this.isBuilding) return;
+    if (this.#table.store.now - this.#usedAt <= idleSeconds * 1000) return;
+    this.#isSuspended = true;
+    this.rebuild();
   }
 
   /** Marks the documents whose key or field has expired. The table removes those only later. */
@@ -131,7 +156,7 @@ export class LiveIndex implements KeyFollower {
 
   #begin() {
     const scan = new PrefixScan(this.#table.store, this.database, this.definition);
-    this.#scan = scan.isDone ? undefined : scan;
+    this.#scan = scan.isDone || this.#isSuspended ? undefined : scan;
     return { index: new SearchIndex(this.definition, this.#table.vectors), references: 1 };
   }
 

@@ -114,6 +114,7 @@ export class TableIndexes implements IndexedTable {
     for (let stride = 1; ; stride *= 2) {
       if (this.#find(live.database, live.definition) !== live) throw indexChanged();
       this.#indexer.collect();
+      live.markUsed();
       live.markExpired();
       let steps = 0;
       for (; buildStepsLeft > 0 && live.build(); buildStepsLeft--) {

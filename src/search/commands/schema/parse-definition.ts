@@ -61,7 +61,7 @@ function readIndexOption(words: WordReader): Partial<IndexDefinition> {
     case "SKIPINITIALSCAN":
       throw initialScanRequired();
     case "TEMPORARY":
-      throw unsupported(option, "remove the index with FT.DROPINDEX when it is no longer needed");
+      return { idleSeconds: words.integer(option) };
     case "INDEXALL":
     case "LANGUAGE_FIELD":
     case "PAYLOAD_FIELD":
