@@ -1,5 +1,6 @@
 // The search engine of one table. It runs the FT.* commands, which reach it as `store.search`.
 
+import type { Settings } from "../base/settings/settings.ts";
 import { type Call, CommandError } from "../store/commands/command.ts";
 import type { SearchRunner } from "../store/commands/search/family.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -25,6 +26,7 @@ export class SearchEngine implements SearchRunner {
   readonly #store: EmbeddedStore;
   readonly #runtime: SearchRuntime;
   readonly #cursors: Cursors;
+  readonly #settings: Settings;
   #isClosed = false;
 
   /**
@@ -35,6 +37,7 @@ export class SearchEngine implements SearchRunner {
     const { store, runtime } = parts;
     this.#store = store;
     this.#runtime = runtime;
+    this.#settings = parts.settings;
     this.#cursors = new Cursors(runtime);
     this.indexes = new TableIndexes(parts, new VectorMemory(loadModule));
     const sources = store.databases.map(
@@ -55,7 +58,14 @@ export class SearchEngine implements SearchRunner {
   /** Returns the steps of a command. */
   steps(words: ByteString[], source: SearchSource, database: number, reply: LongReply): Steps {
     const handler = HANDLERS[words[0]!.toLowerCase()]!;
-    const steps = handler({ words, reply, source, database, cursors: this.#cursors });
+    const steps = handler({
+      words,
+      reply,
+      source,
+      database,
+      cursors: this.#cursors,
+      settings: this.#settings,
+    });
     // A command that starts while a script holds the changes is a part of that script.
     return this.#store.changes.isHeld ? steps : this.betweenScripts(steps);
   }

@@ -11,6 +11,7 @@ import { discard } from "./commands/discard.ts";
 import { dynoConfig } from "./commands/dyno-config.ts";
 import { echo } from "./commands/echo.ts";
 import { exec } from "./commands/exec.ts";
+import { ftConfig } from "./commands/ft-config.ts";
 import { functionCommand } from "./commands/function/index.ts";
 import { hello } from "./commands/hello.ts";
 import { info } from "./commands/info/index.ts";
@@ -58,6 +59,7 @@ export const sessionCommands: readonly SessionCommand[] = [
   dynoConfig,
   echo,
   exec,
+  ftConfig,
   functionCommand,
   hello,
   info,

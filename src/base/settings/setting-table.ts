@@ -11,12 +11,14 @@ import { MAP_SETTINGS } from "./map-settings.ts";
 import { MEMBER_SETTINGS } from "./member-settings.ts";
 import { RING_SETTINGS } from "./ring-settings.ts";
 import { SCRIPT_SETTINGS } from "./script-settings.ts";
+import { SEARCH_SETTINGS } from "./search-settings.ts";
 
 /** All settings by name. */
 export const SETTINGS = {
   ...CLIENT_SETTINGS,
   ...DATA_SETTINGS,
   ...SCRIPT_SETTINGS,
+  ...SEARCH_SETTINGS,
   ...RING_SETTINGS,
   ...LINK_SETTINGS,
   ...MEMBER_SETTINGS,

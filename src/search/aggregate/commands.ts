@@ -20,7 +20,7 @@ import { sizeOf } from "./value.ts";
 export function* aggregate(context: SearchContext): Work<void> {
   const { cursors, database, reply, words } = context;
   const index = yield* namedIndex(context, noSuchIndex);
-  const request = readRequest(new WordReader(words, 3));
+  const request = readRequest(new WordReader(words, 3), context.settings);
   const result = yield* resultOf(context, index, request);
   if (request.cursor === undefined) {
     yield* expectResult(reply, result);
@@ -99,7 +99,8 @@ function* nextPage(
   count: number,
 ): Work<Result> {
   const { result, position, timeoutMs } = open;
-  const slice = { ...result, rows: result.rows.slice(position, position + count) };
+  const rows = result.rows.slice(position, position + count);
+  const slice = { ...result, rows, total: position > 0 && rows.length === 0 ? 0 : result.total };
   const page =
     result.deferred.length === 0
       ? slice
@@ -108,7 +109,7 @@ function* nextPage(
   if (open.position !== position) {
     throw new CommandError("ERR Another client has read this page of the cursor: read again");
   }
-  open.position += slice.rows.length;
+  open.position += count;
   return page;
 }
 
@@ -118,8 +119,9 @@ function* writePage({ reply }: SearchContext, page: Result, id: number): Work<vo
   reply.integer(id);
 }
 
+/** As in Redis, a cursor stays open after a full page, even if no rows are left. */
 function isExhausted({ position, result }: Cursor): boolean {
-  return position === result.rows.length;
+  return position > result.rows.length;
 }
 
 function notFound(id: number): CommandError {

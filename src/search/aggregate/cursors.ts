@@ -18,7 +18,7 @@ export interface Cursor extends CursorOptions {
   readonly result: Result;
   readonly bytes: number;
   readonly timeoutMs: number | undefined;
-  /** The number of rows that have been read. */
+  /** The number of rows that have been requested. */
   position: number;
 }
 
@@ -32,6 +32,17 @@ export class Cursors {
 
   constructor(runtime: Pick<Runtime, "after" | "randomBytes">) {
     this.#runtime = runtime;
+  }
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /** Returns the number of open cursors of an index. */
+  countOf(database: number, index: ByteString): number {
+    return [...this.#open.values()].filter(
+      ({ cursor }) => cursor.database === database && cursor.index === index,
+    ).length;
   }
 
   /** Stores a cursor, and returns its ID. Throws if the node has too many. */

@@ -1,5 +1,6 @@
 // Parses the arguments of FT.AGGREGATE.
 
+import type { Settings } from "../../base/settings/settings.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import {
   defaultQueryOptions,
@@ -60,8 +61,12 @@ const DEFAULT_SORTED_ROWS = 10;
 const DEFAULT_CURSOR_ROWS = 1000;
 
 /** Parses the arguments after the query. */
-export function readRequest(words: WordReader): AggregateRequest {
-  const request: AggregateRequest = { options: defaultQueryOptions(), steps: [], addScores: false };
+export function readRequest(words: WordReader, settings: Settings): AggregateRequest {
+  const request: AggregateRequest = {
+    options: defaultQueryOptions(settings),
+    steps: [],
+    addScores: false,
+  };
   while (!words.done) {
     readArgument(words, request);
     checkCount(request.steps.length);

@@ -1,5 +1,6 @@
 // What the handler of an FT.* command receives.
 
+import type { Settings } from "../../base/settings/settings.ts";
 import type { LongReply } from "../../store/slices/steps.ts";
 import type { Cursors } from "../aggregate/cursors.ts";
 import type { ByteString, IndexDefinition } from "../definition.ts";
@@ -12,6 +13,7 @@ export interface SearchContext {
   readonly source: SearchSource;
   readonly database: number;
   readonly cursors: Cursors;
+  readonly settings: Settings;
 }
 
 /** Writes the reply of a command, or throws CommandError before it has written anything. */

@@ -11,7 +11,6 @@ import {
   list,
   updateAlias,
 } from "./catalog.ts";
-import { config } from "./config.ts";
 import type { Handler } from "./context.ts";
 import { dump } from "./dump.ts";
 import { explain, explainInLines } from "./explain.ts";
@@ -27,7 +26,6 @@ export const HANDLERS: Readonly<Record<string, Handler>> = {
   "ft.aliasdel": deleteAlias,
   "ft.aliasupdate": updateAlias,
   "ft.alter": alter,
-  "ft.config": config,
   "ft.create": create,
   "ft.cursor": cursor,
   "ft.drop": drop,

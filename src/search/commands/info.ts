@@ -1,6 +1,7 @@
 // FT.INFO index. Some clients read the reply by position, so the order of its entries is fixed.
 
 import type { Reply } from "../../store/reply.ts";
+import { MAX_CURSORS } from "../aggregate/limits.ts";
 import type { ByteString, Field, IndexDefinition, VectorField } from "../definition.ts";
 import { unknownIndex } from "../errors.ts";
 import type { IndexCounters } from "../index/view.ts";
@@ -29,7 +30,7 @@ export const STATUS: Operation<null, Status> = {
 };
 
 export function* info(context: SearchContext): Work<void> {
-  const { source, reply } = context;
+  const { source, reply, cursors, database } = context;
   const index = yield* namedIndex(context, unknownIndex);
   const parts = yield* source.query(index, undefined, (partitions) => partitions.ask(STATUS, null));
   const status = merged(parts);
@@ -48,7 +49,12 @@ export function* info(context: SearchContext): Work<void> {
       "gc_numeric_trees_missed",
       "gc_blocks_denied",
     ),
-    cursor_stats: placeholders("global_idle", "global_total", "index_capacity", "index_total"),
+    cursor_stats: {
+      global_idle: cursors.size,
+      global_total: cursors.size,
+      index_capacity: MAX_CURSORS,
+      index_total: cursors.countOf(database, index.name),
+    },
     ...(index.stopWords && { stopwords_list: [...index.stopWords] }),
     total_index_memory_sz_mb: double(status.totalBytes / MEBIBYTE),
     unlinked_vectors: status.unlinkedVectors,

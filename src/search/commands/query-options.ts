@@ -1,5 +1,7 @@
 // The options that FT.SEARCH, FT.AGGREGATE and FT.EXPLAIN share.
 
+import { SEARCH_SETTINGS } from "../../base/settings/search-settings.ts";
+import type { Settings } from "../../base/settings/settings.ts";
 import type { ByteString } from "../definition.ts";
 import { excerpt, unsupported } from "../errors.ts";
 import type { Scorer } from "../index/view.ts";
@@ -9,7 +11,7 @@ export interface QueryOptions {
   dialect: number;
   readonly params: Map<ByteString, ByteString>;
   scorer: Scorer;
-  timeoutMs?: number;
+  timeoutMs: number;
   verbatim?: true;
   noStopWords?: true;
   slop?: number;
@@ -18,8 +20,7 @@ export interface QueryOptions {
   inKeys?: readonly ByteString[];
 }
 
-export const DEFAULT_DIALECT = 1;
-const MAX_DIALECT = 4;
+const MAX_DIALECT = SEARCH_SETTINGS.searchDefaultDialect.max;
 
 const SCORERS: readonly Scorer[] = [
   "BM25STD",
@@ -30,8 +31,13 @@ const SCORERS: readonly Scorer[] = [
   "DOCSCORE",
 ];
 
-export function defaultQueryOptions(): QueryOptions {
-  return { dialect: DEFAULT_DIALECT, params: new Map(), scorer: "BM25STD" };
+export function defaultQueryOptions(settings: Settings): QueryOptions {
+  return {
+    dialect: settings.get("searchDefaultDialect"),
+    timeoutMs: settings.get("searchTimeoutMs"),
+    params: new Map(),
+    scorer: "BM25STD",
+  };
 }
 
 /** Reads the option whose keyword was just consumed. Throws if the keyword is unknown. */

@@ -1,10 +1,11 @@
 // The time limit of a query.
 
 import type { Runtime } from "../../base/runtime.ts";
+import { SEARCH_SETTINGS } from "../../base/settings/search-settings.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import type { Work } from "../source.ts";
 
-export const DEFAULT_TIMEOUT_MS = 10_000;
+const DEFAULT_TIMEOUT_MS: number = SEARCH_SETTINGS.searchTimeoutMs.default;
 export const MAX_TIMEOUT_MS = 60_000;
 
 export class Deadline {

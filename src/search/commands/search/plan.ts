@@ -10,6 +10,7 @@ import { distanceNames, parseQuery } from "../../query/parse.ts";
 import { geoRadius, numericRange } from "../../query/ranges.ts";
 import type { Query, QueryNode } from "../../query/tree.ts";
 import { badArguments, WordReader } from "../../word-reader.ts";
+import type { SearchContext } from "../context.ts";
 import { defaultQueryOptions, type QueryOptions, readQueryOption } from "../query-options.ts";
 import type { Projection, ReturnedField } from "./content.ts";
 import type { Order } from "./order.ts";
@@ -47,14 +48,17 @@ interface SearchOptions extends QueryOptions {
 const DEFAULT_COUNT = 10;
 
 /** Parses `FT.SEARCH index query [option ...]`. */
-export function planSearch(args: readonly ByteString[], definition: IndexDefinition): SearchPlan {
+export function planSearch(
+  { words: args, settings }: SearchContext,
+  definition: IndexDefinition,
+): SearchPlan {
   const options: SearchOptions = {
     definition,
     offset: 0,
     count: DEFAULT_COUNT,
     filters: [],
     // V8 is slow to add properties after a leading spread.
-    ...defaultQueryOptions(),
+    ...defaultQueryOptions(settings),
   };
   const words = new WordReader(args, 3);
   while (!words.done) readOption(words, options);

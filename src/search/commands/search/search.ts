@@ -23,7 +23,7 @@ interface PlacedHit extends Hit {
 export function* search(context: SearchContext): Work<void> {
   const { source, reply } = context;
   const index = yield* namedIndex(context, noSuchIndex);
-  const plan = planSearch(context.words, index);
+  const plan = planSearch(context, index);
   const limitBytes = Math.min(reply.limitBytes, MAX_RESULT_BYTES);
   const content = plan.projection ? { projection: plan.projection, limitBytes } : null;
   const page = yield* source.query(index, plan.timeoutMs, (partitions) =>

@@ -53,14 +53,6 @@ export const ftList: Command = {
   summary: "Returns the names of the indexes in the selected database.",
 };
 
-export const ftConfig: Command = {
-  ...READING,
-  name: "ft.config",
-  arity: -3,
-  syntax: "<GET | SET> option [value]",
-  summary: "Reads or sets a search option.",
-};
-
 export const ftDump: Command = {
   ...LISTING,
   name: "ft._dump",

@@ -9,6 +9,7 @@ import { MAP_SETTINGS } from "../../../../src/base/settings/map-settings.ts";
 import { MEMBER_SETTINGS } from "../../../../src/base/settings/member-settings.ts";
 import { RING_SETTINGS } from "../../../../src/base/settings/ring-settings.ts";
 import { SCRIPT_SETTINGS } from "../../../../src/base/settings/script-settings.ts";
+import { SEARCH_SETTINGS } from "../../../../src/base/settings/search-settings.ts";
 import { formatSetting, parseBytes, type Setting } from "../../../../src/base/settings/setting.ts";
 import { SETTINGS, settingNames } from "../../../../src/base/settings/setting-table.ts";
 import { parseSetting, SettingError, Settings } from "../../../../src/base/settings/settings.ts";
@@ -32,6 +33,7 @@ describe("the table", () => {
       CLIENT_SETTINGS,
       DATA_SETTINGS,
       SCRIPT_SETTINGS,
+      SEARCH_SETTINGS,
       RING_SETTINGS,
       LINK_SETTINGS,
       MEMBER_SETTINGS,

@@ -86,6 +86,31 @@ it("puts the entries of FT.INFO where clients read them by position", async () =
   });
 });
 
+it("applies the default dialect to queries that have none", async () => {
+  const run = await withAnimals();
+  const query = "i @n>2 LIMIT 0 0";
+  const refusal = { error: expect.stringContaining("needs DIALECT 2") };
+  expect(await run("FT.SEARCH", query)).toEqual(refusal);
+  await run("ft.config set default_dialect 2");
+  expect(await run("FT.SEARCH", query)).toEqual([1]);
+  expect(await run("FT.AGGREGATE", query)).toEqual([1]);
+  expect(await run("FT.SEARCH", query, "DIALECT 1")).toEqual(refusal);
+  await run("CONFIG SET search-default-dialect 3");
+  expect(await run("FT.CONFIG GET DEFAULT_DIALECT")).toEqual([["DEFAULT_DIALECT", "3"]]);
+});
+
+it("keeps a cursor open after a full last page, and counts it in FT.INFO", async () => {
+  const run = await withAnimals();
+  const stats = async (index: string) =>
+    ((await run("FT.INFO", index)) as string[][])[47]!.join(" ");
+  await run("FT.CREATE other SCHEMA n NUMERIC");
+  const [, id] = (await run("FT.AGGREGATE i * WITHCURSOR COUNT 4")) as Decoded[];
+  expect(await stats("i")).toBe("global_idle 1 global_total 1 index_capacity 1024 index_total 1");
+  expect(await stats("other")).toContain("index_total 0");
+  expect(await run(`FT.CURSOR READ i ${id}`)).toEqual([[0], 0]);
+  expect(await stats("i")).toContain("global_total 0");
+});
+
 it("alters and reads an index through its alias", async () => {
   const run = await withAnimals();
   await run("FT.ALIASADD pets i");
@@ -121,7 +146,8 @@ it.each([
   ["LANGUAGE german is not supported", "FT.CREATE x LANGUAGE german SCHEMA t TEXT"],
   ["HIGHLIGHT is not supported", "FT.SEARCH i fox highlight"],
   ["FT.SPELLCHECK is not supported", "FT.SPELLCHECK i fox"],
-  ["FT.CONFIG SET is not supported", "FT.CONFIG SET DEFAULT_DIALECT 2"],
+  ["FT.CONFIG SET is not supported", "FT.CONFIG SET MINPREFIX 2"],
+  ["between 1 and 4", "FT.CONFIG SET DEFAULT_DIALECT 5"],
   ["LIMIT: expected an integer from 0 to 1000000", "FT.SEARCH i * LIMIT 0 -1"],
   ["RETURN: expected 2 arguments, but got 1", "FT.SEARCH i * RETURN 2 n"],
   ["Property `x` not loaded nor in schema", "FT.SEARCH i * SORTBY x"],

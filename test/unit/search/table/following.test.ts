@@ -67,6 +67,33 @@ describe("an index", () => {
     expect(await run("FT.SEARCH i red NOCONTENT")).toEqual([keys.length, ...keys]);
   });
 
+  it("is freed while it is TEMPORARY and idle, and rebuilt by the next query", async () => {
+    const { node, run, fill } = start();
+    const indexed = () => node.served.dispatcher.store.search!.counters().documents;
+    fill(100);
+    await run("FT.CREATE i TEMPORARY 2 SCHEMA t TEXT");
+    for (let seconds = 0; seconds < 4; seconds++) {
+      await node.runtime.advance(1000);
+      await run(`HSET d:0 t ${seconds}`);
+      expect(indexed()).toBe(100);
+      await run(COUNT);
+    }
+    await node.runtime.advance(3000);
+    await run("HSET new t red", "DEL d:1 d:2");
+    expect(indexed()).toBe(0);
+    expect(await run(COUNT)).toEqual([99]);
+    expect(await run("HSET newer t red", COUNT)).toEqual([100]);
+  });
+
+  it("aborts a query after search-timeout", async () => {
+    const { node, run, fill } = start();
+    fill(3000);
+    await run(CREATE, "FT.CONFIG SET TIMEOUT 1");
+    let now = node.runtime.monotonic();
+    vi.spyOn(node.runtime, "monotonic").mockImplementation(() => now++);
+    expect(await run("FT.SEARCH i a*")).toEqual(failed(expect.stringContaining("after 1 ms")));
+  });
+
   it("is updated without a query, which counts neither as a hit nor as an access", async () => {
     const { node, run, info, fill } = start();
     fill(1000);

@@ -1,0 +1,63 @@
+// FT.CONFIG GET and SET: exposes the node's search settings under the names of RediSearch.
+
+import { ownValue } from "../../base/own-value.ts";
+import { parseSetting, SettingError, type Settings } from "../../base/settings/settings.ts";
+import { MAX_RESULTS } from "../../search/limits.ts";
+import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
+import { READING } from "../../store/commands/search/family.ts";
+import type { Reply } from "../../store/reply.ts";
+import type { SessionCommand } from "../session-command.ts";
+
+const SETTABLE = { DEFAULT_DIALECT: "searchDefaultDialect", TIMEOUT: "searchTimeoutMs" } as const;
+const FIXED = { MAXSEARCHRESULTS: MAX_RESULTS, MINPREFIX: 1, ON_TIMEOUT: "fail" };
+
+export const ftConfig: SessionCommand = {
+  name: "ft.config",
+  arity: -3,
+  syntax: "<GET | SET> option [value]",
+  flags: ["admin", "noscript"],
+  keys: NO_KEYS,
+  group: "server",
+  since: "8.0.0",
+  complexity: "O(1)",
+  summary: "Reads or changes a search setting of the node.",
+  redisServer: READING.redisServer,
+  run({ host: { settings }, args, reply }) {
+    const option = args.text(2).toUpperCase();
+    if (args.word(1) === "get" && args.length === 3) writeOptions(reply, settings, option);
+    else if (args.word(1) === "set" && args.length === 4) {
+      setOption(settings, option, args.text(3));
+      reply.ok();
+    } else throw syntaxError();
+  },
+};
+
+function setOption(settings: Settings, option: string, value: string): void {
+  if (value.toLowerCase() === ownValue(FIXED, option)?.toString()) return;
+  const name = ownValue(SETTABLE, option);
+  if (name === undefined) {
+    throw new CommandError(
+      "ERR this option of FT.CONFIG SET is not supported by Ringlet: only DEFAULT_DIALECT and TIMEOUT can be changed",
+    );
+  }
+  try {
+    settings.set(name, parseSetting(name, value));
+  } catch (error) {
+    if (!(error instanceof SettingError)) throw error;
+    throw new CommandError(`ERR ${option} was not changed: ${error.reason}`);
+  }
+}
+
+function writeOptions(reply: Reply, settings: Settings, wanted: string): void {
+  const options = [
+    ...Object.entries(SETTABLE).map(([option, name]) => [option, settings.get(name)] as const),
+    ...Object.entries(FIXED),
+  ].filter(([option]) => wanted === "*" || wanted === option);
+  if (reply.protocol === 3) reply.map(options.length);
+  else reply.array(options.length);
+  for (const [option, value] of options) {
+    if (reply.protocol === 2) reply.array(2);
+    reply.bulk(option);
+    reply.bulk(String(value));
+  }
+}
