@@ -9,6 +9,7 @@ import { badArguments, type WordReader } from "../word-reader.ts";
 
 export interface QueryOptions {
   dialect: number;
+  hasDialectOption?: true;
   readonly params: Map<ByteString, ByteString>;
   scorer: Scorer;
   timeoutMs: number;
@@ -45,9 +46,12 @@ export function readQueryOption(keyword: string, words: WordReader, options: Que
   switch (keyword) {
     case "DIALECT":
       options.dialect = words.integer(keyword, 1, MAX_DIALECT);
+      options.hasDialectOption = true;
       break;
     case "PARAMS":
       readParams(words.list(keyword), options.params);
+      // Dialect 1 has no parameters. Clients for Valkey send them without DIALECT.
+      if (!options.hasDialectOption) options.dialect = Math.max(options.dialect, 2);
       break;
     case "SCORER":
       options.scorer = words.choice(keyword, SCORERS);

@@ -129,3 +129,11 @@ it("explains a query", async () => {
 it("parses or refuses random queries", () => {
   expect(runFuzz(searchQueryTarget(), breadth(5000, 50_000), SEED).failures).toEqual([]);
 });
+
+it("uses dialect 2 for a query with PARAMS and without DIALECT", async () => {
+  const query = ["FT.SEARCH", "i", "*=>[KNN 1 @v $q]", "NOCONTENT"];
+  expect(await run(query, "PARAMS 2 q B")).toEqual([1, "b"]);
+  for (const options of ["DIALECT 1 PARAMS 2 q B", "PARAMS 2 q B DIALECT 1"]) {
+    expect(await run(query, options)).toEqual({ error: expect.stringContaining("DIALECT 2") });
+  }
+});
