@@ -15,7 +15,7 @@ import type { Key } from "../store/database.ts";
 import type { Listener } from "../transport/stream.ts";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
 import type { TombstoneReport } from "./anti-entropy/retention.ts";
-import { PATIENT_MS } from "./catch-up/catch-up-driver.ts";
+import { type CatchingUp, PATIENT_MS } from "./catch-up/catch-up-driver.ts";
 import { Claims } from "./commands/claims.ts";
 import { maxDnodeKeyBytes } from "./dynomite/dnode-commands.ts";
 import type {
@@ -247,8 +247,8 @@ export class Ring implements RingDriver {
     return this.#own.catchingUp.isBusy;
   }
 
-  hurryCatchUp(): boolean {
-    return this.#own.catchingUp.hurry();
+  get missedWrites(): CatchingUp {
+    return this.#own.catchingUp;
   }
 
   owesWrites({ index }: Member): boolean {

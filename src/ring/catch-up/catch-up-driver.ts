@@ -11,7 +11,7 @@ import { NOT_TOLD, RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import type { NodeState } from "../peers/node-state.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
 import { memberName } from "../placement/member.ts";
-import type { ReplicaSet } from "../placement/topology.ts";
+import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import { CatchUp, type Loss } from "./catch-up.ts";
 import { Copies, type RecordPages } from "./copies.ts";
@@ -86,6 +86,11 @@ export class CatchingUp {
    * not cover the earlier gap.
    */
   readonly #unheard = new Set<number>();
+  /**
+   * For each peer, when a copy of its writes was last scheduled from all replicas, and from single
+   * replicas after that. The times are in ms of Runtime.monotonic().
+   */
+  readonly #scheduledAt = new Map<number, { all: number; single: Map<number, number> }>();
   #lossSaid: Loss | undefined;
   #wasFenced = true;
   #forgotten = 0n;
@@ -199,11 +204,45 @@ export class CatchingUp {
    */
   hurry(): boolean {
     const { ring, peers } = this.#parts;
-    this.#openedAt = Number.NEGATIVE_INFINITY;
-    this.begin();
+    this.#beginDeferred();
     const hasHints = ({ member, state }: Peer) =>
       state?.missed !== undefined && member.datacenter === ring.topology.self.datacenter;
     return this.#catchUp.busyLocally || peers.open.some(hasHints);
+  }
+
+  /** Returns the latest time at which a member's write may have arrived, as in Peer.heardAt. */
+  heardAt({ index }: Member): number {
+    return this.#parts.peers.of(index)?.heardAt ?? this.#startedAt;
+  }
+
+  /**
+   * Copies the writes that `holder` has received from `writer` until `heardAt`, in ms of
+   * Runtime.monotonic(), unless a copy that was scheduled after that time covers them.
+   */
+  copyFrom(holder: Member, { index: writer }: Member, heardAt: number): void {
+    const { peers, runtime, hintsSince } = this.#parts;
+    const scheduledAt = this.#scheduledAt.get(writer) ?? {
+      all: this.#startedAt,
+      single: new Map(),
+    };
+    if (heardAt < (scheduledAt.single.get(holder.index) ?? scheduledAt.all)) return;
+    const now = runtime.monotonic();
+    scheduledAt.single.set(holder.index, now);
+    this.#scheduledAt.set(writer, scheduledAt);
+    const state = peers.of(writer)?.state;
+    const sinceStart = hintsSince ?? this.stampBefore(now - this.#startedAt);
+    this.#catchUp.mayLackOf(writer, state === undefined ? sinceStart : this.#upTo(state), [holder]);
+  }
+
+  /** Starts all scheduled copies, and returns true until those from a member are complete. */
+  awaitsCopyFrom({ index }: Member): boolean {
+    this.#beginDeferred();
+    return this.#catchUp.awaitsCopyFrom(index);
+  }
+
+  #beginDeferred(): void {
+    this.#openedAt = Number.NEGATIVE_INFINITY;
+    this.begin();
   }
 
   /** Starts the copies that are due. */
@@ -294,7 +333,12 @@ export class CatchingUp {
   closed({ member, state }: Peer): void {
     this.#catchUp.peerDown(member.index);
     if (this.#greeted.delete(member.index)) this.#unheard.add(member.index);
-    if (state !== undefined) this.#catchUp.peerLost(member.index, this.#upTo(state));
+    if (state === undefined) return;
+    this.#catchUp.peerLost(member.index, this.#upTo(state));
+    this.#scheduledAt.set(member.index, {
+      all: this.#parts.runtime.monotonic(),
+      single: new Map(),
+    });
   }
 
   /** Records that this node has refused a write because its stamp is too far ahead. */

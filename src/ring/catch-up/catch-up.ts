@@ -176,9 +176,13 @@ export class CatchUp {
     );
   }
 
+  /** Returns true if a copy from a partner is in progress or due, even if the partner is down. */
+  awaitsCopyFrom(link: number): boolean {
+    return this.#running.has(link) || this.#owed.has(link) || this.#lossesOf(link).length > 0;
+  }
+
   #copiesFrom(link: number): boolean {
-    if (this.#running.has(link)) return true;
-    return this.#up.has(link) && (this.#owed.has(link) || this.#lossesOf(link).length > 0);
+    return this.#up.has(link) ? this.awaitsCopyFrom(link) : this.#running.has(link);
   }
 
   /** The oldest stamp that is being copied or remains to be copied. Undefined if there is none. */
@@ -295,10 +299,11 @@ export class CatchUp {
   }
 
   /**
-   * Records that a peer's writes from `since` on may be missing. They are copied from all replicas.
+   * Records that a peer's writes from `since` on may be missing. They are copied from `holders`,
+   * by default from all replicas.
    */
-  mayLackOf(link: number, since: bigint): void {
-    for (const { index } of this.#partners) this.#owe(index, this.#writtenBy(link, since));
+  mayLackOf(link: number, since: bigint, holders = this.#partners): void {
+    for (const { index } of holders) this.#owe(index, this.#writtenBy(link, since));
   }
 
   /** Returns the copies to start now. Each must be ended with copied() or failed(). */

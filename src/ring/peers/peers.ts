@@ -19,6 +19,8 @@ export interface Peer {
   state: NodeState | undefined;
   /** When the session opened or closed, in ms since the Unix epoch. */
   since: number;
+  /** When data from the member last arrived, in ms of Runtime.monotonic(). */
+  heardAt: number | undefined;
   /** The reason why the member was last rejected or its last session closed. */
   lastReason: string;
 }
@@ -148,6 +150,7 @@ function newPeer(member: Member, now: number): Peer {
     isDynomite: false,
     state: undefined,
     since: now,
+    heardAt: undefined,
     lastReason: "",
   };
 }

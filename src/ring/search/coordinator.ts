@@ -20,6 +20,8 @@ import { delay } from "./waiting.ts";
 export interface Plan {
   readonly shares: readonly Share[];
   readonly maxLag: number;
+  /** The survey on which the plan is based. */
+  readonly reports: Reports;
 }
 
 /** The attempts that a command has made so far. */
@@ -96,7 +98,7 @@ export class Coordinator {
     if (worst.lag <= tolerated) {
       if (worst.lag > this.#lastingLag && !isGraceOver) return undefined;
       this.#lastingLag = worst.lag;
-      return { shares, maxLag: isGraceOver ? tolerated : worst.lag };
+      return { shares, reports, maxLag: isGraceOver ? tolerated : worst.lag };
     }
     const { local } = worst.set;
     if (!local.some(({ index }) => reports.has(index))) throw rangeUnreachable(local);
@@ -114,11 +116,10 @@ export class Coordinator {
   }
 
   /** Resolves to the result of a member's share. Rejects with ShareFailure or SEARCH_FAILED. */
-  async send(member: Member, request: ShareRequest): Promise<unknown> {
+  async send(member: Member, request: ShareRequest, { reports }: Plan): Promise<unknown> {
     try {
       if (member.index === this.#parts.ring.topology.self.index) {
-        // This member has taken its survey for the plan.
-        return await this.#server.serve({ ...request, maxLag: undefined });
+        return await this.#server.serve(request, reports);
       }
       return this.#codec.decode(await this.#request(member, this.#codec.encode(request)));
     } catch (error) {

@@ -138,7 +138,7 @@ export class RingSource implements SearchSource {
         if (task === undefined) return undefined;
         const maxLag = asked.has(i) ? undefined : plan.maxLag;
         asked.add(i);
-        return this.#parts.coordinator.send(member, { client, index, ranges, maxLag, task });
+        return this.#parts.coordinator.send(member, { client, index, ranges, maxLag, task }, plan);
       });
       return awaited(Promise.all(results));
     };

@@ -8,6 +8,7 @@ import type { SearchEngine } from "../../search/engine.ts";
 import type { coveredKeys } from "../../search/table/documents.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
+import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
 import type { RingLinks } from "../peers/ring-links.ts";
 import type { Placement } from "../placement/placement.ts";
 import type { Member } from "../placement/topology.ts";
@@ -16,11 +17,8 @@ import type { RingCommands } from "../ring-commands.ts";
 
 export interface SearchRing extends RingPort, Pick<RingLinks, "onMembers"> {
   readonly placement: Placement;
-  /**
-   * Starts any deferred copies of missed writes. Returns true while this node may lack writes that
-   * other members of its datacenter have.
-   */
-  hurryCatchUp(): boolean;
+  /** Copies the writes that this node has missed from other replicas. */
+  readonly missedWrites: Pick<CatchingUp, "hurry" | "heardAt" | "copyFrom" | "awaitsCopyFrom">;
   /** Returns true if this node has writes that it could not send to a member yet. */
   owesWrites(member: Member): boolean;
   /** Sends the queued writes to the other members now. */

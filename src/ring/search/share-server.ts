@@ -14,7 +14,8 @@ import { REQUEST_KIND } from "../ring-api.ts";
 import { lagsOf } from "./assignment.ts";
 import type { EngineParts, MemberParts } from "./search-ring.ts";
 import { SEARCH_FAILED, ShareCodec, type ShareRequest } from "./share-request.ts";
-import type { Survey } from "./survey.ts";
+import { copySilentWrites } from "./silent-members.ts";
+import type { Reports, Survey } from "./survey.ts";
 import { holdsRanges, scopeOf, type TokenRange } from "./token-ranges.ts";
 import { awaited } from "./waiting.ts";
 
@@ -36,14 +37,18 @@ export class ShareServer {
     );
   }
 
-  /** Rejects with NOT_HERE if another replica should be asked, and otherwise with SEARCH_FAILED. */
-  async serve(request: ShareRequest): Promise<unknown> {
+  /**
+   * Rejects with NOT_HERE if another replica should be asked, and otherwise with SEARCH_FAILED.
+   * `surveyed` is the survey that this member has already taken for the command, if any.
+   */
+  async serve(request: ShareRequest, surveyed?: Reports): Promise<unknown> {
     const { ring, log } = this.#parts;
-    const { ranges, maxLag } = request;
+    const { client, ranges, maxLag } = request;
     if (maxLag !== undefined) {
-      const reports = await this.#survey.take();
+      const reports = surveyed ?? (await this.#survey.take());
       const lag = lagsOf(ring.topology, reports).get(ring.topology.self.index)!;
       if (lag > maxLag) throw notHere("the target node may have missed writes");
+      if (client.readLevel !== "DC_ONE") await copySilentWrites(this.#parts, reports);
     }
     this.#requireRanges(ranges);
     const result = await this.#inSlices(this.#run(request)).catch((error: unknown) => {

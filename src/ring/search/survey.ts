@@ -8,8 +8,9 @@
  *
  * REQUEST_KIND.searchSurvey has an empty body. The response is a MemberReport:
  *
- *   u8 canSearch, u8 isCatchingUp, u8 isIndexing, u64 catalogDigest,
- *   owed and reached, each as u16 count and u16 member indexes
+ *   u8 canSearch, u8 isFenced, u8 isCatchingUp, u8 isIndexing, u64 catalogDigest,
+ *   owed and reached, each as u16 count and u16 member indexes,
+ *   and for each entry of heardAt: u16 member index, u64 age in ms
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -22,6 +23,7 @@ import type { MemberParts } from "./search-ring.ts";
 export interface MemberReport {
   /** False if the member is fenced, or was built without search. */
   readonly canSearch: boolean;
+  readonly isFenced: boolean;
   readonly isCatchingUp: boolean;
   /** True while the member builds an index, which delays queries. */
   readonly isIndexing: boolean;
@@ -30,6 +32,11 @@ export interface MemberReport {
   readonly owed: readonly number[];
   /** The members that respond to the member, including itself. */
   readonly reached: readonly number[];
+  /**
+   * When the member last received data from each other member, in ms of this member's
+   * Runtime.monotonic(). The times are too late by the transit time of the report.
+   */
+  readonly heardAt: ReadonlyMap<number, number>;
 }
 
 /** The reports by member index, including this member's own. */
@@ -51,7 +58,10 @@ export class Survey {
     this.#parts = parts;
     this.#catalog = catalog;
     parts.ring.onRequest(REQUEST_KIND.searchSurvey, () =>
-      encodeReport(this.#ownReport((member) => this.#isResponsive(member))),
+      encodeReport(
+        this.#ownReport((member) => this.#isResponsive(member)),
+        parts.runtime.monotonic(),
+      ),
     );
   }
 
@@ -102,11 +112,11 @@ export class Survey {
   }
 
   async #request(member: Member): Promise<MemberReport | undefined> {
-    const { ring, settings } = this.#parts;
+    const { ring, runtime, settings } = this.#parts;
     const timeoutMs = settings.get("requestTimeoutMs");
     try {
       const body = await ring.request(member, REQUEST_KIND.searchSurvey, NOTHING, timeoutMs);
-      const report = decodeReport(body);
+      const report = decodeReport(body, runtime.monotonic());
       if (report.catalogDigest !== this.#catalog.records.digest)
         await this.#catalog.compare(member);
       return report;
@@ -132,11 +142,13 @@ export class Survey {
     const others = this.#others();
     return {
       canSearch: store.search !== undefined && !ring.isFenced,
-      isCatchingUp: ring.hurryCatchUp(),
+      isFenced: ring.isFenced,
+      isCatchingUp: ring.missedWrites.hurry(),
       isIndexing: (store.search?.counters().buildingIndexes ?? 0) > 0,
       catalogDigest: this.#catalog.records.digest,
       owed: others.filter((member) => ring.owesWrites(member)).map(({ index }) => index),
       reached: [ring.topology.self, ...others.filter(isReached)].map(({ index }) => index),
+      heardAt: new Map(others.map((member) => [member.index, ring.missedWrites.heardAt(member)])),
     };
   }
 
@@ -150,9 +162,10 @@ const NOTHING = new Uint8Array(0);
 /** How often a survey checks for slow members within the delay of a speculative retry. */
 const CHECKS_PER_WAIT = 4;
 
-function encodeReport(report: MemberReport): Uint8Array {
+function encodeReport(report: MemberReport, now: number): Uint8Array {
   const writer = new FieldWriter()
     .u8(Number(report.canSearch))
+    .u8(Number(report.isFenced))
     .u8(Number(report.isCatchingUp))
     .u8(Number(report.isIndexing))
     .u64(report.catalogDigest);
@@ -160,18 +173,26 @@ function encodeReport(report: MemberReport): Uint8Array {
     writer.u16(indexes.length);
     for (const index of indexes) writer.u16(index);
   }
+  for (const [index, time] of report.heardAt) writer.u16(index).integer(Math.floor(now - time));
   return writer.done();
 }
 
-function decodeReport(body: Uint8Array): MemberReport {
+function decodeReport(body: Uint8Array, now: number): MemberReport {
   const reader = new FieldReader(body);
   const indexes = () => Array.from({ length: reader.u16() }, () => reader.u16());
+  const times = () => {
+    const byIndex = new Map<number, number>();
+    while (!reader.isAtEnd) byIndex.set(reader.u16(), now - reader.integer());
+    return byIndex;
+  };
   return {
     canSearch: reader.u8() === 1,
+    isFenced: reader.u8() === 1,
     isCatchingUp: reader.u8() === 1,
     isIndexing: reader.u8() === 1,
     catalogDigest: reader.u64(),
     owed: indexes(),
     reached: indexes(),
+    heardAt: times(),
   };
 }

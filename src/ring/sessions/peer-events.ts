@@ -216,12 +216,14 @@ export class PeerEvents implements LinkEvents {
   }
 
   received(session: LinkSession, bytes: Uint8Array): void {
-    const { peers } = this.#parts;
+    const { peers, runtime } = this.#parts;
     if (this.#parts.keeper().isVisitor(session)) {
       this.#parts.keeper().visitorSent(session, bytes);
       return;
     }
-    if (peers.withSession(session) === undefined) return;
+    const peer = peers.withSession(session);
+    if (peer === undefined) return;
+    peer.heardAt = runtime.monotonic();
     if (!this.#driver.feed(session.link, bytes))
       session.reject("it sent something that is not a frame");
     // Discard bytes that arrived after the session closed, so that they do not corrupt the next

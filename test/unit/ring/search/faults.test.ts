@@ -1,7 +1,9 @@
 // Compares search results with brute force while members fail, join and leave.
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
+import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import type { Ring } from "../../../../src/ring/ring.ts";
-import { PEER_PORT, type SimNode } from "../../../../src/sim/cluster.ts";
+import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
+import { type NodePlace, PEER_PORT, type SimNode } from "../../../../src/sim/cluster.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import { breadth } from "../../../breadth.ts";
 import { SEED } from "../../../seed.ts";
@@ -167,10 +169,64 @@ it.each(["kill", "isolate"] as const)(
   },
 );
 
+describe("a quorum write that has not reached a replica", () => {
+  const count = "FT.SEARCH docs * LIMIT 0 0";
+
+  /** Writes a document `lostForMs` after its executor's link to one replica has failed. */
+  async function writeAround(shape: readonly NodePlace[], lostForMs: number) {
+    const ring = await startSearchRing(shape, QUORUM);
+    const [writer] = ring.executorFirst("doc");
+    const { local } = writer.served!.node.ring!.replicasOf(fromLatin1("doc"));
+    const [lagging, holder] = local
+      .map(({ address }) => ring.cluster.node(address.host))
+      .filter((node) => node !== writer) as [SimNode, SimNode];
+    const client = await ring.connect(writer);
+    await client.run("FT.CREATE docs SCHEMA n NUMERIC");
+    ring.network.block(writer.host, lagging.host);
+    await ring.settle(lostForMs);
+    expect(await client.run("HSET doc n 1")).toBe(1);
+    // In a sharded ring, the query enters through the other member of the lagging replica's rack.
+    const neighbor = ring.nodes.find(
+      (node) => node !== lagging && node.place.rack === lagging.place.rack,
+    );
+    return { ring, writer, holder, lagging, reader: await ring.connect(neighbor ?? lagging) };
+  }
+
+  it.each([
+    ["pause", 0, THREE],
+    ["pause", 0, SIX],
+    ["kill", 30_000, THREE],
+    ["kill", 30_000, SIX],
+  ] as const)("is found after a %s of its writer (%#)", async (fault, lostForMs, shape) => {
+    const { ring, writer, lagging, reader } = await writeAround(shape, lostForMs);
+    FAULTS[fault](ring, writer);
+    // The others suspect the writer by now, but the links of a paused writer are still open.
+    await ring.settle(3000);
+    expect(await reader.run(count)).toEqual([1]);
+    // The write is copied once, and not for each query.
+    await ring.settle(15_000);
+    await reader.run(count);
+    const request = vi.spyOn(lagging.served!.node.ring!, "request");
+    expect(await reader.run(count)).toEqual([1]);
+    const kinds = request.mock.calls.map(([, kind]) => kind);
+    expect(kinds).toContain(REQUEST_KIND.searchSurvey);
+    expect(kinds).not.toContain(REQUEST_KIND.copy);
+  });
+
+  it("causes an error while its only remaining copy is unreachable", async () => {
+    const { ring, writer, holder, reader } = await writeAround(THREE, 30_000);
+    writer.pause();
+    FAULTS.loseDisk(ring, holder)();
+    await ring.settle(5000);
+    expect(await reader.run(count)).toEqual({ error: expect.stringContaining("incomplete") });
+  });
+});
+
 it("finds a wrong result if members do not report missed writes", async () => {
   const hideLag = (ring: Ring) => {
     ring.owesWrites = () => false;
-    ring.hurryCatchUp = () => false;
+    ring.missedWrites.hurry = () => false;
+    ring.missedWrites.copyFrom = () => {};
   };
   const ring = await startSearchRing(
     THREE,
