@@ -63,5 +63,10 @@ it("search results stay exact while members join, are paused, are killed and res
   await cluster.ready();
   await fourth.ready();
   for (const member of members) await workload.check(via(member));
-  expect(await via(fourth)(["FT.TAGVALS", "shop", "color"])).toEqual(["blue", "green", "red"]);
+  expect(await via(fourth)(["FT.TAGVALS", "shop", "tags"])).toEqual([
+    "dark blue",
+    "green",
+    "red",
+    "rose",
+  ]);
 }, 120_000);

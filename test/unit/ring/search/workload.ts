@@ -3,34 +3,39 @@
 import { setImmediate } from "node:timers/promises";
 import { expect } from "vitest";
 import { Random } from "../../../../src/sim/random.ts";
+import {
+  differences,
+  FIELD_TYPES,
+  type Fields,
+  QUERY_VECTOR,
+  type Results,
+  randomFields,
+  randomQuery,
+} from "../../../reference/search-model.ts";
 import { TestNode } from "../../doors/resp/node-under-test.ts";
 import type { Decoded } from "../../store/decode-reply.ts";
 
 /** Sends a command to a member, and resolves to its reply. */
 export type Send = (command: readonly string[]) => Promise<Decoded>;
 
-interface Product {
-  readonly words: readonly string[];
-  readonly color: string;
-  readonly price: number;
-  readonly vector: readonly number[];
-}
-
-const WORDS = "alpha alps bravo brisk delta echo golf hotel kilo lima".split(" ");
-const COLORS = ["blue", "green", "red"];
 const KEYS = 120;
-const TOP = 7;
 const MAX_WRITE_ATTEMPTS = 200;
-const SCHEMA =
-  "body TEXT color TAG price NUMERIC SORTABLE v VECTOR FLAT 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2";
+const SCHEMA = Object.entries(FIELD_TYPES).flat().join(" ");
+const PARAMS = `PARAMS 2 v ${QUERY_VECTOR} DIALECT 2`;
+const GROUPS =
+  "LOAD 2 note price GROUPBY 1 @note REDUCE COUNT 0 REDUCE AVG 1 @price SORTBY 1 @note";
 
 const isError = (reply: Decoded) => typeof reply === "object" && reply !== null && "error" in reply;
-const bytesOf = (vector: readonly number[]) =>
-  Buffer.from(Float32Array.from(vector).buffer).toString("latin1");
+const search = (query: string, options: string) => [
+  "FT.SEARCH",
+  "products",
+  query,
+  ...`${options} ${PARAMS}`.split(" "),
+];
 
 export class Workload {
   readonly #random: Random;
-  readonly #products = new Map<string, Product>();
+  readonly #products = new Map<string, Fields>();
   /** The keys that may be written. */
   readonly #keys = Array.from({ length: KEYS }, (_, i) => `p:${i}`);
   readonly #standalone = new TestNode().connect();
@@ -62,14 +67,28 @@ export class Workload {
 
   /** Runs one query of each kind. With `mayFail`, an error is accepted, but no wrong result. */
   async check(send: Send, mayFail = false): Promise<void> {
-    for (const { command, expected } of this.#queries()) {
+    const { text, results } = randomQuery(this.#random);
+    const output = text.includes("KNN") ? "RETURN 1 distance" : "NOCONTENT WITHSCORES";
+    const modelled = search(text, `${output} LIMIT 0 ${this.#products.size}`);
+    for (const command of [
+      modelled,
+      search("run | ca*", "WITHSCORES RETURN 2 body price LIMIT 2 40"),
+      search("*", "NOCONTENT SORTBY price LIMIT 0 7"),
+      search("@tags:{red}=>[KNN 7 @vector $v AS d]", "SORTBY d NOCONTENT"),
+      `FT.AGGREGATE products * ${GROUPS}`.split(" "),
+    ]) {
       const reply = await send(command);
       if (mayFail && isError(reply)) {
         expect(reply).toEqual({ error: expect.stringMatching(/^ERR Dynomite: |^LOADING /) });
         continue;
       }
       const message = `${isError(reply) ? "error" : "wrong result"} for ${command.slice(0, 3)}`;
-      expect(reply, message).toEqual(expected ?? (await this.#onStandalone(command)));
+      expect(reply, message).toEqual(await this.#onStandalone(command));
+      expect(reply, message).toBeInstanceOf(Array);
+      if (command !== modelled) continue;
+      expect(differences(resultsIn(reply as Decoded[]), results(this.#products)), message).toEqual(
+        [],
+      );
     }
   }
 
@@ -79,64 +98,9 @@ export class Workload {
       this.#products.delete(key);
       return ["DEL", key];
     }
-    const words = Array.from({ length: 1 + random.below(6) }, () => random.pick(WORDS));
-    const [color, price, vector] = [random.pick(COLORS), random.below(50), this.#vector()];
-    this.#products.set(key, { words, color, price, vector });
-    const fields = { body: words.join(" "), color, price: String(price), v: bytesOf(vector) };
+    const fields = randomFields(random);
+    this.#products.set(key, { ...this.#products.get(key), ...fields });
     return ["HSET", key, ...Object.entries(fields).flat()];
-  }
-
-  /** A query without `expected` must get the reply of the standalone node. */
-  #queries(): { command: string[]; expected?: Decoded }[] {
-    const [word, color, vector] = [
-      this.#random.pick(WORDS),
-      this.#random.pick(COLORS),
-      this.#vector(),
-    ];
-    const search = (query: string, options: string) => [
-      "FT.SEARCH",
-      "products",
-      query,
-      ...options.split(" "),
-    ];
-    const cheapest = this.#ranked(
-      (one) => one.words.includes(word),
-      (one) => one.price,
-    );
-    const nearest = this.#ranked(
-      (one) => one.color === color,
-      (one) => one.vector.reduce((sum, x, i) => sum + (x - vector[i]!) ** 2, 0),
-    ).slice(0, TOP);
-    const knn = search(
-      `@color:{${color}}=>[KNN ${TOP} @v $q AS d]`,
-      "SORTBY d NOCONTENT DIALECT 2",
-    );
-    const groups = "GROUPBY 1 @color REDUCE COUNT 0 REDUCE AVG 1 @price SORTBY 1 @color";
-    return [
-      { command: search(`${word} | al*`, "WITHSCORES RETURN 2 body price LIMIT 2 40") },
-      { command: search("*", "LIMIT 0 0"), expected: [this.#products.size] },
-      {
-        command: search(word, `NOCONTENT SORTBY price LIMIT 0 ${TOP}`),
-        expected: [cheapest.length, ...cheapest.slice(0, TOP)],
-      },
-      {
-        command: [...knn, "PARAMS", "2", "q", bytesOf(vector)],
-        expected: [nearest.length, ...nearest],
-      },
-      { command: `FT.AGGREGATE products * ${groups}`.split(" ") },
-    ];
-  }
-
-  #ranked(matches: (product: Product) => boolean, rank: (product: Product) => number): string[] {
-    return [...this.#products]
-      .filter(([, product]) => matches(product))
-      .sort(([keyA, a], [keyB, b]) => rank(a) - rank(b) || (keyA < keyB ? -1 : 1))
-      .map(([key]) => key);
-  }
-
-  /** Small integers give exact distances, and many ties. */
-  #vector(): number[] {
-    return Array.from({ length: 3 }, () => this.#random.below(8));
   }
 
   async #onStandalone(command: readonly string[]): Promise<Decoded> {
@@ -145,4 +109,13 @@ export class Workload {
     await setImmediate();
     return this.#standalone.read();
   }
+}
+
+/** Reads the score or the distance of each key from a reply of FT.SEARCH. */
+function resultsIn(reply: readonly Decoded[]): Results {
+  const results: Results = {};
+  for (let i = 1; i < reply.length; i += 2) {
+    results[String(reply[i])] = Number([reply[i + 1]].flat().at(-1));
+  }
+  return results;
 }
