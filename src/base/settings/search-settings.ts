@@ -4,6 +4,7 @@ import type { Setting } from "./setting.ts";
 export const SEARCH_SETTINGS = {
   searchDefaultDialect: {
     type: "integer",
+    unit: "",
     default: 1,
     min: 1,
     max: 4,
