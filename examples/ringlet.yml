@@ -76,6 +76,9 @@ ringlet: # the pool name, which can be any word
   # notify_keyspace_events: "" # keyspace notifications: KEA for most events, Ex for expired keys
   # busy_reply_threshold: 5000 # in ms
   # script_memory: 256mb
+  # The dialect and the time limit (ms) of search queries that do not set their own.
+  # search_default_dialect: 1
+  # search_timeout: 10000
   # in_flight_budget: 256mb
   # stalled_request_ms: 10000
   # drain_timeout_ms: 10000

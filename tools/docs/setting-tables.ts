@@ -10,6 +10,7 @@ import { MAP_SETTINGS } from "../../src/base/settings/map-settings.ts";
 import { MEMBER_SETTINGS } from "../../src/base/settings/member-settings.ts";
 import { RING_SETTINGS } from "../../src/base/settings/ring-settings.ts";
 import { SCRIPT_SETTINGS } from "../../src/base/settings/script-settings.ts";
+import { SEARCH_SETTINGS } from "../../src/base/settings/search-settings.ts";
 import type { Setting } from "../../src/base/settings/setting.ts";
 import {
   ALL_SNAPSHOT_FLAGS,
@@ -33,6 +34,7 @@ const OF_SERVE: Readonly<Record<string, readonly Flag[]>> = {
   clients: flagsOf(CLIENT_SETTINGS),
   data: flagsOf(DATA_SETTINGS),
   scripts: flagsOf(SCRIPT_SETTINGS),
+  search: flagsOf(SEARCH_SETTINGS),
   ring: flagsOf(RING_SETTINGS),
   links: flagsOf(LINK_SETTINGS),
   members: flagsOf(MEMBER_SETTINGS),
