@@ -27,6 +27,8 @@ export interface Runtime {
    * Calls `task` after all input received so far has been handled. If omitted, after(0) is used.
    */
   nextTurn?(task: () => void): void;
+  /** Returns the state of the JavaScript heap, if it is known. `usedBytes` includes garbage. */
+  heap?(): { usedBytes: number; limitBytes: number } | undefined;
 }
 
 /** A handle for a scheduled task. */

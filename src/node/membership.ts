@@ -213,5 +213,6 @@ function withClock(runtime: Runtime, clock: GuardedClock): Runtime {
     every: (periodMs, task) => runtime.every(periodMs, task),
     endOfTurn: (task) => runtime.endOfTurn(task),
     ...(runtime.nextTurn && { nextTurn: (task) => runtime.nextTurn!(task) }),
+    heap: () => runtime.heap?.(),
   };
 }

@@ -1,5 +1,6 @@
 // The value of a key, as indexes and queries read it from the table.
 
+import { WorkBudget } from "../store/json/limits.ts";
 import type { ByteString } from "./definition.ts";
 
 /** A hash or a JSON document. It is valid until the next access to the table. */
@@ -17,3 +18,8 @@ export type StoredDocument = (
 
 /** Returns the current value of a key, or undefined if it is neither a hash nor JSON. */
 export type ReadDocument = (key: ByteString) => StoredDocument | undefined;
+
+/** Returns one budget for all the JSONPaths that are evaluated on a document without a pause. */
+export function pathBudget(document: StoredDocument): WorkBudget {
+  return new WorkBudget(document.kind === "json" ? document.text.length : 0);
+}

@@ -16,6 +16,12 @@ export const nodeRuntime: Runtime = {
   nextTurn: (task) => {
     afterTurn(task);
   },
+  heap() {
+    // Bun does not run on V8, and only imitates these statistics.
+    if ("bun" in process.versions) return undefined;
+    const heap = process.getBuiltinModule?.("node:v8").getHeapStatistics();
+    return heap && { usedBytes: heap.used_heap_size, limitBytes: heap.heap_size_limit };
+  },
 };
 
 const start = (delayMs: number, task: () => void): Timer =>

@@ -6,6 +6,8 @@ import { CommandError } from "../../store/commands/command.ts";
 export const MAX_EXPRESSION_TOKENS = 4096;
 /** The maximum nesting of parentheses, function calls and unary operators. */
 export const MAX_EXPRESSION_DEPTH = 256;
+/** The maximum total size of the operands and function results in one evaluation of an expression. */
+export const MAX_EXPRESSION_BYTES = 16 * 1024 * 1024;
 /** The maximum length of the result of format(). */
 export const MAX_STRING_BYTES = 1024 * 1024;
 export const MAX_TIME_FORMAT_BYTES = 256;

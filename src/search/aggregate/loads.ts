@@ -1,12 +1,13 @@
 // Reads the values of a document into its row.
 
 import { latin1 } from "../../base/latin1.ts";
+import type { WorkBudget } from "../../store/json/limits.ts";
 import { parsePath } from "../../store/json/path.ts";
 import { selectValues } from "../../store/json/select.ts";
 import { numberOf, type Span, sourceOf, stringBytes, typeOf } from "../../store/json/text.ts";
 import type { ByteString, IndexDefinition } from "../definition.ts";
 import type { IndexView, Matches } from "../index/view.ts";
-import type { StoredDocument } from "../stored-document.ts";
+import { pathBudget, type StoredDocument } from "../stored-document.ts";
 import { checkRowsBytes } from "./limits.ts";
 import { type Row, sizeOf, toNumber, type Value } from "./value.ts";
 
@@ -78,9 +79,10 @@ export function storedLoader(view: IndexView, loads: readonly Load[]): (row: Row
     if (readers.length === 0) return true;
     const document = view.read(keyOf(row));
     if (document?.kind !== view.definition.on) return false;
+    const budget = pathBudget(document);
     let bytes = 0;
     for (const { slot, read } of readers) {
-      const value = read(document);
+      const value = read(document, budget);
       row[slot] = value;
       bytes += sizeOf(value);
       checkRowsBytes(bytes);
@@ -106,14 +108,14 @@ function indexValue(view: IndexView, matches: Matches, index: number, source: In
   }
 }
 
-function readerOf(source: StoredSource): (document: StoredDocument) => Value {
+function readerOf(source: StoredSource): (document: StoredDocument, budget: WorkBudget) => Value {
   if (source.kind === "all") return (document) => allFields(document, source.asArray);
   if (source.kind === "hash") return (document) => hashField(document, source);
   const path = parsePath(source.identifier);
-  return (document) => {
+  return (document, budget) => {
     if (document.kind !== "json") return null;
     const { text } = document;
-    const spans = selectValues(text, path);
+    const spans = selectValues(text, path, budget);
     if (spans.length === 0) return null;
     if (source.kind === "json") return jsonValue(text, spans[0]!, source.isNumeric);
     checkRowsBytes(spans.reduce((sum, { start, end }) => sum + end - start, 0));

@@ -1,13 +1,14 @@
 // The parts of FT.AGGREGATE that run on each partition.
 
 import { type Computation, mapped } from "../../store/slices/computation.ts";
+import { Pace } from "../index/pace.ts";
 import type { IndexView, MatchOptions } from "../index/view.ts";
 import type { Query } from "../query/tree.ts";
 import type { Operation } from "../source.ts";
 import { checkRowsBytes } from "./limits.ts";
 import { keyOf, type Load, matchLoader, storedLoader } from "./loads.ts";
 import { compilePlan, type Pipeline } from "./plan.ts";
-import { type Rows, runStage, STEP_ROWS } from "./stage.ts";
+import { ROW_UNITS, type Rows, runStage } from "./stage.ts";
 import { type Row, sizeOf } from "./value.ts";
 
 export interface FirstStageRequest {
@@ -55,12 +56,14 @@ function* loaded(
 ): Computation<Row[]> {
   const load = storedLoader(view, loads);
   const present: Row[] = [];
+  const pace = new Pace();
   let bytes = 0;
-  for (const [index, row] of rows.entries()) {
+  for (const row of rows) {
     if (load(row)) present.push(row);
-    bytes += sizeOf(row);
+    const rowBytes = sizeOf(row);
+    bytes += rowBytes;
     checkRowsBytes(bytes);
-    if ((index + 1) % STEP_ROWS === 0) yield;
+    if (pace.isDue(ROW_UNITS + rowBytes)) yield;
   }
   return present;
 }

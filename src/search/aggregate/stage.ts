@@ -2,6 +2,7 @@
 // SORTBY with LIMIT.
 
 import type { Computation } from "../../store/slices/computation.ts";
+import { Pace } from "../index/pace.ts";
 import type { Expression } from "./expression/operators.ts";
 import { checkRowsBytes } from "./limits.ts";
 import { isTrue, type Row, sizeOf } from "./value.ts";
@@ -34,8 +35,10 @@ export interface Rows {
   readonly total: number;
 }
 
-/** The number of rows that are read, or expressions that are evaluated, in one step. */
+/** The number of rows that are handled in one step. */
 export const STEP_ROWS = 32;
+/** The work of reading a row or evaluating an expression. Each byte of the row adds one unit. */
+export const ROW_UNITS = 256;
 
 /** Passes `count` rows through a stage. `rowAt` returns undefined for a row that is gone. */
 export function* runStage(
@@ -44,10 +47,10 @@ export function* runStage(
   rowAt: (index: number) => Row | undefined,
 ): Computation<Collector> {
   const collector = createCollector();
-  let work = 0;
+  const pace = new Pace();
   for (let index = 0; index < count; index++) {
     let row = rowAt(index);
-    let bytes = 0;
+    let bytes = sizeOf(row ?? null);
     for (const { expression, slot } of transforms) {
       if (row === undefined) break;
       const value = expression(row);
@@ -55,10 +58,10 @@ export function* runStage(
       else if (!isTrue(value)) row = undefined;
       bytes += sizeOf(value);
       checkRowsBytes(bytes);
-      if (++work % STEP_ROWS === 0) yield;
+      if (pace.isDue(ROW_UNITS + bytes)) yield;
     }
     if (row !== undefined) yield* collector.add(row);
-    if (++work % STEP_ROWS === 0) yield;
+    if (pace.isDue(ROW_UNITS + bytes)) yield;
   }
   return collector;
 }

@@ -4,7 +4,7 @@ import { latin1 } from "../../base/latin1.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import type { Computation } from "../../store/slices/computation.ts";
 import type { ByteString, Field, IndexDefinition, VectorField } from "../definition.ts";
-import type { StoredDocument } from "../stored-document.ts";
+import { pathBudget, type StoredDocument } from "../stored-document.ts";
 import { stopWordsOf } from "../text/stop-words.ts";
 import { foldCase } from "../text/unicode.ts";
 import { WordScanner } from "../text/words.ts";
@@ -81,6 +81,10 @@ export class FieldIndexes {
     return this.#arena.bytes + this.text.bytes + sum(this.tags, bytesOf) + numbers;
   }
 
+  get heapBytes(): number {
+    return this.text.bytes + sum(this.tags, bytesOf) + this.#sortTextBytes;
+  }
+
   get vectorBytes(): number {
     return sum(this.vectors, bytesOf);
   }
@@ -103,8 +107,9 @@ export class FieldIndexes {
       if (bytes <= MAX_INDEXED_BYTES) return new Uint8Array(value);
       throw new CommandError(`The indexed fields have more than ${MAX_INDEXED_BYTES} bytes`);
     };
+    const budget = pathBudget(stored);
     return this.readers.map((reader) => {
-      const values = reader.read(stored)?.map(copy);
+      const values = reader.read(stored, budget)?.map(copy);
       const digest = new Digest();
       for (const value of values ?? []) digest.addBytes(value);
       return { values, digest: values === undefined ? 0 : digest.value };

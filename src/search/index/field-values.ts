@@ -4,6 +4,7 @@ import { latin1 } from "../../base/latin1.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import { isOnMap } from "../../store/commands/geo/coordinates.ts";
 import { scoreOf } from "../../store/commands/geo/grid.ts";
+import type { WorkBudget } from "../../store/json/limits.ts";
 import { type JsonPath, parsePath } from "../../store/json/path.ts";
 import { selectValues } from "../../store/json/select.ts";
 import { Children, type JsonType, type Span, stringBytes, typeOf } from "../../store/json/text.ts";
@@ -46,13 +47,13 @@ export class ValueReader {
    * Each element of a JSON array is a value, unless the array is a vector. Throws CommandError if
    * a value has the wrong type.
    */
-  read(stored: StoredDocument): Uint8Array[] | undefined {
+  read(stored: StoredDocument, budget?: WorkBudget): Uint8Array[] | undefined {
     if (stored.kind === "hash") {
       const value = stored.field(this.#identifier);
       return value && [value];
     }
     const { text } = stored;
-    const matches = selectValues(text, (this.#path ??= parsePath(this.#identifier)));
+    const matches = selectValues(text, (this.#path ??= parsePath(this.#identifier)), budget);
     if (matches.length === 0) return undefined;
     const values: Uint8Array[] = [];
     for (const match of matches) {

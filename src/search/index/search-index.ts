@@ -37,6 +37,7 @@ export class SearchIndex {
   readonly #fields: FieldIndexes;
   readonly #filter: DocumentFilter;
   readonly #scoreReader: ValueReader | undefined;
+  readonly #requireSpace: () => void;
   readonly #accumulators = new Accumulators();
   /** The snapshots of the open views, oldest first. */
   readonly #snapshots = new Set<Snapshot>();
@@ -44,10 +45,12 @@ export class SearchIndex {
   #change: Computation<void> | undefined;
   #lastFailure: IndexCounters["lastFailure"];
 
-  constructor(definition: IndexDefinition, vectors: VectorMemory) {
+  /** `requireSpace` throws CommandError if there is no memory for another document. */
+  constructor(definition: IndexDefinition, vectors: VectorMemory, requireSpace = () => {}) {
     const { scoreField } = definition;
     this.definition = definition;
     this.#fields = new FieldIndexes(definition, vectors);
+    this.#requireSpace = requireSpace;
     this.#filter = documentFilter(definition);
     this.#scoreReader = scoreField === undefined ? undefined : new ValueReader(scoreField);
   }
@@ -65,6 +68,11 @@ export class SearchIndex {
     const { bytes, numbers, retired } = this.#documents;
     const total = bytes + this.#fields.totalBytes(numbers.size);
     return retired === 0 ? total : Math.round(total * (1 - retired / numbers.size));
+  }
+
+  /** The estimated memory in the JavaScript heap. */
+  get heapBytes(): number {
+    return this.#documents.bytes + this.#fields.heapBytes;
   }
 
   get unlinkedVectors(): number {
@@ -187,6 +195,7 @@ export class SearchIndex {
       documents.setExpiry(previous, expiresAt);
       return;
     }
+    this.#requireSpace();
     const document = documents.create(key, token, STATUS.indexed);
     try {
       const length = yield* this.#fields.add(document, values, previous, pace);

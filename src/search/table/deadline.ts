@@ -1,9 +1,10 @@
-// The time limit of a query.
+// Aborts a query that takes too long, or that would fill the JavaScript heap.
 
 import type { Runtime } from "../../base/runtime.ts";
 import { SEARCH_SETTINGS } from "../../base/settings/search-settings.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import type { Work } from "../source.ts";
+import { HeapWatch } from "./heap.ts";
 
 const DEFAULT_TIMEOUT_MS: number = SEARCH_SETTINGS.searchTimeoutMs.default;
 export const MAX_TIMEOUT_MS = 60_000;
@@ -11,13 +12,16 @@ export const MAX_TIMEOUT_MS = 60_000;
 export class Deadline {
   readonly #clock: Pick<Runtime, "monotonic">;
   readonly #timeoutMs: number;
+  readonly #heap: HeapWatch;
   #at: number;
 
   /** A timeout of 0 selects the maximum. */
-  constructor(clock: Pick<Runtime, "monotonic">, timeoutMs = DEFAULT_TIMEOUT_MS) {
-    this.#clock = clock;
+  constructor(runtime: Pick<Runtime, "monotonic" | "heap">, timeoutMs = DEFAULT_TIMEOUT_MS) {
+    const now = runtime.monotonic();
+    this.#clock = runtime;
+    this.#heap = new HeapWatch(runtime, now);
     this.#timeoutMs = Math.min(timeoutMs || MAX_TIMEOUT_MS, MAX_TIMEOUT_MS);
-    this.#at = clock.monotonic() + this.#timeoutMs;
+    this.#at = now + this.#timeoutMs;
   }
 
   /** Runs work, and aborts it with a CommandError at the first step after the deadline. */
@@ -26,7 +30,9 @@ export class Deadline {
       for (;;) {
         const step = work.next();
         if (step.done) return step.value;
-        if (this.#clock.monotonic() > this.#at) throw this.#error();
+        const now = this.#clock.monotonic();
+        if (now > this.#at) throw this.#error();
+        if (this.#at !== Number.POSITIVE_INFINITY) this.#heap.check(now);
         yield step.value;
       }
     } finally {
@@ -34,7 +40,7 @@ export class Deadline {
     }
   }
 
-  /** Runs work whose duration does not count. */
+  /** Runs work whose duration and memory do not count. */
   *exempt<Result>(work: Work<Result>): Work<Result> {
     const leftMs = this.#at - this.#clock.monotonic();
     this.#at = Number.POSITIVE_INFINITY;

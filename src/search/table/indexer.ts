@@ -5,9 +5,13 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { DirtyKeys } from "./dirty-keys.ts";
+import { IndexHeap } from "./heap.ts";
 import type { LiveIndex } from "./live-index.ts";
 
-export type SearchRuntime = Pick<Runtime, "monotonic" | "after" | "nextTurn" | "randomBytes">;
+export type SearchRuntime = Pick<
+  Runtime,
+  "monotonic" | "after" | "nextTurn" | "randomBytes" | "heap"
+>;
 
 export interface SearchParts {
   readonly store: EmbeddedStore;
@@ -21,12 +25,13 @@ const LAGGING_SLICE_MS = 6;
 const LAG_SLICES = 50;
 /** Limits a slice in runtimes whose clock does not advance within a turn. */
 const STEPS_PER_MS = 32;
-/** A slice does not end while an index has more dirty keys than this. */
-const MAX_PENDING_KEYS = 50_000;
-/** Above this fraction of maxmemory, a slice indexes all dirty keys, so that their memory counts. */
-const NEARLY_FULL = 0.5;
+/** The number of dirty keys that an index may accumulate before it must keep up with the writers. */
+const MAX_PENDING_KEYS = 200_000;
+/** Above this fraction of maxmemory, dirty keys may not accumulate, so that their memory counts. */
+const SCARCE_MEMORY_SHARE = 1 / 8;
 
 export class Indexer {
+  readonly heap: IndexHeap;
   readonly #store: EmbeddedStore;
   readonly #runtime: SearchRuntime;
   readonly #settings: Settings;
@@ -43,6 +48,7 @@ export class Indexer {
     this.#settings = settings;
     this.#store = store;
     this.#runtime = runtime;
+    this.heap = new IndexHeap(runtime);
     this.#dirtyKeys = new DirtyKeys(store);
     store.changes.onRelease(() => this.schedule());
   }
@@ -111,14 +117,13 @@ export class Indexer {
   #limitBacklog(): void {
     const usedBytes = this.#store.counter("usedBytes") + this.#store.searchBytes;
     const limitBytes = this.#settings.get("maxMemoryBytes");
-    const isNearlyFull = limitBytes !== 0 && usedBytes > limitBytes * NEARLY_FULL;
-    const maxKeys = isNearlyFull || this.#store.isSmall ? 0 : MAX_PENDING_KEYS;
-    for (const live of this.#indexes) {
-      while (live.pendingKeys > maxKeys) live.update();
-    }
+    const isScarce = limitBytes !== 0 && usedBytes > limitBytes * SCARCE_MEMORY_SHARE;
+    const maxKeys = isScarce || this.#store.isSmall ? 0 : MAX_PENDING_KEYS;
+    for (const live of this.#indexes) live.reduceBacklog(maxKeys);
   }
 
   #chargeMemory(): void {
+    this.heap.usedBytes = this.#indexes.reduce((sum, { index }) => sum + index.heapBytes, 0);
     this.#store.setSearchBytes(this.#indexes.reduce((sum, { index }) => sum + index.bytes, 0));
   }
 }

@@ -8,11 +8,13 @@ import type { IndexView, Scope } from "../index/view.ts";
 import type { VectorMemory } from "../vector/vector-memory.ts";
 import type { KeyFollower } from "./dirty-keys.ts";
 import { PrefixScan, readDocument } from "./documents.ts";
+import type { IndexHeap } from "./heap.ts";
 
 /** What the indexes of one table share. */
 export interface IndexedTable {
   readonly store: EmbeddedStore;
   readonly vectors: VectorMemory;
+  readonly heap: IndexHeap;
   /** Returns the ring token of a key. */
   tokenOf(key: ByteString): number;
 }
@@ -20,6 +22,8 @@ export interface IndexedTable {
 /** The bytes of documents that one step indexes. Each key adds KEY_BYTES. */
 const STEP_BYTES = 8192;
 const KEY_BYTES = 512;
+/** The number of keys that are indexed for each write while the backlog is too large. */
+const KEYS_PER_WRITE = 2;
 /** The progress that is reported between the end of the scan and the indexing of its last keys. */
 const ALMOST_DONE = 0.999;
 
@@ -41,6 +45,7 @@ export class LiveIndex implements KeyFollower {
   readonly #dirty = new Set<ByteString>();
   /** Yields the oldest dirty key. A new iterator would have to skip all deleted keys each time. */
   readonly #oldest = this.#dirty.values();
+  #recentWrites = 0;
   /** The time of the last query or of the creation, in ms since the epoch. */
   #usedAt: number;
   /** True while an idle TEMPORARY index is empty and ignores writes. */
@@ -72,6 +77,7 @@ export class LiveIndex implements KeyFollower {
   }
 
   markDirty(key: ByteString): void {
+    this.#recentWrites++;
     if (!this.#isSuspended) this.#dirty.add(key);
   }
 
@@ -125,6 +131,16 @@ export class LiveIndex implements KeyFollower {
     return before - this.#dirty.size;
   }
 
+  /**
+   * Indexes the dirty keys beyond `maxKeys`. The work is proportional to the writes since the last
+   * call, so that a large backlog shrinks without a long pause.
+   */
+  reduceBacklog(maxKeys: number): void {
+    const target = Math.max(maxKeys, this.pendingKeys - this.#recentWrites * KEYS_PER_WRITE);
+    this.#recentWrites = 0;
+    while (this.pendingKeys > target) this.update();
+  }
+
   /** Does one step of the initial scan. Returns false if there was nothing to do. */
   build(): boolean {
     if (this.#scan === undefined) return false;
@@ -157,7 +173,9 @@ export class LiveIndex implements KeyFollower {
   #begin() {
     const scan = new PrefixScan(this.#table.store, this.database, this.definition);
     this.#scan = scan.isDone || this.#isSuspended ? undefined : scan;
-    return { index: new SearchIndex(this.definition, this.#table.vectors), references: 1 };
+    const { vectors, heap } = this.#table;
+    const index = new SearchIndex(this.definition, vectors, () => heap.requireSpace());
+    return { index, references: 1 };
   }
 
   /** Continues with a document that is too large for one step. Returns the work, in bytes. */

@@ -9,6 +9,7 @@ import type { Scope } from "../index/view.ts";
 import type { Operation, Work } from "../source.ts";
 import type { VectorMemory } from "../vector/vector-memory.ts";
 import type { Deadline } from "./deadline.ts";
+import type { IndexHeap } from "./heap.ts";
 import { Indexer, type SearchParts } from "./indexer.ts";
 import { type IndexedTable, LiveIndex } from "./live-index.ts";
 
@@ -24,6 +25,7 @@ const PARTIAL_BUILD_STEPS = 256;
 export class TableIndexes implements IndexedTable {
   readonly store: EmbeddedStore;
   readonly vectors: VectorMemory;
+  readonly heap: IndexHeap;
   /** A ring replaces this function before it defines an index. */
   tokenOf: (key: ByteString) => number = () => 0;
   readonly #indexer: Indexer;
@@ -34,6 +36,7 @@ export class TableIndexes implements IndexedTable {
     this.store = parts.store;
     this.vectors = vectors;
     this.#indexer = new Indexer(parts);
+    this.heap = this.#indexer.heap;
   }
 
   /**

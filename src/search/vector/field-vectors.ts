@@ -11,18 +11,25 @@ import type { VectorStore } from "./vector-store.ts";
 /** A field that becomes empty frees its store if the store is larger than this. */
 const KEPT_STORE_BYTES = 1 << 20;
 
+interface Stores {
+  /** Throws RingletError OUT_OF_MEMORY. */
+  create(): VectorStore;
+  /** Reports that a store is no longer used. */
+  release(): void;
+}
+
 export class FieldVectors implements VectorIndex {
   readonly #hnsw: VectorField["hnsw"];
-  readonly #createStore: () => VectorStore;
+  readonly #stores: Stores;
   #store: VectorStore | undefined;
   #graph: Graph | undefined;
   #live = new IdSet();
   #reusable = new IdSet();
   #nextId = 0;
 
-  constructor(field: VectorField, createStore: () => VectorStore) {
+  constructor(field: VectorField, stores: Stores) {
     this.#hnsw = field.hnsw;
-    this.#createStore = createStore;
+    this.#stores = stores;
   }
 
   get unlinked(): number {
@@ -35,7 +42,7 @@ export class FieldVectors implements VectorIndex {
 
   add(vector: Float32Array): number {
     if (this.#store === undefined) {
-      this.#store = this.#createStore();
+      this.#store = this.#stores.create();
       this.#startGraph(this.#store);
     }
     const id = this.#reusable.size > 0 ? this.#reusable.takeFirst() : this.#nextId;
@@ -70,6 +77,7 @@ export class FieldVectors implements VectorIndex {
   }
 
   free(): void {
+    if (this.#store !== undefined) this.#stores.release();
     this.#store = undefined;
     this.#graph = undefined;
     this.#live = new IdSet();

@@ -4,8 +4,8 @@ import { CommandError } from "../../../store/commands/command.ts";
 import type { ByteString } from "../../definition.ts";
 import { excerpt } from "../../errors.ts";
 import { parseNumber } from "../../numbers.ts";
-import { MAX_EXPRESSION_DEPTH } from "../limits.ts";
-import { isTrue, type Value } from "../value.ts";
+import { MAX_EXPRESSION_BYTES, MAX_EXPRESSION_DEPTH } from "../limits.ts";
+import { isTrue, sizeOf, type Value } from "../value.ts";
 import { compileCall } from "./functions.ts";
 import { type Expression, OPERATORS, UNARY_PRECEDENCE } from "./operators.ts";
 import { syntaxErrorAt, type Token, tokenize } from "./tokens.ts";
@@ -29,6 +29,8 @@ class Compiler<Input> {
   readonly #tokens: readonly Token[];
   #next = 0;
   #depth = 0;
+  /** The size of the operands in the current evaluation. */
+  #operandBytes = 0;
 
   constructor(text: ByteString, names: Names<Input>) {
     this.#text = text;
@@ -39,7 +41,22 @@ class Compiler<Input> {
   compile(): Expression<Input> {
     const expression = this.#expression();
     if (this.#token.kind !== "end") throw this.#error("expected an operator");
-    return expression;
+    return (input) => {
+      this.#operandBytes = 0;
+      return expression(input);
+    };
+  }
+
+  /** Counts the size of an operand, because an evaluation cannot pause for other clients. */
+  #counted(operand: Expression<Input>): Expression<Input> {
+    return (input) => {
+      const value = operand(input);
+      this.#operandBytes += sizeOf(value);
+      if (this.#operandBytes <= MAX_EXPRESSION_BYTES) return value;
+      throw new CommandError(
+        `ERR An expression can process at most ${MAX_EXPRESSION_BYTES} bytes for one row: divide it into several steps, or use shorter fields`,
+      );
+    };
   }
 
   get #token(): Token {
@@ -74,9 +91,9 @@ class Compiler<Input> {
       case "string":
         return constant(token.text);
       case "property":
-        return this.#names.property(token.text);
+        return this.#counted(this.#names.property(token.text));
       case "parameter":
-        return this.#parameter(token.text);
+        return this.#counted(this.#parameter(token.text));
       case "name":
         return token.text.toUpperCase() === "NULL" ? constant(null) : this.#call(token);
       case "symbol":
@@ -120,7 +137,7 @@ class Compiler<Input> {
       while (this.#take(","));
       this.#close();
     }
-    return compileCall(name.text.toLowerCase(), args);
+    return this.#counted(compileCall(name.text.toLowerCase(), args));
   }
 
   #close(): void {

@@ -2,6 +2,7 @@
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { CommandError } from "../../../store/commands/command.ts";
+import type { WorkBudget } from "../../../store/json/limits.ts";
 import { type JsonPath, parsePath } from "../../../store/json/path.ts";
 import { selectValues } from "../../../store/json/select.ts";
 import { sourceOf, stringBytes, typeOf } from "../../../store/json/text.ts";
@@ -9,7 +10,7 @@ import type { Computation } from "../../../store/slices/computation.ts";
 import type { ByteString } from "../../definition.ts";
 import type { IndexView } from "../../index/view.ts";
 import type { Operation } from "../../source.ts";
-import type { StoredDocument } from "../../stored-document.ts";
+import { pathBudget, type StoredDocument } from "../../stored-document.ts";
 
 export interface Projection {
   readonly fields: readonly ReturnedField[];
@@ -84,13 +85,14 @@ class ContentReader {
 
   read(document: StoredDocument): Content {
     const { fields, wholeHash } = this.#projection;
+    const budget = pathBudget(document);
     const content: Content = [];
     for (const [i, { source, name }] of fields.entries()) {
       this.#stepBytes += FIELD_OVERHEAD_BYTES;
       const value =
         document.kind === "hash"
           ? document.field(source)
-          : this.#select(document.text, this.#paths[i]);
+          : this.#select(document.text, this.#paths[i], budget);
       if (value !== undefined) content.push(this.#copy(name, value));
     }
     if (document.kind !== "hash" || !wholeHash) return content;
@@ -102,10 +104,14 @@ class ContentReader {
     return content;
   }
 
-  #select(text: Uint8Array, path: JsonPath | undefined): Uint8Array | null | undefined {
+  #select(
+    text: Uint8Array,
+    path: JsonPath | undefined,
+    budget: WorkBudget,
+  ): Uint8Array | null | undefined {
     if (path === undefined) return undefined;
     this.#stepBytes += text.length;
-    const spans = selectValues(text, path);
+    const spans = selectValues(text, path, budget);
     const [first] = spans;
     if (first === undefined) return undefined;
     if (this.#projection.allMatches) {

@@ -6,8 +6,8 @@ import { type Decoded, decodeReply } from "../../store/decode-reply.ts";
 /** Runs a command. A string is split at its spaces, and the items of an array are not. */
 export type Run = (...parts: (string | string[])[]) => Promise<Decoded>;
 
-export function connect(): Run {
-  const client = new TestNode().connect();
+export function connect(node = new TestNode()): Run {
+  const client = node.connect();
   return async (...parts) => {
     client.send(
       parts.flatMap((part) => (typeof part === "string" ? (part.match(/[^ ]+/g) ?? []) : part)),

@@ -1,0 +1,109 @@
+// Short commands must neither block a node for long nor exhaust its memory.
+
+import { describe, expect, it, vi } from "vitest";
+import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
+import { VectorMemory } from "../../../src/search/vector/vector-memory.ts";
+import { failed, TestNode } from "../doors/resp/node-under-test.ts";
+import { connect } from "./commands/search-client.ts";
+import { searchBytes, vectorField } from "./vector/checked-vectors.ts";
+
+const MIB = 1024 * 1024;
+const COUNT = "FT.SEARCH i * LIMIT 0 0";
+
+const times = <Item>(length: number, of: (n: number) => Item) =>
+  Array.from({ length }, (_, n) => of(n));
+const failure = (text: string) => failed(expect.stringContaining(text));
+
+async function start(settings: Partial<SettingValues> = {}) {
+  const node = new TestNode(settings);
+  const run = connect(node);
+  const writer = node.connect();
+  await run("FT.CREATE i SCHEMA t TAG");
+  const fill = (count: number) =>
+    writer.send(...times(count, (n) => ["HSET", `${n}`, "t", `${n}`]));
+  return { node, run, fill };
+}
+
+describe("the JavaScript heap", () => {
+  it("limits the indexes, until documents are deleted", async () => {
+    const { node, run } = await start();
+    Object.assign(node.runtime, { heap: () => ({ usedBytes: 0, limitBytes: MIB }) });
+    await run("HSET large t", times(3000, String).join());
+    await node.runtime.advance(1);
+    await run(COUNT);
+    expect(await run("HSET small t a")).toBe(1);
+    expect(await run(COUNT)).toEqual([1]);
+    expect(JSON.stringify(await run("FT.INFO i"))).toContain("--max-old-space-size");
+    await run("DEL large");
+    await run(COUNT);
+    await run("HSET small t a");
+    expect(await run("FT.SEARCH i * NOCONTENT")).toEqual([1, "small"]);
+  });
+
+  it.each([
+    { startMib: 0, growthMib: 5, reply: expect.any(Array) },
+    { startMib: 900, growthMib: 0, reply: expect.any(Array) },
+    { startMib: 900, growthMib: 5, reply: failure("heap is nearly full") },
+  ])("aborts a query only if it is full and grows: $startMib + $growthMib", async (row) => {
+    const { node, run, fill } = await start();
+    fill(1000);
+    await run(COUNT);
+    let [now, usedBytes] = [0, row.startMib * MIB];
+    vi.spyOn(node.runtime, "monotonic").mockImplementation(() => now++);
+    const heap = () => ({ usedBytes: (usedBytes += row.growthMib * MIB), limitBytes: 1000 * MIB });
+    Object.assign(node.runtime, { heap });
+    expect(await run("FT.AGGREGATE i * GROUPBY 0 REDUCE COUNT 0")).toEqual(row.reply);
+  });
+});
+
+it("does not index its whole backlog in one slice when memory becomes scarce", async () => {
+  const { node, run, fill } = await start();
+  const slices: (() => void)[] = [];
+  vi.spyOn(node.runtime, "nextTurn").mockImplementation((task) => slices.push(task));
+  const pendingAfterSlice = async () => {
+    await node.runtime.advance(1);
+    for (const slice of slices.splice(0)) slice();
+    return Number(/pending_keys:(\d+)/.exec(String(await run("INFO search")))![1]);
+  };
+  fill(5000);
+  expect(await pendingAfterSlice()).toBeGreaterThan(3000);
+  await run("CONFIG SET maxmemory 1mb");
+  expect(await pendingAfterSlice()).toBeGreaterThan(2000);
+});
+
+it("limits the bytes that an expression processes for one row", async () => {
+  const { run } = await start();
+  for (const key of ["a", "b"]) await run("HSET", key, "s", "x".repeat(MIB));
+  const filter = (count: number) =>
+    run(
+      "FT.AGGREGATE i * LOAD 1 s FILTER",
+      times(count, () => "strlen(@s)").join("+"),
+      "LIMIT 0 0",
+    );
+  expect(await filter(15)).toEqual([2]);
+  expect(await filter(17)).toEqual(failure("An expression can process at most"));
+});
+
+it("limits the work of all JSONPaths on a document together", async () => {
+  const run = connect();
+  await run("JSON.SET a $", `{"s":"${"x".repeat(MIB)}"}`);
+  await run("FT.CREATE i ON JSON SCHEMA $.t TAG");
+  const paths = times(300, (n) => `$.missing${n}`);
+  expect(await run("FT.SEARCH i * RETURN 300", paths)).toEqual(failure("too much work"));
+  expect(await run("FT.AGGREGATE i * LOAD 300", paths)).toEqual(failure("too much work"));
+  await run("FT.ALTER i SCHEMA ADD", ...paths.map((path) => `${path} TAG`));
+  expect(JSON.stringify(await run("FT.INFO i"))).toContain("too much work");
+});
+
+it("limits the number of fields that hold vectors", () => {
+  const memory = new VectorMemory(() => new WebAssembly.Module(searchBytes));
+  const addField = () => {
+    const field = memory.create(vectorField({}));
+    field.add(Float32Array.of(1, 2));
+    return field;
+  };
+  const fields = times(2048, addField);
+  expect(addField).toThrow("at most 2048 fields");
+  fields[0]!.free();
+  expect(addField).not.toThrow();
+});
