@@ -28,11 +28,11 @@ const SPARE_BYTES = 256;
  * Replaces values with the results of `change`, whose first argument is valid only during the call.
  * Each value is changed once, after the values within it. Throws CommandError beyond a limit.
  */
-export function replaceValues(
+export function replaceValues<Target extends Span>(
   text: Uint8Array,
-  values: readonly Span[],
+  values: readonly Target[],
   budget: WorkBudget,
-  change: (value: Uint8Array, span: Span) => Uint8Array,
+  change: (value: Uint8Array, span: Target) => Uint8Array,
 ): Uint8Array {
   const pending = inDocumentOrder(values).reverse();
   const output = new GrowingBytes(text.length + SPARE_BYTES);
@@ -41,14 +41,19 @@ export function replaceValues(
     if (output.length + bytes.length > MAX_DOCUMENT_BYTES) throw documentTooLarge();
     output.add(bytes);
   };
+  const hasPendingBefore = (end: number) => pending.length > 0 && pending.at(-1)!.start < end;
   const copy = ({ start, end }: Span) => {
     let at = start;
-    while (pending.length > 0 && pending.at(-1)!.start < end) {
+    while (hasPendingBefore(end)) {
       const span = pending.pop()!;
       write(text.subarray(at, span.start));
       const mark = output.length;
-      copy(span);
-      const changed = change(output.bytes.subarray(mark, output.length), span);
+      const hasInnerChanges = hasPendingBefore(span.end);
+      if (hasInnerChanges) copy(span);
+      const value = hasInnerChanges
+        ? output.bytes.subarray(mark, output.length)
+        : text.subarray(span.start, span.end);
+      const changed = change(value, span);
       budget.spend(1, changed.length);
       mayBeDeeper ||= isOpening(changed[0]);
       output.length = mark;
@@ -124,7 +129,7 @@ function memberStart(text: Uint8Array, start: number): number {
 }
 
 /** Sorts values and drops repeated ones. */
-function inDocumentOrder(values: readonly Span[]): Span[] {
+function inDocumentOrder<Target extends Span>(values: readonly Target[]): Target[] {
   const sorted = values.toSorted((a, b) => a.start - b.start);
   return sorted.filter((span, i) => i === 0 || span.start !== sorted[i - 1]!.start);
 }

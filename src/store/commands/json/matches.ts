@@ -82,17 +82,26 @@ export function update<R extends Result>(
 ): (R | undefined)[] {
   const text = requireDocument(call);
   const budget = new WorkBudget(text.length);
-  const matches = selectValues(text, path, budget);
+  const matches = selectValues(text, path, budget).map(({ start, end }) => ({
+    start,
+    end,
+    result: undefined as R | undefined,
+  }));
   const targets = matches.filter((span) => hasType(text, span, type));
   if (path.isLegacy && targets.length === 0) throw missingPath(path, DESCRIPTIONS[type]);
-  const results = new Map<number, R>();
-  const changedText = replaceValues(text, targets, budget, (value, { start }) => {
+  const changedText = replaceValues(text, targets, budget, (value, target) => {
     const changed = change(value);
-    if (changed !== undefined) results.set(start, changed.result);
+    target.result = changed?.result;
     return changed?.value ?? value;
   });
-  if (results.size > 0) writeJson(call.database, call.key(1), changedText);
-  return (path.isLegacy ? targets : matches).map(({ start }) => results.get(start));
+  // A value that matches several times is changed once, and all its matches get that result.
+  const ordered = targets.toSorted((a, b) => a.start - b.start);
+  for (let i = 1; i < ordered.length; i++) {
+    if (ordered[i]!.start === ordered[i - 1]!.start) ordered[i]!.result = ordered[i - 1]!.result;
+  }
+  const isChanged = targets.some(({ result }) => result !== undefined);
+  if (isChanged) writeJson(call.database, call.key(1), changedText);
+  return (path.isLegacy ? targets : matches).map(({ result }) => result);
 }
 
 /** Replies with the results of update(). A legacy path gets the last result. */
