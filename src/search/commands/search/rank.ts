@@ -82,8 +82,13 @@ function* best(
   const compare = comparator(order);
   let candidates: Candidate[] = [];
   let last: Candidate | undefined;
-  for (let position = 0; position < documents.length; position++) {
-    if ((position + 1) % STEP_MATCHES === 0) yield;
+  // Values such as timestamps grow with the position, so the scan starts at the better end.
+  const end = documents.length - 1;
+  const isReversed =
+    end > MIN_BATCH && compareSortValues(valueAt(end), valueAt(0), order.descending) < 0;
+  for (let visited = 0; visited <= end; visited++) {
+    if ((visited + 1) % STEP_MATCHES === 0) yield;
+    const position = isReversed ? end - visited : visited;
     const value = valueAt(position);
     const difference = last ? compareSortValues(value, last.value, order.descending) : -1;
     if (difference > 0) continue;
