@@ -62,6 +62,8 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
   #pausedByWait = false;
   /** Reading is paused because the client exceeded its rate limit. */
   #pausedByPace = false;
+  /** Reading is paused until the search indexes have caught up with the client's writes. */
+  #pausedByIndexing = false;
   #paused = false;
   #closed = false;
   #isCutOff = false;
@@ -247,8 +249,14 @@ export abstract class ClientConnection<ClientState extends OpenConnection["sessi
     this.#updateReading();
   }
 
+  protected setPausedByIndexing(paused: boolean): void {
+    this.#pausedByIndexing = paused;
+    this.#updateReading();
+  }
+
   #updateReading(): void {
-    const paused = this.#pausedByBudget || this.#pausedByWait || this.#pausedByPace;
+    const paused =
+      this.#pausedByBudget || this.#pausedByWait || this.#pausedByPace || this.#pausedByIndexing;
     if (this.#paused === paused || this.#closed) return;
     this.#paused = paused;
     if (paused) this.stream.pause();

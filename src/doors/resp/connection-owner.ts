@@ -6,6 +6,7 @@ import type { ClientState } from "../../server/client-state.ts";
 import type { Channels } from "../../server/messages/channels.ts";
 import type { RingKeyspace } from "../../server/ring-keyspace.ts";
 import type { Arguments } from "../../store/arguments.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
 import type { Pace } from "../pace.ts";
 import type { InputOwner } from "./pending-input.ts";
@@ -20,6 +21,7 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>,
   readonly dispatcher: {
     execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome;
     mayReplyMuch(args: Arguments): boolean;
+    readonly store: Pick<EmbeddedStore, "search" | "types" | "isSmall">;
     readonly channels: Pick<Channels, "sendBuffered">;
     /** In a ring, forwards commands to the executor of their keys. */
     readonly ring?: Pick<RingKeyspace, "commands" | "ring"> | undefined;

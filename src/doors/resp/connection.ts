@@ -262,7 +262,8 @@ export class RespConnection
     const before = isPaced ? door.commandCount : 0;
     let outcome: FeedOutcome;
     try {
-      outcome = door.driver.feed(this, parts, total);
+      outcome =
+        total < BULK_BYTES ? door.driver.feed(this, parts, total) : this.#feedBulk(parts, total);
     } catch (error) {
       this.#refuseForMemory(error);
       return;
@@ -280,6 +281,21 @@ export class RespConnection
     if (again !== undefined) this.#pending.begin(again);
     if (later !== undefined) this.#waitFor(later);
     if (stopped) this.hold(this.#pending.bytes);
+  }
+
+  /** Runs a large input. If it changes indexed keys, reading pauses until they are indexed. */
+  #feedBulk(parts: readonly Uint8Array[], total: number): FeedOutcome {
+    const { driver, dispatcher } = this.#door;
+    const { store } = dispatcher;
+    // A small store indexes all writes in the next slice anyway.
+    if (store.search === undefined || store.isSmall) return driver.feed(this, parts, total);
+    const dirtyBytes = store.types.dirtyLength();
+    const outcome = driver.feed(this, parts, total);
+    if (store.types.dirtyLength() > dirtyBytes) {
+      this.setPausedByIndexing(true);
+      void store.search.indexes.caughtUp().then(() => this.setPausedByIndexing(false));
+    }
+    return outcome;
   }
 
   #spend(sent: Sent): void {
@@ -430,5 +446,7 @@ export class RespConnection
 }
 
 const EMPTY = new Uint8Array(0);
+/** Input of at least this size counts as a bulk load. */
+const BULK_BYTES = 16 * 1024;
 /** The next part of a reply waits while more than this many bytes are unread. */
 const MAX_AHEAD_BYTES = 1024 * 1024;

@@ -1,5 +1,6 @@
-// Updates the indexes of a table in the background, in one slice per event loop turn. Writers share
-// the thread, so longer slices slow them down when the indexes fall behind.
+// Updates the indexes of a table in the background, in one slice per event loop turn. A client that
+// writes in bulk waits for the indexes. Other writers share the thread, so longer slices slow them
+// down when the indexes fall behind.
 
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -26,7 +27,7 @@ const LAG_SLICES = 50;
 /** Limits a slice in runtimes whose clock does not advance within a turn. */
 const STEPS_PER_MS = 32;
 /** The number of dirty keys that an index may accumulate before it must keep up with the writers. */
-const MAX_PENDING_KEYS = 200_000;
+const MAX_PENDING_KEYS = 50_000;
 /** Above this fraction of maxmemory, dirty keys may not accumulate, so that their memory counts. */
 const SCARCE_MEMORY_SHARE = 1 / 8;
 
@@ -41,6 +42,10 @@ export class Indexer {
   #turn = 0;
   /** The number of consecutive slices that have left work undone. */
   #busySlices = 0;
+  /** The functions that resume the bulk writers. */
+  readonly #waitingWriters: (() => void)[] = [];
+  /** The number of dirty keys after the last slice for which bulk writers waited. */
+  #backlog = 0;
   #isScheduled = false;
   #isClosed = false;
 
@@ -67,6 +72,16 @@ export class Indexer {
   /** Stops without calling the kernel, which may have trapped. */
   close(): void {
     this.#isClosed = true;
+    this.#resumeWriters();
+  }
+
+  /** Resolves when no key is dirty, or when other writers keep the backlog from shrinking. */
+  caughtUp(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#waitingWriters.push(resolve);
+      this.#backlog = Number.POSITIVE_INFINITY;
+      this.schedule();
+    });
   }
 
   /** Moves the kernel's dirty keys to the indexes. */
@@ -76,7 +91,8 @@ export class Indexer {
 
   /** Runs a slice in the next turn. */
   schedule(): void {
-    if (this.#isScheduled || (this.#indexes.length === 0 && this.#store.searchBytes === 0)) return;
+    const isUnused = this.#indexes.length === 0 && this.#store.searchBytes === 0;
+    if (this.#isScheduled || (isUnused && !this.#hasWaitingWriters)) return;
     this.#isScheduled = true;
     if (this.#runtime.nextTurn === undefined) this.#runtime.after(0, this.#slice);
     else this.#runtime.nextTurn(this.#slice);
@@ -87,7 +103,7 @@ export class Indexer {
     // While changes are held, the table has the partial writes of a script.
     if (this.#isClosed || this.#store.changes.isHeld) return;
     const isLagging = this.#busySlices >= LAG_SLICES && this.#store.types.dirtyLength() !== 0;
-    const lengthMs = isLagging ? LAGGING_SLICE_MS : SLICE_MS;
+    const lengthMs = isLagging && !this.#hasWaitingWriters ? LAGGING_SLICE_MS : SLICE_MS;
     const end = this.#runtime.monotonic() + lengthMs;
     for (const live of this.#indexes) live.suspendIfIdle();
     this.collect();
@@ -96,7 +112,8 @@ export class Indexer {
       hasMore = this.#step();
       if (this.#runtime.monotonic() >= end) break;
     }
-    this.#limitBacklog();
+    if (this.#hasWaitingWriters) this.#checkProgress();
+    if (!this.#hasWaitingWriters) this.#limitBacklog();
     this.#chargeMemory();
     this.#busySlices = hasMore ? this.#busySlices + 1 : 0;
     if (hasMore) this.schedule();
@@ -107,11 +124,27 @@ export class Indexer {
     for (let left = this.#indexes.length; left > 0; left--) {
       this.#turn = (this.#turn + 1) % this.#indexes.length;
       const live = this.#indexes[this.#turn]!;
+      const hasUpdated = live.update() !== 0;
+      if (this.#hasWaitingWriters && live.pendingKeys !== 0) return true;
       // Continuous writes must not starve the scan or the linking of vectors.
-      live.update();
-      if (live.build() || live.index.maintain() || live.pendingKeys !== 0) return true;
+      if (live.build() || live.index.maintain() || live.pendingKeys !== 0 || hasUpdated)
+        return true;
     }
     return false;
+  }
+
+  get #hasWaitingWriters(): boolean {
+    return this.#waitingWriters.length !== 0;
+  }
+
+  #checkProgress(): void {
+    const before = this.#backlog;
+    this.#backlog = this.#indexes.reduce((sum, { pendingKeys }) => sum + pendingKeys, 0);
+    if (this.#backlog === 0 || this.#backlog >= before) this.#resumeWriters();
+  }
+
+  #resumeWriters(): void {
+    for (const resume of this.#waitingWriters.splice(0)) resume();
   }
 
   #limitBacklog(): void {

@@ -90,6 +90,10 @@ export class TableIndexes implements IndexedTable {
     this.#indexer.schedule();
   }
 
+  caughtUp(): Promise<void> {
+    return this.#indexer.caughtUp();
+  }
+
   counters(): SearchCounters {
     const { indexes } = this.#indexer;
     const sum = (of: (live: LiveIndex) => number) => indexes.reduce((n, live) => n + of(live), 0);

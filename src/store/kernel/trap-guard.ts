@@ -151,6 +151,7 @@ export class TrapGuard {
       after: (delayMs, task) => runtime.after(delayMs, contained(task)),
       every: (periodMs, task) => runtime.every(periodMs, contained(task)),
       endOfTurn: (task) => runtime.endOfTurn(contained(task)),
+      heap: () => runtime.heap?.(),
       ...(runtime.nextTurn && { nextTurn: (task) => runtime.nextTurn!(contained(task)) }),
     };
   }

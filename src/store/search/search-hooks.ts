@@ -3,6 +3,10 @@
 export interface SearchHooks {
   /** Schedules a slice of background work. */
   wake(): void;
+  readonly indexes: {
+    /** Resolves when a client that writes in bulk may continue. */
+    caughtUp(): Promise<void>;
+  };
   counters(): SearchCounters;
   /** Stops all indexing. */
   close(): void;

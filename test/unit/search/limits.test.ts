@@ -1,9 +1,9 @@
 // Short commands must neither block a node for long nor exhaust its memory.
 
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import { VectorMemory } from "../../../src/search/vector/vector-memory.ts";
-import { failed, TestNode } from "../doors/resp/node-under-test.ts";
+import { failed, TestNode, TestRuntime } from "../doors/resp/node-under-test.ts";
 import { connect } from "./commands/search-client.ts";
 import { searchBytes, vectorField } from "./vector/checked-vectors.ts";
 
@@ -21,7 +21,7 @@ async function start(settings: Partial<SettingValues> = {}) {
   await run("FT.CREATE i SCHEMA t TAG");
   const fill = (count: number) =>
     writer.send(...times(count, (n) => ["HSET", `${n}`, "t", `${n}`]));
-  return { node, run, fill };
+  return { node, run, writer, fill };
 }
 
 describe("the JavaScript heap", () => {
@@ -56,19 +56,47 @@ describe("the JavaScript heap", () => {
   });
 });
 
-it("does not index its whole backlog in one slice when memory becomes scarce", async () => {
-  const { node, run, fill } = await start();
-  const slices: (() => void)[] = [];
-  vi.spyOn(node.runtime, "nextTurn").mockImplementation((task) => slices.push(task));
-  const pendingAfterSlice = async () => {
-    await node.runtime.advance(1);
-    for (const slice of slices.splice(0)) slice();
-    return Number(/pending_keys:(\d+)/.exec(String(await run("INFO search")))![1]);
-  };
-  fill(5000);
-  expect(await pendingAfterSlice()).toBeGreaterThan(3000);
-  await run("CONFIG SET maxmemory 1mb");
-  expect(await pendingAfterSlice()).toBeGreaterThan(2000);
+describe("a backlog of changed keys", () => {
+  /** Starts a node whose slices run one at a time. */
+  async function startStepwise(settings: Partial<SettingValues> = {}) {
+    const slices: (() => void)[] = [];
+    const nextTurn = vi.spyOn(TestRuntime.prototype, "nextTurn");
+    onTestFinished(() => nextTurn.mockRestore());
+    nextTurn.mockImplementation((task) => slices.push(task));
+    const started = await start(settings);
+    const pendingAfterSlice = async () => {
+      for (const slice of slices.splice(0)) slice();
+      return Number(/pending_keys:(\d+)/.exec(String(await started.run("INFO search")))![1]);
+    };
+    return { ...started, pendingAfterSlice };
+  }
+
+  it("pauses a bulk writer, and is indexed in slices even if memory is scarce", async () => {
+    const { node, writer, fill, pendingAfterSlice } = await startStepwise({ maxMemoryBytes: MIB });
+    const other = node.connect();
+    fill(3000);
+    other.send(...times(3000, () => ["GET", "key"]));
+    expect(await pendingAfterSlice()).toBeGreaterThan(1000);
+    expect([writer.paused, other.paused]).toEqual([true, false]);
+    while ((await pendingAfterSlice()) !== 0);
+    expect(writer.paused).toBe(false);
+  });
+
+  it("resumes a bulk writer when the index is dropped", async () => {
+    const { run, writer, fill, pendingAfterSlice } = await startStepwise();
+    fill(3000);
+    await run("FT.DROPINDEX i");
+    await pendingAfterSlice();
+    expect(writer.paused).toBe(false);
+  });
+
+  it("is not indexed in one slice when memory becomes scarce", async () => {
+    const { run, writer, pendingAfterSlice } = await startStepwise();
+    for (let n = 0; n < 5000; n++) writer.send(["HSET", `${n}`, "t", "a"]);
+    expect(await pendingAfterSlice()).toBeGreaterThan(3000);
+    await run("CONFIG SET maxmemory 1mb");
+    expect(await pendingAfterSlice()).toBeGreaterThan(2000);
+  });
 });
 
 it("limits the bytes that an expression processes for one row", async () => {
