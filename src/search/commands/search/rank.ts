@@ -38,6 +38,8 @@ interface Candidate extends Ranked {
 }
 
 const STEP_MATCHES = 500;
+/** The matches of one step if each sort value is read from its document, which may be large. */
+const STEP_DOCUMENTS = 16;
 /** The minimum number of candidates that are collected between two sorts. */
 const MIN_BATCH = 32;
 
@@ -80,6 +82,7 @@ function* best(
   const { documents } = matches;
   const valueAt = sortValues(view, matches, order);
   const compare = comparator(order);
+  const stepMatches = readsDocuments(view, order) ? STEP_DOCUMENTS : STEP_MATCHES;
   let candidates: Candidate[] = [];
   let last: Candidate | undefined;
   // Values such as timestamps grow with the position, so the scan starts at the better end.
@@ -87,7 +90,7 @@ function* best(
   const isReversed =
     end > MIN_BATCH && compareSortValues(valueAt(end), valueAt(0), order.descending) < 0;
   for (let visited = 0; visited <= end; visited++) {
-    if ((visited + 1) % STEP_MATCHES === 0) yield;
+    if ((visited + 1) % stepMatches === 0) yield;
     const position = isReversed ? end - visited : visited;
     const value = valueAt(position);
     const difference = last ? compareSortValues(value, last.value, order.descending) : -1;
@@ -109,6 +112,12 @@ export function* firstInOrder<Item>(
 ): Computation<Item[]> {
   const all = items.length <= STEP_MATCHES ? items.sort(compare) : yield* sorted(items, compare);
   return all.slice(0, count);
+}
+
+function readsDocuments({ definition }: IndexView, order: Order): boolean {
+  if (order.by !== "field") return false;
+  const { sortable, type } = definition.fields[order.field]!;
+  return !sortable && type !== "numeric";
 }
 
 function sortValues(
