@@ -176,13 +176,12 @@ describe("the package", () => {
     expect(compiled).toContain("dist/types.wasm");
   });
 
-  it("takes less than 10 MB, and less than 12 MB in disk blocks of 4 KiB", () => {
+  it("takes less than 10 MB, also in disk blocks of 4 KiB", () => {
     const sizes = installed.files.map(
       (file) => statSync(join(installed.folder, "node_modules/ringlet", file)).size,
     );
     const blocks = sizes.reduce((sum, size) => sum + Math.ceil(size / 4096), 0);
-    expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(10_000_000);
-    expect(blocks * 4096).toBeLessThan(12_000_000);
+    expect(blocks * 4096).toBeLessThan(10_000_000);
   });
 
   it("has stack traces that name functions and lead to readable code", async () => {
