@@ -4,6 +4,10 @@ import { afterAnyTime } from "../../base/long-timer.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { afterTurn } from "./after-turn.ts";
 
+/** V8's heap limit includes the young generation, which cannot hold lasting data. */
+const MAX_YOUNG_BYTES = 192 * 1024 * 1024;
+const MAX_YOUNG_SHARE = 0.25;
+
 export const nodeRuntime: Runtime = {
   now: () => Date.now(),
   monotonic: () => performance.now(),
@@ -20,7 +24,9 @@ export const nodeRuntime: Runtime = {
     // Bun does not run on V8, and only imitates these statistics.
     if ("bun" in process.versions) return undefined;
     const heap = process.getBuiltinModule?.("node:v8").getHeapStatistics();
-    return heap && { usedBytes: heap.used_heap_size, limitBytes: heap.heap_size_limit };
+    if (heap === undefined) return undefined;
+    const youngBytes = Math.min(heap.heap_size_limit * MAX_YOUNG_SHARE, MAX_YOUNG_BYTES);
+    return { usedBytes: heap.used_heap_size, limitBytes: heap.heap_size_limit - youngBytes };
   },
 };
 
