@@ -5,8 +5,10 @@ import { GrowingBytes } from "../../base/growing-bytes.ts";
 import {
   documentTooDeep,
   documentTooLarge,
+  MAX_CHANGES,
   MAX_DOCUMENT_BYTES,
   MAX_DOCUMENT_DEPTH,
+  tooManyChanges,
   type WorkBudget,
 } from "./limits.ts";
 import {
@@ -34,6 +36,7 @@ export function replaceValues<Target extends Span>(
   budget: WorkBudget,
   change: (value: Uint8Array, span: Target) => Uint8Array,
 ): Uint8Array {
+  if (values.length > MAX_CHANGES) throw tooManyChanges();
   const pending = inDocumentOrder(values).reverse();
   const output = new GrowingBytes(text.length + SPARE_BYTES);
   let mayBeDeeper = false;

@@ -12,6 +12,8 @@ export const MAX_PATH_BYTES = 64 * 1024;
 export const MAX_PATH_DEPTH = 32;
 /** The maximum number of values that a path, or any prefix of the path, may match. */
 export const MAX_MATCHES = 1_000_000;
+/** The maximum number of values that one path may replace. */
+export const MAX_CHANGES = 250_000;
 
 export const documentTooLarge = (): CommandError =>
   new CommandError(
@@ -26,6 +28,11 @@ export const documentTooDeep = (): CommandError =>
 export const tooManyMatches = (): CommandError =>
   new CommandError(
     `ERR the JSONPath matches more than ${MAX_MATCHES} values. Nothing was changed: use a more specific path`,
+  );
+
+export const tooManyChanges = (): CommandError =>
+  new CommandError(
+    `ERR a JSONPath can change at most ${MAX_CHANGES} values. Nothing was changed: use several commands with slices such as [0:${MAX_CHANGES}]`,
   );
 
 /** A unit of work is the cost of scanning one byte. */

@@ -123,6 +123,13 @@ it("limits the work of all JSONPaths on a document together", async () => {
   expect(JSON.stringify(await run("FT.INFO i"))).toContain("too much work");
 });
 
+it("limits the number of values that a JSONPath changes", async () => {
+  const run = connect();
+  await run("JSON.SET a $", `[${"0,".repeat(250_000)}0]`);
+  expect(await run("JSON.NUMINCRBY a $[*] 1")).toEqual(failure("at most 250000 values"));
+  expect(await run("JSON.NUMINCRBY a $[0,1,0] 1")).toBe("[1,1,1]");
+});
+
 it("limits the number of fields that hold vectors", () => {
   const memory = new VectorMemory(() => new WebAssembly.Module(searchBytes));
   const addField = () => {
