@@ -260,6 +260,7 @@ async function offlinePage() {
   const { output } = await build({
     input: join(dist, "runtime/web/offline/exports.js"),
     platform: "browser",
+    plugins: [leaveOutCommandDocs()],
     write: false,
     output: {
       entryFileNames: "lib/offline.js",
@@ -268,6 +269,16 @@ async function offlinePage() {
     },
   });
   return output[0];
+}
+
+/** Removes the texts that only COMMAND DOCS returns, because a page does not have that command. */
+function leaveOutCommandDocs() {
+  const text = /\b((?:summary|complexity):\s*)"(?:[^"\\]|\\.)*"/g;
+  return {
+    name: "leave-out-command-docs",
+    transform: (code, id) =>
+      id.startsWith(join(dist, "store/commands")) ? code.replace(text, '$1""') : undefined,
+  };
 }
 
 /** Imports ws as "#ws", which package.json maps to the package, or for bundlers to wsAsModule(). */
