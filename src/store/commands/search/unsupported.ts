@@ -4,12 +4,15 @@
 import { type Command, CommandError } from "../command.ts";
 import { READING } from "./family.ts";
 
+/** The documentation omits the commands with this summary from its tables. */
+export const UNSUPPORTED_SUMMARY = "Not supported. Returns an error.";
+
 const refused = (name: string): Command => ({
   ...READING,
   name,
   arity: -1,
   syntax: "[arg [arg ...]]",
-  summary: "Not supported. Returns an error.",
+  summary: UNSUPPORTED_SUMMARY,
   run() {
     throw new CommandError(
       `ERR ${name.toUpperCase()} is not supported by Ringlet: docs/search.md lists the supported features`,
