@@ -30,7 +30,7 @@ export function writeJson(database: Database, key: Key, text: Uint8Array): void 
 }
 
 /** Returns true if an entry, which may be 0, is a JSON document. */
-export const isJson = (database: Database, entry: Entry): boolean =>
+const isJson = (database: Database, entry: Entry): boolean =>
   entry !== 0 && database.valueType(entry) === JSON_TYPE;
 
 /** Like readJson(), for an entry. Returns undefined for any other type, and counts no access. */

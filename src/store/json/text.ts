@@ -76,13 +76,10 @@ export function stringBytes(text: Uint8Array, span: Span): Uint8Array {
   return content.includes(BACKSLASH) ? fromLatin1(JSON.parse(sourceOf(text, span))) : content;
 }
 
-/** Returns the elements of an array, or the values of an object. */
-export function elementsOf(text: Uint8Array, span: Span): Span[] {
-  const elements: Span[] = [];
-  for (const child = new Children(text, span.start); child.next(); ) {
-    elements.push({ start: child.start, end: child.end });
-  }
-  return elements;
+/** Returns a double as JSON, with a fraction or an exponent so that it does not become an integer. */
+export function doubleText(value: number): string {
+  const text = Object.is(value, -0) ? "-0" : String(value).replace("e+", "e");
+  return /[.e]/.test(text) ? text : `${text}.0`;
 }
 
 /** Returns the number of elements or members of the array or object at `start`. */

@@ -3,7 +3,7 @@
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import { type JsonValue, wholeValue } from "../../json/compare.ts";
-import { integerOf, isNumberAt, numberOf } from "../../json/text.ts";
+import { doubleText, integerOf, isNumberAt, numberOf } from "../../json/text.ts";
 import type { Reply } from "../../reply.ts";
 import { type Call, CommandError } from "../command.ts";
 import { readPath, readValue } from "./family.ts";
@@ -52,7 +52,5 @@ function calculate(a: bigint | number, operator: Operator, b: bigint | number): 
   }
   const double = operator === "+" ? Number(a) + Number(b) : Number(a) * Number(b);
   if (!Number.isFinite(double)) throw new CommandError("ERR result is not a number");
-  const text = String(double).replace("e+", "e");
-  // The fraction keeps a whole double from becoming an integer.
-  return /[.e]/.test(text) ? text : `${text}.0`;
+  return doubleText(double);
 }

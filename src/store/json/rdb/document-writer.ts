@@ -9,6 +9,7 @@ import {
   MAX_DOCUMENT_BYTES,
   MAX_DOCUMENT_DEPTH,
 } from "../limits.ts";
+import { doubleText } from "../text.ts";
 
 export class DocumentWriter {
   readonly #output = new GrowingBytes();
@@ -31,10 +32,8 @@ export class DocumentWriter {
     this.raw(JSON.stringify(latin1(utf8)));
   }
 
-  /** Writes a number with a fraction or an exponent, so that it does not become an integer. */
   float(value: number): void {
-    const text = Object.is(value, -0) ? "-0" : String(value).replace("e+", "e");
-    this.raw(/[.e]/.test(text) ? text : `${text}.0`);
+    this.raw(doubleText(value));
   }
 
   /** Writes an array, and calls `element` to write each element. */
