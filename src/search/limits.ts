@@ -24,3 +24,9 @@ export const MAX_RESULTS = 1_000_000;
 export const MAX_RETURN_ARGUMENTS = 4096;
 /** The maximum total size of the documents that one FT.SEARCH returns. */
 export const MAX_RESULT_BYTES = 512 * 1024 * 1024;
+
+/** Returns the total length of the strings in plain data, with one more byte for each string. */
+export function textBytes(data: unknown): number {
+  if (typeof data === "string") return data.length + 1;
+  return Object.values(data ?? {}).reduce((sum: number, part) => sum + textBytes(part), 0);
+}

@@ -1,4 +1,4 @@
-// Numbers in the arguments and replies of FT.* commands.
+// Numbers in documents and in the arguments of FT.* commands.
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const INFINITY = /^[+-]?inf(?:inity)?$/i;
@@ -9,3 +9,6 @@ export function parseNumber(text: string): number {
   if (!INFINITY.test(text)) return Number.NaN;
   return text[0] === "-" ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
 }
+
+/** Parses the value of a field, which may have white space around the number. */
+export const parseStoredNumber = (text: string): number => parseNumber(text.trim());

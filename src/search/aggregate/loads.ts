@@ -7,9 +7,10 @@ import { selectValues } from "../../store/json/select.ts";
 import { numberOf, type Span, sourceOf, stringBytes, typeOf } from "../../store/json/text.ts";
 import type { ByteString, IndexDefinition } from "../definition.ts";
 import type { IndexView, Matches } from "../index/view.ts";
+import { parseStoredNumber } from "../numbers.ts";
 import { pathBudget, type StoredDocument } from "../stored-document.ts";
 import { checkRowsBytes } from "./limits.ts";
-import { type Row, sizeOf, toNumber, type Value } from "./value.ts";
+import { type Row, sizeOf, type Value } from "./value.ts";
 
 /** The slot that holds the key in the row of a document. */
 export const KEY_SLOT = 0;
@@ -135,7 +136,8 @@ function hashField(document: StoredDocument, { identifier, isNumeric }: FieldSou
   const bytes = document.kind === "hash" ? document.field(identifier) : undefined;
   if (bytes === undefined) return null;
   const text = latin1(bytes);
-  return isNumeric ? (toNumber(text) ?? text) : text;
+  const number = isNumeric ? parseStoredNumber(text) : Number.NaN;
+  return Number.isNaN(number) ? text : number;
 }
 
 function jsonValue(text: Uint8Array, span: Span, isNumeric: boolean): Value {

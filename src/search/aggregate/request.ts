@@ -9,6 +9,7 @@ import {
 } from "../commands/query-options.ts";
 import type { ByteString } from "../definition.ts";
 import { excerpt } from "../errors.ts";
+import { textBytes } from "../limits.ts";
 import { badArguments, WordReader } from "../word-reader.ts";
 import type { CursorOptions } from "./cursors.ts";
 import { MAX_CURSOR_IDLE_MS, MAX_PIPELINE_BYTES, MAX_PIPELINE_ITEMS } from "./limits.ts";
@@ -196,10 +197,4 @@ function checkCount(count: number): void {
   throw new CommandError(
     `ERR A pipeline can have at most ${MAX_PIPELINE_ITEMS} steps, and a step as many arguments`,
   );
-}
-
-/** Returns the total length of the strings in plain data, with one separator for each string. */
-function textBytes(data: unknown): number {
-  if (typeof data === "string") return data.length + 1;
-  return Object.values(data ?? {}).reduce((sum: number, part) => sum + textBytes(part), 0);
 }

@@ -35,14 +35,14 @@ function createCommand(index: IndexDefinition): Words {
       NOFREQS: index.noFrequencies,
     }),
     "SCHEMA",
-    ...index.fields.flatMap(fieldWords),
+    ...index.fields.flatMap((field) => fieldWords(field, index.on)),
   ];
 }
 
-function fieldWords(field: Field): Words {
+function fieldWords(field: Field, on: IndexDefinition["on"]): Words {
   return [
     ...[field.identifier, "AS", field.name, field.type.toUpperCase()],
-    ...typeWords(field),
+    ...typeWords(field, on),
     ...options({
       WITHSUFFIXTRIE: field.suffixTrie,
       INDEXEMPTY: field.indexEmpty,
@@ -54,13 +54,14 @@ function fieldWords(field: Field): Words {
   ];
 }
 
-function typeWords(field: Field): Words {
+function typeWords(field: Field, on: IndexDefinition["on"]): Words {
   switch (field.type) {
     case "text":
       return options({ WEIGHT: field.weight, NOSTEM: field.noStem });
     case "tag":
       return options({
-        SEPARATOR: field.separator || undefined,
+        // JSON has no separator by default.
+        SEPARATOR: on === "json" && field.separator === "" ? undefined : field.separator,
         CASESENSITIVE: field.caseSensitive,
       });
     case "vector":

@@ -5,7 +5,7 @@ import { compileExpression } from "../aggregate/expression/compile.ts";
 import type { Expression } from "../aggregate/expression/operators.ts";
 import { isTrue } from "../aggregate/value.ts";
 import type { ByteString, IndexDefinition } from "../definition.ts";
-import { parseNumber } from "../numbers.ts";
+import { parseStoredNumber } from "../numbers.ts";
 import type { StoredDocument } from "../stored-document.ts";
 import { ValueReader } from "./field-values.ts";
 
@@ -42,7 +42,7 @@ function property({ fields }: IndexDefinition, name: ByteString): Expression<Can
   const reader = new ValueReader(field?.identifier ?? name);
   return ({ stored }) => {
     const text = reader.first(stored) ?? null;
-    const number = field?.type === "numeric" ? parseNumber(text ?? "") : Number.NaN;
+    const number = field?.type === "numeric" ? parseStoredNumber(text ?? "") : Number.NaN;
     return Number.isNaN(number) ? text : number;
   };
 }

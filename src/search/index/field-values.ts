@@ -10,7 +10,7 @@ import { selectValues } from "../../store/json/select.ts";
 import { Children, type JsonType, type Span, stringBytes, typeOf } from "../../store/json/text.ts";
 import type { ByteString, Field, TagField, VectorField } from "../definition.ts";
 import { excerpt } from "../errors.ts";
-import { parseNumber } from "../numbers.ts";
+import { parseNumber, parseStoredNumber } from "../numbers.ts";
 import type { StoredDocument } from "../stored-document.ts";
 import { foldCase } from "../text/unicode.ts";
 
@@ -95,7 +95,7 @@ export class ValueReader {
 
 /** Parses the value of a NUMERIC field. Throws CommandError. */
 export function toNumber(value: Uint8Array): number {
-  const number = parseNumber(shortText(value).trim());
+  const number = parseStoredNumber(shortText(value));
   if (Number.isNaN(number)) throw invalid("numeric value", value);
   return number;
 }

@@ -4,7 +4,7 @@ import { RingletError } from "../../base/errors.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import type { Computation } from "../../store/slices/computation.ts";
 import type { ByteString, IndexDefinition } from "../definition.ts";
-import { parseNumber } from "../numbers.ts";
+import { parseStoredNumber } from "../numbers.ts";
 import type { ReadDocument, StoredDocument } from "../stored-document.ts";
 import type { VectorMemory } from "../vector/vector-memory.ts";
 import { Digest } from "./digest.ts";
@@ -219,7 +219,7 @@ export class SearchIndex {
   }
 
   #readScore(stored: StoredDocument): number {
-    const score = parseNumber(this.#scoreReader?.first(stored) ?? "");
+    const score = parseStoredNumber(this.#scoreReader?.first(stored) ?? "");
     return Number.isFinite(score) ? score : this.definition.score;
   }
 

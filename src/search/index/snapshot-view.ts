@@ -2,7 +2,7 @@
 
 import type { Computation } from "../../store/slices/computation.ts";
 import type { ByteString, IndexDefinition } from "../definition.ts";
-import { parseNumber } from "../numbers.ts";
+import { parseStoredNumber } from "../numbers.ts";
 import type { Query } from "../query/tree.ts";
 import type { ReadDocument } from "../stored-document.ts";
 import type { QueryContext } from "./evaluation/context.ts";
@@ -52,7 +52,7 @@ export class SnapshotView implements IndexView {
     const stored = this.read(this.key(document));
     const text = stored?.kind === this.definition.on ? readers[field]!.first(stored) : undefined;
     if (!isNumeric || text === undefined) return text;
-    const number = parseNumber(text.trim());
+    const number = parseStoredNumber(text);
     return Number.isNaN(number) ? undefined : number;
   }
 

@@ -5,7 +5,7 @@ import { parsePath } from "../../../store/json/path.ts";
 import type { ByteString, IndexDefinition } from "../../definition.ts";
 import { excerpt, unsupported } from "../../errors.ts";
 import { documentFilter } from "../../index/document-filter.ts";
-import { MAX_DEFINITION_BYTES, MAX_FIELDS, MAX_TEXT_FIELDS } from "../../limits.ts";
+import { MAX_DEFINITION_BYTES, MAX_FIELDS, MAX_TEXT_FIELDS, textBytes } from "../../limits.ts";
 import type { WordReader } from "../../word-reader.ts";
 import { readLanguage } from "../query-options.ts";
 import { readField } from "./parse-field.ts";
@@ -109,13 +109,6 @@ function withFields(index: IndexDefinition, words: WordReader): IndexDefinition 
   if (textBytes(extended) > MAX_DEFINITION_BYTES) throw tooLarge(`${MAX_DEFINITION_BYTES} bytes`);
   checkSyntax(extended);
   return extended;
-}
-
-/** Returns the total length of the strings in a value, with one more byte for each string. */
-function textBytes(value: unknown): number {
-  if (typeof value === "string") return value.length + 1;
-  if (typeof value !== "object" || value === null) return 0;
-  return Object.values(value).reduce<number>((sum, part) => sum + textBytes(part), 0);
 }
 
 function tooLarge(limit: string): CommandError {

@@ -26,8 +26,7 @@ export const FIELD_FLAGS = {
 
 const ELEMENT_TYPES = ["FLOAT32", "FLOAT64", "FLOAT16", "BFLOAT16", "INT8", "UINT8"] as const;
 const DEFAULT_HNSW = { m: 16, efConstruction: 200, efRuntime: 10, epsilon: 0.01 } as const;
-/** The words that can follow a field's identifier. */
-const AFTER_IDENTIFIER = /^(?:AS|TEXT|TAG|NUMERIC|GEO|VECTOR)$/;
+const FIELD_TYPE = /^(?:TEXT|TAG|NUMERIC|GEO|VECTOR)$/;
 
 interface Names {
   readonly identifier: ByteString;
@@ -73,13 +72,15 @@ function readType(words: WordReader, names: Names, on: IndexDefinition["on"]): F
 
 /** Reads the next option of a field. Returns undefined if the field has no more options. */
 function readFieldOption(words: WordReader, type: Field["type"]): Partial<Field> | undefined {
+  // In `title TEXT noindex AS hidden TAG`, "noindex" is the next field.
+  if (words.peek(1) === "AS" && FIELD_TYPE.test(words.peek(3))) return undefined;
   const flag = ownValue(FIELD_FLAGS, words.peek());
   if (flag?.types.some((candidate) => candidate === type)) {
     words.keyword();
     return { [flag.property]: true };
   }
   // In `name TEXT weight NUMERIC`, "weight" is the next field.
-  if (AFTER_IDENTIFIER.test(words.peek(1))) return undefined;
+  if (FIELD_TYPE.test(words.peek(1))) return undefined;
   if (type === "text" && words.take("WEIGHT")) return { weight: words.number("WEIGHT") };
   if (type === "text" && words.take("PHONETIC")) {
     throw unsupported("PHONETIC", "remove the option, and search with %fuzzy% terms");
