@@ -12,6 +12,7 @@ export const jsonArrpop: Command = {
   name: "json.arrpop",
   arity: -2,
   syntax: "key [path [index]]",
+  keyFlags: [["RW", "access", "delete"]],
   summary: "Removes and returns an element of the arrays at a path, by default the last.",
   run(call) {
     const { args, reply } = call;

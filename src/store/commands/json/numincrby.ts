@@ -9,6 +9,7 @@ export const jsonNumincrby: Command = {
   name: "json.numincrby",
   arity: 4,
   syntax: "key path value:double",
+  keyFlags: [["RW", "access", "update"]],
   summary: "Adds a number to the numbers at a path.",
   run(call) {
     runArithmetic(call, "+");

@@ -9,6 +9,7 @@ export const jsonNummultby: Command = {
   name: "json.nummultby",
   arity: 4,
   syntax: "key path value:double",
+  keyFlags: [["RW", "access", "update"]],
   summary: "Multiplies the numbers at a path by a number.",
   run(call) {
     runArithmetic(call, "*");

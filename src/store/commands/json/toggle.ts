@@ -12,6 +12,7 @@ export const jsonToggle: Command = {
   arity: 3,
   syntax: "key path",
   since: "2.0.0",
+  keyFlags: [["RW", "access", "update"]],
   summary: "Inverts the booleans at a path.",
   run(call) {
     const { args, reply } = call;
