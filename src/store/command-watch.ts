@@ -19,4 +19,6 @@ export interface WatchedCommand<Store> {
 export interface CommandWatch<Store> {
   /** Runs a command by calling `run`, and observes its effects. */
   around<T>(watched: WatchedCommand<Store>, run: () => T): T;
+  /** Reports a deleted key that is not among the arguments of its command. */
+  deleted(database: number, key: Uint8Array): void;
 }

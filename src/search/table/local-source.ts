@@ -58,7 +58,10 @@ export class LocalSource implements SearchSource {
     const { store } = this.#indexes;
     const database = store.databases[this.#database]!;
     for (const keys of coveredKeys(store, this.#database, index)) {
-      for (const key of keys) database.remove(store.place(fromLatin1(key)));
+      for (const key of keys.map((text) => fromLatin1(text))) {
+        database.remove(store.place(key));
+        store.watch?.deleted(database.index, key);
+      }
       yield;
     }
   }

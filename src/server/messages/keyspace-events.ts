@@ -65,6 +65,10 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     return result;
   }
 
+  deleted(database: number, key: Uint8Array): void {
+    this.#publish("gdel", { database, key });
+  }
+
   #aroundConsumer<T>(watched: WatchedCommand<EmbeddedStore>, run: () => T): T {
     const { args, store } = watched;
     const without = this.#look(watched, []).filter((one) => !hasConsumer(store, one, args));
@@ -101,7 +105,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     if (!key.existed && key.exists) this.#publish("nnew", key);
   }
 
-  #publish(event: string, key: ObservedKey): void {
+  #publish(event: string, key: Pick<ObservedKey, "database" | "key">): void {
     if (!this.#notifier.wanted.classes.has(event[0]!)) return;
     publishKeyEvent(this.#notifier, key, event.slice(1));
   }
