@@ -29,7 +29,7 @@ import { scratchFiles } from "../runtime/node/scratch-file.ts";
 import { tcpTransport } from "../runtime/node/tcp-transport.ts";
 import { RdbError } from "../store/rdb/rdb-error.ts";
 import { UsageError } from "./given.ts";
-import { askNode } from "./node-session.ts";
+import { askNode, replyText } from "./node-session.ts";
 import { CannotAskError, CannotSnapshotError } from "./refusals.ts";
 import { enableFailover, withConnection } from "./snapshot-connection.ts";
 import { SnapshotReader, SnapshotWriter } from "./snapshot-file.ts";
@@ -202,7 +202,7 @@ async function exportTo(
         );
       }
       writer.finish();
-      return `exported ${sent.records} records in ${streamsText(sent.streams!)} (${sent.bytes} bytes) to ${file}`;
+      return `exported ${sent.records} records in ${streamsText(sent.streams!)} (${sent.bytes} bytes) to ${file}${await indexesNote(options)}`;
     } finally {
       receiver.close();
       await listener.close();
@@ -211,6 +211,15 @@ async function exportTo(
     writer.abandon();
     throw error;
   }
+}
+
+/** Returns a warning if the node has search indexes, because a native snapshot has only keys. */
+async function indexesNote(options: SnapshotOptions): Promise<string> {
+  // The file is complete by now, so the export succeeds even if the node does not answer.
+  const info = await askNode(options, ["INFO", "search"]).catch(() => undefined);
+  if (info === undefined || info instanceof RingletError) return "";
+  if (!/^search_number_of_indexes:[1-9]/m.test(replyText(info))) return "";
+  return "; a native snapshot does not include the definitions of search indexes: export an RDB file to save them";
 }
 
 async function importSnapshot(options: SnapshotOptions, parts: Parts): Promise<string> {
@@ -238,7 +247,7 @@ async function importAof(
   parts: Parts,
 ): Promise<string> {
   const { replayAsCommands } = await import("../runtime/node/redis-files/aof/as-commands.ts");
-  const { truncationNote } = await import("../runtime/node/redis-files/rdb/import-rdb.ts");
+  const { replayNotes } = await import("../runtime/node/redis-files/rdb/import-rdb.ts");
   const replayed = await replayAsCommands(source, parts.codec, parts.progress).catch(
     (error: unknown) => {
       const isPlain = source.parts.length === 1 && !source.parts[0]!.file.isRdb;
@@ -260,7 +269,7 @@ async function importAof(
     const commands = oneStream(replayed.file);
     const { size } = replayed.file;
     await requireFit(commands, size, options, parts);
-    return (await send(commands, size, options, parts)) + truncationNote(replayed.truncatedBytes);
+    return (await send(commands, size, options, parts)) + replayNotes(replayed);
   } finally {
     replayed.file.close();
   }

@@ -106,6 +106,21 @@ describe("ringlet snapshot", () => {
     expect(readFileSync(file("snap")).includes("value 9")).toBe(false);
   });
 
+  it("imports the search indexes of an append-only file, and warns that an export omits them", async () => {
+    const { key, file } = directory();
+    const node = await startWithChannel(key);
+    const create = "FT._CREATEIFNX i SCHEMA t TAG".split(" ");
+    writeFileSync(file("appendonly.aof"), appendOnlyFile(create, ["HSET", "h", "t", "x"]));
+    // Importing a file again is harmless.
+    for (let round = 0; round < 2; round++) {
+      const into = await imported(node.entropy, file("appendonly.aof"), ...key);
+      expect([into.code, into.stderr]).toEqual([0, ""]);
+    }
+    expect(await send(node.port, ["FT.TAGVALS", "i", "t"])).toEqual(["*1\r\n$1\r\nx\r\n"]);
+    const out = await exported(node, file("snap"), ...key);
+    expect(out.stdout).toContain("does not include the definitions of search indexes");
+  });
+
   it("imports the append-only file of a Redis server", async () => {
     const { key, file } = directory();
     const target = await startWithChannel(key);

@@ -79,6 +79,8 @@ export class CommandRunner {
   }
 
   #failed(failure: CommandFailure): void {
+    // An existing search index is kept, so that a snapshot can be sent again.
+    if (failure.reason.endsWith("Index already exists")) return;
     if (!MISSING_KEY_ERROR.test(failure.reason)) {
       this.failure ??= failure;
       return;

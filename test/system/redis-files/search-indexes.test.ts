@@ -56,3 +56,32 @@ it("an import creates the indexes of an append-only file", async () => {
   await importInto(target, path);
   expect(String(await target.client.call("FT.SEARCH", "i", "red"))).toContain(",id,k,");
 });
+
+it("an import replays the internal commands of RediSearch, and reports those that fail", async () => {
+  const path = join(temporaryFolder(), "appendonly.aof");
+  const log = logOf(
+    "FT._CREATEIFNX i SCHEMA t TEXT",
+    "_FT._CREATEIFNX dropped SCHEMA t TEXT",
+    "_FT._CREATEIFNX shapes SCHEMA s GEOSHAPE",
+    "_FT._ALTERIFNX i SCHEMA ADD g TAG",
+    "FT._ALIASADDIFNX alias i",
+    "HSET k t red g x",
+    "FT._DROPIFX dropped _FORCEKEEPDOCS",
+  );
+  writeFileSync(path, log);
+  const target = await startStandalone();
+  expect(await importInto(target, path)).toMatch(/skipped 1 .*FT.CREATE "shapes".*GEOSHAPE/);
+  expect(await target.client.call("FT._LIST")).toEqual(["i"]);
+  expect(String(await target.client.call("FT.SEARCH", "alias", "@g:{x}"))).toContain(",id,k,");
+
+  writeFileSync(path, logOf("HSET k t red", "FT._DROPINDEXIFX unknown DD"));
+  await expect(importInto(target, path)).rejects.toThrow("Unknown index name");
+});
+
+it("an import says that the indexes in an RDB file of RediSearch must be created again", async () => {
+  const path = join(temporaryFolder(), "dump.rdb");
+  // A module ID is the name in base64url, followed by 10 bits of version.
+  const id = Buffer.from("ft_index0AA", "base64url").toString("latin1");
+  writeFileSync(path, `REDIS0011\xf7\x81${id}\x02\x01\0\xff${"\0".repeat(8)}`, "latin1");
+  expect(await importInto(await startStandalone(), path)).toContain("run FT.CREATE again");
+});

@@ -18,6 +18,7 @@ import { moduleKeysRefusal } from "../rdb/look-through.ts";
 import { type RdbFile, temporaryFile } from "../rdb/rdb-file.ts";
 import { type LoggedCommand, readLoggedCommands } from "./read-commands.ts";
 import { rewrite } from "./rewrite.ts";
+import { indexChangeOf } from "./search-commands.ts";
 import type { StagingNode } from "./staging-node.ts";
 
 export interface Replayed {
@@ -27,6 +28,8 @@ export interface Replayed {
   readonly truncatedBytes: number;
   /** The modules whose auxiliary data was left out. */
   readonly modules: ReadonlySet<string>;
+  /** Describes each change to a search index that was left out. */
+  readonly skippedIndexChanges: readonly string[];
 }
 
 /** Called for each replayed command, including SELECT. `name` is in lower case. */
@@ -66,11 +69,13 @@ export async function replay(
   const file = await temporaryFile((path) =>
     saveKeys(staging.connection, path, "redis", "collecting the replayed keys"),
   );
-  return { file, truncatedBytes, modules: replayer.modules };
+  const { modules, skippedIndexChanges } = replayer;
+  return { file, truncatedBytes, modules, skippedIndexChanges };
 }
 
 class Replayer {
   readonly modules = new Set<string>();
+  readonly skippedIndexChanges: string[] = [];
   readonly #staging: StagingNode;
   readonly #listener: CommandListener | undefined;
   readonly #totalBytes: number;
@@ -141,6 +146,12 @@ class Replayer {
         `${name.toUpperCase()} at byte ${offset} is out of place. Check the file with redis-check-aof`,
       );
     }
+    const change = indexChangeOf(name, logged);
+    if (change !== undefined) {
+      // The index may have an unsupported option, or be defined in the skipped data of a module.
+      this.#send(change.command, offset, { isOptional: !change.deletesKeys });
+      return;
+    }
     for (const command of rewrite(name, logged)) {
       if (!this.#staging.canReplay(command === logged ? name : nameOf(command))) {
         throw new RdbError(
@@ -156,11 +167,13 @@ class Replayer {
     this.#send([word("SELECT"), word(String(database))], offset);
   }
 
-  #send(command: Command, offset: number): void {
+  #send(command: Command, offset: number, { isOptional = false } = {}): void {
     this.#listener?.(nameOf(command), command);
     this.#unansweredBytes += weightOf(command);
     const failed = (reason: string | undefined) => {
-      if (reason !== undefined) this.#failure ??= failure(command, offset, reason);
+      if (reason === undefined) return;
+      if (isOptional) this.skippedIndexChanges.push(`${shown(command)}: ${reason}`);
+      else this.#failure ??= failure(command, offset, reason);
     };
     this.#staging.connection.client.send(
       command,

@@ -7,7 +7,7 @@ import { errorOf } from "../../../../entropy/commands/reply-values.ts";
 import { dumpFunctions } from "../../../../store/rdb/functions.ts";
 import { broken, RdbError } from "../../../../store/rdb/rdb-error.ts";
 import type { RdbInput } from "../../../../store/rdb/rdb-input.ts";
-import { replay } from "../aof/replay.ts";
+import { type Replayed, replay } from "../aof/replay.ts";
 import { StagingNode } from "../aof/staging-node.ts";
 import type { Progress } from "../progress.ts";
 import { misfit, newestStreamType, requireFit } from "./fit.ts";
@@ -29,6 +29,8 @@ export interface ImportOptions {
  */
 const PADDING = /^([\0\s]*|[0-9a-f]{40})$/;
 const MAX_PADDING_BYTES = 1024 * 1024;
+/** The names under which RediSearch and valkey-search store the definitions of their indexes. */
+const SEARCH_MODULES: ReadonlySet<string> = new Set(["ft_index0", "Vk-Search"]);
 
 /** Checks a source that consists of one RDB file. Returns undefined if it has commands. */
 export function checkRdb({ parts }: ImportSource, progress: Progress): CheckedFile | undefined {
@@ -70,9 +72,8 @@ export async function importRdb(
     const { file } = replayed;
     const now = Date.now();
     const contents = lookThrough(file.input(), now, node.progress);
-    for (const module of replayed.modules) contents.modules.set(module, 0);
     const line = await importChecked(source.path, { file, contents, now }, node, options);
-    return line + truncationNote(replayed.truncatedBytes);
+    return line + replayNotes(replayed);
   } finally {
     replayed.file.close();
   }
@@ -89,7 +90,27 @@ export function withAdvice(error: unknown, path: string): unknown {
   return new RdbError(error.code, message, { cause: error });
 }
 
-export const truncationNote = (bytes: number): string =>
+/** Returns the part of a summary that says what the replay of an append-only file has left out. */
+export function replayNotes({
+  modules,
+  skippedIndexChanges: skipped,
+  truncatedBytes,
+}: Replayed): string {
+  const indexes =
+    skipped.length === 0
+      ? ""
+      : `; skipped ${skipped.length} of the changes to search indexes (${skipped[0]}): check the indexes with FT._LIST`;
+  return modulesNote([...modules]) + indexes + truncationNote(truncatedBytes);
+}
+
+function modulesNote(modules: readonly string[]): string {
+  if (modules.length === 0) return "";
+  const note = `; skipped the auxiliary data of these modules: ${modules.join(", ")}`;
+  if (!modules.some((name) => SEARCH_MODULES.has(name))) return note;
+  return `${note}; that data has the definitions of the server's search indexes, so run FT.CREATE again for each index`;
+}
+
+const truncationNote = (bytes: number): string =>
   bytes === 0
     ? ""
     : `; the file is truncated: its last ${bytes} bytes are an incomplete command or transaction, and were ignored as a server ignores them`;
@@ -173,6 +194,5 @@ function summaryOf(
   line += ` from ${path} into ${at}`;
   if (expired > 0) line += `; ${expired} had expired`;
   if (functions.length > 0 && skipsFunctions) line += `; skipped ${libraries}`;
-  if (modules.size === 0) return line;
-  return `${line}; skipped the auxiliary data of these modules: ${[...modules.keys()].join(", ")}`;
+  return line + modulesNote([...modules.keys()]);
 }
