@@ -272,6 +272,11 @@ export class EmbeddedStore implements Table {
     this.types.setLoading(isLoading ? 1 : 0);
   }
 
+  /** The memory budget that this node shares with other nodes, if there is one. */
+  get sharedLimitBytes(): number | undefined {
+    return this.#share?.limitBytes;
+  }
+
   /** Limits the linear memory to what the other nodes leave of the shared budget. */
   takeShare(): void {
     const share = this.#share;

@@ -17,6 +17,8 @@ export interface IndexedTable {
   readonly heap: IndexHeap;
   /** Returns the ring token of a key. */
   tokenOf(key: ByteString): number;
+  /** Returns false while the scans of the existing keys must wait for free memory. */
+  mayBuild(): boolean;
 }
 
 /** The bytes of documents that one step indexes. Each key adds KEY_BYTES. */
@@ -141,9 +143,9 @@ export class LiveIndex implements KeyFollower {
     while (this.pendingKeys > target) this.update();
   }
 
-  /** Does one step of the initial scan. Returns false if there was nothing to do. */
+  /** Does one step of the initial scan. Returns false if the scan is complete or paused. */
   build(): boolean {
-    if (this.#scan === undefined) return false;
+    if (this.#scan === undefined || !this.#table.mayBuild()) return false;
     if (this.#scanned.length === 0) this.#scanned = this.#scan.next();
     for (let bytes = this.#resume(); bytes < STEP_BYTES && this.#scanned.length !== 0; ) {
       bytes += this.#indexKey(this.#scanned.pop()!);

@@ -8,6 +8,7 @@ import type { ByteString, IndexDefinition } from "../definition.ts";
 import type { Scope } from "../index/view.ts";
 import type { Operation, Work } from "../source.ts";
 import type { VectorMemory } from "../vector/vector-memory.ts";
+import { buildPaused, hasMemoryToBuild } from "./build-budget.ts";
 import type { Deadline } from "./deadline.ts";
 import type { IndexHeap } from "./heap.ts";
 import { Indexer, type SearchParts } from "./indexer.ts";
@@ -28,6 +29,7 @@ export class TableIndexes implements IndexedTable {
   readonly heap: IndexHeap;
   /** A ring replaces this function before it defines an index. */
   tokenOf: (key: ByteString) => number = () => 0;
+  readonly mayBuild: () => boolean;
   readonly #indexer: Indexer;
   /** The indexes by database and name. */
   readonly #databases = new Map<number, ReadonlyMap<ByteString, LiveIndex>>();
@@ -35,6 +37,7 @@ export class TableIndexes implements IndexedTable {
   constructor(parts: SearchParts, vectors: VectorMemory) {
     this.store = parts.store;
     this.vectors = vectors;
+    this.mayBuild = () => hasMemoryToBuild(parts);
     this.#indexer = new Indexer(parts);
     this.heap = this.#indexer.heap;
   }
@@ -82,6 +85,7 @@ export class TableIndexes implements IndexedTable {
         : Number.POSITIVE_INFINITY;
     const catchingUp = this.#catchUp(live, buildSteps);
     yield* deadline?.exempt(catchingUp) ?? catchingUp;
+    if (live.isBuilding && buildSteps !== PARTIAL_BUILD_STEPS) throw buildPaused();
     return yield* live.read(scope, (view) => operation.run(view, request, live.progress));
   }
 

@@ -1,6 +1,8 @@
 /** Tests how the indexes of a standalone node follow its table, its memory limit and its disk. */
+
 import { describe, expect, it, vi } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
+import { type MemoryShare, SharedMemory } from "../../../../src/base/shared-memory.ts";
 import { readGrant } from "../../../../src/server/tickets/grant.ts";
 import { SimDisk } from "../../../../src/sim/disk.ts";
 import { Random } from "../../../../src/sim/random.ts";
@@ -32,8 +34,8 @@ const runnerOf =
     return readReply(text, 0).value;
   };
 
-function start(settings: Partial<SettingValues> = {}) {
-  const node = new TestNode(settings);
+function start(settings: Partial<SettingValues> = {}, share?: MemoryShare) {
+  const node = new TestNode(settings, undefined, share);
   const writer = node.connect();
   const run = runnerOf(node.connect(), node.runtime);
   const info = async (name: string) =>
@@ -204,7 +206,7 @@ describe("a query", () => {
     expect(await reply).toEqual(failed(expect.stringMatching(/^TRYAGAIN the index was changed/)));
   });
 
-  it("needs a ticket for all keys", async () => {
+  it("needs a ticket for the keys of its index", async () => {
     const { node, run } = start();
     await run(CREATE, "HSET d:1 t secret");
     const grant = readGrant({ read: ["own:*"], write: ["own:*"] });
@@ -237,6 +239,25 @@ describe("the memory of indexes", () => {
     expect(replies).toMatch(/^-OOM/);
     expect((await info("used_memory")) / LIMIT).toBeCloseTo(1, 1);
     expect(await run("FT.DROPINDEX i", "HSET d:new t a")).toBe(1);
+  });
+
+  it("pauses a build that exceeds the limit, and fails queries until the limit is raised", async () => {
+    const { run, info, fill } = start({ maxMemoryBytes: LIMIT });
+    fill(14_000);
+    expect(await run(CREATE, COUNT)).toEqual(failed(expect.stringMatching(/^OOM the index is/)));
+    expect(await info("search_used_memory_indexes")).toBeLessThan(4 * LIMIT);
+    expect(await run("FT.INFO i")).toContain("percent_indexed");
+    expect(await run("CONFIG SET maxmemory 0", COUNT)).toEqual([14_000]);
+  });
+
+  it("pauses a build that exceeds the memory of an isolate", async () => {
+    const { run, fill } = start(
+      {},
+      new SharedMemory().join(12_000_000, () => 0),
+    );
+    for (let from = 0; from < 25_000; from += 1000) fill(1000, from);
+    expect(await run(CREATE, COUNT)).toEqual(failed(expect.stringMatching(/^OOM the index is/)));
+    expect(await run("FT.DROPINDEX i", "DBSIZE")).toBe(25_000);
   });
 
   it("makes the node evict only as many keys as necessary", async () => {

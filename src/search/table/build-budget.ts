@@ -1,0 +1,26 @@
+// Limits the memory of building an index. The memory limit refuses writes, but one FT.CREATE can
+// index many times that much from the existing keys.
+
+import { CommandError } from "../../store/commands/command.ts";
+import type { SearchParts } from "./indexer.ts";
+
+/** Writes are indexed after they were accepted, and a restart must be able to rebuild that excess. */
+const TOLERATED_BYTES = 4 * 1024 * 1024;
+
+/**
+ * Returns false if a Durable Object has outgrown its isolate, or if the indexes alone exceed
+ * maxmemory and eviction may not shrink them.
+ */
+export function hasMemoryToBuild({ store, settings }: SearchParts): boolean {
+  const bytes = store.searchBytes - TOLERATED_BYTES;
+  const { sharedLimitBytes = Number.POSITIVE_INFINITY } = store;
+  if (bytes + store.counter("usedBytes") > sharedLimitBytes) return false;
+  const limitBytes = settings.get("maxMemoryBytes");
+  if (limitBytes === 0 || bytes <= limitBytes) return true;
+  return settings.get("maxMemoryPolicy").startsWith("allkeys");
+}
+
+export const buildPaused = (): CommandError =>
+  new CommandError(
+    "OOM the index is incomplete, because the indexes exceed the memory limit; the keys are unchanged. Indexing continues if you raise maxmemory (or isolateMemoryBytes in a Worker), delete documents or drop an index",
+  );
