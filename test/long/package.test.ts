@@ -113,7 +113,7 @@ describe("createNode(), installed, passes its smoke test", () => {
       cwd: installed.folder,
       env: { ...process.env, ...env },
     });
-    expect(Number(stdout)).toBe(14 + 2 * 4);
+    expect(Number(stdout)).toBe(17 + 2 * 7);
   }
 
   it.for(NODE_MAJORS)("in Node.js %i", async (major, context) => {

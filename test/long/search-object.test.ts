@@ -24,6 +24,14 @@ it("an object searches if it imports the engine, also after a restart and as a s
   await run("one", `FT.CREATE i ON JSON SCHEMA ${SCHEMA}`, ...documents);
   expect(await run("one", NEAREST)).toMatchObject({ results: [{ id: "d60" }] });
   expect(await run("one", "reset", NEAREST)).toMatchObject({ results: [{ id: "d60" }] });
+  const total = "FT.AGGREGATE i run GROUPBY 0 REDUCE COUNT 0 AS n";
+  expect(await run("one", "reset", total)).toMatchObject({
+    results: [{ extra_attributes: { n: "3" } }],
+  });
+  for (const name of ["one", "shards"]) {
+    expect(await run(name, "FT.SUGADD s Zürich 1", "FT.SUGGET s zu FUZZY")).toEqual(["Zürich"]);
+  }
+  expect(await run("one", "reset", "FT.SUGGET s z")).toEqual(["Zürich"]);
   expect(JSON.stringify(await run("one", "MODULE LIST"))).toContain("search");
 
   expect(await run("plain", "FT._LIST")).toContain("ringlet/search");

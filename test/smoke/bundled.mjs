@@ -24,8 +24,17 @@ async function setAndGet(node) {
   return text(await node.get("key"));
 }
 
+async function findNearest(node) {
+  const run = (line) => node.execute(line.split(" "), { as: "text" });
+  await run("FT.CREATE i ON JSON SCHEMA $.v AS v VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2");
+  await run('JSON.MSET near $ {"v":[60]} far $ {"v":[1]}');
+  const reply = await run("FT.SEARCH i *=>[KNN\t1\t@v\t$q] PARAMS 2 q A DIALECT 2");
+  return reply.get("results")[0].get("id");
+}
+
 const FEATURES = {
   lua: () => withNode({ listen }, runScript),
+  search: () => withNode({ listen }, findNearest),
   strict: () => withNode({ listen, strict: "all" }, runScript),
   ring: () => withNode({ listen, cluster: { rack: "rack1", tokens: "0", listen } }, setAndGet),
   webSocket: () =>

@@ -11,6 +11,7 @@ export async function smoke(entry, ports) {
   let checks = 0;
   try {
     checks += await checkNode(alone);
+    checks += await checkSearch(alone);
   } finally {
     await alone.close();
   }
@@ -26,6 +27,8 @@ export async function smoke(entry, ports) {
       });
     const members = await Promise.all(ports.map(start));
     try {
+      await Promise.all(members.map((member) => member.ready()));
+      checks += await checkSearch(members[0]);
       checks += await checkRing(members);
     } finally {
       await Promise.all(members.map((member) => member.close()));
@@ -65,10 +68,24 @@ export async function checkNode(node) {
 
 const NO_INTEGER = "ERR value is not an integer or out of range";
 
+/** Checks JSON and search. It leaves a cursor open, which must not keep the process running. */
+async function checkSearch(node) {
+  const { check, count } = checker();
+  const run = (line) => node.execute(line.split(" "), { as: "text" });
+  const vector = "$.v AS v VECTOR HNSW 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2";
+  await run(`FT.CREATE i ON JSON SCHEMA $.t AS t TEXT ${vector}`);
+  for (const n of [1, 60, 120]) await run(`JSON.SET d${n} $ {"t":"Grüße,running","v":[${n}]}`);
+  check(await run("JSON.GET d1 $.t"), '["Grüße,running"]');
+  const nearest = await run("FT.SEARCH i (grüße\trun)=>[KNN\t1\t@v\t$q] PARAMS 2 q A DIALECT 2");
+  check(nearest.get("results")[0].get("id"), "d60");
+  const [, cursor] = await run("FT.AGGREGATE i * WITHCURSOR COUNT 1");
+  check(cursor > 0, true);
+  return count();
+}
+
 /** Checks three members that each hold all keys. */
 async function checkRing(members) {
   const { check, count } = checker();
-  await Promise.all(members.map((member) => member.ready()));
   for (const [i, member] of members.entries()) await member.set(`key ${i}`, `value ${i}`);
   for (const member of members) {
     const values = await member.execute(["MGET", "key 0", "key 1", "key 2"]);

@@ -15,6 +15,7 @@ export const FEATURES_FILE = join(ROOT, "test/smoke/bundled.mjs");
 /** The result of tryFeatures() in a bundle that runs without installed packages. */
 export const WITHOUT_PACKAGES = {
   lua: '["job"]',
+  search: "near",
   strict: '["job"]',
   ring: "value",
   webSocket: "value",
