@@ -1,10 +1,11 @@
 // A client as keyspaces see it. The implementations are in src/server/ and src/doors/.
 
+import type { IndexReader } from "../store/search/index-reader.ts";
 import type { FeedClient, FeedOutcome, KernelDriver } from "./kernel-driver.ts";
 import type { Transaction, WatchedKeys } from "./transaction.ts";
 
 /** The state of a client's connection that affects commands on keys. */
-export interface Client {
+export interface Client extends IndexReader {
   readonly id: number;
   readonly database: number;
   readonly protocol: 2 | 3;

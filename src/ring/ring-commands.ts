@@ -404,7 +404,7 @@ export class RingCommands {
 
   async #overAll(
     found: KeyspaceCommand,
-    { args, client, after, share }: ClientCommand,
+    { args, client, after, share, readableKeys }: ClientCommand,
     deadline: number,
   ): Promise<Uint8Array> {
     const { local, port } = this.#context;
@@ -413,7 +413,9 @@ export class RingCommands {
     }
     if (after !== undefined) await after;
     const options = this.#optionsOf(found, client);
-    if (found.isSearch) return local.read(found, args, options, new WaitingCaller(client));
+    if (found.isSearch) {
+      return local.read(found, args, options, new WaitingCaller(client, readableKeys));
+    }
     const here = () => local.run(found, args, options);
     return runOverAll(
       this.#overAllOwners,

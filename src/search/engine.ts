@@ -5,11 +5,12 @@ import { type Call, CommandError } from "../store/commands/command.ts";
 import type { SearchRunner } from "../store/commands/search/family.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { catalogOf } from "../store/search/index-catalog.ts";
+import type { IndexReader } from "../store/search/index-reader.ts";
 import type { SearchCounters } from "../store/search/search-hooks.ts";
 import type { LongReply, Steps, Unfinished } from "../store/slices/steps.ts";
 import { Cursors } from "./aggregate/cursors.ts";
+import type { SearchContext } from "./commands/context.ts";
 import { HANDLERS } from "./commands/handlers.ts";
-import type { ByteString } from "./definition.ts";
 import type { SearchSource } from "./source.ts";
 import type { SearchParts, SearchRuntime } from "./table/indexer.ts";
 import { LocalSource } from "./table/local-source.ts";
@@ -52,20 +53,23 @@ export class SearchEngine implements SearchRunner {
     const { args, database } = call;
     const words = Array.from({ length: args.length }, (_, index) => args.text(index));
     const source = this.sourceOf(call);
-    call.goOn({ steps: (reply) => this.steps(words, source, database.index, reply) });
+    const readableKeys = (call.client as IndexReader | undefined)?.readableKeys;
+    const steps = (reply: LongReply) =>
+      this.#steps({
+        words,
+        reply,
+        source,
+        database: database.index,
+        cursors: this.#cursors,
+        settings: this.#settings,
+        readableKeys,
+      });
+    call.goOn({ steps });
   }
 
   /** Returns the steps of a command. */
-  steps(words: ByteString[], source: SearchSource, database: number, reply: LongReply): Steps {
-    const handler = HANDLERS[words[0]!.toLowerCase()]!;
-    const steps = handler({
-      words,
-      reply,
-      source,
-      database,
-      cursors: this.#cursors,
-      settings: this.#settings,
-    });
+  #steps(context: SearchContext): Steps {
+    const steps = HANDLERS[context.words[0]!.toLowerCase()]!(context);
     // A command that starts while a script holds the changes is a part of that script.
     return this.#store.changes.isHeld ? steps : this.betweenScripts(steps);
   }

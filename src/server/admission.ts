@@ -6,6 +6,7 @@ import type { Keyspaces } from "../engine/keyspace.ts";
 import { transactionTooLong } from "../engine/transaction.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
+import type { Backend } from "../store/backend/backend.ts";
 import { CommandError } from "../store/commands/command.ts";
 import type { ClientState } from "./client-state.ts";
 import type { Clustering } from "./clustering/clustering.ts";
@@ -18,6 +19,7 @@ export interface AdmittingNode {
   readonly settings: Settings;
   readonly state: ServingState;
   readonly keyspaces: Keyspaces<ClientState>;
+  readonly backend: Backend | undefined;
   readonly scripts: Scripts | undefined;
   /** True while EXEC is running its queued commands. */
   readonly isInTransaction: boolean;
@@ -34,7 +36,11 @@ export function requireAdmission(
   if (!session.authenticated && !row.noAuth) {
     throw new CommandError("NOAUTH Authentication required.");
   }
-  if (session.ticket !== undefined) requirePermission(session.ticket.grant, row, args);
+  if (session.ticket !== undefined) {
+    // Neither a backend nor the member that runs a transaction knows the client's ticket.
+    const isIndexChecked = node.backend === undefined && session.transaction === undefined;
+    requirePermission(session.ticket.grant, row, args, isIndexChecked);
+  }
   if (
     session.isSubscribed &&
     !node.isInTransaction &&

@@ -5,6 +5,7 @@ import { type Transaction, WatchedKeys } from "../engine/transaction.ts";
 import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
+import type { ReadableKeys } from "../store/search/index-reader.ts";
 import type { Subscriber } from "./messages/subscriber.ts";
 import type { PageFeed } from "./offline/page-feed.ts";
 import type { Following } from "./pushes/change-pushes.ts";
@@ -167,6 +168,10 @@ export class ClientState implements Client {
   /** The ticket that the client authenticated with, if any. */
   get ticket(): Ticket | undefined {
     return this.#ticket;
+  }
+
+  get readableKeys(): ReadableKeys | undefined {
+    return this.#ticket?.grant.read;
   }
 
   get isRestricted(): boolean {

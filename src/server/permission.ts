@@ -12,20 +12,33 @@ import { keyFlagsOf } from "./commands/command/key-flags.ts";
 import type { ServerRow } from "./session-command.ts";
 import type { Grant } from "./tickets/grant.ts";
 
-/** Throws a NOPERM CommandError if the ticket does not allow the command. */
-export function requirePermission(grant: Grant, row: ServerRow, args: Arguments): void {
-  if (isAllowed(grant, row, args)) return;
+/**
+ * Throws a NOPERM CommandError if the ticket does not allow the command. `isIndexChecked` is true
+ * if the search engine will receive the ticket's keys. Otherwise a query needs access to all keys.
+ */
+export function requirePermission(
+  grant: Grant,
+  row: ServerRow,
+  args: Arguments,
+  isIndexChecked = false,
+): void {
+  if (isAllowed(grant, row, args, isIndexChecked)) return;
   throw new CommandError(
     `NOPERM the ticket does not allow this '${row.fullName}', and it was not run; ${describeGrant(grant)}`,
   );
 }
 
-function isAllowed(grant: Grant, row: ServerRow, args: Arguments): boolean {
+function isAllowed(
+  grant: Grant,
+  row: ServerRow,
+  args: Arguments,
+  isIndexChecked: boolean,
+): boolean {
   const { facts, fullName, keyspace, session } = row;
   if (facts.isForAnyTicket || fullName.endsWith("|help")) return true;
   if (fullName === "config|get" && asksForLimits(args)) return true;
   if (grant.commands !== undefined && !isNamed(grant.commands, row)) return false;
-  if (grant.isAdmin) return true;
+  if (grant.isAdmin || (isIndexChecked && keyspace?.readsIndex)) return true;
   if (session?.isAllowed !== undefined) return session.isAllowed(grant, args);
   if (keyspace?.pattern !== undefined) return grant.read.hasAllThatFit(keyspace.pattern(args));
   const others = keyspace?.patterns?.(args) ?? [];

@@ -216,6 +216,7 @@ export class RingKeyspace extends LocalKeyspace {
       client: this.#optionsOf(client),
       after: row.write || this.#served.isEmpty ? after : this.#afterPops(client, row, words, after),
       share: () => this.#parts.shares().keysOf(client),
+      readableKeys: client.readableKeys,
     });
     // A command without keys runs as on a standalone node.
     if (routed === undefined) return super.run(client, row, args, reply, inTransaction);

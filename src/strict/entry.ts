@@ -16,10 +16,12 @@
  * The leader fills in the head of each batch that a member sends it. Adjacent proposals with the
  * same flags and database can run as one.
  */
+
 import { RingletError } from "../base/errors.ts";
 import { setU32, u32At } from "../base/little-endian.ts";
 import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
 import type { ReadsFrom } from "../engine/client.ts";
+import type { ReadableKeys } from "../store/search/index-reader.ts";
 import { MOST_ENDS } from "./reply-marks.ts";
 
 /** Requests from one connection that run together as part of one entry. */
@@ -42,6 +44,8 @@ export interface Proposal {
   readonly readsClock?: boolean;
   /** The client's read mode. Not stored in the log. */
   readonly reads?: ReadsFrom;
+  /** Restricts the indexes of a local query. Not stored in the log. */
+  readonly readableKeys?: ReadableKeys | undefined;
   readonly bytes: Uint8Array;
   /** For several joined proposals, the offset in `bytes` at which each ends. */
   readonly ends?: number[] | undefined;

@@ -290,7 +290,8 @@ export class StrictKeyspace implements Keyspace {
     const { numbered } = session;
     session.numbered = undefined;
     if (isRead && row.facts.group === "search") {
-      return this.#proposals.readInSlices(proposalOf(session, encodeRequest(words), true));
+      const query = proposalOf(session, encodeRequest(words), true);
+      return this.#proposals.readInSlices({ ...query, readableKeys: session.readableKeys });
     }
     return numbered === undefined
       ? this.#runWords(session, words, isRead, row.facts.readsClock)

@@ -101,6 +101,7 @@ export class ProposalRunner {
       protocol: 2 as 2 | 3,
       database: 0,
       noTouch: false,
+      readableKeys: undefined as Proposal["readableKeys"],
       closing: false,
       mustWait: false,
       mayReplyMuch: () => false,
@@ -160,11 +161,13 @@ export class ProposalRunner {
    */
   read(proposal: Proposal, take: TakeReply, slicer: Slicer | undefined): FeedOutcome {
     this.#slicer = slicer;
+    this.#client.readableKeys = proposal.readableKeys;
     this.#isHeard = true;
     try {
       return this.#feed(proposal, proposal.database, proposal.bytes, take);
     } finally {
       this.#slicer = undefined;
+      this.#client.readableKeys = undefined;
     }
   }
 

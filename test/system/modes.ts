@@ -13,7 +13,8 @@ export type Mode = "standalone" | "strict" | "ring";
  */
 export function useMode(mode: Mode, options: StrictOptions = {}): (member?: number) => Redis {
   let nodes: Node[] = [];
-  const open = (member: number) => new Redis(nodes[member % nodes.length]!.address);
+  const open = (member: number) =>
+    new Redis({ ...nodes[member % nodes.length]!.address, password: options.requirepass ?? "" });
   beforeAll(async () => {
     const strict = mode === "strict" ? { strict: "all" } : {};
     nodes = await startNodes(mode === "standalone" ? 1 : 3, { ...options, ...strict });

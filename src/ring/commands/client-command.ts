@@ -1,4 +1,5 @@
 /** Types for the client commands that the ring routes. */
+import type { IndexReader, ReadableKeys } from "../../store/search/index-reader.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
 
 export type KeyFilter = (key: Uint8Array) => boolean;
@@ -14,15 +15,17 @@ export interface ClientOptions {
 }
 
 /** Call.client of a command that may wait for other members, unlike one in MULTI or in a script. */
-export class WaitingCaller {
+export class WaitingCaller implements IndexReader {
   readonly options: ClientOptions;
+  readonly readableKeys: ReadableKeys | undefined;
 
-  constructor(options: ClientOptions) {
+  constructor(options: ClientOptions, readableKeys: ReadableKeys | undefined) {
     this.options = options;
+    this.readableKeys = readableKeys;
   }
 }
 
-export interface ClientCommand {
+export interface ClientCommand extends IndexReader {
   /** The name in lower case. A subcommand is written as "object|encoding". */
   readonly name: string;
   /** The arguments, including the name. They are copies, because they outlive the call. */

@@ -43,15 +43,14 @@ export function* aggregate(context: SearchContext): Work<void> {
 
 /** FT.CURSOR READ index id [COUNT rows], and FT.CURSOR DEL index id */
 export function* cursor(context: SearchContext): Work<void> {
-  const { cursors, database, reply, source } = context;
+  const { cursors, database, reply } = context;
   const words = new WordReader(context.words, 1);
   const action = words.choice("FT.CURSOR", ["READ", "DEL"]);
   const name = words.value("FT.CURSOR");
   const id = words.integer("the cursor ID");
   const count = action === "READ" && words.take("COUNT") ? words.integer("COUNT") : 0;
   words.end();
-  const index = yield* source.find(name);
-  if (index === undefined) throw noSuchIndex(name);
+  const index = yield* namedIndex(context, noSuchIndex, name);
   const open = cursors.use(id, database, index.name);
   if (open === undefined)
     throw action === "DEL" ? new CommandError("Cursor does not exist") : notFound(id);

@@ -1,12 +1,14 @@
 // What the handler of an FT.* command receives.
 
 import type { Settings } from "../../base/settings/settings.ts";
+import { CommandError } from "../../store/commands/command.ts";
+import type { IndexReader } from "../../store/search/index-reader.ts";
 import type { LongReply } from "../../store/slices/steps.ts";
 import type { Cursors } from "../aggregate/cursors.ts";
 import type { ByteString, IndexDefinition } from "../definition.ts";
 import type { SearchSource, Work } from "../source.ts";
 
-export interface SearchContext {
+export interface SearchContext extends IndexReader {
   /** All arguments, starting with the command's name. */
   readonly words: readonly ByteString[];
   readonly reply: LongReply;
@@ -19,13 +21,21 @@ export interface SearchContext {
 /** Writes the reply of a command, or throws CommandError before it has written anything. */
 export type Handler = (context: SearchContext) => Work<void>;
 
-/** Returns the index that the first argument names, or throws the error of `missing`. */
+/**
+ * Returns the index with a name, by default the first argument. Throws the error of `missing`, or
+ * NOPERM if the client may not read all keys that the index can cover.
+ */
 export function* namedIndex(
-  { words, source }: SearchContext,
+  { words, source, readableKeys }: SearchContext,
   missing: (name: ByteString) => Error,
+  name: ByteString = words[1]!,
 ): Work<IndexDefinition> {
-  const name = words[1]!;
   const index = yield* source.find(name);
   if (index === undefined) throw missing(name);
+  if (readableKeys && !index.prefixes.every((prefix) => readableKeys.hasAllFrom(prefix))) {
+    throw new CommandError(
+      "NOPERM the ticket does not allow reading all keys of this index; nothing was run. Use a ticket that may read every PREFIX of the index",
+    );
+  }
   return index;
 }

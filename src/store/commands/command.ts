@@ -220,6 +220,8 @@ export interface Command extends CommandFacts {
   pattern?(args: Arguments): string;
   /** Returns glob patterns for the keys that the command reads in addition to its key arguments. */
   patterns?(args: Arguments): readonly string[];
+  /** The command reads one search index. The engine checks its prefixes against the ticket. */
+  readonly readsIndex?: true;
   /** The subcommands, one of which the first argument must name. */
   readonly subcommands?: readonly Command[];
   run(call: Call): void;

@@ -25,6 +25,8 @@ export const READING = {
   },
 } as const satisfies Partial<Command>;
 
+export const QUERYING = { ...READING, readsIndex: true } as const satisfies Partial<Command>;
+
 /** Listing needs no ring format, so that a backup does not make the cluster switch. */
 export const LISTING = { ...READING, ring: { overAll: true } } as const satisfies Partial<Command>;
 

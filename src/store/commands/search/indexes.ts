@@ -1,7 +1,7 @@
 // The commands that create, change, describe and drop indexes.
 
 import type { Command } from "../command.ts";
-import { ADDING, LISTING, READING, REMOVING } from "./family.ts";
+import { ADDING, LISTING, QUERYING, REMOVING } from "./family.ts";
 
 export const ftCreate: Command = {
   ...ADDING,
@@ -38,7 +38,7 @@ export const ftDrop: Command = {
 };
 
 export const ftInfo: Command = {
-  ...READING,
+  ...QUERYING,
   name: "ft.info",
   arity: 2,
   syntax: "index:string",

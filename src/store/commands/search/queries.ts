@@ -1,10 +1,10 @@
 // The commands that query an index.
 
 import type { Command } from "../command.ts";
-import { READING } from "./family.ts";
+import { QUERYING } from "./family.ts";
 
 export const ftSearch: Command = {
-  ...READING,
+  ...QUERYING,
   name: "ft.search",
   arity: -3,
   syntax: "index:string query [option [option ...]]",
@@ -13,7 +13,7 @@ export const ftSearch: Command = {
 };
 
 export const ftAggregate: Command = {
-  ...READING,
+  ...QUERYING,
   name: "ft.aggregate",
   arity: -3,
   syntax: "index:string query [step [step ...]]",
@@ -22,7 +22,7 @@ export const ftAggregate: Command = {
 };
 
 export const ftCursor: Command = {
-  ...READING,
+  ...QUERYING,
   name: "ft.cursor",
   arity: -4,
   syntax: "<READ | DEL> index:string cursor [COUNT count]",
@@ -31,7 +31,7 @@ export const ftCursor: Command = {
 };
 
 export const ftTagvals: Command = {
-  ...READING,
+  ...QUERYING,
   name: "ft.tagvals",
   arity: 3,
   syntax: "index:string field",
@@ -40,7 +40,7 @@ export const ftTagvals: Command = {
 };
 
 export const ftExplain: Command = {
-  ...READING,
+  ...QUERYING,
   name: "ft.explain",
   arity: -3,
   syntax: "index:string query [option [option ...]]",
@@ -48,7 +48,7 @@ export const ftExplain: Command = {
 };
 
 export const ftExplaincli: Command = {
-  ...READING,
+  ...QUERYING,
   name: "ft.explaincli",
   arity: -3,
   syntax: "index:string query [option [option ...]]",
