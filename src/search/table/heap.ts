@@ -7,8 +7,11 @@ import { CommandError } from "../../store/commands/command.ts";
 const INDEXES_SHARE = 0.4;
 /** Queries are aborted when more than this share of the heap is in use. */
 const FULL_SHARE = 0.7;
-/** A heap that only seems full, because of uncollected garbage, must not abort small queries. */
-const TOLERATED_GROWTH_SHARE = 0.05;
+/**
+ * The share of the free heap that may always fill up during a query. V8 collects garbage before
+ * half of the free heap is used, so a heap that is full of garbage does not abort the query.
+ */
+const TOLERATED_GROWTH_SHARE = 0.5;
 const CHECK_INTERVAL_MS = 1;
 
 /** Limits the heap memory of the indexes of one table. */
@@ -50,7 +53,8 @@ export class HeapWatch {
     const heap = this.#runtime.heap?.();
     if (heap === undefined) return;
     this.#lowestBytes = Math.min(this.#lowestBytes, heap.usedBytes);
-    const hasGrown = heap.usedBytes > this.#lowestBytes + heap.limitBytes * TOLERATED_GROWTH_SHARE;
+    const freeBytes = heap.limitBytes - this.#lowestBytes;
+    const hasGrown = heap.usedBytes > this.#lowestBytes + freeBytes * TOLERATED_GROWTH_SHARE;
     if (!hasGrown || heap.usedBytes <= heap.limitBytes * FULL_SHARE) return;
     throw new CommandError(
       "OOM the query was aborted, because the JavaScript heap is nearly full. Run fewer or smaller queries at once, or start Node.js with a higher --max-old-space-size",
