@@ -10,7 +10,7 @@ import { releasedMain } from "./package/released.ts";
 const NOTE =
   "local n = redis.call('INCR', 'count') redis.call('HSET', 'notes', ARGV[1], n) return n";
 const CURRENT = join(import.meta.dirname, "../../dist/cli/main.js");
-const SWITCHED = "use log version 3";
+const SWITCHED = "use log version 4";
 
 /** Runs scripts at the members that are up, and remembers what was acknowledged. */
 class Load {

@@ -5,6 +5,9 @@ import { commands } from "../../../src/store/commands/commands.ts";
 import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
 import { REDIS_IS_MISSING, RedisServer, redisServerPath } from "./redis-server.ts";
 
+/** In Redis, JSON and search are modules, which Debian's redis-server does not have. */
+const CORE_COMMANDS = commands.filter(({ group }) => group !== "json" && group !== "search");
+
 describe.skipIf(redisServerPath === undefined)(
   redisServerPath === undefined ? REDIS_IS_MISSING : "facts about commands, against redis-server",
   () => {
@@ -16,7 +19,7 @@ describe.skipIf(redisServerPath === undefined)(
 
     afterAll(() => server.stop());
 
-    test.each(commands.flatMap(withSubcommands))(
+    test.each(CORE_COMMANDS.flatMap(withSubcommands))(
       "%s: arity, flags, keys, group and version",
       async (name, command) => {
         const [info, docs] = await server.client.send([

@@ -75,7 +75,7 @@ wait 0 0 → wait a b → wait -1 0 → wait 1 -1 → wait 1 10 → wait 1 abc �
 role → role a → time a
 slowlog get a → slowlog get -2 → slowlog len → slowlog reset → slowlog get → slowlog foo → slowlog get 1 2
 latency latest → latency history foo → latency reset → latency reset foo → latency foo
-module list → module foo → acl whoami → acl users → acl cat foo → acl foo → cluster info → cluster
+module list a → module foo → acl whoami → acl users → acl cat foo → acl foo → cluster info → cluster
 function list → function flush → function flush foo → function flush sync
 debug foo → debug sleep → debug set-active-expire → debug set-active-expire 1 → debug error MY\x20error
 debug protocol string → debug protocol integer → debug protocol double → debug protocol bignum → debug protocol null
