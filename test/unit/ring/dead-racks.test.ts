@@ -63,7 +63,10 @@ it.each(Object.entries(REMOVALS))("removes %s", async (_, removal) => {
   }
   expect(hasSettled()).toBe(true);
   for (const host of leaving) ring.cluster.letGo(ring.cluster.node(host));
-  await ring.until(() => keeper.document.change === undefined);
+  // An executor that is still settling needs the acknowledgements of the members just stopped.
+  await ring.until(() =>
+    ring.nodes.every(({ served }) => served!.node.ring!.keeper.document.change === undefined),
+  );
   expect(keeper.document.members).toHaveLength(shape.length - dead.length - leaving.length);
   await round();
 });
