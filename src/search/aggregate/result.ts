@@ -2,8 +2,8 @@
 
 import type { Computation } from "../../store/slices/computation.ts";
 import type { LongReply } from "../../store/slices/steps.ts";
-import { startResultMap } from "../commands/search/reply.ts";
 import type { ByteString } from "../definition.ts";
+import { startResultMap } from "../result-map.ts";
 import type { Load } from "./loads.ts";
 import type { Rows } from "./stage.ts";
 import { isList, type Row, toText, type Value } from "./value.ts";

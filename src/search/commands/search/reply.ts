@@ -5,6 +5,7 @@ import type { Reply } from "../../../store/reply.ts";
 import { type Computation, mapped } from "../../../store/slices/computation.ts";
 import type { LongReply } from "../../../store/slices/steps.ts";
 import { toText } from "../../aggregate/value.ts";
+import { startResultMap } from "../../result-map.ts";
 import type { SearchPlan } from "./plan.ts";
 import type { Hit, Ranking } from "./rank.ts";
 
@@ -32,21 +33,6 @@ export function* writeResults(
     stepBytes = 0;
     yield;
   }
-}
-
-/** Writes a RESP3 result up to its rows, of which `count` must follow. */
-export function startResultMap(reply: Reply, total: number, count: number): void {
-  reply.map(5);
-  reply.simple("attributes");
-  reply.array(0);
-  reply.simple("warning");
-  reply.array(0);
-  reply.simple("total_results");
-  reply.integer(total);
-  reply.simple("format");
-  reply.simple("STRING");
-  reply.simple("results");
-  reply.array(count);
 }
 
 function sizeOf({ key, content }: Hit): number {
