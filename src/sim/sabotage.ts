@@ -271,7 +271,13 @@ export const SABOTAGES = {
    */
   "quorum of the next owners alone": {
     kernel: countNextOwners,
-    focus: { ...CHANGING, drawFaults: drawSilences, workload: { registers: 10, valueBytes: 50 } },
+    focus: {
+      ...CHANGING,
+      drawFaults: drawSilences,
+      durationMs: 8000,
+      clients: { count: 12, thinkMs: 8 },
+      workload: { registers: 30, valueBytes: 50 },
+    },
   },
   /** A removed member keeps serving after it learns of its removal. */
   "removed member that goes on answering": {
