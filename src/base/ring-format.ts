@@ -8,7 +8,7 @@ export const RING_FORMAT = {
   initial: 1,
   /** Lists, sets, sorted sets, streams, field expiry, counters that merge, and executor claims. */
   allTypes: 2,
-  /** JSON documents, suggestion dictionaries and search indexes. */
+  /** JSON, suggestion dictionaries, search indexes, and stamps in the responses of executors. */
   jsonAndSearch: 3,
 } as const;
 

@@ -11,6 +11,8 @@
 //   4 versions       the keys                                         the versions
 //   5 readRuns,      a batch (run-format.ts),                         a result (run-format.ts)
 //   6 writeRuns      a list with at most one offer (looks.ts)
+//
+// With FLAG.wantsStamp, the response to a write starts with the executor's newest stamp (u64).
 
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
@@ -25,6 +27,8 @@ export interface RequestOptions extends RunOptions {
   readonly isOfDatacenter?: boolean | undefined;
   /** How many members have passed the request on to the holder of the claim. Default: 0. */
   readonly relays?: number | undefined;
+  /** Asks the executor of a write for its newest stamp. Needs ring format 3. */
+  readonly wantsStamp?: boolean | undefined;
 }
 
 /** Identifies a write, so that its executor runs it once however often it is sent. */
@@ -81,7 +85,7 @@ export const MAX_RELAYS = 3;
 const RELAYS_SHIFT = 4;
 
 const KINDS = ["", "read", "write", "transaction", "versions", "readRuns", "writeRuns"] as const;
-const FLAG = { resp3: 1, noTouch: 2, retry: 4, isOfDatacenter: 8 } as const;
+const FLAG = { resp3: 1, noTouch: 2, retry: 4, isOfDatacenter: 8, wantsStamp: 64 } as const;
 
 export function encodeExecute(request: ExecuteRequest): Uint8Array {
   const { options } = request;
@@ -94,6 +98,7 @@ export function encodeExecute(request: ExecuteRequest): Uint8Array {
       (options.protocol === 3 ? FLAG.resp3 : 0) |
         (options.noTouch ? FLAG.noTouch : 0) |
         (options.isOfDatacenter ? FLAG.isOfDatacenter : 0) |
+        (options.wantsStamp ? FLAG.wantsStamp : 0) |
         ((options.relays ?? 0) << RELAYS_SHIFT) |
         (id?.isRetry ? FLAG.retry : 0),
     );
@@ -138,6 +143,7 @@ export function decodeExecute(body: Uint8Array): ExecuteRequest {
     protocol: flags & FLAG.resp3 ? 3 : 2,
     noTouch: (flags & FLAG.noTouch) !== 0,
     ...((flags & FLAG.isOfDatacenter) !== 0 && { isOfDatacenter: true }),
+    ...((flags & FLAG.wantsStamp) !== 0 && { wantsStamp: true }),
     ...(relays !== 0 && { relays }),
   };
   const request = readRest(reader, kind, options, (flags & FLAG.retry) !== 0);

@@ -1,6 +1,7 @@
 // Runs the commands that other members forward to this node.
 
 import { FieldWriter } from "../../base/fields.ts";
+import { concat } from "../../codec/concat.ts";
 import type { Command } from "../../store/commands/command.ts";
 import { type ReplicaSet, withinDatacenter } from "../placement/topology.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
@@ -147,7 +148,9 @@ export class ExecuteServer {
     const asker = `${link}:${id.epoch}`;
     return this.#remembered.once(asker, id.counter, id.isRetry, async () => {
       this.#requireReadable();
-      return this.#forwarding.hereOrRelay(request, deadline, run);
+      const response = await this.#forwarding.hereOrRelay(request, deadline, run);
+      if (!request.options.wantsStamp) return response;
+      return concat([new FieldWriter().u64(this.#context.store.newestStamp).done(), response]);
     });
   }
 

@@ -2,6 +2,8 @@
 // of its keys.
 
 import { RingletError } from "../../base/errors.ts";
+import { FieldReader } from "../../base/fields.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Timer } from "../../base/runtime.ts";
 import { executorOrder } from "../placement/executors.ts";
 import { memberName } from "../placement/member.ts";
@@ -44,6 +46,8 @@ const LINK_PAUSE_MS = 50;
 
 /** How often a write is offered to the holder of a claim before this node gives up. */
 const RELAY_ATTEMPTS = 3;
+
+const STAMP_BYTES = 8;
 
 export class Forwarding {
   readonly #context: RingContext;
@@ -170,7 +174,7 @@ export class Forwarding {
         // The client's earlier writes must have reached the executor before this one runs.
         const answered = own.answered?.(executor, keys);
         if (answered !== undefined) await answered;
-        return await this.#send(executor, request, deadline);
+        return await this.#send(executor, this.#askingForStamp(request, set), deadline);
       } catch (error) {
         if (!WAS_NOT_RUN.has(codeOf(error))) throw error;
         says ??= saidByServer(error as Error);
@@ -223,9 +227,23 @@ export class Forwarding {
     return readable.find(isFit) ?? readable[0] ?? left[0];
   }
 
+  /**
+   * Asks for the executor's stamp if this node is not a replica, and so never receives the write.
+   * The client's next SET or DEL could otherwise get an older stamp and have no effect. A quorum
+   * would reject such a stamp, but at DC_ONE a lagging replica acknowledges it.
+   */
+  #askingForStamp(request: UnnamedWrite, { local }: ReplicaSet): UnnamedWrite {
+    const { port, store } = this.#context;
+    const wantsStamp =
+      request.options.level === "DC_ONE" &&
+      store.ringFormat >= RING_FORMAT.jsonAndSearch &&
+      !local.includes(port.topology.self);
+    return wantsStamp ? { ...request, options: { ...request.options, wantsStamp } } : request;
+  }
+
   /** Sends a write to its executor. If the link is lost, sends it again to the same process. */
   async #send(executor: Member, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
-    const { port, runtime, requestTimeoutMs } = this.#context;
+    const { port, runtime, store, requestTimeoutMs } = this.#context;
     let id: RequestId = {
       counter: ++this.#writes,
       epoch: port.runId,
@@ -233,10 +251,13 @@ export class Forwarding {
       isRetry: false,
     };
     for (;;) {
-      const left = deadline - runtime.monotonic();
+      const left = Math.max(deadline - runtime.monotonic(), 0);
       const body = encodeExecute({ ...request, id });
       try {
-        return await port.request(executor, REQUEST_KIND.execute, body, Math.max(left, 0));
+        const response = await port.request(executor, REQUEST_KIND.execute, body, left);
+        if (!request.options.wantsStamp) return response;
+        store.kernel.hostObserve(new FieldReader(response).u64());
+        return response.subarray(STAMP_BYTES);
       } catch (error) {
         const code = codeOf(error);
         if (code === "DEADLINE") {
