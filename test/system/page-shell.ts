@@ -145,7 +145,8 @@ export class PageShell {
   async #withOtherPorts(text: string): Promise<string> {
     const PORT = /(?<=:|-p |127\.0\.0\.1 )(\d{3,4})(\d|\$n)(?!\d)/g;
     for (const [, digits] of text.matchAll(PORT)) {
-      if (!this.#ports.has(digits!)) this.#ports.set(digits!, await freeTen());
+      if (this.#ports.has(digits!)) continue;
+      this.#ports.set(digits!, await freeTen([...this.#ports.values()]));
     }
     return text.replace(PORT, (_, digits, last) => `${this.#ports.get(digits)}${last}`);
   }
@@ -170,9 +171,10 @@ function endGroup({ pid }: ChildProcess): void {
 }
 
 /** Returns the leading digits of ten free ports, in a range that no other test uses. */
-async function freeTen(): Promise<string> {
+async function freeTen(taken: readonly string[]): Promise<string> {
   for (;;) {
     const digits = 500 + Math.floor(Math.random() * 130);
+    if (taken.includes(String(digits))) continue;
     const ports = Array.from({ length: 10 }, (_, i) => digits * 10 + i);
     if ((await Promise.all(ports.map(isFree))).every(Boolean)) return String(digits);
   }
