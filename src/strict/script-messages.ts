@@ -31,8 +31,9 @@ export class ScriptMessages implements OwnMessages {
     this.#lastPublished = this.#machine.index + 1;
   }
 
+  /** Includes an unfinished entry, because clients receive its messages while the script runs. */
   get heard(): number {
-    return Math.min(this.#lastPublished, this.#machine.index);
+    return this.#lastPublished;
   }
 
   reach(place: number): Promise<void> | undefined {

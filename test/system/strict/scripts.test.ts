@@ -129,7 +129,11 @@ it("a message that a script publishes reaches the clients of all members once", 
   ).toMatch(/^-ERR Write commands/);
 });
 
-it("who answers what a script has published is heard behind it, at every member", async () => {
+it.each([
+  ["a short script", ""],
+  // The leader's clients receive this message before the others can apply the entry.
+  ["a script that is suspended afterwards", "for _ = 1, 1e7 do end"],
+])("delivers the message of %s before the replies to it, at every member", async (_, rest) => {
   const { nodes, clients } = await start(3, "all");
   const connected = nodes.map(({ address }) => new Redis(address.port, address.host));
   onTestFinished(() => {
@@ -147,9 +151,9 @@ it("who answers what a script has published is heard behind it, at every member"
   }
   // A raw client takes one command at a time, and a message may come before the script's reply.
   const ask = await connect(nodes[0]!);
-  const rounds = 10;
+  const rounds = rest === "" ? 10 : 3;
   for (let round = 0; round < rounds; round++) {
-    await ask("EVAL", "return redis.call('PUBLISH', 'talk', ARGV[1])", "0", `ask ${round}`);
+    await ask("EVAL", `redis.call('PUBLISH', 'talk', ARGV[1]) ${rest}`, "0", `ask ${round}`);
     await until(
       () => heard.every((texts) => texts.length === 4 * (round + 1)),
       () => `the members have heard ${JSON.stringify(heard)}`,
