@@ -43,7 +43,10 @@ interface Delay {
 
 /** The interval between checks of why the node is not ready, in ms. */
 const CHECK_MS = 250;
-/** The time after which a wait causes a warning, in ms. It is longer than a normal start. */
+/**
+ * How long a wait lasts for reasons that no warning has named before it causes a warning, in ms.
+ * This is longer than a normal start.
+ */
 const WARN_AFTER_MS = 5000;
 /** How long the members must report a lost majority before it counts as permanent, in ms. */
 const CONFIRM_MS = 1000;
@@ -86,6 +89,7 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
     pending.add(reject);
     const startedAt = performance.now();
     let hadMajorityAt = startedAt;
+    let explainedAt = startedAt;
     const check = () => {
       if (isClosed) return closedError();
       const now = performance.now();
@@ -100,7 +104,9 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
           `the node is not ready after ${timeoutMs} ms: ${reason}`,
         );
       }
-      if (now - startedAt >= WARN_AFTER_MS && !warned.has(kind)) {
+      if (warned.has(kind)) explainedAt = now;
+      else if (now - explainedAt >= WARN_AFTER_MS) {
+        explainedAt = now;
         warned.add(kind);
         warnVisibly(node.log, "RINGLET_NOT_READY", `ready() is still waiting: ${reason}.`);
       }

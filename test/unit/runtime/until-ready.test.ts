@@ -1,0 +1,26 @@
+// ready() warns of a long wait, but not of each short step that follows it.
+import { expect, it, onTestFinished, vi } from "vitest";
+import { readyMethod } from "../../../src/runtime/node/until-ready.ts";
+
+it("warns of a second reason only if that reason lasts too", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const warnings: string[] = [];
+  const never = new Promise(() => {});
+  const node = { traps: { onTrap() {} }, log: { warn: (text: string) => warnings.push(text) } };
+  const strict = {
+    isReady: false,
+    own: {},
+    whenReady: () => never,
+    unavailableReason: "no leader",
+  };
+  void readyMethod({ node, strict, closed: never })();
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect(warnings).toEqual([expect.stringContaining("no leader")]);
+
+  strict.unavailableReason = undefined;
+  await vi.advanceTimersByTimeAsync(4000);
+  expect(warnings).toHaveLength(1);
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect(warnings.slice(1)).toEqual([expect.stringContaining("is copying")]);
+});
