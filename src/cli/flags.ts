@@ -307,7 +307,7 @@ function settingFlag(name: SettingName): Flag[] {
     {
       name: setting.flag,
       value: placeholderOf(setting),
-      description: setting.description,
+      description: `${setting.description}${setting.isClusterWide ? " Cluster-wide in CONFIG SET." : ""}`,
       default: defaultOf(setting),
       alsoCalled: [name, ...(setting.redisNames ?? [])],
     },

@@ -109,6 +109,8 @@ export const REQUEST_KIND = {
   searchSurvey: 61,
   /** Runs one member's share of a search command (search/share-request.ts). */
   searchShare: 62,
+  /** Carries the values of cluster-wide settings (server/shared-settings.ts). */
+  settings: 63,
 } as const;
 
 /**

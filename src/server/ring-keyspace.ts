@@ -50,6 +50,7 @@ import type { LocalKeyspaceParts } from "./local-keyspace.ts";
 import { LocalKeyspace } from "./local-keyspace.ts";
 import { type ManagedMembers, manageMembers } from "./managing-members.ts";
 import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "./messages/event-classes.ts";
+import { SharedSettings } from "./shared-settings.ts";
 import { WriteHolders } from "./write-holders.ts";
 
 /** The parts of the ring that client commands use. */
@@ -106,6 +107,8 @@ export class RingKeyspace extends LocalKeyspace {
   readonly waiters: Waiters;
   readonly describe: RingKeyspaceParts["describe"];
   readonly search: RingSearch | undefined;
+  /** Undefined in proxy mode, where the backends have their own settings. */
+  readonly sharedSettings: SharedSettings | undefined;
   readonly #hasBackend: boolean;
   readonly #served: ServedKeys;
   readonly #parts: RingKeyspaceParts;
@@ -123,6 +126,7 @@ export class RingKeyspace extends LocalKeyspace {
     }
     this.ring = ring;
     this.#parts = parts;
+    this.sharedSettings = hasBackend ? undefined : new SharedSettings(parts);
     this.holders = new WriteHolders(parts);
     this.commands = new RingCommands({
       port: ring,

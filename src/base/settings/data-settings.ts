@@ -117,6 +117,7 @@ export const DATA_SETTINGS = {
     flag: "maxmemory-policy",
     redisNames: ["maxmemory-policy"],
     atRunTime: true,
+    isClusterWide: true,
     description:
       "What to do when --maxmemory or --memory-ceiling is reached. noeviction: reject writes. allkeys-lru, allkeys-random: evict any key. volatile-lru, volatile-random, volatile-ttl: evict only keys that have an expiry.",
   },
@@ -163,6 +164,7 @@ export const DATA_SETTINGS = {
     flag: "hash-max-listpack-entries",
     redisNames: ["hash-max-listpack-entries", "hash-max-ziplist-entries"],
     atRunTime: true,
+    isClusterWide: true,
     description: "Maximum number of fields in a hash that uses the compact listpack encoding.",
   },
   hashListpackValueBytes: {
@@ -173,6 +175,7 @@ export const DATA_SETTINGS = {
     flag: "hash-max-listpack-value",
     redisNames: ["hash-max-listpack-value", "hash-max-ziplist-value"],
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Maximum length of a field or value in a hash that uses the compact listpack encoding.",
   },
@@ -185,6 +188,7 @@ export const DATA_SETTINGS = {
     flag: "stream-node-max-entries",
     redisNames: ["stream-node-max-entries"],
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Number of stream entries that MAXLEN ~ and MINID ~ remove at a time. 0 selects the default.",
   },
@@ -197,6 +201,7 @@ export const DATA_SETTINGS = {
     flag: "set-max-intset-entries",
     redisNames: ["set-max-intset-entries"],
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Maximum number of members in a set of integers that uses the most compact encoding, intset.",
   },
@@ -209,6 +214,7 @@ export const DATA_SETTINGS = {
     flag: "set-max-listpack-entries",
     redisNames: ["set-max-listpack-entries"],
     atRunTime: true,
+    isClusterWide: true,
     description: "Maximum number of members in a set that uses the compact listpack encoding.",
   },
   setListpackValueBytes: {
@@ -219,6 +225,7 @@ export const DATA_SETTINGS = {
     flag: "set-max-listpack-value",
     redisNames: ["set-max-listpack-value"],
     atRunTime: true,
+    isClusterWide: true,
     description: "Maximum length of a member in a set that uses the compact listpack encoding.",
   },
   zsetListpackEntries: {
@@ -230,6 +237,7 @@ export const DATA_SETTINGS = {
     flag: "zset-max-listpack-entries",
     redisNames: ["zset-max-listpack-entries", "zset-max-ziplist-entries"],
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Maximum number of members in a sorted set that uses the compact listpack encoding.",
   },
@@ -241,6 +249,7 @@ export const DATA_SETTINGS = {
     flag: "zset-max-listpack-value",
     redisNames: ["zset-max-listpack-value", "zset-max-ziplist-value"],
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Maximum length of a member in a sorted set that uses the compact listpack encoding.",
   },
@@ -253,6 +262,7 @@ export const DATA_SETTINGS = {
     flag: "list-max-listpack-size",
     redisNames: ["list-max-listpack-size", "list-max-ziplist-size"],
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Maximum number of elements in a list that uses the compact listpack encoding. The values -1 to -5 set a size limit of 4, 8, 16, 32 or 64 KiB instead.",
   },
@@ -264,6 +274,7 @@ export const DATA_SETTINGS = {
     flag: "hll-sparse-max-bytes",
     redisNames: ["hll-sparse-max-bytes"],
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Maximum size of a HyperLogLog that uses the sparse encoding. The dense encoding takes 12 KiB.",
   },

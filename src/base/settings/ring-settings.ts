@@ -70,6 +70,7 @@ export const RING_SETTINGS = {
     default: false,
     flag: "split-transactions",
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Accept a transaction without WATCH whose commands have different owners, and run it as one transaction per set of owners. Each part is atomic, but the whole is not. Use it for libraries that send MULTI only to batch their writes, such as LangChain.",
   },

@@ -11,6 +11,7 @@ export const SEARCH_SETTINGS = {
     flag: "search-default-dialect",
     redisNames: ["search-default-dialect"],
     atRunTime: true,
+    isClusterWide: true,
     description: "The dialect of search queries that have no DIALECT option.",
   },
   searchTimeoutMs: {
@@ -22,6 +23,7 @@ export const SEARCH_SETTINGS = {
     flag: "search-timeout",
     redisNames: ["search-timeout"],
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Time limit of search queries that have no TIMEOUT option. With 0 or more than 60000, the limit is 60 seconds.",
   },

@@ -28,6 +28,8 @@ interface SettingMetadata {
   readonly redisNames?: readonly string[];
   /** True if the setting can be changed while the node runs. */
   readonly atRunTime: boolean;
+  /** True if CONFIG SET changes the setting on all members, because it describes the data. */
+  readonly isClusterWide?: true;
 }
 
 /**

@@ -1,12 +1,14 @@
 // FT.CONFIG GET and SET: exposes the node's search settings under the names of RediSearch.
 
 import { ownValue } from "../../base/own-value.ts";
+import type { SettingValues } from "../../base/settings/setting-table.ts";
 import { parseSetting, SettingError, type Settings } from "../../base/settings/settings.ts";
 import { MAX_RESULTS } from "../../search/limits.ts";
 import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
 import { READING } from "../../store/commands/search/family.ts";
 import type { Reply } from "../../store/reply.ts";
 import type { SessionCommand } from "../session-command.ts";
+import { shareSettings } from "./config/set.ts";
 
 const SETTABLE = { DEFAULT_DIALECT: "searchDefaultDialect", TIMEOUT: "searchTimeoutMs" } as const;
 const FIXED = { MAXSEARCHRESULTS: MAX_RESULTS, MINPREFIX: 1, ON_TIMEOUT: "fail" };
@@ -20,20 +22,24 @@ export const ftConfig: SessionCommand = {
   group: "server",
   since: "8.0.0",
   complexity: "O(1)",
-  summary: "Reads or changes a search setting of the node.",
+  summary: "Reads or changes a search setting.",
   redisServer: READING.redisServer,
-  run({ host: { settings }, args, reply }) {
+  run(call) {
+    const { args, reply } = call;
+    const { settings } = call.host;
     const option = args.text(2).toUpperCase();
-    if (args.word(1) === "get" && args.length === 3) writeOptions(reply, settings, option);
-    else if (args.word(1) === "set" && args.length === 4) {
-      setOption(settings, option, args.text(3));
-      reply.ok();
-    } else throw syntaxError();
+    if (args.word(1) === "set" && args.length === 4) {
+      return shareSettings(call, setOption(settings, option, args.text(3)));
+    }
+    if (args.word(1) !== "get" || args.length !== 3) throw syntaxError();
+    writeOptions(reply, settings, option);
+    return undefined;
   },
 };
 
-function setOption(settings: Settings, option: string, value: string): void {
-  if (value.toLowerCase() === ownValue(FIXED, option)?.toString()) return;
+/** Changes a setting of this node, and returns the change. */
+function setOption(settings: Settings, option: string, value: string): Partial<SettingValues> {
+  if (value.toLowerCase() === ownValue(FIXED, option)?.toString()) return {};
   const name = ownValue(SETTABLE, option);
   if (name === undefined) {
     throw new CommandError(
@@ -42,6 +48,7 @@ function setOption(settings: Settings, option: string, value: string): void {
   }
   try {
     settings.set(name, parseSetting(name, value));
+    return { [name]: settings.get(name) };
   } catch (error) {
     if (!(error instanceof SettingError)) throw error;
     throw new CommandError(`ERR ${option} was not changed: ${error.reason}`);

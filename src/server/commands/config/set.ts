@@ -1,8 +1,9 @@
-// CONFIG SET: changes one or more parameters atomically.
+// CONFIG SET: changes one or more parameters atomically, on this node or in the whole cluster.
 
 import { RING_FORMAT } from "../../../base/ring-format.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { SettingError } from "../../../base/settings/settings.ts";
+import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { FixedParameter, type Parameter } from "../../config-parameters.ts";
 import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "../../messages/event-classes.ts";
@@ -20,7 +21,7 @@ export const set: SessionCommand = subcommand(
     summary: "Changes one or more configuration parameters atomically.",
   },
   (call) => {
-    const { host, args, reply } = call;
+    const { host, args } = call;
     if (args.length % 2 !== 0) throw syntaxError();
     const parameters = findAll(call);
     let changes: Partial<SettingValues> = {};
@@ -44,9 +45,20 @@ export const set: SessionCommand = subcommand(
       const warning = parameter.warning?.(textAfter(call, i));
       if (warning !== undefined) host.log.warn(warning);
     }
-    reply.ok();
+    return shareSettings(call, changes);
   },
 );
+
+/** Sends changed cluster-wide settings to the other members, and replies OK. */
+export function shareSettings(
+  { host, reply, inTransaction }: SessionCall,
+  changes: Partial<SettingValues>,
+): LaterReply | undefined {
+  const shared = host.ring?.sharedSettings?.share(changes);
+  if (shared !== undefined && !inTransaction) return shared.then(() => (late) => late.ok());
+  reply.ok();
+  return undefined;
+}
 
 /** Looks up the parameters, keyed by the index of the argument that names each. */
 function findAll({ host, args }: SessionCall): Map<number, Parameter> {

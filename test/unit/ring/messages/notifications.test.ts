@@ -89,7 +89,7 @@ describe.each([
   });
 });
 
-it("a member's setting ends with CONFIG SET or with its process", async () => {
+it("a member's own setting ends with CONFIG SET or with its process", async () => {
   const ring = await SimulatedRing.start();
   const [first, second, third] = ring.executorFirst("k");
   const isOn = () => [first, second].map(({ served }) => served!.node.store.watch !== undefined);
@@ -98,7 +98,8 @@ it("a member's setting ends with CONFIG SET or with its process", async () => {
     () => admin.run("CONFIG|SET|notify-keyspace-events|"),
     () => third.crash("process"),
   ]) {
-    await admin.run("CONFIG SET notify-keyspace-events KA");
+    // As a flag or a reloaded configuration file sets it. CONFIG SET would change all members.
+    third.served!.node.settings.set("keyspaceEvents", "KA");
     await ring.settle();
     expect(isOn()).toEqual([true, true]);
     await end();
