@@ -209,6 +209,8 @@ const HEAP_END_AT = 26556;
 const SMALL_STACK_END = 10 * PAGE_BYTES;
 /** The initial size of the linear memory, with the usual stack and with the small stack. */
 const FIRST_PAGES = { usual: 256, small: 14 } as const;
+/** The version that scripts see in log version 1, where every member runs them and must agree. */
+const ORIGINAL_REDIS_VERSION = "7.2.4";
 
 export interface LuaOptions {
   /** The kernel exports that scripts.wasm calls directly (see assembly/kernel/run.ts). */
@@ -263,7 +265,8 @@ export class LuaInstance {
     this.scripts.setOriginal(options.isOriginal ? 1 : 0);
     this.scripts.limitMemory(options.maxBytes);
     this.scripts.limitBuffers(options.maxBytes);
-    this.#begin(exports as Readonly<Record<string, unknown>>, options.redisVersion);
+    const redisVersion = options.isOriginal ? ORIGINAL_REDIS_VERSION : options.redisVersion;
+    this.#begin(exports as Readonly<Record<string, unknown>>, redisVersion);
   }
 
   /** The size of Lua's linear memory, in bytes. */

@@ -121,7 +121,7 @@ describe("node-redis", () => {
       { key: "a", flags: ["RO", "access"] },
     ]);
     expect((await client.clientList()).length).toBeGreaterThanOrEqual(1);
-    expect(await client.info("server")).toContain("redis_version:7.2.4");
+    expect(await client.info("server")).toContain("redis_version:7.4.0");
     expect(await client.memoryUsage("a")).toBeGreaterThan(0);
     expect(await client.moduleList()).toMatchObject([{ name: "ReJSON" }, { name: "search" }]);
     expect(await client.role()).toMatchObject({ role: "master" });

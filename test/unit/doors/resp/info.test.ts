@@ -58,7 +58,7 @@ describe("INFO", () => {
     await node.runtime.standStill(90_061_000);
     expect(fields(client.run("INFO", "server", "replication", "cpu", "persistence"))).toMatchObject(
       {
-        redis_version: "7.2.4",
+        redis_version: "7.4.0",
         ringlet_version: "0.0.0-test",
         redis_mode: "standalone",
         process_id: "1",

@@ -9,7 +9,7 @@ describe("HELLO", () => {
   it("answers what the node is, in the protocol that it chooses", () => {
     const client = new TestNode().connect();
     const fields = [
-      "$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n",
+      "$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n",
       "$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n",
       "$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*2\r\n",
       ...["ReJSON", "search"].map(
