@@ -74,6 +74,7 @@ ringlet: # the pool name, which can be any word
   # output_limit: 256mb
   # subscriber_limit: 32mb # maximum size of the messages queued for one subscriber
   # notify_keyspace_events: "" # keyspace notifications: KEA for most events, Ex for expired keys
+  # tracking_table_max_keys: 1000000 # keys tracked for client-side caching
   # busy_reply_threshold: 5000 # in ms
   # script_memory: 256mb
   # The dialect and the time limit (ms) of search queries that do not set their own.

@@ -12,6 +12,7 @@ import type { Following } from "./pushes/change-pushes.ts";
 import type { FollowedMachines } from "./pushes/followed-machines.ts";
 import { isOfAllKeys } from "./tickets/grant.ts";
 import type { Ticket } from "./tickets/tickets.ts";
+import type { Tracker } from "./tracking/tracker.ts";
 import type { WriteSeries } from "./write-series.ts";
 
 /** Information about a client's connection, provided by the listener. */
@@ -61,6 +62,8 @@ export class ClientState implements Client {
   pageFeed: PageFeed | undefined;
   /** The client's Pub/Sub subscriptions. Created on first use. */
   subscriber: Subscriber | undefined;
+  /** The state of CLIENT TRACKING. Undefined while tracking is off. */
+  tracker: Tracker | undefined;
   /** The name of the write series if all databases are strict. Every member stores that series. */
   strictSeries: string | undefined;
   /** The sequence number of the write that is about to run, if it has one. */
@@ -194,6 +197,7 @@ export class ClientState implements Client {
 
   /** Marks the client as unauthenticated and ends its subscriptions. */
   dismiss(): void {
+    this.tracker?.stop();
     this.follow(undefined);
     this.subscriber?.keepOnly(undefined);
     this.noteSubscriptions();
@@ -222,6 +226,12 @@ export class ClientState implements Client {
   /** Updates the kernel flags. Call this whenever the client's subscriptions change. */
   noteSubscriptions(): void {
     if (this.subscriber !== undefined) this.setHostOnly("listens", this.isSubscribed);
+  }
+
+  /** Records that CLIENT TRACKING was turned on or off. */
+  track(tracker: Tracker | undefined): void {
+    this.tracker = tracker;
+    this.setHostOnly("tracking", tracker !== undefined);
   }
 
   /** The change stream that the client follows, if any. */
@@ -304,6 +314,7 @@ export interface SessionLevels {
  * - paused: clients are paused.
  * - queued: a queued command is running, and the host must capture its reply.
  * - state: the serving state does not allow all commands.
+ * - tracking: the client uses client-side caching.
  * - disk: the disk does not accept writes.
  * - ticket: the client's ticket does not cover all keys.
  * - listens: the client is subscribed in RESP2.
@@ -318,6 +329,7 @@ export type HostReason =
   | "paused"
   | "queued"
   | "state"
+  | "tracking"
   | "disk"
   | "ticket"
   | "listens"
@@ -332,6 +344,7 @@ const HOST_REASONS: Readonly<Record<HostReason, number>> = {
   paused: 4,
   queued: 8,
   state: 16,
+  tracking: 8192,
   disk: 32,
   ticket: 64,
   listens: 128,

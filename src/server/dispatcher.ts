@@ -44,6 +44,7 @@ import { ServingState } from "./serving-state.ts";
 import type { CommandHost, NodeFacts, ServerRow, SessionCommand } from "./session-command.ts";
 import { silently } from "./silent-replies.ts";
 import { Statistics } from "./statistics.ts";
+import { Tracking } from "./tracking/tracking.ts";
 import { WriteSeriesTable } from "./write-series.ts";
 
 export class Dispatcher implements CommandHost {
@@ -69,6 +70,7 @@ export class Dispatcher implements CommandHost {
   readonly groups: GroupsOfNode | undefined;
   readonly persisted: PersistedTable | undefined;
   readonly changes: ChangePushes;
+  readonly tracking: Tracking;
   readonly channels: Channels;
   readonly strict: StrictKeyspace | undefined;
   readonly clustering: Clustering;
@@ -104,6 +106,7 @@ export class Dispatcher implements CommandHost {
     const { settings, runtime, log, tickets } = parts;
     this.access = new Access({ settings, runtime, log, clients: this.clients, tickets });
     this.changes = parts.changes;
+    this.tracking = new Tracking(this);
     this.channels = new Channels({
       runtime,
       elsewhere: parts.messages,
@@ -187,6 +190,7 @@ export class Dispatcher implements CommandHost {
     this.access.tick();
     this.statistics.sample(this.runtime.monotonic());
     this.clustering.tick();
+    this.tracking.tick();
     this.scripts?.ringLibraries?.tick();
     this.ring?.search?.catalog.tick();
   }
@@ -203,8 +207,11 @@ export class Dispatcher implements CommandHost {
   execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome {
     const missing = this.#late?.awaits(args);
     if (missing !== undefined) return new ComesAgain(missing);
-    if (session.replies === "on") return this.#perform(session, args, reply);
-    return silently(session, reply, () => this.#perform(session, args, reply));
+    const later =
+      session.replies === "on"
+        ? this.#perform(session, args, reply)
+        : silently(session, reply, () => this.#perform(session, args, reply));
+    return session.tracker === undefined ? later : session.tracker.after(later, reply);
   }
 
   /** Returns true if the reply may be large, because the command reads values or is EXEC. */
@@ -261,6 +268,7 @@ export class Dispatcher implements CommandHost {
       row = this.table.find(args);
       if (!fitsArity(row.facts, args.length)) throw wrongArity(row.fullName);
       requireAdmission(this, session, row, args);
+      if (!this.#inTransaction) session.tracker?.before(row, args);
     } catch (error) {
       this.#refuse(session, row, error, reply);
       return undefined;

@@ -35,6 +35,7 @@ import type { RingKeyspace } from "./ring-keyspace.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { Statistics } from "./statistics.ts";
 import type { Grant } from "./tickets/grant.ts";
+import type { Tracking } from "./tracking/tracking.ts";
 import type { WriteSeriesTable } from "./write-series.ts";
 
 /** Process information for INFO, provided by the runtime. */
@@ -100,6 +101,8 @@ export interface CommandHost {
   readonly writeSeries: WriteSeriesTable;
   /** Pushes data changes to clients. */
   readonly changes: ChangePushes;
+  /** The keys that clients have cached. */
+  readonly tracking: Tracking;
   /** Pub/Sub subscriptions. */
   readonly channels: Channels;
   /** Clients that run MONITOR. */

@@ -136,12 +136,24 @@ export const CLIENT_SETTINGS = {
     description:
       "Maximum size of the unsent Pub/Sub messages of one subscriber. Above it, the node disconnects the subscriber. 0 disables the limit.",
   },
+  trackingMaxKeys: {
+    type: "integer",
+    unit: "",
+    default: 1_000_000,
+    min: 0,
+    max: MOST,
+    flag: "tracking-table-max-keys",
+    atRunTime: true,
+    description:
+      "Maximum number of keys that are tracked for client-side caching. Above it, the oldest keys are invalidated. With 0, only the size limit of 128 MiB applies.",
+  },
   keyspaceEvents: {
     type: "text",
     default: "",
     secret: false,
     flag: "notify-keyspace-events",
     atRunTime: true,
+    isClusterWide: true,
     description:
       "Keyspace notifications to publish, with the same letters as in Redis: KEA for most events, or Ex for expired keys. If empty, notifications are disabled.",
   },

@@ -143,8 +143,7 @@ export const TUNING: ReadonlySet<string> = new Set(
     max-new-connections-per-cycle max-new-tls-connections-per-cycle maxmemory-clients mptcp
     rdma-bind rdma-completion-vector rdma-port rdma-rx-size socket-mark-id tcp-backlog
     tls-client-cert-file tls-client-key-file tls-client-key-file-pass tls-dh-params-file
-    tls-prefer-server-ciphers tls-session-cache-size tls-session-cache-timeout tls-session-caching
-    tracking-table-max-keys`,
+    tls-prefer-server-ciphers tls-session-cache-size tls-session-cache-timeout tls-session-caching`,
     // Logs and statistics.
     `acllog-max-len commandlog-execution-slower-than commandlog-large-reply-max-len
     commandlog-large-request-max-len commandlog-reply-larger-than commandlog-request-larger-than

@@ -2,6 +2,8 @@
  * Fetches the changes of keys that this member does not store into its own change log, while
  * clients here follow such keys. Each range has one replica as its source, in this rack if
  * possible. When a source fails, another replica takes over and the log gets a gap.
+ *
+ * An observer receives the changes of every replica in the datacenter instead, in no overall order.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
@@ -31,6 +33,21 @@ export interface Cover {
   release(): void;
 }
 
+/** Receives the changes of all other members of the datacenter. */
+export interface Observer {
+  /** Must include all keys that clients follow in the ring's databases. */
+  readonly followed: readonly FollowedKeys[];
+  changed(frame: Uint8Array): void;
+  /** Reports that changes of a member may have been missed. */
+  missed(): void;
+}
+
+export interface Observation {
+  /** Resolves when each reachable member has answered, or after the request timeout. */
+  readonly started: Promise<void>;
+  stop(): void;
+}
+
 /** A set of followed keys. Clients that follow the same keys share one Interest. */
 interface Interest {
   readonly followed: FollowedKeys;
@@ -56,6 +73,8 @@ interface Source {
   round: number;
   readonly begun: Promise<void>;
   readonly begin: () => void;
+  /** True if the last request has failed. */
+  isFailing: boolean;
 }
 
 /** A follower without keys, which keeps the log alive while a client may return. */
@@ -71,6 +90,7 @@ export class ChangeRelay {
   /** The source of each range. */
   readonly #tellers = new Map<ReplicaSet, Member>();
   #leave: (() => void) | undefined;
+  #observer: Observer | undefined;
   #isClosed = false;
 
   constructor(parts: ChangeRelayParts) {
@@ -85,11 +105,31 @@ export class ChangeRelay {
     return this.#setsOf(followed).length === 0 ? undefined : this.#cover(followed);
   }
 
+  /** Sets the only observer. */
+  observe(observer: Observer): Observation {
+    const { port, runtime, requestTimeoutMs } = this.#parts;
+    this.#observer = observer;
+    this.#arrange();
+    const reachable = [...this.#sources.values()].filter(({ member }) => port.isReadable(member));
+    const started = new Promise<void>((resolve) => {
+      const timer = runtime.after(requestTimeoutMs(), resolve);
+      void Promise.all(reachable.map(({ begun }) => begun)).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+    const stop = () => {
+      this.#observer = undefined;
+      this.#arrange();
+    };
+    return { started, stop };
+  }
+
   /** Chooses the sources again after a membership change, and adds a gap to the log. */
   rangesChanged(): void {
-    if (this.#isClosed || this.#tellers.size === 0) return;
+    if (this.#isClosed || (this.#tellers.size === 0 && this.#observer === undefined)) return;
+    if (this.#tellers.size !== 0) this.#parts.streams.missed();
     this.#tellers.clear();
-    this.#parts.streams.missed();
     this.#arrange();
   }
 
@@ -97,6 +137,7 @@ export class ChangeRelay {
     this.#isClosed = true;
     for (const { ending } of this.#interests.values()) ending?.cancel();
     this.#interests.clear();
+    this.#observer = undefined;
     this.#arrange();
   }
 
@@ -177,15 +218,23 @@ export class ChangeRelay {
       this.#tellers.set(set, next);
       if (before !== undefined) late.add(next);
     }
-    const members = new Set([...this.#tellers.values(), ...this.#sources.keys()]);
-    for (const member of members) this.#ask(member, followed, late.has(member));
+    const { self, members: all } = port.topology;
+    const observed = all.filter(
+      (member) =>
+        this.#observer !== undefined && member !== self && member.datacenter === self.datacenter,
+    );
+    const members = new Set([...this.#tellers.values(), ...this.#sources.keys(), ...observed]);
+    for (const member of members) {
+      const wanted = observed.includes(member)
+        ? this.#observer!.followed
+        : followed.map((keys) => this.#partOf(member, keys));
+      this.#ask(member, wanted, late.has(member));
+    }
   }
 
   /** Starts, changes or stops the requests to a member, according to its ranges. */
-  #ask(member: Member, all: readonly FollowedKeys[], takesOver: boolean): void {
-    const followed = all
-      .map((keys) => this.#partOf(member, keys))
-      .filter(({ keys, prefixes }) => keys.length + prefixes.length !== 0);
+  #ask(member: Member, wanted: readonly FollowedKeys[], takesOver: boolean): void {
+    const followed = wanted.filter(({ keys, prefixes }) => keys.length + prefixes.length !== 0);
     const source = this.#sources.get(member);
     if (followed.length === 0) {
       if (source !== undefined) source.round++;
@@ -194,7 +243,16 @@ export class ChangeRelay {
     }
     if (source === undefined) {
       const { promise: begun, resolve: begin } = later();
-      const added = { member, followed, position: undefined, takesOver, round: 0, begun, begin };
+      const added = {
+        member,
+        followed,
+        position: undefined,
+        takesOver,
+        round: 0,
+        begun,
+        begin,
+        isFailing: false,
+      };
       this.#sources.set(member, added);
       this.#follow(added);
       return;
@@ -207,12 +265,15 @@ export class ChangeRelay {
   }
 
   #partOf(member: Member, { database, keys, prefixes }: FollowedKeys): FollowedKeys {
-    const tells = [...this.#tellers.values()].includes(member);
     return {
       database,
       keys: keys.filter((key) => this.#tellers.get(this.#parts.port.replicasOf(key)) === member),
-      prefixes: tells ? prefixes : [],
+      prefixes: this.#isTeller(member) ? prefixes : [],
     };
+  }
+
+  #isTeller(member: Member): boolean {
+    return [...this.#tellers.values()].includes(member);
   }
 
   /** Long-polls a source until its request changes. */
@@ -227,6 +288,8 @@ export class ChangeRelay {
         if (source.round === round) this.#take(source, answer);
       } catch (error) {
         if (!(error instanceof RingletError)) throw error;
+        if (source.round === round && !source.isFailing) this.#observer?.missed();
+        source.isFailing = true;
         await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
         if (source.round === round) this.#arrange();
       }
@@ -236,14 +299,17 @@ export class ChangeRelay {
   #take(source: Source, body: Uint8Array): void {
     const { streams, port } = this.#parts;
     const { position, hasGap, frames } = decodeChangesResponse(body);
+    if (hasGap || source.position === undefined) this.#observer?.missed();
     source.position = position;
+    source.isFailing = false;
     source.begin();
-    if (hasGap || source.takesOver) streams.missed();
+    if ((hasGap || source.takesOver) && this.#isTeller(source.member)) streams.missed();
     source.takesOver = false;
     const told: Uint8Array[] = [];
     for (let at = 0; at < frames.length; ) {
       const frame = frames.subarray(at, at + frameHead(frames, at).length);
       at += frame.length;
+      this.#observer?.changed(frame);
       // This member receives floors directly, and the key's range may have another source.
       if (frameHead(frame).type !== FRAME.write) continue;
       const teller = this.#tellers.get(port.replicasOf(frameKey(frame)));

@@ -24,6 +24,7 @@ export const reset: SessionCommand = {
     session.endTransaction();
     session.subscriber?.keepOnly(undefined);
     host.monitors.leave(session);
+    session.tracker?.stop();
     session.writeSeries = undefined;
     session.strictSeries = undefined;
     session.database = 0;

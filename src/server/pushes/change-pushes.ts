@@ -45,16 +45,16 @@ const saveKeys = ({ database, keys, prefixes }: FollowedKeys): SavedKeys => [
 /** Creates and counts the change streams of a node's clients. */
 export class ChangePushes {
   readonly streams: ChangeStreams;
-  readonly #relay: ChangeRelay | undefined;
+  /** Fetches the changes of other ring members. */
+  readonly relay: ChangeRelay | undefined;
   readonly counters = { followers: 0, pushed: 0, resyncs: 0 };
   /** The streams that were restored from an earlier run, and the position where they resumed. */
   readonly #restored: SavedFollowing[] = [];
   #restoredAt: string | undefined;
 
-  /** `relay` fetches the changes of keys that this ring member does not store. */
   constructor(streams: ChangeStreams, relay: ChangeRelay | undefined) {
     this.streams = streams;
-    this.#relay = relay;
+    this.relay = relay;
   }
 
   /**
@@ -62,7 +62,7 @@ export class ChangePushes {
    * RingletError RANGE_UNREACHABLE.
    */
   cover({ followed }: ChangesRequest): Promise<Cover> | undefined {
-    return this.#relay?.cover(followed);
+    return this.relay?.cover(followed);
   }
 
   /** Creates a change stream for a client. Call goOn() to start sending. Throws OutOfMemory. */

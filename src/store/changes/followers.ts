@@ -13,6 +13,12 @@ export interface FollowedKeys {
   readonly prefixes: readonly Uint8Array[];
 }
 
+export const allKeysOf = (database: number): FollowedKeys => ({
+  database,
+  keys: [],
+  prefixes: [new Uint8Array(0)],
+});
+
 export class Followers<Follower> {
   /** The followers by database, key and prefix. See namesOf(). */
   readonly #byName = new Map<string, Set<Follower>>();

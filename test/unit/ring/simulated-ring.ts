@@ -108,12 +108,17 @@ export class SimulatedRing {
   }
 
   async connect(node: SimNode): Promise<Connection> {
-    let connection: Connection | undefined;
+    return this.dial(node, (stream) => new Connection(this, stream));
+  }
+
+  /** Opens a stream to a node's client port, and returns the client that `start` makes of it. */
+  async dial<Client>(node: SimNode, start: (stream: ByteStream) => Client): Promise<Client> {
+    let client: Client | undefined;
     void this.#clients.dial(node.target.address, LONG_MS).then((stream) => {
-      connection = new Connection(this, stream);
+      client = start(stream);
     });
-    await this.until(() => connection !== undefined);
-    return connection!;
+    await this.until(() => client !== undefined);
+    return client!;
   }
 
   /** Opens a connection, and sends a command that is expected to block. */

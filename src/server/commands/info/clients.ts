@@ -5,7 +5,7 @@ import type { Section } from "./section.ts";
 export const clients: Section = {
   title: "Clients",
   byDefault: true,
-  lines({ clients: registry, settings, store, ring, strict }) {
+  lines({ clients: registry, settings, store, ring, strict, tracking }) {
     let longestInput = 0;
     let longestOutput = 0;
     for (const handle of registry) {
@@ -21,7 +21,7 @@ export const clients: Section = {
       ["client_recent_max_input_buffer", longestInput],
       ["client_recent_max_output_buffer", longestOutput],
       ["blocked_clients", registry.blocked],
-      ["tracking_clients", 0],
+      ["tracking_clients", tracking.counts.clients],
       ["clients_in_timeout_table", 0],
       ["total_blocking_keys", own.keys + (added?.keys ?? 0)],
       ["total_blocking_keys_on_nokey", own.withRemoval + (added?.withRemoval ?? 0)],

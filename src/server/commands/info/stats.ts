@@ -5,7 +5,7 @@ import type { Section } from "./section.ts";
 export const stats: Section = {
   title: "Stats",
   byDefault: true,
-  lines({ statistics, channels, clustering }, session) {
+  lines({ statistics, channels, clustering, tracking }, session) {
     const scope = clustering.shares.scopeOf(session);
     return [
       ["total_connections_received", statistics.acceptedClients],
@@ -31,7 +31,9 @@ export const stats: Section = {
       ["pubsubshard_channels", channels.counts("shard", scope).size],
       ["latest_fork_usec", 0],
       ["total_forks", 0],
-      ["tracking_total_keys", 0],
+      ["tracking_total_keys", tracking.counts.keys],
+      ["tracking_total_items", tracking.counts.items],
+      ["tracking_total_prefixes", tracking.counts.prefixes],
       ["total_error_replies", statistics.errorReplies],
     ];
   },

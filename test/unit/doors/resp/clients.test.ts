@@ -203,28 +203,6 @@ describe("CLIENT PAUSE", () => {
   });
 });
 
-describe("client-side caching", () => {
-  it("is refused, not accepted without effect", () => {
-    const client = new TestNode().connect();
-    expect(client.run("CLIENT", "TRACKING", "ON")).toEqual(
-      failed("ERR CLIENT TRACKING is not supported by ringlet; turn client-side caching off"),
-    );
-    expect(client.run("CLIENT", "TRACKING", "OFF")).toBe("OK");
-    expect(client.run("CLIENT", "CACHING", "YES")).toEqual(
-      failed("ERR CLIENT CACHING is not supported by ringlet"),
-    );
-    expect(client.run("CLIENT", "GETREDIR")).toBe(-1);
-    expect(client.run("CLIENT", "TRACKINGINFO")).toEqual([
-      "flags",
-      ["off"],
-      "redirect",
-      -1,
-      "prefixes",
-      [],
-    ]);
-  });
-});
-
 describe("DEBUG SLEEP", () => {
   it("has its own client wait, and no other", async () => {
     const node = new TestNode();

@@ -1,0 +1,95 @@
+// Reports the keys that change in any database, on this node and on other ring members.
+
+import { latin1 } from "../../base/latin1.ts";
+import type { Keyspace, Keyspaces } from "../../engine/keyspace.ts";
+import { isEviction, readChange } from "../../store/changes/change.ts";
+import { allKeysOf } from "../../store/changes/followers.ts";
+import { ChangeReader } from "../../store/changes/reader.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
+import type { StrictKeyspace } from "../../strict/keyspace.ts";
+import type { ChangePushes } from "../pushes/change-pushes.ts";
+
+export interface ChangeListener {
+  /** `byCommand` is false if the key expired or was evicted. */
+  changed(key: string, byCommand: boolean): void;
+  /** Any key may have changed: a database was flushed, or changes may have been missed. */
+  allChanged(): void;
+}
+
+export interface ChangedKeysHost {
+  readonly keyspaces: Pick<Keyspaces, "all" | "of">;
+  readonly changes: Pick<ChangePushes, "relay">;
+  readonly strict: Pick<StrictKeyspace, "group"> | undefined;
+}
+
+export class ChangedKeys {
+  /** Resolves when the other members report their changes. Undefined if none need to. */
+  readonly started: Promise<void> | undefined;
+  readonly #host: ChangedKeysHost;
+  readonly #listener: ChangeListener;
+  readonly #stops: (() => void)[] = [];
+  #hasLeader = true;
+
+  /** Throws OutOfMemory. */
+  constructor(host: ChangedKeysHost, listener: ChangeListener) {
+    this.#host = host;
+    this.#listener = listener;
+    try {
+      for (const keyspace of host.keyspaces.all) {
+        const databases = Array.from({ length: DATABASES }, (_, index) => index).filter(
+          (index) => host.keyspaces.of(index) === keyspace,
+        );
+        if (databases.length === 0) continue;
+        this.#read(keyspace, databases);
+        // Every member of a Raft group applies all writes.
+        if (keyspace.group !== undefined) continue;
+        const observation = host.changes.relay?.observe({
+          followed: databases.map(allKeysOf),
+          changed: (frame) => this.#report(frame),
+          missed: () => listener.allChanged(),
+        });
+        if (observation !== undefined) this.#stops.push(observation.stop);
+        this.started = observation?.started;
+      }
+    } catch (error) {
+      this.stop();
+      throw error;
+    }
+  }
+
+  /** Reports this node's changes now, instead of at the end of the event loop turn. */
+  catchUp(): void {
+    for (const { store } of this.#host.keyspaces.all) {
+      if (store?.changes.isHeld === false) store.changes.gather();
+    }
+  }
+
+  /** Detects that a strict member has lost its leader, and therefore receives no writes. */
+  tick(): void {
+    const hasLeader = this.#host.strict?.group.unavailableReason === undefined;
+    if (this.#hasLeader && !hasLeader) this.#listener.allChanged();
+    this.#hasLeader = hasLeader;
+  }
+
+  stop(): void {
+    for (const stop of this.#stops) stop();
+  }
+
+  #read({ changes }: Pick<Keyspace, "changes">, databases: readonly number[]): void {
+    const reader = new ChangeReader(changes, databases.map(allKeysOf), { from: undefined }, () => {
+      for (let next = reader.next(); next !== undefined; next = reader.next()) {
+        if (next === "gap") this.#listener.allChanged();
+        else this.#report(next);
+      }
+    });
+    this.#stops.push(() => reader.stop());
+  }
+
+  #report(frame: Uint8Array): void {
+    const change = readChange(frame);
+    if (change.kind === "flushed") this.#listener.allChanged();
+    else {
+      this.#listener.changed(latin1(change.key), change.kind !== "expired" && !isEviction(frame));
+    }
+  }
+}

@@ -1,0 +1,152 @@
+// Queues and sends the invalidation messages of one client.
+//
+//   RESP3   push: invalidate, keys
+//   RESP2   Pub/Sub message: __redis__:invalidate, keys. Only a REDIRECT target can receive it.
+//
+// A null in place of the keys tells the client to flush its whole cache.
+
+import { fromLatin1 } from "../../base/latin1.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import type { RespWriter } from "../../codec/resp-writer.ts";
+import type { TrackedClient } from "./tracked-client.ts";
+
+export interface InvalidationsHost {
+  readonly clients: { get(id: number): TrackedClient | undefined };
+  readonly runtime: Pick<Runtime, "endOfTurn" | "after">;
+}
+
+/** Messages are queued here while the recipient has more than this many unread bytes. */
+const MAX_UNSENT_BYTES = 256 * 1024;
+/** A longer queue is replaced by one message that flushes the client's cache. */
+const MAX_QUEUED_BYTES = 4 * 1024 * 1024;
+/** The size of a queued key apart from its name, in memory and at most in a message. */
+const KEY_BYTES = 48;
+/** The time after which a recipient that reads slowly is tried again, in ms. */
+const RETRY_MS = 50;
+
+export class Invalidations {
+  readonly #host: InvalidationsHost;
+  readonly #client: TrackedClient;
+  /** The ID of the client that receives the messages, or 0 for the client itself. */
+  redirect = 0;
+  /** Set when the target of REDIRECT was found to have disconnected. */
+  isBroken = false;
+  /**
+   * True while a read is in progress. Its reply may hold the old value of an invalidated key, so
+   * the messages must follow that reply.
+   */
+  isHeld = false;
+  /** The keys by BCAST prefix. Each key without a prefix has its own message, as in Redis. */
+  readonly #keys = new Map<string | undefined, Set<string>>();
+  #bytes = 0;
+  #isFlush = false;
+  #isScheduled = false;
+
+  constructor(host: InvalidationsHost, client: TrackedClient) {
+    this.#host = host;
+    this.#client = client;
+  }
+
+  add(key: string, prefix?: string): void {
+    if (this.#isFlush) return;
+    const keys = this.#keys.get(prefix) ?? new Set();
+    if (keys.has(key)) return;
+    this.#keys.set(prefix, keys.add(key));
+    this.#bytes += KEY_BYTES + key.length;
+    if (this.#bytes > MAX_QUEUED_BYTES) this.addAll();
+    else this.#schedule();
+  }
+
+  /** Invalidates the client's whole cache. */
+  addAll(): void {
+    this.clear();
+    this.#isFlush = true;
+    this.#bytes = KEY_BYTES;
+    this.#schedule();
+  }
+
+  clear(): void {
+    this.#keys.clear();
+    this.#bytes = 0;
+    this.#isFlush = false;
+  }
+
+  /**
+   * Ends the hold. The messages are appended to `reply` if possible, so that a client never reads
+   * from its cache between the reply to its write and the invalidation.
+   */
+  release(reply: RespWriter | undefined): void {
+    this.isHeld = false;
+    if (this.#isEmpty) return;
+    const isAppended = this.redirect === 0 && this.#client.protocol === 3 && reply !== undefined;
+    if (isAppended && reply.length + this.#bytes < reply.limitBytes) this.#write(reply);
+    else this.#schedule();
+  }
+
+  get #isEmpty(): boolean {
+    return this.#keys.size === 0 && !this.#isFlush;
+  }
+
+  #schedule(delayMs?: number): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    const send = () => {
+      this.#isScheduled = false;
+      if (!this.isHeld && !this.#isEmpty) this.#send();
+    };
+    if (delayMs === undefined) this.#host.runtime.endOfTurn(send);
+    else this.#host.runtime.after(delayMs, send);
+  }
+
+  #send(): void {
+    const target = this.redirect === 0 ? this.#client : this.#host.clients.get(this.redirect);
+    if (target === undefined || (this.redirect !== 0 && target.session.closing))
+      this.#reportBroken();
+    else if (target.unsentBytes > MAX_UNSENT_BYTES) {
+      this.#schedule(RETRY_MS);
+      return;
+    } else if (target.protocol === 3 || (this.redirect !== 0 && target.session.isSubscribed)) {
+      target.push((push) => this.#write(push));
+    }
+    this.clear();
+  }
+
+  #reportBroken(): void {
+    this.isBroken = true;
+    if (this.#client.protocol !== 3) return;
+    this.#client.push((push) => {
+      push.push(2);
+      push.bulk("tracking-redir-broken");
+      push.integer(this.redirect);
+    });
+  }
+
+  #write(to: RespWriter): void {
+    if (this.#isFlush) writeMessage(to, undefined);
+    const { ticket } = this.#client.session;
+    for (const [prefix, queued] of this.#keys) {
+      // A ticket must not reveal the names of keys that it cannot read.
+      const keys = [...queued].filter((key) => ticket?.grant.read.has(key) !== false);
+      if (prefix === undefined) for (const key of keys) writeMessage(to, [key]);
+      else if (keys.length !== 0) writeMessage(to, keys);
+    }
+    this.clear();
+  }
+}
+
+function writeMessage(to: RespWriter, keys: readonly string[] | undefined): void {
+  if (to.protocol === 3) {
+    to.push(2);
+    to.bulk("invalidate");
+  } else {
+    to.array(3);
+    to.bulk("message");
+    to.bulk("__redis__:invalidate");
+  }
+  if (keys === undefined) {
+    to.null();
+    return;
+  }
+  to.array(keys.length);
+  for (const key of keys) to.bulk(fromLatin1(key));
+}
