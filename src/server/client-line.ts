@@ -60,7 +60,8 @@ function bytesOfCall({ args }: SessionCall): { readonly args: number; readonly r
   return { args: bytes, request };
 }
 
-function flagsOf({ host }: SessionCall, handle: ClientHandle): string {
+/** Returns a client's flags as letters, or "N" if it has none. */
+export function flagsOf({ host }: SessionCall, handle: ClientHandle): string {
   const { session } = handle;
   let flags = "";
   if (host.clients.isWaiting(session.facts.id)) flags += "b";
@@ -72,6 +73,6 @@ function flagsOf({ host }: SessionCall, handle: ClientHandle): string {
   return flags === "" ? "N" : flags;
 }
 
-function secondsBetween(start: number, end: number): number {
+export function secondsBetween(start: number, end: number): number {
   return Math.max(0, Math.floor((end - start) / 1000));
 }

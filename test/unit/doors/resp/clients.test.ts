@@ -232,3 +232,63 @@ describe("a push", () => {
     expect(two.take()).toBe("+whole\r\n");
   });
 });
+
+describe("the filters of CLIENT LIST and CLIENT KILL", () => {
+  /** Connects a client that waits for 5 s, a worker in a transaction, and the caller. */
+  async function threeClients() {
+    const node = new TestNode();
+    const [old, worker] = [node.connect(), node.connect()];
+    old.run("CLIENT", "SETINFO", "LIB-NAME", "ioredis");
+    old.run("CLIENT", "SETINFO", "LIB-VER", "5.1");
+    await node.runtime.advance(5000);
+    for (const line of ["CLIENT SETNAME worker", "CLIENT NO-EVICT on", "SELECT 3", "MULTI"]) {
+      worker.run(...line.split(" "));
+    }
+    return [old, worker, node.connect()] as const;
+  }
+
+  it.each<[string, number[]]>([
+    ["ID 1 2 NAME worker", [2]],
+    ["ID 1 ID 3", [1, 3]],
+    ["NOT-ID 1 3", [2]],
+    ["NAME worker", [2]],
+    ["NAME ", []],
+    ["NOT-NAME worker", [1, 3]],
+    ["LIB-NAME ioredis LIB-VER 5.1", [1]],
+    ["NOT-LIB-NAME ioredis NOT-LIB-VER 4", [2, 3]],
+    ["DB 1 db 3", [2]],
+    ["NOT-DB 3", [1, 3]],
+    ["FLAGS ex", [2]],
+    ["FLAGS eb", []],
+    ["FLAGS N", [1, 3]],
+    ["NOT-FLAGS x", [1, 3]],
+    ["MAXAGE 5", [1, 2]],
+    ["MAXAGE 6", []],
+    ["IDLE 5", [1]],
+    ["IP 127.0.0.1 NOT-ADDR 127.0.0.1:50000", [2, 3]],
+    ["IP 127.0.0", []],
+    ["NOT-LADDR 127.0.0.1:8102", []],
+    ["NOT-TYPE primary USER default NOT-CAPA r", [1, 2, 3]],
+    ["NOT-USER default", []],
+    ["CAPA r", []],
+  ])("%s selects %j", async (line, ids) => {
+    const clients = await threeClients();
+    const listed = String(clients[2].run("CLIENT", "LIST", ...line.split(" ")));
+    expect([...listed.matchAll(/^id=(\d+)/gm)].map(([, id]) => Number(id))).toEqual(ids);
+    expect(clients[2].run("CLIENT", "KILL", ...line.split(" "), "SKIPME", "no")).toBe(ids.length);
+    expect(clients.flatMap((client, i) => (client.closed ? [i + 1] : []))).toEqual(ids);
+  });
+
+  it.each([
+    ["MAXAGE 0", "ERR maxage should be greater than 0"],
+    ["IDLE x", "ERR idle is not an integer or out of range"],
+    ["NOT-DB 16", "ERR NOT-DB number should be between 0 and 15"],
+    ["FLAGS Q", "ERR Unknown flags found in the provided filter: Q"],
+    ["NOT-CAPA x", "ERR Unknown capa found in the NOT-CAPA filter: x"],
+    ["NOT-IDLE 1", "ERR syntax error"],
+    ["constructor 1", "ERR syntax error"],
+  ])("%s is refused", (line, text) => {
+    const client = new TestNode().connect();
+    expect(client.run("CLIENT", "LIST", ...line.split(" "))).toEqual(failed(text));
+  });
+});
