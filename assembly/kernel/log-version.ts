@@ -2,6 +2,8 @@
 
 /** The entries of this version must retain the effect that they had when they were written. */
 export const INITIAL_LOG: u32 = 1;
+/** The first version in which SET has the options IFEQ and IFNE. */
+export const COMPARING_LOG: u32 = 4;
 /** The table is not part of a strict database. It follows the latest rules. */
 export const NO_LOG: u32 = 0;
 

@@ -17,7 +17,10 @@ export const LOG_VERSION = {
    * has the operations DIFF, DIFF1, ANDOR and ONE.
    */
   offlineDevices: 3,
-  /** Keys can hold JSON documents, and the state includes the definitions of search indexes. */
+  /**
+   * Keys can hold JSON documents, and the state includes the definitions of search indexes. Adds
+   * DELEX, DELIFEQ, MSETEX, XACKDEL, XDELEX, IFEQ and IFNE in SET, and BYPOLYGON in GEOSEARCH.
+   */
   jsonAndSearch: 4,
 } as const;
 

@@ -8,7 +8,10 @@ export const RING_FORMAT = {
   initial: 1,
   /** Lists, sets, sorted sets, streams, field expiry, counters that merge, and executor claims. */
   allTypes: 2,
-  /** JSON, suggestion dictionaries, search indexes, and stamps in the responses of executors. */
+  /**
+   * JSON, suggestion dictionaries, search indexes, and stamps in the responses of executors. Adds
+   * DELEX, DELIFEQ, MSETEX, XACKDEL, XDELEX, IFEQ and IFNE in SET, and BYPOLYGON in GEOSEARCH.
+   */
   jsonAndSearch: 3,
 } as const;
 

@@ -35,7 +35,7 @@ const JSON_RATE: Rate = { perByte: 16 };
 const RATE_GROUPS: readonly (readonly [Rate, names: string])[] = [
   // These seek to a position, and then return or remove what they visit.
   [{}, "getrange substr lindex lset lrange ltrim lmove rpoplpush lmpop zmpop rename object"],
-  [{}, "blpop brpop blmove brpoplpush blmpop bzmpop setex psetex mset msetnx"],
+  [{}, "blpop brpop blmove brpoplpush blmpop bzmpop setex psetex mset msetex msetnx"],
   [{}, "zrange zrangebyscore zrangebylex zrevrange zrevrangebyscore zrevrangebylex"],
   [{}, "zremrangebyscore zremrangebylex zremrangebyrank geoadd geopos geodist geohash"],
   [{}, "xrange xrevrange xread xreadgroup xtrim srandmember hrandfield zrandmember"],

@@ -127,4 +127,6 @@ export const WORD_PX: u64 = 0x7870;
 export const WORD_GET: u64 = 0x746567;
 export const WORD_EXAT: u64 = 0x74617865;
 export const WORD_PXAT: u64 = 0x74617870;
+export const WORD_IFEQ: u64 = 0x71656669;
+export const WORD_IFNE: u64 = 0x656e6669;
 export const WORD_KEEPTTL: u64 = 0x6c74747065656b;

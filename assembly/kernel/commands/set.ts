@@ -1,9 +1,11 @@
-// SET with every option, SETNX, SETEX, PSETEX, GETSET, MSET: writing string values.
+// SET, SETNX, SETEX, PSETEX, GETSET, MSET: writing string values. The host runs a SET with IFEQ or
+// IFNE.
 
 import { mintStamp, nodeIndex, now } from "../clock";
 import { recordStampWith } from "../table/digests";
 import { copyBytes } from "../memory/bytes";
 import { entryOverwrite, entryWrite } from "../table/entries";
+import { COMPARING_LOG, logVersion, NO_LOG } from "../log-version";
 import { parsedInteger, parseInteger } from "../number";
 import { storedExpiry } from "../records/far-expiry";
 import { recordBytes, recordExpiry, recordKey, recordValue, recordValueLength } from "../records/record";
@@ -37,6 +39,8 @@ import {
   WORD_EX,
   WORD_EXAT,
   WORD_GET,
+  WORD_IFEQ,
+  WORD_IFNE,
   WORD_KEEPTTL,
   WORD_NX,
   WORD_PX,
@@ -50,12 +54,14 @@ const OPTION_NX: u32 = 1;
 const OPTION_XX: u32 = 2;
 const OPTION_GET: u32 = 4;
 const OPTION_KEEPTTL: u32 = 8;
+/** IFEQ or IFNE. */
+const OPTION_COMPARISON: u32 = 16;
 
 // The forms of an expiry.
-const FORM_EX: i32 = 4;
-const FORM_PX: i32 = 5;
-const FORM_EXAT: i32 = 6;
-const FORM_PXAT: i32 = 7;
+const FORM_EX: i32 = 5;
+const FORM_PX: i32 = 6;
+const FORM_EXAT: i32 = 7;
+const FORM_PXAT: i32 = 8;
 
 /** Stores argv[value] at the key argv[key]. Returns false at the memory ceiling. */
 function write(argv: u32, key: u32, hash: u32, value: u32, expiry: u64): bool {
@@ -132,13 +138,17 @@ export function commandSet(argv: u32, argc: u32, hash: u32): i32 {
     return DONE;
   }
   if (!readSetOptions(argv, argc)) return DONE;
+  if (optionsRead == OPTION_COMPARISON) return HOST;
   return setWith(argv, hash, 2, optionsRead, expiryRead);
 }
 
 /** The options that readSetOptions() read. */
 let optionsRead: u32 = 0;
 
-/** Parses the options and expiry of SET. Returns false after writing an error reply. */
+/**
+ * Parses the options and expiry of SET. Returns false after writing an error reply. At IFEQ or IFNE,
+ * it stops and reports only OPTION_COMPARISON.
+ */
 function readSetOptions(argv: u32, argc: u32): bool {
   let options: u32 = 0;
   let form: i32 = 0;
@@ -155,6 +165,11 @@ function readSetOptions(argv: u32, argc: u32): bool {
     }
     if (index < 0) return refuseSyntax();
     const option: u32 = 1 << index;
+    if (option == OPTION_COMPARISON) {
+      if (logVersion != NO_LOG && logVersion < COMPARING_LOG) return refuseSyntax();
+      optionsRead = option;
+      return true;
+    }
     const excluded =
       (option == OPTION_NX && (options & OPTION_XX) != 0) ||
       (option == OPTION_XX && (options & OPTION_NX) != 0) ||
@@ -199,6 +214,7 @@ function wordIndex(option: u64): i32 {
   if (option == WORD_PX) return FORM_PX;
   if (option == WORD_EXAT) return FORM_EXAT;
   if (option == WORD_PXAT) return FORM_PXAT;
+  if (option == WORD_IFEQ || option == WORD_IFNE) return 4;
   return -1;
 }
 

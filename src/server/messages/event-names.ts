@@ -65,6 +65,8 @@ const FIXED: Readonly<Record<string, string>> = {
   decr: "$incrby",
   decrby: "$incrby",
   del: "gdel",
+  delex: "gdel",
+  delifeq: "gdel",
   expire: "gexpire",
   expireat: "gexpire",
   geoadd: "zzadd",
@@ -137,8 +139,10 @@ const FIXED: Readonly<Record<string, string>> = {
   srem: "ssrem",
   sunionstore: "ssunionstore",
   unlink: "gdel",
+  xackdel: "txdel",
   xadd: "txadd",
   xdel: "txdel",
+  xdelex: "txdel",
   xsetid: "txsetid",
   xtrim: "txtrim",
   "xgroup|create": "txgroup-create",
@@ -193,9 +197,20 @@ const HSETEX = {
   over: ["hhset", "hhexpire", "hhexpired"],
 };
 
+/** Returns the events of SET or MSETEX, whose options start at index `from`. */
+function setEvents(words: readonly string[], from: number): string[] {
+  for (let at = from; at < words.length; at++) {
+    if (EXPIRES.includes(words[at]!)) return ["$set", "gexpire"];
+    // The value of a comparison may look like an option.
+    if (words[at] === "ifeq" || words[at] === "ifne") at++;
+  }
+  return ["$set"];
+}
+
 /** Commands whose events depend on their options. */
 const BY_OPTIONS: Readonly<Record<string, EventsOf>> = {
-  set: (words) => (hasExpiry(words.slice(1)) ? ["$set", "gexpire"] : ["$set"]),
+  set: (words) => setEvents(words, 3),
+  msetex: (words) => setEvents(words, 2 + 2 * Number(words[1])),
   getex: (words) => [hasExpiry(words) ? "gexpire" : "gpersist"],
   zadd: (words) => [words.slice(2).includes("incr") ? "zzincr" : "zzadd"],
   hexpire: hexpire("ex"),
@@ -224,7 +239,7 @@ export function eventsOf(name: string): EventsOf | undefined {
 }
 
 /** Commands that send an event for each time that they name a key. */
-export const PER_ARGUMENT: ReadonlySet<string> = new Set(["mset", "msetnx", "json.mset"]);
+export const PER_ARGUMENT: ReadonlySet<string> = new Set(["mset", "msetex", "msetnx", "json.mset"]);
 /** Commands that send "new" for the destination before any event for the source. */
 export const NEW_FIRST: ReadonlySet<string> = new Set(["move", "rename", "renamenx"]);
 /** Commands that send the event for their second key before that for the first key. */

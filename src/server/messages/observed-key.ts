@@ -5,11 +5,15 @@
  * transaction or script share one stamp, and adding an existing member stamps that member again.
  */
 import type { WatchedCommand } from "../../store/command-watch.ts";
+import { StreamValue } from "../../store/commands/stream/stream-value.ts";
 import { Elements } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 
 /** Commands that stamp the members they name again in a ring, even if nothing changes. */
 const RESTAMPING: ReadonlySet<string> = new Set(["geoadd", "sadd", "smove", "zadd", "zincrby"]);
+
+/** Commands that may only acknowledge entries, for which there is no event. */
+const ACKNOWLEDGING: ReadonlySet<string> = new Set(["xackdel", "xdelex"]);
 
 /** A key of a command that is about to run. */
 export class ObservedKey {
@@ -37,7 +41,8 @@ export class ObservedKey {
     const flags = command.keyFlags?.[position] ?? command.keyFlags?.at(-1) ?? [];
     // A pop or a deletion with several keys may leave some of them alone.
     const isTarget = !flags.includes("RO") && (count === 1 || !flags.includes("delete"));
-    const counts = store.replicated && isTarget && !RESTAMPING.has(command.name);
+    const writesSilently = RESTAMPING.has(command.name) || ACKNOWLEDGING.has(command.name);
+    const counts = store.replicated && isTarget && !writesSilently;
     this.#writes = counts ? store.counter("changes") : undefined;
   }
 
@@ -61,6 +66,9 @@ export class ObservedKey {
     const { store, command, args } = this.#watched;
     const entry = this.#entry();
     if (entry === 0) return undefined;
+    if (ACKNOWLEDGING.has(command.name)) {
+      return String(StreamValue.peek(store, this.database, this.key)?.length);
+    }
     if (!store.replicated) return store.databases[this.database]!.stamp(entry);
     const placed = store.place(this.key);
     if (!RESTAMPING.has(command.name)) {

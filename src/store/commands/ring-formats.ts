@@ -15,14 +15,17 @@ const FEATURES: Readonly<Partial<Record<CommandFacts["group"], string>>> = {
 };
 
 /** Throws CommandError if a command's row names a format that the store's ring cannot use yet. */
-export function requireFormatOf(store: EmbeddedStore, { ring, group }: CommandFacts): void {
+export function requireFormatOf(store: EmbeddedStore, { name, ring, group }: CommandFacts): void {
   if (ring?.format === undefined || store.ringFormat >= RING_FORMAT[ring.format]) return;
-  requireRingFormat(store, ring.format, FEATURES[group] ?? `${group}s`);
+  // The newest format also adds single commands to types that older formats have.
+  const isSingle = ring.format === "jsonAndSearch" && (group === "string" || group === "stream");
+  const features = isSingle ? `${name.toUpperCase()} command` : (FEATURES[group] ?? `${group}s`);
+  requireRingFormat(store, ring.format, features);
 }
 
 /**
  * Throws CommandError if the store belongs to a ring that cannot use a format yet. `features` names
- * what the caller needs, in the plural.
+ * what the caller needs, without an article.
  */
 export function requireRingFormat(
   store: EmbeddedStore,

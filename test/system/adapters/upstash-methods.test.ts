@@ -44,8 +44,8 @@ it("calls every method except those of arrays, search and vectors", () => {
   const uncalled = methods
     .map(([name]) => name)
     .filter((name) => !new RegExp(`\\br\\s*\\.${name}\\(`).test(source) && !/^ar[a-z]/.test(name));
-  // bitfield() is called in a pipeline, and other tests cover subscriptions. Ringlet does not have
-  // XACKDEL and XDELEX. The other methods send no command.
+  // bitfield() is called in a pipeline, and other tests cover subscriptions. The other methods
+  // send no command.
   expect(uncalled.sort()).toEqual([
     "addTelemetry",
     "autoPipeline",
@@ -53,8 +53,6 @@ it("calls every method except those of arrays, search and vectors", () => {
     "psubscribe",
     "subscribe",
     "use",
-    "xackdel",
-    "xdelex",
   ]);
 });
 

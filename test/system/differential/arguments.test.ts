@@ -6,18 +6,22 @@ import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
 import { REDIS_IS_MISSING, RedisServer, redisServerPath } from "./redis-server.ts";
 
 /**
- * Intended differences: Redis 7.2 documents more than 7.0 (`""` in MIGRATE), or Redis lists an
- * argument as repeatable although it is given once.
+ * Intended differences: later versions of Redis or Valkey have more than Redis 7.0 (`""` in
+ * MIGRATE, IFEQ in SET), or Redis lists an argument as repeatable although it is given once.
  */
 const OTHERWISE: ReadonlySet<string> = new Set([
   ...[
     "bitop",
     "client|kill",
+    "client|list",
     "geohash",
     "geopos",
+    "geosearch",
+    "geosearchstore",
     "hscan",
     "migrate",
     "pfmerge",
+    "set",
     "zrank",
     "zrevrank",
     "zscan",

@@ -48,10 +48,11 @@ const SINCE_7_2: Readonly<Record<string, object>> = {
   zrevrank: { arity: -3 },
 };
 
-/** Commands added in Redis 7.4 and Valkey 9.0, which older servers do not have. */
+/** Commands added in Redis 7.4 to 8.4 and Valkey 9.0, which older servers do not have. */
 const LATER: ReadonlySet<string> = new Set([
   ...["hexpire", "hexpireat", "hexpiretime", "hpersist", "hpexpire", "hpexpireat", "hpexpiretime"],
   ...["hgetdel", "hgetex", "hpttl", "hsetex", "httl"],
+  ...["delex", "delifeq", "msetex", "xackdel", "xdelex"],
 ]);
 
 /** A command and its subcommands, by their whole names. */
@@ -74,6 +75,8 @@ function factsOf(command: Command): object {
 const FLAGS_OTHERWISE: ReadonlySet<string> = new Set([
   // They return entries, so a ticket must let its client read them, too. Redis asks for less.
   ...["xautoclaim", "xclaim", "xreadgroup"],
+  // Their replies reveal the value, so a ticket must let its client read it.
+  ...["delex", "delifeq"],
   ...["bitfield", "pfcount", "set", "sinterstore", "xdel", "xlen", "xtrim"],
 ]);
 

@@ -446,3 +446,35 @@ it("refuses or survives frames with damaged stream elements", () => {
     target.harness.raw(...READ, ...NEW);
   }
 });
+
+describe("XDELEX and XACKDEL", () => {
+  it("ACKED preserves an entry that a merge has put below the group's last delivered ID", () => {
+    const sides = withGroup();
+    const [late] = sides.add(0, "late");
+    sides.add(1, "read");
+    sides.read(1, "noack");
+    sides.heal();
+    const remove = ["xdelex", "k", "acked", "ids", 1, late!];
+    expect(sides.run(1, remove)).toEqual([2]);
+    expect(sides.read(1, "noack")).toEqual(["late"]);
+    expect(sides.run(1, remove)).toEqual([1]);
+    sides.heal();
+  });
+
+  it("concurrent deletions merge", () => {
+    const sides = withGroup();
+    const ids = sides.add(0, "a", "b", "c");
+    sides.read(0);
+    sides.heal();
+    expect(sides.run(0, ["xackdel", "k", "g", "ids", 1, ids[0]!])).toEqual([1]);
+    expect(sides.run(1, ["xdelex", "k", "delref", "ids", 1, ids[2]!])).toEqual([1]);
+    sides.heal();
+    expect(sides.info(0)).toMatchObject({
+      length: 1,
+      "entries-added": 3,
+      "last-generated-id": ids[2],
+      "max-deleted-entry-id": ids[2],
+    });
+    expect(sides.groups(1)).toMatchObject([{ pending: 1 }]);
+  });
+});

@@ -12,11 +12,15 @@ export function keyFlagsOf(
   position: number,
   options: readonly string[] = [],
 ): readonly string[] {
-  if (row.fullName === "set" && options.includes("get")) return READ_AND_UPDATE;
+  if (row.fullName === "set" && options.some((option) => READING_SET.includes(option))) {
+    return READ_AND_UPDATE;
+  }
   const flags = row.facts.keyFlags ?? [row.write ? UPDATE : READ];
   return flags[Math.min(position, flags.length - 1)]!;
 }
 
+/** The options with which the reply of SET reveals something about the old value. */
+const READING_SET = ["get", "ifeq", "ifne", "ifdeq", "ifdne"];
 const READ: readonly KeyFlag[] = ["RO", "access"];
 const UPDATE: readonly KeyFlag[] = ["RW", "update"];
 const READ_AND_UPDATE: readonly KeyFlag[] = ["RW", "access", "update"];

@@ -1,12 +1,15 @@
-// The search area of GEOSEARCH and GEORADIUS: a circle, or a box aligned north-south and east-west.
+// The search area of GEOSEARCH and GEORADIUS: a circle, a box aligned north-south and east-west, or
+// a polygon.
 
 import { degrees, distance, EARTH_RADIUS_METERS, radians } from "./distance.ts";
 import { type Cell, cellAt, extentOf, neighbor, type Place } from "./grid.ts";
+import { type Bounds, contains, type Polygon } from "./polygon.ts";
 
 /** A search area. Lengths are in meters. */
 export type Area = { readonly center: Place } & (
   | { readonly radius: number }
   | { readonly width: number; readonly height: number }
+  | Polygon
 );
 
 /**
@@ -15,6 +18,7 @@ export type Area = { readonly center: Place } & (
  */
 export function distanceInside(area: Area, place: Place): number | undefined {
   const { center } = area;
+  if ("vertices" in area) return contains(area, place) ? distance(center, place) : undefined;
   if ("radius" in area) {
     const far = distance(center, place);
     return far > area.radius ? undefined : far;
@@ -42,7 +46,8 @@ function stepsFor(meters: number, latitude: number): number {
 }
 
 /** Returns the bounding box of an area in degrees. */
-function bounds(area: Area) {
+function bounds(area: Area): Bounds {
+  if ("vertices" in area) return area.bounds;
   const { longitude, latitude } = area.center;
   const [width, height] =
     "radius" in area ? [area.radius, area.radius] : [area.width / 2, area.height / 2];
@@ -74,13 +79,39 @@ const AROUND = [
   [-1, -1],
 ] as const;
 
+/** Returns the distance from `center` to the farthest corner of an area, in meters. */
+function reachOf(area: Area, center: Place): number {
+  if ("radius" in area) return area.radius;
+  if ("width" in area) return Math.sqrt((area.width / 2) ** 2 + (area.height / 2) ** 2);
+  const { west, east, south, north } = area.bounds;
+  const corners = [west, east].flatMap((longitude) =>
+    [south, north].map((latitude) => distance(center, { longitude, latitude })),
+  );
+  return Math.max(...corners);
+}
+
+/** Returns the point to search around. The center of a very wide polygon can be far outside it. */
+function anchorOf(area: Area): Place {
+  if (!("vertices" in area)) return area.center;
+  const { west, east, south, north } = area.bounds;
+  const { longitude, latitude } = area.center;
+  const isInside = west < longitude && longitude < east && south < latitude && latitude < north;
+  return isInside ? area.center : { longitude: (west + east) / 2, latitude: (south + north) / 2 };
+}
+
+/** Returns true if a cell and its eight neighbors cover a bounding box. */
+function covers(middle: Cell, { west, east, south, north }: Bounds): boolean {
+  const first = extentOf({ ...middle, column: middle.column - 1, row: middle.row - 1 });
+  const last = extentOf({ ...middle, column: middle.column + 1, row: middle.row + 1 });
+  const coversWidth = first.longitude[0] <= west && east <= last.longitude[1];
+  return coversWidth && first.latitude[0] <= south && north <= last.latitude[1];
+}
+
 /** Returns the distinct cells that cover an area. */
 export function cellsOver(area: Area): Cell[] {
-  const { center } = area;
+  const center = anchorOf(area);
   const edges = bounds(area);
-  const reach =
-    "radius" in area ? area.radius : Math.sqrt((area.width / 2) ** 2 + (area.height / 2) ** 2);
-  let steps = stepsFor(reach, center.latitude);
+  let steps = stepsFor(reachOf(area, center), center.latitude);
   let middle = cellAt(center, steps);
   const around = (east: number, north: number) => extentOf(neighbor(middle, east, north));
   const isTooSmall =
@@ -89,6 +120,9 @@ export function cellsOver(area: Area): Cell[] {
     around(1, 0).longitude[1] < edges.east ||
     around(-1, 0).longitude[0] > edges.west;
   if (steps > 1 && isTooSmall) middle = cellAt(center, --steps);
+  // Near the poles, a polygon can span many more degrees than its size in meters suggests.
+  if ("vertices" in area)
+    while (steps > 1 && !covers(middle, edges)) middle = cellAt(center, --steps);
   const { longitude, latitude } = extentOf(middle);
   const isOutside = (east: number, north: number) =>
     (north < 0 && latitude[0] < edges.south) ||

@@ -1,4 +1,4 @@
-// GEOSEARCHSTORE destination source FROMMEMBER … | FROMLONLAT … BYRADIUS … | BYBOX … [options]
+// GEOSEARCHSTORE destination source <the arguments of GEOSEARCH after its key> [STOREDIST]
 
 import type { Command } from "../command.ts";
 import { searchPlaces } from "./search.ts";
@@ -7,7 +7,7 @@ export const geosearchstore: Command = {
   name: "geosearchstore",
   arity: -8,
   syntax:
-    "destination source <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
+    "destination source [FROMMEMBER member | FROMLONLAT longitude latitude] <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI> | BYPOLYGON num-vertices:integer longitude latitude [longitude latitude ...]> [ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
   flags: ["write", "denyoom"],
   keys: { first: 1, last: 2, step: 1 },
   keyFlags: [
@@ -18,7 +18,7 @@ export const geosearchstore: Command = {
   since: "6.2.0",
   complexity:
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
-  summary: "Stores the members of a geospatial index that are inside a circle or a box.",
+  summary: "Stores the members of a geospatial index that are inside a circle, a box or a polygon.",
   ring: { format: "allTypes" },
   run: (call) => searchPlaces(call, { source: 2, begins: "options", stores: "always" }),
 };

@@ -6,9 +6,11 @@ import { KIND } from "../../kernel/kernel-types.ts";
 import { type Call, CommandError, syntaxError } from "../command.ts";
 import { openElements } from "../hash-value.ts";
 import { readInteger } from "../parse.ts";
+import { requireVersion4 } from "../since-version-4.ts";
 import type { Area } from "./area.ts";
 import { readNumber, readPlace, readUnit } from "./coordinates.ts";
 import { type Place, placeOf } from "./grid.ts";
+import { type Polygon, polygonOf } from "./polygon.ts";
 
 /** The argument layout of a search command. */
 export interface SearchForm {
@@ -51,6 +53,7 @@ interface Shape {
   center?: Place;
   radius?: number;
   box?: readonly [width: number, height: number];
+  polygon?: Polygon;
 }
 
 /** Parses the arguments after the source. `isThere` is true if the source exists. */
@@ -151,24 +154,24 @@ function readTarget({ form, search }: Reading, index: number, left: number, dist
 const SHAPES: Readonly<Record<string, Option>> = {
   frommember(reading, index, left) {
     const { isThere, shape } = reading;
-    if (left < 1 || shape.from === "place") return undefined;
+    if (left < 1 || shape.from === "place" || shape.polygon) return undefined;
     if (isThere) readMember(reading, index + 1);
     shape.from = "member";
     return 1;
   },
   fromlonlat({ call, shape }, index, left) {
-    if (left < 2 || shape.from === "member") return undefined;
+    if (left < 2 || shape.from === "member" || shape.polygon) return undefined;
     shape.center = readPlace(call, index + 1);
     shape.from = "place";
     return 2;
   },
   byradius(reading, index, left) {
-    if (left < 2 || reading.shape.box !== undefined) return undefined;
+    if (left < 2 || reading.shape.box !== undefined || reading.shape.polygon) return undefined;
     readRadius(reading, index + 1);
     return 2;
   },
   bybox({ call, search, shape }, index, left) {
-    if (left < 3 || shape.radius !== undefined) return undefined;
+    if (left < 3 || shape.radius !== undefined || shape.polygon) return undefined;
     const width = readNumber(call, index + 1, "need numeric width");
     const height = readNumber(call, index + 2, "need numeric height");
     if (width < 0 || height < 0) {
@@ -177,6 +180,19 @@ const SHAPES: Readonly<Record<string, Option>> = {
     search.unit = readUnit(call, index + 3);
     shape.box = [width, height];
     return 3;
+  },
+  bypolygon({ call, shape }, index, left) {
+    const hasOther = shape.from !== undefined || shape.radius !== undefined || shape.box;
+    if (left < 2 || (hasOther && !shape.polygon)) return undefined;
+    requireVersion4(call.store, "bypolygon");
+    const invalid = () => new CommandError("ERR invalid number of vertices");
+    const count = Number(readInteger(call.args, index + 1, invalid));
+    if (count < 3 || 1 + 2 * count > left) {
+      throw new CommandError("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+    }
+    const vertices = Array.from({ length: count }, (_, i) => readPlace(call, index + 2 + 2 * i));
+    shape.polygon = polygonOf(vertices);
+    return 1 + 2 * count;
   },
 };
 
@@ -205,7 +221,7 @@ function requireWhole({ call, form, search, shape }: Reading): void {
       `ERR ${what} is not compatible with WITHDIST, WITHHASH and WITHCOORD options`,
     );
   }
-  if (form.begins === "options") {
+  if (form.begins === "options" && shape.polygon === undefined) {
     const name = call.args.text(0);
     if (shape.from === undefined) {
       throw new CommandError(
@@ -221,7 +237,8 @@ function requireWhole({ call, form, search, shape }: Reading): void {
   }
 }
 
-function areaOf({ center, radius, box }: Shape, unit: number): Area {
+function areaOf({ center, radius, box, polygon }: Shape, unit: number): Area {
+  if (polygon !== undefined) return polygon;
   if (box === undefined) return { center: center!, radius: radius! * unit };
   return { center: center!, width: box[0] * unit, height: box[1] * unit };
 }

@@ -98,6 +98,8 @@ function tell(reply: Reply, { names, scores, distances }: Found, at: number, sea
 
 /** The number of members that are examined before the search checks its count and yields. */
 const SOME = 500;
+/** The number of polygon edges that are tested before the search yields. */
+const EDGES_PER_STEP = 100_000;
 
 /** Finds the members in an area. With ANY, stops at the requested count. */
 function* find(
@@ -112,11 +114,13 @@ function* find(
     if (distance !== undefined) distances.push(distance);
     return distance !== undefined;
   };
+  const edges = "vertices" in area ? area.vertices.length : 1;
+  const step = Math.min(SOME, Math.ceil(EDGES_PER_STEP / edges));
   for (const cell of cellsOver(area)) {
     source.open();
     const [first, last] = scoresOf(cell).map((score) => store.types.collectionBelow(score) >>> 0);
-    for (let rank = first!; rank < last!; rank += SOME) {
-      const some = source.open().someMembers(rank, Math.min(SOME, last! - rank), isMeant);
+    for (let rank = first!; rank < last!; rank += step) {
+      const some = source.open().someMembers(rank, Math.min(step, last! - rank), isMeant);
       for (const [name, score] of some) {
         names.push(name);
         scores.push(score);

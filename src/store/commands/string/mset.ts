@@ -34,13 +34,16 @@ export function requirePairs({ args }: Call): void {
 
 /** Writes all pairs, or none if there is not enough memory for all of them. */
 export function writePairs(call: Call): void {
-  const { args, store } = call;
+  const { length } = call.args;
+  makeRoomForPairs(call, 1, length);
+  for (let i = 1; i < length; i += 2) writeArgument(call, i, i + 1);
+}
+
+/** Frees memory for the pairs from argument `from` to before `end`. Throws OutOfMemory. */
+export function makeRoomForPairs({ args, store }: Call, from: number, end: number): void {
   let bytes = 0;
-  for (let i = 1; i < args.length; i += 2) {
-    bytes += RECORD_BYTES + args.size(i) + args.size(i + 1);
-  }
+  for (let i = from; i < end; i += 2) bytes += RECORD_BYTES + args.size(i) + args.size(i + 1);
   if (!store.makeRoom(bytes)) throw store.outOfMemory();
-  for (let i = 1; i < args.length; i += 2) writeArgument(call, i, i + 1);
 }
 
 /** The maximum overhead of an entry in bytes, in addition to its key and value. */

@@ -1,14 +1,17 @@
-// Parses the options of SET and GETEX, and of their counterparts for hash fields.
+// Parses the options of SET, MSETEX and GETEX, and of their counterparts for hash fields.
 
 import type { Arguments } from "../../arguments.ts";
 import { syntaxError } from "../command.ts";
 import type { ExpiryForm } from "../parse.ts";
+import type { Comparison } from "./comparison.ts";
 
 /** The options that were given. */
 export interface Options {
   /** Write only if the key does not exist (NX), or only if it exists (XX). */
   condition: "nx" | "xx" | undefined;
-  /** The corresponding condition for the fields of a hash (FNX, FXX). */
+  /** Write only if the value equals an argument (IFEQ), or only if it does not (IFNE). */
+  comparison: Comparison | undefined;
+  /** The condition that corresponds to NX and XX for the fields of a hash (FNX, FXX). */
   fields: "fnx" | "fxx" | undefined;
   get: boolean;
   keepTtl: boolean;
@@ -26,9 +29,9 @@ const EXPIRY_FORMS: ReadonlyMap<string, ExpiryForm> = new Map([
 
 /**
  * Parses the options from argument `from` to before `end`. Throws a syntax error for an option that
- * is not in `allowed`, or that conflicts with another. NX conflicts with XX. KEEPTTL and PERSIST
- * conflict with an expiry. Different forms of expiry conflict with each other, but the same form
- * may be repeated.
+ * is not in `allowed`, or that conflicts with another. NX, XX, IFEQ and IFNE exclude each other.
+ * KEEPTTL and PERSIST conflict with an expiry. Different forms of expiry conflict with each other,
+ * but the same form may be repeated.
  */
 export function readOptions(
   args: Arguments,
@@ -38,6 +41,7 @@ export function readOptions(
 ): Options {
   const options: Options = {
     condition: undefined,
+    comparison: undefined,
     fields: undefined,
     get: false,
     keepTtl: false,
@@ -51,7 +55,16 @@ export function readOptions(
       case "nx":
       case "xx":
         if (options.condition !== undefined && options.condition !== word) throw syntaxError();
+        if (options.comparison !== undefined) throw syntaxError();
         options.condition = word;
+        break;
+      case "ifeq":
+      case "ifne":
+        if (options.condition !== undefined || ++i === end) throw syntaxError();
+        if (options.comparison !== undefined && options.comparison.word !== word) {
+          throw syntaxError();
+        }
+        options.comparison = { word, index: i };
         break;
       case "fnx":
       case "fxx":

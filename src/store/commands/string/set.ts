@@ -1,15 +1,17 @@
-// SET key value [NX | XX] [GET] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL]
+// SET key value [NX | XX | IFEQ value | IFNE value] [GET] [EX … | PX … | EXAT … | PXAT … | KEEPTTL]
 
 import { type Command, ONE_KEY } from "../command.ts";
 import { readExpiry } from "../parse.ts";
+import { requireVersion4 } from "../since-version-4.ts";
 import { findString, writeArgument } from "../string-value.ts";
+import { holds } from "./comparison.ts";
 import { readOptions } from "./options.ts";
 
 export const set: Command = {
   name: "set",
   arity: -3,
   syntax:
-    "key value [NX | XX] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+    "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
   flags: ["write", "denyoom"],
   keys: ONE_KEY,
   keyFlags: [["OW", "update"]],
@@ -20,16 +22,22 @@ export const set: Command = {
   summary:
     "Sets a key to a string, replacing a value of any type. Options add an expiry or a condition.",
   kernel: { file: "set" },
-  ring: { leaves: "replaced", looks: ["nx", "xx", "get", "keepttl"] },
+  ring: {
+    leaves: "replaced",
+    // Only a Redis backend supports IFDEQ and IFDNE.
+    looks: ["nx", "xx", "get", "keepttl", "ifeq", "ifne", "ifdeq", "ifdne"],
+  },
   run(call) {
     const { database, reply } = call;
     const options = readOptions(call.args, 3, ALLOWED);
-    const given = options.expiry;
+    const { comparison, expiry: given } = options;
+    if (comparison !== undefined) requireVersion4(call.store, comparison.word);
     let expiry = given === undefined ? 0 : readExpiry(call, given.index, given.form);
-    // The type of the existing value matters only with the GET option.
+    const isUnmet = comparison !== undefined && !holds(call, comparison);
+    // Without a comparison, the type of the existing value matters only with the GET option.
     const entry = options.get ? findString(call, 1) : database.find(call.key(1));
     if (options.keepTtl && entry !== 0) expiry = database.expiry(entry);
-    const refused = options.condition === (entry === 0 ? "xx" : "nx");
+    const refused = isUnmet || options.condition === (entry === 0 ? "xx" : "nx");
     if (options.get && entry !== 0) reply.bulk(database.value(entry));
     else if (options.get || refused) reply.null();
     else reply.ok();
@@ -40,6 +48,8 @@ export const set: Command = {
 const ALLOWED: ReadonlySet<string> = new Set([
   "nx",
   "xx",
+  "ifeq",
+  "ifne",
   "get",
   "keepttl",
   "ex",

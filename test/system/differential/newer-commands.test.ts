@@ -1,0 +1,114 @@
+/**
+ * Compares the commands and options that Redis 7.0 lacks with Redis 8.8 or Valkey 9.1, in every
+ * mode. The commands are sent directly, in transactions and from scripts.
+ */
+import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import type { Node } from "../../../src/runtime/node/create-node.ts";
+import { breadth } from "../../breadth.ts";
+import { RandomSource } from "../../unit/store/random-source.ts";
+import { InProcessRing, sendTo, type Words } from "../cluster/in-process-ring.ts";
+import { places } from "../cluster-harness.ts";
+import { requireServer } from "../programs.ts";
+import { startNodes } from "../strict/targets.ts";
+import { RedisServer } from "./redis-server.ts";
+
+const FAR = 9_000_000_000_000;
+const KEYS = ["a", "b", "c", "s", "g", "near"].map((name) => `{t}${name}`);
+
+/** In a template, parentheses enclose choices, and a word with "$" stands for a random value. */
+const STRINGS = [
+  `SET $key $value (|IFEQ $value|ifeq $value GET|KEEPTTL IFEQ $value|IFEQ $value PXAT ${FAR})`,
+  "SET $key $value (IFEQ|XX IFEQ a|IFEQ a EX 0)",
+  `MSETEX 2 $key $value $key $value (|NX|XX|KEEPTTL|PXAT ${FAR}|xx PXAT 1|NX XX|GET|EX 0)`,
+  "(GET|PEXPIRETIME|INCR|DEL) $key",
+  "HSET {t}c field value",
+];
+const OF_REDIS = [
+  ...STRINGS,
+  "SET $key $value (IFNE $value|IFNE $value GET|IFEQ a IFNE b|IFEQ a IFEQ b|NX IFNE a)",
+  "DELEX $key (|IFEQ $value|IFNE $value|IFEQ|OTHER a)",
+  "MSETEX (0|x|2) {t}a b",
+  "XADD {t}s $next field value",
+  "XADD {t}s $next field value",
+  "XGROUP (CREATE {t}s $group 0 MKSTREAM|CREATE {t}s $group 0|DESTROY {t}s h)",
+  "XREADGROUP GROUP $group (c|d) COUNT 3 STREAMS {t}s >",
+  "(XDELEX {t}s|XACKDEL {t}s $group) (|KEEPREF|DELREF|ACKED|acked) IDS 2 $id $id",
+  "XACKDEL {t}s $group IDS 3 $id $id $id (|DELREF|ACKED)",
+  "(XDELEX {t}s|XDELEX $key|XACKDEL {t}s g) (IDS 1 x|IDS 0 1|IDS 2 1|IDS 1 1 2|ACKED DELREF IDS 1 1)",
+  "(XRANGE {t}s - +|XPENDING {t}s $group|XLEN {t}s)",
+];
+const OF_VALKEY = [
+  ...STRINGS,
+  "DELIFEQ $key $value",
+  "GEOADD {t}g $place $next $place $next $place $next",
+  "GEOSEARCH {t}g BYPOLYGON (3|4 $place) $place $place $place (ASC|DESC|COUNT 2|ASC WITHDIST)",
+  "GEOSEARCHSTORE {t}near {t}g BYPOLYGON 4 $place $place $place $place (|COUNT 3)",
+  "GEOSEARCH {t}g (|FROMLONLAT 1 1|BYRADIUS 1 m) BYPOLYGON (2|x|3|4) 0 0 4 0 2 (4|400) (ASC|BYBOX 1 1 m)",
+  "ZRANGE {t}near 0 -1",
+];
+
+function commandsOf(templates: readonly string[], random: RandomSource, count: number): Words[] {
+  let last = 0;
+  const values: Record<string, () => string> = {
+    key: () => random.pick(KEYS.slice(0, 3)),
+    value: () => random.pick(["1", "2", "ex"]),
+    group: () => random.pick(["g", "h"]),
+    next: () => `${++last}-1`,
+    id: () => `${Math.max(1, last - random.below(6))}-1`,
+    place: () => `${(random.fraction() * 8).toFixed(4)} ${(40 + random.fraction() * 8).toFixed(4)}`,
+  };
+  return Array.from({ length: count }, () => {
+    const command = random
+      .pick(templates)
+      .replace(/\((.*?)\)/g, (_, choices: string) => random.pick(choices.split("|")))
+      .replace(/\$(\w+)/g, (_, name: string) => values[name]!())
+      .split(" ")
+      .filter((word) => word !== "");
+    if (random.chance(0.8)) return [command];
+    return random.chance(0.5)
+      ? [["MULTI"], command, ["EXEC"]]
+      : [["EVAL", "return redis.pcall(unpack(ARGV))", KEYS.length, ...KEYS, ...command]];
+  }).flat();
+}
+
+async function startGroup(members: number, options = {}): Promise<readonly Node[]> {
+  const nodes = await startNodes(members, options);
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.close()))));
+  return nodes;
+}
+
+async function startRing(): Promise<readonly Node[]> {
+  const levels = { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" } as const;
+  const ring = await InProcessRing.start(places(2, 2), () => levels);
+  onTestFinished(() => ring.close());
+  return ring.indexes.map((index) => ring.node(index));
+}
+
+async function startServer(context: TestContext, name: "redis-8.8" | "valkey-9.1") {
+  const server = await RedisServer.startProgram(requireServer(context, name), []);
+  onTestFinished(() => server.stop());
+  return server.client;
+}
+
+describe("the replies equal those of Redis 8.8 and Valkey 9.1", () => {
+  it.for([
+    ["on a standalone node", () => startGroup(1)],
+    ["in strict databases", () => startGroup(3, { strict: "all" })],
+    ["in a ring", startRing],
+  ] as const)("%s", async ([, start], context) => {
+    const runs = [
+      [await startServer(context, "redis-8.8"), OF_REDIS],
+      [await startServer(context, "valkey-9.1"), OF_VALKEY],
+    ] as const;
+    const nodes = await start();
+    for (let seed = 0; seed < breadth(4, 60); seed++) {
+      for (const [server, templates] of runs) {
+        const commands = [["FLUSHALL"], ...commandsOf(templates, new RandomSource(seed), 200)];
+        const label = (replies: string[]) =>
+          replies.map((reply, i) => `${commands[i]!.join(" ")}: ${reply}`);
+        const replies = await sendTo(nodes[seed % nodes.length]!, commands);
+        expect(label(replies)).toEqual(label(await server.send(commands)));
+      }
+    }
+  });
+});
