@@ -1,5 +1,5 @@
-// The stream commands of Redis 8.2 to 8.8, for the staging node only. They have the same effect on
-// the data as in Redis. Nobody reads their replies, so they all reply OK.
+// The stream commands of Redis 8.2 to 8.8 that only the staging node has. They have the same effect
+// on the data as in Redis. Nobody reads their replies, so they all reply OK.
 
 import { type Call, type Command, syntaxError } from "../../../../store/commands/command.ts";
 import { readInteger } from "../../../../store/commands/parse.ts";
@@ -8,9 +8,6 @@ import { FIRST_ID, readId, type StreamId } from "../../../../store/commands/stre
 import { noGroup } from "../../../../store/commands/stream/no-group.ts";
 import { StreamValue } from "../../../../store/commands/stream/stream-value.ts";
 import { xack } from "../../../../store/commands/stream/xack.ts";
-
-/** How a deletion treats consumer groups that refer to the entry. */
-const REFERENCES = ["keepref", "delref", "acked"];
 
 interface Options {
   readonly ids: StreamId[];
@@ -53,31 +50,6 @@ function acknowledge(group: Group, id: StreamId): boolean {
   const pending = group.findPending(id);
   if (pending !== undefined) group.settle([pending]);
   return pending !== undefined;
-}
-
-function deleteEntries(stream: StreamValue, { ids, mode }: Pick<Options, "ids" | "mode">): void {
-  const groups = Group.all(stream);
-  const { facts } = stream;
-  let { maxDeletedId } = facts;
-  for (const id of ids) {
-    if (!release(groups, id, mode) || !stream.has(id)) continue;
-    stream.remove(id);
-    if (id > maxDeletedId) maxDeletedId = id;
-  }
-  stream.setFacts({ ...facts, maxDeletedId });
-}
-
-/** XDELEX key [KEEPREF | DELREF | ACKED] IDS numids id [id ...] */
-function xdelex(call: Call, stream: StreamValue): void {
-  deleteEntries(stream, readOptions(call, 2, REFERENCES));
-}
-
-/** XACKDEL key group [KEEPREF | DELREF | ACKED] IDS numids id [id ...] */
-function xackdel(call: Call, stream: StreamValue): void {
-  const { ids, mode } = readOptions(call, 3, REFERENCES);
-  const group = Group.find(stream, call.args.text(2));
-  if (group === undefined) return;
-  deleteEntries(stream, { ids: ids.filter((id) => acknowledge(group, id)), mode });
 }
 
 /** XNACK key group SILENT | FAIL | FATAL IDS numids id [id ...] [RETRYCOUNT count] [FORCE] */
@@ -134,8 +106,6 @@ function command(
 }
 
 export const newerStreamCommands: readonly Command[] = [
-  command("xdelex", -5, xdelex),
-  command("xackdel", -6, xackdel),
   command("xnack", -7, xnack),
   command("xtrim-references", 5, trimWithReferences),
 ];
