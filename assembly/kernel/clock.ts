@@ -15,14 +15,36 @@ export let lastStamp: u64 = 0;
 export let changes: u64 = 0;
 /** Index of this node in stamps. */
 export let nodeIndex: u32 = 0;
-/** The clock for the last access to an entry: seconds since the epoch, truncated to 24 bits. */
+/**
+ * The 24 access bits of a new entry: the seconds since the epoch or, with an LFU policy, the minutes
+ * and INITIAL_FREQUENCY (records/frequency.ts). In that case, FREQUENCY_MARK is set as well.
+ */
 export let accessClock: u32 = 0;
+/** This bit is not stored, so no record equals the clock, and every access takes the slow path. */
+const FREQUENCY_MARK: u32 = 1 << 24;
+/** A new entry starts above 0, so that it is not evicted before it can be used. */
+export const INITIAL_FREQUENCY: u32 = 5;
+
+/** Returns true if entries record how often they are accessed, instead of when. */
+// @ts-ignore: decorator
+@inline
+export function countsFrequency(): bool {
+  return accessClock >= FREQUENCY_MARK;
+}
+
+/** Starts (1) or stops (0) counting accesses. Existing entries adjust when they are next used. */
+export function setCountsFrequency(counts: u32): void {
+  accessClock =
+    counts != 0
+      ? FREQUENCY_MARK | (<u32>((now / 60_000) & 0xffff) << 8) | INITIAL_FREQUENCY
+      : <u32>((now / 1000) & 0xffffff);
+}
 
 /** Sets the time, in milliseconds since the Unix epoch. */
 export function setNow(milliseconds: f64): void {
   now = <u64>milliseconds;
   expiredUpTo = isLoading ? 0 : now;
-  accessClock = <u32>((now / 1000) & 0xffffff);
+  setCountsFrequency(accessClock & FREQUENCY_MARK);
 }
 
 /** Turns expiry off (1) or on again (0). See EmbeddedStore.setLoading(). */

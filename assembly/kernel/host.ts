@@ -5,7 +5,7 @@
 import { isTooFarAhead } from "./ring/limits";
 import { arenaMaintain, compact } from "./table/compaction";
 import { keepsTombstones } from "./records/tombstones";
-import { accessClock, expiredUpTo, lastStamp, nodeIndex, observeStamp } from "./clock";
+import { expiredUpTo, lastStamp, nodeIndex, observeStamp } from "./clock";
 import { detach, freeDetached, hasDetached } from "./table/detached";
 import { noteFloor } from "./disk/changes";
 import {
@@ -36,7 +36,7 @@ import { tableDraw, tableNext, tableWalk, walkCount } from "./table/table-walk";
 /** Returns the live record of a key, or 0. With `touch`, the lookup counts as an access. */
 export function hostFind(database: u32, key: u32, length: u32, touch: u32): u32 {
   const record = entryFind(database, keyHash(key, length), key, length);
-  if (record != 0 && touch != 0) recordTouch(record, accessClock);
+  if (record != 0 && touch != 0) recordTouch(record);
   return record;
 }
 

@@ -20,6 +20,7 @@ export const LOG_VERSION = {
   /**
    * Keys can hold JSON documents, and the state includes the definitions of search indexes. Adds
    * DELEX, DELIFEQ, MSETEX, XACKDEL, XDELEX, IFEQ and IFNE in SET, and BYPOLYGON in GEOSEARCH.
+   * With an LFU policy, OBJECT FREQ works and OBJECT IDLETIME fails.
    */
   jsonAndSearch: 4,
 } as const;

@@ -98,8 +98,7 @@ export function takeDirectives(
     const [, name = "", value] = /^--([\w-]+)(?:(?:=| +)(.*))?$/s.exec(arg) ?? [];
     const values = value === undefined ? [] : [arg.includes(`${name} ""`) ? "" : value];
     // Only the directive replaces the eviction policies that Ringlet does not have.
-    const isReplaced =
-      name === "maxmemory-policy" && /-(lfu|lrm)$/i.test(values[0] ?? rest[0] ?? "");
+    const isReplaced = name === "maxmemory-policy" && /-lrm$/i.test(values[0] ?? rest[0] ?? "");
     const isOwn = own.some(named(name)) && !REDIS_FLAGS.some(named(name)) && !isReplaced;
     if (name === "bind") args.push("--bind", ...joined(takeValues(values)));
     else if (!DIRECTIVE_NAMES.has(name.toLowerCase())) args.push(arg);

@@ -21,6 +21,21 @@ export function followStoreSettings(settings: Settings, store: EmbeddedStore): v
   settings.onChange("sparseSketchBytes", setSketch);
   followPackedLimits(settings, store);
   followReplyLimit(settings, () => store);
+  followAccessTracking(settings, () => store);
+}
+
+/**
+ * Makes a store record what the eviction policy needs. Returns a function to call if the store is
+ * replaced.
+ */
+export function followAccessTracking(
+  settings: Settings,
+  storeNow: () => EmbeddedStore | undefined,
+): () => void {
+  const update = () => storeNow()?.trackAccessesFor(settings.get("maxMemoryPolicy"));
+  update();
+  settings.onChange("maxMemoryPolicy", update);
+  return update;
 }
 
 /**

@@ -139,12 +139,16 @@ export class RingletNode {
     const runtime = member?.runtime ?? contained;
     this.runtime = runtime;
     const secret = parts.runtime.randomBytes(SECRET_BYTES);
-    const makeStore = () =>
-      new EmbeddedStore(kernel, secret, {
+    const makeStore = () => {
+      const store = new EmbeddedStore(kernel, secret, {
         ceilingBytes: settings.get("ceilingBytes"),
         share: parts.share,
         tombstones: member !== undefined,
       });
+      // Keys that are loaded from disk already need the access counter of an LFU policy.
+      store.trackAccessesFor(settings.get("maxMemoryPolicy"));
+      return store;
+    };
     const persisted = parts.table?.({
       runtime,
       log,

@@ -58,13 +58,23 @@ export class Database extends EntryReader {
     return this.#look(key, 0);
   }
 
-  /** Sets the idle time of a key, in seconds. */
+  /** Sets the idle time of a key, in seconds. Has no effect with an LFU policy. */
   setIdle(key: Key, seconds: number): void {
+    const { countsFrequency, now } = this.#store;
+    if (!countsFrequency) this.#setAccessBits(key, (Math.floor(now / 1000) - seconds) & 0xffffff);
+  }
+
+  /** Sets the access counter of a key, from 0 to 255. Has an effect only with an LFU policy. */
+  setFrequency(key: Key, counter: number): void {
+    const { countsFrequency, now } = this.#store;
+    if (countsFrequency) this.#setAccessBits(key, (Math.floor(now / 60_000) << 8) | counter);
+  }
+
+  #setAccessBits(key: Key, bits: number): void {
     const entry = this.peek(key);
     if (entry === 0) return;
-    const accessed = (Math.floor(this.#store.now / 1000) - seconds) & 0xffffff;
     const place = (entry + this.#store.records.access) >>> 2;
-    this.#store.memory.words[place] = (accessed << 8) | flagsOf(this.#store, entry);
+    this.#store.memory.words[place] = (bits << 8) | flagsOf(this.#store, entry);
   }
 
   /**

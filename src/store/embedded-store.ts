@@ -142,6 +142,7 @@ export class EmbeddedStore implements Table {
   /** The table's fraction of the memory that the table and the search indexes use together. */
   #tableFraction = 1;
   #maxMemoryPolicy: MaxMemoryPolicy = "noeviction";
+  #hasLfuPolicy = false;
   #maxBulkBytes = 0;
   #refusal: string | undefined;
   readonly #ceilingBytes: number;
@@ -176,6 +177,7 @@ export class EmbeddedStore implements Table {
     this.setPacked(KIND.zset, 128, 64);
     this.setPacked(0, 512, 0);
     this.setMaxMemory(options.maxMemoryBytes ?? 0, options.maxMemoryPolicy ?? "noeviction");
+    this.trackAccessesFor(this.#maxMemoryPolicy);
     this.setMaxBulk(options.maxBulkBytes ?? DEFAULT_MAX_BULK_BYTES);
     this.walkArea = kernel.takePages(1, 1) >>> 0;
     this.databases = Array.from({ length: DATABASES }, (_, index) => new Database(this, index));
@@ -190,6 +192,7 @@ export class EmbeddedStore implements Table {
   set logVersion(version: number) {
     this.#logVersion = version;
     this.types.setLogVersion(version);
+    this.kernel.setCountsFrequency(this.countsFrequency ? 1 : 0);
   }
 
   /** Encodes and decodes the scan cursors of this store. For a ring member, see joinRing(). */
@@ -310,6 +313,23 @@ export class EmbeddedStore implements Table {
     this.#maxMemoryPolicy = policy;
     const limit = bytes === 0 ? 0 : this.tableLimit(bytes) + this.#excessBytes;
     this.kernel.setMaxMemory(limit, POLICIES[policy]);
+  }
+
+  /**
+   * Makes entries record what a policy needs. This is separate from setMaxMemory(), because the
+   * store of a strict database has no policy of its own: the leader evicts through the log.
+   */
+  trackAccessesFor(policy: MaxMemoryPolicy): void {
+    this.#hasLfuPolicy = policy.endsWith("-lfu");
+    this.kernel.setCountsFrequency(this.countsFrequency ? 1 : 0);
+  }
+
+  /**
+   * True if entries record their access frequency instead of their idle time. Before log version 4,
+   * an LFU policy acts as LRU, so that scripts get the same replies as on older members.
+   */
+  get countsFrequency(): boolean {
+    return this.#hasLfuPolicy && this.#logVersion >= LOG_VERSION.jsonAndSearch;
   }
 
   /**

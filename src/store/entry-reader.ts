@@ -133,12 +133,22 @@ export class EntryReader {
     return `${stamp}:${this.store.memory.data.getUint32(size, true)}`;
   }
 
-  /** Returns the seconds since the last access. */
+  /** Returns the seconds since the last access. With an LFU policy, only minutes are recorded. */
   idleSeconds(entry: Entry): number {
+    const { countsFrequency, now } = this.store;
+    const access = this.#accessBits(entry);
+    if (countsFrequency) return 60 * ((Math.floor(now / 60_000) - (access >>> 8)) & 0xffff);
+    return (Math.floor(now / 1000) - access) & 0xffffff;
+  }
+
+  /** Returns the access counter of an LFU policy (assembly/kernel/records/frequency.ts). */
+  frequency(entry: Entry): number {
+    return Math.max(0, (this.#accessBits(entry) & 0xff) - this.idleSeconds(entry) / 60);
+  }
+
+  #accessBits(entry: Entry): number {
     const { memory, records } = this.store;
-    const access = memory.words[(entry + records.access) >>> 2]! >>> 8;
-    const clock = Math.floor(this.store.now / 1000) & 0xffffff;
-    return (clock - access) & 0xffffff;
+    return memory.words[(entry + records.access) >>> 2]! >>> 8;
   }
 
   /** Returns true if the string was modified in place (OBJECT ENCODING "raw"). */

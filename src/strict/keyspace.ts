@@ -17,7 +17,7 @@ import {
   laterBytes,
 } from "../engine/kernel-driver.ts";
 import type { Keyspace, KeyspaceDisk, ScriptLog } from "../engine/keyspace.ts";
-import { followReplyLimit } from "../engine/store-settings.ts";
+import { followAccessTracking, followReplyLimit } from "../engine/store-settings.ts";
 import type { EndedTransaction, RunQueued } from "../engine/transaction.ts";
 import { EntropyError } from "../entropy/entropy-error.ts";
 import type { ScriptMonitors } from "../scripts/script-host.ts";
@@ -154,8 +154,10 @@ export class StrictKeyspace implements Keyspace {
     machine.waiting = this.#lines;
     machine.onError = this.counters.countError;
     const setReplyLimit = followReplyLimit(settings, () => machine.store);
+    const setAccessTracking = followAccessTracking(settings, () => machine.store);
     machine.onStore((store) => {
       setReplyLimit();
+      setAccessTracking();
       this.#lines.moveTo(store);
       this.changes.moveTo(store);
       this.counters.moveTo(store);

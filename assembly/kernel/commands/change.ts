@@ -1,6 +1,5 @@
 // INCR, DECR, INCRBY, DECRBY and APPEND: string writes whose result depends on the current value.
 
-import { accessClock } from "../clock";
 import { DECIMAL } from "../counters/amounts";
 import { RING } from "../features";
 import { copyCalled } from "../memory/bytes";
@@ -8,6 +7,7 @@ import { integerLength, parsedInteger, parseInteger, putInteger, writeInteger } 
 import {
   FLAG_RAW,
   FLAG_TAGGED,
+  nextAccess,
   recordBytes,
   recordExpiry,
   recordFlags,
@@ -122,7 +122,7 @@ function countOn(record: u32, digits: u32, length: u32, value: i64, by: i64): bo
     return false;
   }
   copyCalled(digits, reply + 1, length);
-  recordSetAccess(record, accessClock, database);
+  recordSetAccess(record, nextAccess(record), database);
   entryChanged(record);
   return true;
 }

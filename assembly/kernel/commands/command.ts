@@ -1,7 +1,6 @@
 // Definitions shared by the kernel's commands: argument access, keywords, and the statuses that
 // commands return to feed().
 
-import { accessClock } from "../clock";
 import { parseInteger } from "../number";
 import { keyHash } from "../records/key-hash";
 import { FLAG_OBJECT, recordFlags, recordTouch } from "../records/record";
@@ -71,7 +70,7 @@ export function findKey(argv: u32, index: u32, hash: u32): u32 {
 // @ts-ignore: decorator
 @inline
 export function touch(record: u32): void {
-  if (!noTouch) recordTouch(record, accessClock);
+  if (!noTouch) recordTouch(record);
 }
 
 // @ts-ignore: decorator

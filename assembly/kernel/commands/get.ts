@@ -2,7 +2,6 @@
 
 import { entryRemove, foundSlot } from "../table/entries";
 import { noteHit } from "../table/lookups";
-import { accessClock } from "../clock";
 import { recordKey, recordTouch, recordValueLength } from "../records/record";
 import {
   BULK_OVERHEAD,
@@ -135,7 +134,7 @@ function countKeys(argv: u32, argc: u32, touching: bool): i32 {
     if (record == 0) continue;
     found++;
     // TOUCH updates the access clock even with CLIENT NO-TOUCH.
-    if (touching) recordTouch(record, accessClock);
+    if (touching) recordTouch(record);
   }
   replyInteger(found);
   return DONE;

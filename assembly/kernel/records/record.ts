@@ -12,6 +12,7 @@
 //
 // lone-record.ts has the layout for a standalone node. The accessors in this file work for both.
 
+import { accessClock, countsFrequency } from "../clock";
 import { RING } from "../features";
 import {
   hasExpiryPlace,
@@ -27,6 +28,7 @@ import {
   loneValue,
   loneValueLength,
 } from "./lone-record";
+import { countAccess } from "./frequency";
 import { keyHash } from "./key-hash";
 
 /** The offset of the word with the access time and the flags. */
@@ -198,14 +200,18 @@ export function recordAccess(record: u32): u32 {
 export function recordSetAccess(record: u32, clock: u32, flags: u32): void {
   store<u32>(record, (clock << 8) | flags, ACCESS);
 }
-/**
- * Sets the time of the last access. Writes only if it has changed, to keep the cache line clean.
- */
+/** Returns the access bits that a record has after one more access. */
 // @ts-ignore: decorator
 @inline
-export function recordTouch(record: u32, clock: u32): void {
+export function nextAccess(record: u32): u32 {
+  return countsFrequency() ? countAccess(recordAccess(record)) : accessClock;
+}
+/** Records an access. Writes only if the access bits can change, to keep the cache line clean. */
+// @ts-ignore: decorator
+@inline
+export function recordTouch(record: u32): void {
   const access = load<u32>(record, ACCESS);
-  if (access >> 8 != clock) recordSetAccess(record, clock, access & 0xff);
+  if (access >> 8 != accessClock) recordSetAccess(record, nextAccess(record), access & 0xff);
 }
 // @ts-ignore: decorator
 @inline

@@ -4,7 +4,7 @@
 // Addresses of records and slots are valid until the next entryWrite(), entryRemove(), or lookup
 // that may expire a key.
 
-import { expiredUpTo, mintStamp, nodeIndex, noteChange } from "../clock";
+import { accessClock, expiredUpTo, mintStamp, nodeIndex, noteChange } from "../clock";
 import { hasExpiringFields } from "../collections/shape";
 import { isCounterRecord } from "../counters/record";
 import { noteFreed, noteGone } from "../disk/changes";
@@ -17,6 +17,7 @@ import {
   FLAG_OBJECT,
   FLAG_TOMBSTONE,
   isMerged,
+  nextAccess,
   recordBytes,
   recordDatabase,
   recordExpiry,
@@ -145,7 +146,7 @@ export function entryOverwrite(
   if (recordFlags(record) != database || isMerged(record) || !isKey(record, key, keyLength)) return 0;
   const left = RING ? recordSize(record) - recordBytes(keyLength, valueLength) : recordRoom(record) - valueLength;
   if (left > (RING ? MAX_WASTE_BYTES : loneWaste(record, MAX_WASTE_BYTES))) return 0;
-  fill(record, database, valueLength, 0);
+  fill(record, database, valueLength, 0, nextAccess(record));
   copyBytes(recordKey(record) + keyLength, value, valueLength);
   return record;
 }
@@ -310,7 +311,7 @@ export function entryBury(database: u32, slot: u32, stamp: u64, expiryAndNode: u
     arenaFree(record);
     record = next;
   }
-  fill(record, database, 0, FLAG_TOMBSTONE);
+  fill(record, database, 0, FLAG_TOMBSTONE, accessClock);
   recordStampWith(record, stamp, expiryAndNode);
   slotSet(database, slot, record, MARK_TOMBSTONE);
 }

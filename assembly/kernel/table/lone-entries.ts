@@ -21,7 +21,7 @@ import { listingChanges } from "./listing";
 import { LISTS, observers } from "./observers";
 import { slotMarks, slotRecord, slotSet } from "./table";
 import { tableInsert, tableReserve } from "./table-grow";
-import { discard, fill, MAX_WASTE_BYTES } from "./written";
+import { accessAfter, discard, fill, MAX_WASTE_BYTES } from "./written";
 
 /** See entryPut(). */
 export function entryPutAlone(
@@ -43,7 +43,7 @@ export function entryPutAlone(
     if (observers & LISTS) listingChanges(database, slot, marks);
     const isPlace = loneForm(old) >= form && recordRoom(old) - bodyLength <= loneWaste(old, MAX_WASTE_BYTES);
     if (isPlace && !(recordFlags(old) & FLAG_OBJECT)) {
-      fill(old, database, valueLength, flags);
+      fill(old, database, valueLength, flags, accessAfter(old, flags));
       if (slotMarks(slot) != marks) slotSet(database, slot, old, marks);
       return old;
     }
@@ -52,7 +52,7 @@ export function entryPutAlone(
   }
   const record = begin(form, key, keyLength, valueLength, bodyLength + slack);
   if (record == 0) return 0;
-  fill(record, database, valueLength, flags);
+  fill(record, database, valueLength, flags, accessAfter(old, flags));
   if (old == 0) {
     tableInsert(database, hash, record, marks);
   } else {

@@ -1,14 +1,15 @@
 // Eviction policies, which choose the entry to remove at the memory limit by sampling.
 
-import { accessClock, now } from "../clock";
+import { accessClock, countsFrequency, now } from "../clock";
 import { RING } from "../features";
 import { random } from "../random";
+import { frequencyOf, idleMinutes, MAX_FREQUENCY } from "../records/frequency";
 import { uneven } from "../records/key-hash";
 import { recordAccess, recordExpiry, recordStamp } from "../records/record";
 import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotRecord, tableEntries, tableTombstones, tableVolatile } from "./table";
 import { tableNext } from "./table-walk";
 
-/** The policies at the memory limit. */
+/** The policies at the memory limit. The LRU policies act as LFU while countsFrequency() is true. */
 export const POLICY_REFUSE: u32 = 0;
 export const POLICY_ALL_LRU: u32 = 1;
 export const POLICY_VOLATILE_LRU: u32 = 2;
@@ -76,10 +77,12 @@ export function leastLikedRecord(policy: u32): u32 {
   return slot == 0 ? 0 : slotRecord(slot);
 }
 
-/** Returns an eviction score, from the idle time in seconds or the expiry. Highest goes first. */
+/** Returns an eviction score, from the idle time, the frequency or the expiry. Highest goes first. */
 function scoreOf(record: u32, policy: u32): u64 {
   if (policy == POLICY_VOLATILE_TTL) return ~recordExpiry(record);
-  return <u64>((accessClock - recordAccess(record)) & 0xffffff);
+  const access = recordAccess(record);
+  if (countsFrequency()) return <u64>(((MAX_FREQUENCY - frequencyOf(access)) << 16) | idleMinutes(access));
+  return <u64>((accessClock - access) & 0xffffff);
 }
 
 /**

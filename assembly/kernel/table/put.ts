@@ -23,7 +23,7 @@ import { entryPutAlone } from "./lone-entries";
 import { LISTS, observers } from "./observers";
 import { recountFields, slotMarks, slotRecord, slotSet } from "./table";
 import { tableInsert, tableReserve } from "./table-grow";
-import { discard, fill, freeValue, MAX_WASTE_BYTES } from "./written";
+import { accessAfter, discard, fill, freeValue, MAX_WASTE_BYTES } from "./written";
 
 /**
  * Gives a key a record for `valueLength` bytes with `flags`, and sets the slot's `marks`. `slot` is
@@ -51,7 +51,7 @@ export function entryPut(
   const old = slot == 0 ? 0 : slotRecord(slot);
   if (observers & LISTS && old != 0) listingChanges(database, slot, marks);
   if (old != 0 && fitsInPlace(old, needed, slack)) {
-    fill(old, database, valueLength, flags);
+    fill(old, database, valueLength, flags, accessAfter(old, flags));
     if (slotMarks(slot) != marks) slotSet(database, slot, old, marks);
     return old;
   }
@@ -61,7 +61,7 @@ export function entryPut(
   store<u32>(record, hash);
   store<u32>(record, keyLength, 24);
   copyBytes(recordKey(record), key, keyLength);
-  fill(record, database, valueLength, flags);
+  fill(record, database, valueLength, flags, accessAfter(old, flags));
   if (old == 0) {
     store<u64>(record, 0, 8);
     store<u64>(record, 0, 16);

@@ -1,5 +1,6 @@
 // Moves an entry to another key.
 
+import { countsFrequency } from "../clock";
 import { clearRemoved } from "../collections/removed";
 import { isLargeAt } from "../collections/shape";
 import { noteWhole } from "../disk/changes";
@@ -8,12 +9,14 @@ import {
   FLAG_OBJECT,
   FLAG_RAW,
   FLAG_TAGGED,
+  recordAccess,
   recordBodyLength,
   recordExpiry,
   recordFlags,
   recordHash,
   recordKey,
   recordKeyLength,
+  recordSetAccess,
   recordSetFlags,
   recordValue,
   recordValueLength,
@@ -41,6 +44,7 @@ export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32
       ? stateWrite(toDatabase, hash, key, length, valueLength)
       : entryWrite(toDatabase, hash, key, length, valueLength, flags, recordExpiry(from), 0);
   if (to == 0) return false;
+  if (countsFrequency()) recordSetAccess(to, recordAccess(from), recordFlags(to));
   memory.copy(recordValue(to), recordValue(from), recordBodyLength(from));
   if (RING) {
     if (isCollection) {

@@ -4,7 +4,7 @@
 // A collection without elements keeps its record, because its floor and its tombstones are needed
 // for merging. The record is hidden from clients like the tombstone of a key.
 
-import { accessClock, nodeIndex, now } from "../clock";
+import { nodeIndex, now } from "../clock";
 import { setNoted } from "../collections/element";
 import { TREE_COUNT } from "../collections/nodes";
 import { addRemoved, clearRemoved, dropRemoved, findRemoved, removedCount } from "../collections/removed";
@@ -85,7 +85,7 @@ import {
   tableFind,
 } from "./table";
 import { tableInsert, tableReserve } from "./table-grow";
-import { discard, MAX_WASTE_BYTES } from "./written";
+import { accessAfter, discard, MAX_WASTE_BYTES } from "./written";
 
 /** True once any record has had a merge state. Until then, checks for a state can be skipped. */
 export let hasStates: bool = false;
@@ -119,7 +119,7 @@ export function stateWrite(database: u32, hash: u32, key: u32, keyLength: u32, v
   memory.fill(record + 8, 0, 16);
   store<u32>(record, keyLength, 24);
   recordSetValueLength(record, valueLength);
-  recordSetAccess(record, accessClock, FLAG_OBJECT | database);
+  recordSetAccess(record, accessAfter(slot == 0 ? 0 : slotRecord(slot), FLAG_OBJECT), FLAG_OBJECT | database);
   recordSetMerged(record, true);
   copyCalled(recordKey(record), key, keyLength);
   const state = stateOf(record);

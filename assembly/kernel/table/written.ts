@@ -1,6 +1,6 @@
 // Bookkeeping for records that are written, replaced or deleted.
 
-import { accessClock } from "../clock";
+import { accessClock, countsFrequency } from "../clock";
 import { clearRemoved } from "../collections/removed";
 import { freeCollection } from "../collections/shape";
 import { noteFreed, noteWritten } from "../disk/changes";
@@ -9,7 +9,10 @@ import { arenaFree } from "../records/arena";
 import { effectsOn, journalKey, KEY_VISIBLE } from "../records/journal";
 import {
   FLAG_OBJECT,
+  FLAG_TOMBSTONE,
   isStaging,
+  nextAccess,
+  recordAccess,
   recordDatabase,
   recordFlags,
   recordHash,
@@ -40,13 +43,29 @@ function journalWritten(record: u32): void {
   if (!isStaging(record) && !journalKey(record, KEY_VISIBLE)) noteWritten(record);
 }
 
-/** Sets a record's value length and flags. The caller writes the value. */
+/**
+ * Returns the access bits for a record with `flags` that replaces `old`, which may be 0. With an LFU
+ * policy, a key keeps its frequency when its value is overwritten or moved.
+ */
 // @ts-ignore: decorator
 @inline
-export function fill(record: u32, database: u32, valueLength: u32, flags: u32): void {
+export function accessAfter(old: u32, flags: u32): u32 {
+  return countsFrequency() ? frequencyAfter(old, flags) : accessClock;
+}
+
+function frequencyAfter(old: u32, flags: u32): u32 {
+  if (old == 0 || recordFlags(old) & FLAG_TOMBSTONE) return accessClock;
+  // A command has already counted its access when it opened the collection.
+  return flags & recordFlags(old) & FLAG_OBJECT ? recordAccess(old) : nextAccess(old);
+}
+
+/** Sets a record's value length, flags and access bits. The caller writes the value. */
+// @ts-ignore: decorator
+@inline
+export function fill(record: u32, database: u32, valueLength: u32, flags: u32, access: u32): void {
   if (!RING) written(record);
   recordSetValueLength(record, valueLength);
-  recordSetAccess(record, accessClock, flags | database);
+  recordSetAccess(record, access, flags | database);
   // The journal needs the record's database, which is part of the flags.
   if (RING) written(record);
   noteDirty(record);

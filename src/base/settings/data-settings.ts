@@ -113,13 +113,15 @@ export const DATA_SETTINGS = {
       "allkeys-random",
       "volatile-random",
       "volatile-ttl",
+      "allkeys-lfu",
+      "volatile-lfu",
     ],
     flag: "maxmemory-policy",
     redisNames: ["maxmemory-policy"],
     atRunTime: true,
     isClusterWide: true,
     description:
-      "What to do when --maxmemory or --memory-ceiling is reached. noeviction: reject writes. allkeys-lru, allkeys-random: evict any key. volatile-lru, volatile-random, volatile-ttl: evict only keys that have an expiry.",
+      "What to do when --maxmemory or --memory-ceiling is reached. noeviction: reject writes. allkeys-lru, allkeys-lfu, allkeys-random: evict any key. volatile-lru, volatile-lfu, volatile-random, volatile-ttl: evict only keys that have an expiry.",
   },
   cache: {
     type: "boolean",

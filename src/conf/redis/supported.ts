@@ -124,7 +124,7 @@ const save: DirectiveRule = (values) => {
 
 const evictionPolicy: DirectiveRule = (values, remarks) => {
   const policy = only(values).toLowerCase();
-  const similar = policy.replace(/^(allkeys|volatile)-(lfu|lrm)$/, "$1-lru");
+  const similar = policy.replace(/^(allkeys|volatile)-lrm$/, "$1-lru");
   if (similar !== policy) remarks.warn(`${policy} is not supported: Ringlet uses ${similar}`);
   return settingRule("maxMemoryPolicy")([similar], remarks);
 };

@@ -19,6 +19,8 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   setNodeIndex(index: number): void;
   holdStamp(held: number): bigint;
   setMaxMemory(bytes: number, policy: number): void;
+  /** Makes entries record how often they are accessed (1), or when (0). */
+  setCountsFrequency(counts: number): void;
   setCeiling(bytes: number, shared: number): void;
   isSharedFull(): number;
   makeRoom(bytes: number): number;
@@ -281,11 +283,16 @@ export const COUNTER = {
   removedElements: 16,
 } as const;
 
-/** The eviction policies, by their Redis names (assembly/kernel/table/room.ts). */
+/**
+ * The eviction policies, by their Redis names (assembly/kernel/table/policies.ts). LFU differs from
+ * LRU only in what the entries record: see EmbeddedStore.trackAccessesFor().
+ */
 export const POLICIES = {
   noeviction: 0,
   "allkeys-lru": 1,
   "volatile-lru": 2,
+  "allkeys-lfu": 1,
+  "volatile-lfu": 2,
   "allkeys-random": 3,
   "volatile-random": 4,
   "volatile-ttl": 5,

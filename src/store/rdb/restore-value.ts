@@ -41,7 +41,7 @@ interface Restored {
 
 export function restoreValue(call: Call): void {
   const { args, database, reply, store } = call;
-  const { replaces, isAbsolute, idleSeconds } = readOptions(args);
+  const { replaces, isAbsolute, idleSeconds, frequency } = readOptions(args);
   if (!replaces && database.peek(call.key(1)) !== 0) {
     throw new CommandError("BUSYKEY Target key name already exists.");
   }
@@ -58,6 +58,7 @@ export function restoreValue(call: Call): void {
   else {
     write();
     if (idleSeconds >= 0n) database.setIdle(call.key(1), Number(idleSeconds));
+    if (frequency >= 0n) database.setFrequency(call.key(1), Number(frequency));
   }
   reply.ok();
 }
@@ -80,7 +81,7 @@ function readOptions(args: Arguments) {
       }
     } else throw syntaxError();
   }
-  return { replaces, isAbsolute, idleSeconds };
+  return { replaces, isAbsolute, idleSeconds, frequency };
 }
 
 /** Validates the whole value, and returns a function that writes it. Throws CommandError. */

@@ -175,7 +175,7 @@ describe("a command line that is not understood gets one line that says what to 
     [["serve", "--protected-mode", "maybe"], '--protected-mode cannot be "maybe": give yes or no'],
     [
       ["serve", "--maxmemory-policy", "fifo"],
-      '--maxmemory-policy cannot be "fifo": give one of noeviction, allkeys-lru, volatile-lru, allkeys-random, volatile-random, volatile-ttl',
+      '--maxmemory-policy cannot be "fifo": give one of noeviction, allkeys-lru, volatile-lru, allkeys-random, volatile-random, volatile-ttl, allkeys-lfu, volatile-lfu',
     ],
   ])("%j", (args, message) => {
     expect(() => readInvocation(args, {})).toThrow(message);

@@ -154,11 +154,11 @@ describe("a redis.conf", () => {
   it("gets one warning for all tuning directives, and one each for the process", () => {
     const text =
       "hz 10\ndaemonize yes\npidfile /p\nio-threads 4\nhz 20\nsupervised no\ndatabases 16";
-    expect(warnings(`${text}\nmaxmemory-policy allkeys-lfu`)).toEqual([
+    expect(warnings(`${text}\nmaxmemory-policy allkeys-lrm`)).toEqual([
       "these directives have no effect in Ringlet: hz, io-threads",
       expect.stringMatching(/^daemonize has no effect/),
       expect.stringMatching(/^pidfile has no effect/),
-      "maxmemory-policy allkeys-lfu is not supported: Ringlet uses allkeys-lru",
+      "maxmemory-policy allkeys-lrm is not supported: Ringlet uses allkeys-lru",
     ]);
   });
 
@@ -302,10 +302,10 @@ describe("the flags of redis-server", () => {
     }
   });
 
-  it("replace an LFU policy with LRU, as the directive does", () => {
+  it("replace an LRM policy with LRU, as the directive does", () => {
     for (const args of [
-      ["--maxmemory-policy", "allkeys-lfu"],
-      ["--maxmemory-policy=ALLKEYS-LFU"],
+      ["--maxmemory-policy", "allkeys-lrm"],
+      ["--maxmemory-policy=ALLKEYS-LRM"],
     ]) {
       expect(serve(args)).toMatchObject({
         settings: { maxMemoryPolicy: "allkeys-lru" },

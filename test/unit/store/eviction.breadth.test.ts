@@ -31,8 +31,10 @@ describe("noeviction", () => {
 
 const evicting: readonly MaxMemoryPolicy[] = [
   "allkeys-lru",
+  "allkeys-lfu",
   "allkeys-random",
   "volatile-lru",
+  "volatile-lfu",
   "volatile-random",
   "volatile-ttl",
 ];

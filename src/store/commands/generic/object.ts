@@ -24,11 +24,11 @@ const freq: Subcommand = {
     "4.0.0",
     "Returns the access frequency of a key. Requires an LFU eviction policy.",
   ),
-  help: ["Answers how often <key> is looked at. There is no LFU policy, so it is not known."],
-  run: withEntry(() => {
-    throw new CommandError(
-      "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.",
-    );
+  help: ["Returns the logarithmic access counter of <key>. Requires an LFU eviction policy."],
+  readsClock: true,
+  run: withEntry(({ database, reply, store }, entry) => {
+    if (!store.countsFrequency) throw notTracked("not selected, access frequency");
+    reply.integer(database.frequency(entry));
   }),
 };
 
@@ -36,7 +36,8 @@ const idletime: Subcommand = {
   ...about("idletime", "2.2.3", "Returns the number of seconds since a key was last accessed."),
   help: ["Answers how many seconds ago <key> was last looked at."],
   readsClock: true,
-  run: withEntry(({ database, reply }, entry) => {
+  run: withEntry(({ database, reply, store }, entry) => {
+    if (store.countsFrequency) throw notTracked("selected, idle time");
     reply.integer(database.idleSeconds(entry));
   }),
 };
@@ -59,6 +60,11 @@ export const object = container(
   "6.2.0",
   [encoding, freq, idletime, refcount],
 );
+
+const notTracked = (state: string) =>
+  new CommandError(
+    `ERR An LFU maxmemory policy is ${state} not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.`,
+  );
 
 function about(name: string, since: string, summary: string) {
   return {

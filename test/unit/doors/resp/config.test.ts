@@ -67,8 +67,8 @@ describe("CONFIG SET", () => {
     ["maxmemory", -1, "argument must be a memory value"],
     [
       "maxmemory-policy",
-      "allkeys-lfu",
-      "argument(s) must be one of the following: noeviction, allkeys-lru, volatile-lru, allkeys-random, volatile-random, volatile-ttl",
+      "allkeys-lrm",
+      "argument(s) must be one of the following: noeviction, allkeys-lru, volatile-lru, allkeys-random, volatile-random, volatile-ttl, allkeys-lfu, volatile-lfu",
     ],
     ["maxclients", 0, "argument must be between 1 and 1000000 inclusive"],
     ["timeout", -1, "argument must be between 0 and 2147483647 inclusive"],
