@@ -291,11 +291,11 @@ export const POLICIES = {
   noeviction: 0,
   "allkeys-lru": 1,
   "volatile-lru": 2,
-  "allkeys-lfu": 1,
-  "volatile-lfu": 2,
   "allkeys-random": 3,
   "volatile-random": 4,
   "volatile-ttl": 5,
+  "allkeys-lfu": 1,
+  "volatile-lfu": 2,
 } as const;
 
 /** The name of an eviction policy. */
