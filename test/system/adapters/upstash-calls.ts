@@ -335,7 +335,7 @@ export const CALLS: readonly (readonly [call: (r: Redis) => Promise<unknown>, re
     ],
     [(r) => r.xack("x", "g", ["1-1"]), 1],
     [(r) => r.xackdel("x", "g", "KEEPREF", "1-1"), [-1]],
-    [(r) => r.xdelex("x", "ACKED", "2-1"), [2]],
+    [(r) => r.xdelex("x", "ACKED", "3-1"), [2]],
     [(r) => r.xdel("x", ["3-1", "9-9"]), 1],
     [(r) => r.xtrim("x", { strategy: "MINID", exactness: "=", threshold: 2 }), 1],
     [(r) => r.xgroup("x", { type: "DELCONSUMER", group: "g", consumer: "ada" }), 1],
