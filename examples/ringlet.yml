@@ -80,6 +80,16 @@ ringlet: # the pool name, which can be any word
   # The dialect and the time limit (ms) of search queries that do not set their own.
   # search_default_dialect: 1
   # search_timeout: 10000
+  # The command logs and the latency statistics: see docs/slow-commands.md.
+  # slowlog_log_slower_than: 10000 # in microseconds
+  # slowlog_max_len: 128
+  # commandlog_request_larger_than: 1048576
+  # commandlog_large_request_max_len: 128
+  # commandlog_reply_larger_than: 1048576
+  # commandlog_large_reply_max_len: 128
+  # latency_monitor_threshold: 0 # in ms
+  # latency_tracking: yes
+  # latency_tracking_info_percentiles: 50 99 99.9
   # in_flight_budget: 256mb
   # stalled_request_ms: 10000
   # drain_timeout_ms: 10000

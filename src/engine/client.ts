@@ -51,7 +51,8 @@ export interface SessionClient extends FeedClient {
 }
 
 /** Consumes the requests of connections: a KernelDriver, or a fast path that wraps one. */
-export interface RequestDriver extends Pick<KernelDriver, "scan" | "hostCommands"> {
+export interface RequestDriver
+  extends Pick<KernelDriver, "scan" | "hostCommands" | "bytesAfterCommand"> {
   feed(client: SessionClient, parts: readonly Uint8Array[], total: number): FeedOutcome;
 }
 

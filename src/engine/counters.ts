@@ -20,7 +20,6 @@ export class Counter {
 /** The host's counters of one command. The kernel counts the calls that it answers itself. */
 export class CommandCounters {
   readonly calls = new Counter();
-  readonly microseconds = new Counter();
   /** Calls that were refused before they ran. */
   readonly rejected = new Counter();
   /** Calls that ran and returned an error. */
@@ -28,7 +27,6 @@ export class CommandCounters {
 
   reset(): void {
     this.calls.reset();
-    this.microseconds.reset();
     this.rejected.reset();
     this.failed.reset();
   }

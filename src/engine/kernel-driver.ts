@@ -139,6 +139,8 @@ export class KernelDriver {
   readonly #inputBytes: number;
   /** Whether the kernel has allocated extra pages for input longer than #inputBytes. */
   #isInputLong = false;
+  /** The address after the input of the current feed. */
+  #inputEnd = 0;
   /** Cached views of the output region. They are valid as long as the memory is still #viewed. */
   #views: Views<Uint8Array> | undefined;
   #viewed: Uint8Array | undefined;
@@ -176,6 +178,11 @@ export class KernelDriver {
     return this.#fields;
   }
 
+  /** The number of input bytes after the command that the host is running. */
+  get bytesAfterCommand(): number {
+    return this.#inputEnd - this.#field(CONTEXT.consumed);
+  }
+
   /** Frees the context. The driver cannot be used afterwards. */
   close(): void {
     this.#kernel.contextClose(this.#context);
@@ -188,6 +195,7 @@ export class KernelDriver {
    */
   feed(client: FeedClient, parts: readonly Uint8Array[], total: number): FeedOutcome {
     const input = this.#place(parts, total);
+    this.#inputEnd = input + total;
     const kernel = this.#kernel;
     const outcome = this.#outcome;
     outcome.later = undefined;

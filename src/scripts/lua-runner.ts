@@ -61,6 +61,7 @@ export class LuaRunner {
     isFull: false,
     hasWritten: false,
     monitors: undefined,
+    logs: undefined,
   };
   /**
    * In strict databases, records a script's writes so that other members need not run the script.

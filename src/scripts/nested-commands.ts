@@ -14,7 +14,13 @@ import { RAN, type TypesKernelExports } from "../store/kernel/kernel-types.ts";
 import { COMMAND_WORK, mayBeSlow, workOf } from "./command-work.ts";
 import { copyWords } from "./copying.ts";
 import type { LuaInstance } from "./lua-instance.ts";
-import type { ScriptCommand, ScriptConnection, ScriptHost, ScriptMonitors } from "./script-host.ts";
+import type {
+  ScriptCommand,
+  ScriptConnection,
+  ScriptHost,
+  ScriptLogs,
+  ScriptMonitors,
+} from "./script-host.ts";
 
 /** The permissions and state of the running script. */
 export interface ScriptRights extends ScriptConnection {
@@ -29,6 +35,7 @@ export interface ScriptRights extends ScriptConnection {
   isFull: boolean;
   hasWritten: boolean;
   monitors: ScriptMonitors | undefined;
+  logs: ScriptLogs | undefined;
 }
 
 /** A command, with the properties that are checked on every call. */
@@ -103,8 +110,9 @@ export class NestedCommands {
    */
   begin(): number {
     const store = this.#store;
-    const { client, onlyReads, monitors } = this.rights;
-    const isObserved = store.watch !== undefined || monitors?.isActive === true;
+    const { client, onlyReads, monitors, logs } = this.rights;
+    const isObserved =
+      store.watch !== undefined || monitors?.isActive === true || logs?.logsAll === true;
     let may = 0;
     if (this.#usesKernel && !isObserved && this.#host.isFree(client)) {
       may = FACTS.plain;
@@ -241,7 +249,14 @@ export class NestedCommands {
     return watch.around(watched, () => this.#runOne(known, args));
   }
 
-  #runOne({ command, isInKernel }: KnownCommand, args: Arguments): number {
+  #runOne(known: KnownCommand, args: Arguments): number {
+    const { client, logs } = this.rights;
+    if (logs?.logsAll !== true) return this.#perform(known, args);
+    const { fullName } = known.command;
+    return logs.timeScriptCommand(client, fullName, args, () => this.#perform(known, args));
+  }
+
+  #perform({ command, isInKernel }: KnownCommand, args: Arguments): number {
     const reply = isInKernel && this.#usesKernel ? this.#runInKernel(args) : 0;
     return reply === 0 ? this.#runOnHost(command, args) : reply;
   }

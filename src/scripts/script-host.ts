@@ -31,6 +31,14 @@ export interface ScriptMonitors {
   reportScriptCommand(database: number, command: ScriptCommand, args: Arguments): void;
 }
 
+/** Adds the commands of scripts to the command logs. */
+export interface ScriptLogs {
+  /** True while every command is logged. Otherwise a script is logged only as a whole. */
+  readonly logsAll: boolean;
+  /** Measures `run`, which runs one command of a script, and returns its result. */
+  timeScriptCommand<T>(client: unknown, name: string, args: Arguments, run: () => T): T;
+}
+
 /** Provides the commands that scripts may call. */
 export interface ScriptHost {
   /** Looks up the command that the arguments name. Returns undefined if it is unknown. */

@@ -6,6 +6,7 @@ import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
 import type { ReadableKeys } from "../store/search/index-reader.ts";
+import type { ReplyMeasurement } from "./latency/reply-measurement.ts";
 import type { Subscriber } from "./messages/subscriber.ts";
 import type { PageFeed } from "./offline/page-feed.ts";
 import type { Following } from "./pushes/change-pushes.ts";
@@ -85,6 +86,10 @@ export class ClientState implements Client {
   /** The time (ms since the epoch) and name of the last command that the host ran. */
   lastCommandAt: number;
   lastCommand = "NULL";
+  /** The total time that the host has spent running this client's commands, in ms. */
+  hostMs = 0;
+  /** The measurement of the commands whose reply the connection is waiting for, if any. */
+  awaited: ReplyMeasurement | undefined;
 
   constructor(
     store: EmbeddedStore,
@@ -322,6 +327,7 @@ export interface SessionLevels {
  * - busy: a script has been running for too long.
  * - events: keyspace notifications are enabled.
  * - monitors: a client is running MONITOR.
+ * - logged: a command log has the threshold 0, and takes every command.
  */
 export type HostReason =
   | "transaction"
@@ -336,7 +342,8 @@ export type HostReason =
   | "strict"
   | "busy"
   | "events"
-  | "monitors";
+  | "monitors"
+  | "logged";
 
 const HOST_REASONS: Readonly<Record<HostReason, number>> = {
   transaction: 1,
@@ -352,4 +359,5 @@ const HOST_REASONS: Readonly<Record<HostReason, number>> = {
   busy: 512,
   events: 1024,
   monitors: 2048,
+  logged: 4096,
 };

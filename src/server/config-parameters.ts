@@ -11,6 +11,7 @@ import {
   settingNames,
 } from "../base/settings/setting-table.ts";
 import { parseSetting, SettingError, type Settings } from "../base/settings/settings.ts";
+import { parsePercentiles } from "./latency/percentiles.ts";
 import { eventLetters } from "./messages/event-classes.ts";
 
 /** A configuration parameter. Parameter names are lower case. */
@@ -75,10 +76,6 @@ const FIXED: readonly (readonly [name: string, value: string, why: string])[] = 
     "no",
     "lazy freeing does not apply: this setting does not affect the cost of freeing memory",
   ],
-  ["slowlog-log-slower-than", "-1", "slow commands are not logged"],
-  ["slowlog-max-len", "0", "slow commands are not logged"],
-  ["latency-monitor-threshold", "0", "latency events are not monitored"],
-  ["latency-tracking", "no", "latencies per command are not tracked"],
   ["min-replicas-to-write", "0", "Redis replication is not supported"],
   ["replica-read-only", "yes", "Redis replication is not supported"],
   ["replicaof", "", "Redis replication is not supported"],
@@ -187,10 +184,16 @@ const EVENTS: Parameter = {
   parse: (text) => ({ keyspaceEvents: eventLetters(text) }),
 };
 
+const PERCENTILES: Parameter = {
+  ...settingParameter("latencyPercentiles"),
+  parse: (text) => ({ latencyPercentiles: parsePercentiles(text).join(" ") }),
+};
+
 /** Settings whose Redis parameter has a different format. */
 const WRITTEN_OTHERWISE: Readonly<Partial<Record<SettingName, Parameter>>> = {
   outputLimitBytes: OUTPUT_LIMIT,
   keyspaceEvents: EVENTS,
+  latencyPercentiles: PERCENTILES,
 };
 
 /** All parameters by name, except `port`, which depends on the listener. */

@@ -2,6 +2,7 @@
 // run a command, routes it, and converts failures into error replies.
 
 import { toHex } from "../base/hex.ts";
+import { latin1 } from "../base/latin1.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
@@ -31,6 +32,9 @@ import { Clustering } from "./clustering/clustering.ts";
 import type { LazyCommands } from "./command-set.ts";
 import type { DispatcherParts } from "./dispatcher-parts.ts";
 import { followRefusals } from "./host-only.ts";
+import { CommandTimings } from "./latency/command-timings.ts";
+import { DeferredCommand } from "./latency/deferred-command.ts";
+import { listedWords } from "./latency/logged-words.ts";
 import { LocalKeyspace } from "./local-keyspace.ts";
 import { Channels } from "./messages/channels.ts";
 import type { Migrate } from "./migration.ts";
@@ -58,6 +62,7 @@ export class Dispatcher implements CommandHost {
   readonly table: CommandTable<SessionCommand>;
   readonly access: Access;
   readonly statistics: Statistics;
+  readonly timings: CommandTimings;
   readonly pause: Pause;
   readonly state = new ServingState();
   readonly members: ClusterMembers | undefined;
@@ -114,6 +119,12 @@ export class Dispatcher implements CommandHost {
     });
     this.strict = parts.strict;
     this.statistics = new Statistics(parts.store, this.clients, this.strict?.counters);
+    this.timings = new CommandTimings({
+      runtime,
+      settings,
+      clients: this.clients,
+      table: this.table,
+    });
     this.pause = new Pause(parts.runtime, this.clients, (held) =>
       parts.store.kernel.holdExpiry(held ? 1 : 0),
     );
@@ -252,10 +263,20 @@ export class Dispatcher implements CommandHost {
   ): LaterReply | undefined {
     const inRing = this.ring !== undefined;
     if (inRing) session.setHostOnly("queued", true);
+    const before = reply.length;
+    const start = this.runtime.monotonic();
+    let isOnHost = false;
     try {
-      return this.#queued.run(session, command, reply, (args, writer) =>
-        this.#perform(session, args, writer),
-      );
+      const later = this.#queued.run(session, command, reply, (args, writer) => {
+        isOnHost = true;
+        return this.#perform(session, args, writer);
+      });
+      if (!isOnHost) {
+        const ms = this.runtime.monotonic() - start;
+        const name = latin1(command[0]!).toLowerCase();
+        this.timings.record(session, name, listedWords(command), ms, reply.length - before);
+      }
+      return later;
     } finally {
       if (inRing) session.setHostOnly("queued", false);
     }
@@ -318,6 +339,7 @@ export class Dispatcher implements CommandHost {
     session.lastCommandAt = this.store.now;
     reply.limitBytes = this.store.replyLimitBytes;
     const inTransaction = this.#inTransaction;
+    const { hostMs, awaited } = session;
     let later: LaterReply | undefined;
     try {
       later =
@@ -327,7 +349,15 @@ export class Dispatcher implements CommandHost {
     } catch (error) {
       reply.errorInstead(before, this.#textOf(error, row, reply));
     }
-    row.counters.microseconds.total += (this.runtime.monotonic() - start) * 1000;
+    const ms = this.runtime.monotonic() - start;
+    // The time of a command includes that of the commands that it wraps.
+    session.hostMs = hostMs + ms;
+    if (later === undefined) {
+      this.timings.record(session, row.fullName, args, ms, Math.max(0, reply.length - before));
+    } else if (session.awaited === awaited) {
+      // If a wrapped command is waiting instead, only that command knows whether it is blocked.
+      session.awaited = new DeferredCommand(this, session, row, args, ms);
+    }
     if (reply.length !== before) this.statistics.countFailure(row, reply.view(), before);
     return later;
   }

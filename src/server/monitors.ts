@@ -8,9 +8,7 @@ import type { CommandRow } from "../engine/command-table.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
-
-/** The index of the first argument to redact, by command name. */
-const SECRET_FROM: Readonly<Record<string, number>> = { auth: 1, hello: 2 };
+import { withoutSecrets } from "./secrets.ts";
 
 type ShownRow = Pick<CommandRow, "facts" | "fullName">;
 
@@ -74,10 +72,8 @@ export class Monitors {
   /** Formats a command and sends it to the monitors. Admin commands are omitted, as in Redis. */
   #show(source: string, row: ShownRow, args: Arguments, session: ClientState | undefined): void {
     if (row.facts.flags.includes("admin")) return;
-    const secretFrom = SECRET_FROM[row.fullName] ?? args.length;
-    const words = Array.from({ length: args.length }, (_, index) =>
-      index < secretFrom ? quoted(latin1(args.view(index))) : '"(redacted)"',
-    );
+    const texts = Array.from({ length: args.length }, (_, index) => latin1(args.view(index)));
+    const words = withoutSecrets(texts).map(quoted);
     const time = (this.#runtime.now() / 1000).toFixed(6);
     const line = `+${time} [${source}] ${words.join(" ")}\r\n`;
     const bytes = fromLatin1(line);

@@ -267,7 +267,7 @@ export class RingKeyspace extends LocalKeyspace {
         args,
         writtenKeys,
         probePeer: client.facts.probePeer,
-        run: (name, words) => this.#measured(row, run(name, words)),
+        run: (name, words) => this.#limited(run(name, words)),
       },
     );
     if (reply === undefined) return (writer) => writer.nullArray();
@@ -275,20 +275,17 @@ export class RingKeyspace extends LocalKeyspace {
     return laterBytes(Promise.resolve(reply));
   }
 
-  /** Applies the reply limit, and counts the time and the failure of a routed command. */
+  /** Applies the reply limit, and counts the failure of a routed command. */
   #counted(row: CommandRow, reply: Promise<Uint8Array>): Promise<Uint8Array> {
-    return this.#measured(row, reply).then((bytes) => {
+    return this.#limited(reply).then((bytes) => {
       this.#parts.statistics.countFailure(row, bytes);
       return bytes;
     });
   }
 
-  /** Applies the reply limit, and counts the time of a routed command. */
-  #measured(row: CommandRow, reply: Promise<Uint8Array>): Promise<Uint8Array> {
-    const { runtime } = this.#parts;
-    const start = runtime.monotonic();
+  /** Applies the reply limit to a routed command. */
+  #limited(reply: Promise<Uint8Array>): Promise<Uint8Array> {
     return reply.then((whole) => {
-      row.counters.microseconds.total += (runtime.monotonic() - start) * 1000;
       // Each owner limits only its own part. A single value is sent whatever its length.
       const limitBytes = this.store.replyLimitBytes;
       const isTooLong = whole.length > limitBytes && whole[0] !== DOLLAR;

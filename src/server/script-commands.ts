@@ -55,6 +55,7 @@ export function makeScripts(
   });
   store.scripts = scripts;
   scripts.lua.rights.monitors = dispatcher.monitors;
+  scripts.lua.rights.logs = dispatcher.timings;
   serveCacheRequests(dispatcher);
   scripts.ringLibraries = ringLibrariesOf(dispatcher, scripts);
   scripts.onBusy((isBusy) => {

@@ -25,6 +25,7 @@ import type { Access } from "./access.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { Clustering } from "./clustering/clustering.ts";
+import type { CommandTimings } from "./latency/command-timings.ts";
 import type { Channels } from "./messages/channels.ts";
 import type { Migrate } from "./migration.ts";
 import type { Monitors } from "./monitors.ts";
@@ -70,6 +71,8 @@ export interface CommandHost {
   readonly facts: NodeFacts;
   readonly table: CommandTable<SessionCommand>;
   readonly statistics: Statistics;
+  /** The command logs and the latency statistics. */
+  readonly timings: CommandTimings;
   readonly pause: Pause;
   /** Schedules long commands in time slices. */
   readonly slicer: Slicer;

@@ -5,6 +5,7 @@ import { auth } from "./commands/auth.ts";
 import { client } from "./commands/client/index.ts";
 import { cluster } from "./commands/cluster/index.ts";
 import { command } from "./commands/command/index.ts";
+import { commandlog } from "./commands/commandlog.ts";
 import { config } from "./commands/config/index.ts";
 import { debug } from "./commands/debug/index.ts";
 import { discard } from "./commands/discard.ts";
@@ -53,6 +54,7 @@ export const sessionCommands: readonly SessionCommand[] = [
   client,
   cluster,
   command,
+  commandlog,
   config,
   debug,
   discard,

@@ -72,6 +72,10 @@ export class StrictDriver implements RequestDriver {
     return this.#driver.hostCommands + this.#requests;
   }
 
+  get bytesAfterCommand(): number {
+    return this.#driver.bytesAfterCommand;
+  }
+
   scan(...args: Parameters<KernelDriver["scan"]>): number {
     return this.#driver.scan(...args);
   }

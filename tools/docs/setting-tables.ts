@@ -5,6 +5,7 @@ import { DATA_SETTINGS } from "../../src/base/settings/data-settings.ts";
 import { ENTROPY_SETTINGS } from "../../src/base/settings/entropy-settings.ts";
 import { type Flag, optionOf, usageOf } from "../../src/base/settings/flag.ts";
 import { GROUP_SETTINGS } from "../../src/base/settings/group-settings.ts";
+import { LATENCY_SETTINGS } from "../../src/base/settings/latency-settings.ts";
 import { LINK_SETTINGS } from "../../src/base/settings/link-settings.ts";
 import { MAP_SETTINGS } from "../../src/base/settings/map-settings.ts";
 import { MEMBER_SETTINGS } from "../../src/base/settings/member-settings.ts";
@@ -35,6 +36,7 @@ const OF_SERVE: Readonly<Record<string, readonly Flag[]>> = {
   data: flagsOf(DATA_SETTINGS),
   scripts: flagsOf(SCRIPT_SETTINGS),
   search: flagsOf(SEARCH_SETTINGS),
+  latency: flagsOf(LATENCY_SETTINGS),
   ring: flagsOf(RING_SETTINGS),
   links: flagsOf(LINK_SETTINGS),
   members: flagsOf(MEMBER_SETTINGS),

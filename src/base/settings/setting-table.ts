@@ -6,6 +6,7 @@ import { CLIENT_SETTINGS } from "./client-settings.ts";
 import { DATA_SETTINGS } from "./data-settings.ts";
 import { ENTROPY_SETTINGS } from "./entropy-settings.ts";
 import { GROUP_SETTINGS } from "./group-settings.ts";
+import { LATENCY_SETTINGS } from "./latency-settings.ts";
 import { LINK_SETTINGS } from "./link-settings.ts";
 import { MAP_SETTINGS } from "./map-settings.ts";
 import { MEMBER_SETTINGS } from "./member-settings.ts";
@@ -19,6 +20,7 @@ export const SETTINGS = {
   ...DATA_SETTINGS,
   ...SCRIPT_SETTINGS,
   ...SEARCH_SETTINGS,
+  ...LATENCY_SETTINGS,
   ...RING_SETTINGS,
   ...LINK_SETTINGS,
   ...MEMBER_SETTINGS,

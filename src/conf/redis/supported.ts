@@ -11,6 +11,7 @@ import {
 } from "../../base/settings/setting-table.ts";
 import { parseSetting, SettingError } from "../../base/settings/settings.ts";
 import { shown } from "../../ring/placement/seed.ts";
+import { parsePercentiles } from "../../server/latency/percentiles.ts";
 import { eventLetters } from "../../server/messages/event-classes.ts";
 import {
   BIND_WANTED,
@@ -139,6 +140,15 @@ const keyspaceEvents: DirectiveRule = (values) => {
   }
 };
 
+const percentiles: DirectiveRule = (values) => {
+  try {
+    return { latencyPercentiles: parsePercentiles(values.join(" ")).join(" ") };
+  } catch (error) {
+    if (!(error instanceof SettingError)) throw error;
+    return refuse(values.join(" "), "up to 100 numbers from 0 to 100, as in 50 99 99.9");
+  }
+};
+
 const outputLimits: DirectiveRule = (values, remarks) => {
   const words = splitAll(values);
   const limits: { outputLimitBytes?: number; subscriberLimitBytes?: number } = {};
@@ -186,4 +196,5 @@ export const SUPPORTED: Readonly<Record<string, DirectiveRule>> = {
   "maxmemory-policy": evictionPolicy,
   "notify-keyspace-events": keyspaceEvents,
   "client-output-buffer-limit": outputLimits,
+  "latency-tracking-info-percentiles": percentiles,
 };

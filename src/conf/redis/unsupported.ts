@@ -145,12 +145,9 @@ export const TUNING: ReadonlySet<string> = new Set(
     tls-client-cert-file tls-client-key-file tls-client-key-file-pass tls-dh-params-file
     tls-prefer-server-ciphers tls-session-cache-size tls-session-cache-timeout tls-session-caching`,
     // Logs and statistics.
-    `acllog-max-len commandlog-execution-slower-than commandlog-large-reply-max-len
-    commandlog-large-request-max-len commandlog-reply-larger-than commandlog-request-larger-than
-    commandlog-slow-execution-max-len hide-user-data-from-log key-memory-histograms
-    latency-monitor-threshold latency-tracking latency-tracking-info-percentiles log-format
-    log-timestamp-format slowlog-entry-max-argc slowlog-entry-max-string-len
-    slowlog-log-slower-than slowlog-max-len syslog-enabled syslog-facility syslog-ident`,
+    `acllog-max-len hide-user-data-from-log key-memory-histograms log-format log-timestamp-format
+    slowlog-entry-max-argc slowlog-entry-max-string-len syslog-enabled syslog-facility
+    syslog-ident`,
     // Memory and encodings.
     `active-defrag-cycle-max active-defrag-cycle-min active-defrag-cycle-us
     active-defrag-ignore-bytes active-defrag-max-scan-fields active-defrag-threshold-lower

@@ -8,6 +8,7 @@ import { searchCounter } from "../../server/commands/info/search.ts";
 import type { Dispatcher } from "../../server/dispatcher.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { RespDoor } from "../resp/door.ts";
+import { addCommandMetrics } from "./command-metrics.ts";
 
 const PAGE_BYTES = 65536;
 const SEGMENT_BYTES = 1024 * 1024;
@@ -130,6 +131,7 @@ export function addNodeMetrics(
     read: () =>
       [...statistics.errors("ever")].map(([code, value]) => ({ labels: { code }, value })),
   });
+  addCommandMetrics(metrics, dispatcher.timings);
 
   metrics.add({
     name: "ringlet_keys",

@@ -9,6 +9,7 @@ import type { Arguments } from "../../store/arguments.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
 import type { Pace } from "../pace.ts";
+import type { ChunkMeter } from "./chunk-meter.ts";
 import type { InputOwner } from "./pending-input.ts";
 import type { ReplyGate } from "./reply-gate.ts";
 
@@ -28,6 +29,8 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>,
   };
   /** In a ring, holds back replies until other nodes have acknowledged them. */
   readonly gate: ReplyGate | undefined;
+  /** Measures the commands on the fast paths. */
+  readonly meter: ChunkMeter;
   /** The rate limiter. */
   readonly pace: Pace;
   /** Total number of commands that have been run or refused, across all clients. */

@@ -22,6 +22,7 @@ import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { ClientConnection } from "../client-connection.ts";
 import type { Sent } from "../pace.ts";
+import { ConnectionMeter } from "./connection-meter.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
 import { PendingInput, tail } from "./pending-input.ts";
 
@@ -46,6 +47,7 @@ export class RespConnection
   /** The unsent remainder of a reply that is sent in parts, if any. */
   #rest: RestOfReply | undefined;
   readonly #hasPace: boolean;
+  readonly #meter: ConnectionMeter;
 
   /** `hasPace` is true if rate limits apply to this client. */
   constructor(
@@ -57,6 +59,7 @@ export class RespConnection
     super(door, stream, session, "client");
     this.#door = door;
     this.#hasPace = hasPace;
+    this.#meter = new ConnectionMeter(door.meter, session);
     this.#pending = new PendingInput(door);
     this.kernelConnection = session.kernelConnection;
   }
@@ -150,6 +153,7 @@ export class RespConnection
   }
 
   protected forget(): void {
+    this.#meter.closed(this.isWaiting);
     this.#pending.take();
     this.session.watched.clear();
     this.#rest?.abandon();
@@ -182,7 +186,12 @@ export class RespConnection
   }
 
   execute(args: Arguments, reply: RespWriter): Outcome {
-    return this.#door.dispatcher.execute(this.session, args, reply);
+    const before = reply.length;
+    const { driver, dispatcher } = this.#door;
+    const { bytesAfterCommand } = driver;
+    const outcome = dispatcher.execute(this.session, args, reply);
+    this.#meter.ranOnHost(bytesAfterCommand, reply.length - before);
+    return outcome;
   }
 
   forward(run: ForwardedRun): LaterReply {
@@ -196,17 +205,21 @@ export class RespConnection
   }
 
   send(bytes: Uint8Array): void {
-    if (!this.#isGated()) this.write(bytes);
+    const isGated = this.#isGated();
+    this.#meter.sending(isGated ? 0 : bytes.length);
+    if (!isGated) this.write(bytes);
     else if (this.takesReplies) this.#door.gate!.append(this.kernelConnection, bytes);
   }
 
   /** Sends replies that were waiting for other nodes. */
   release(bytes: Uint8Array): void {
+    this.#meter.releasing(bytes.length);
     this.write(bytes);
   }
 
   /** Called when no reply is waiting for other nodes any longer. */
   released(): void {
+    this.#meter.released();
     this.#pushes.drained();
     if (this.#endsWhenReleased && !this.isClosed) this.stream.end();
   }
@@ -261,13 +274,16 @@ export class RespConnection
     const isPaced = this.#hasPace && door.pace.isLimited;
     const before = isPaced ? door.commandCount : 0;
     let outcome: FeedOutcome;
+    this.#meter.beforeFeed(parts, total, this.#isGated());
     try {
       outcome =
         total < BULK_BYTES ? door.driver.feed(this, parts, total) : this.#feedBulk(parts, total);
     } catch (error) {
+      this.#meter.feedFailed();
       this.#refuseForMemory(error);
       return;
     }
+    this.#meter.afterFeed(outcome, this.isWaiting, !this.isClosed && this.#isGated());
     if (isPaced) this.#spend({ commands: door.commandCount - before, bytes: outcome.consumed });
     if (this.isClosed) return;
     if (outcome.broken) this.explain("noRequest");
@@ -381,6 +397,7 @@ export class RespConnection
     }
     this.isWaiting = false;
     if (this.isClosed) return;
+    this.session.awaited?.replied(replies.length);
     try {
       this.send(replies);
       this.#isAnswered();
@@ -403,14 +420,20 @@ export class RespConnection
   /** Requests the next part of a reply as soon as the client has read most of the earlier parts. */
   #replyOn(rest: RestOfReply): void {
     if (this.mustWait) this.hold(this.#pending.bytes);
-    else this.#waitFor(rest.next());
+    else {
+      this.session.awaited?.resume();
+      this.#waitFor(rest.next());
+    }
   }
 
   #replyLate(write: LateWrite): void {
     this.isWaiting = false;
     if (this.isClosed || this.session.closing) write.rest?.abandon();
     if (this.isClosed) return;
-    this.#door.writeLate(this, write);
+    this.#door.writeLate(this, (reply) => {
+      write(reply);
+      this.session.awaited?.replied(reply.length);
+    });
     if (write.unrun !== undefined) this.#pending.begin(write.unrun());
     this.#rest = this.session.closing ? undefined : write.rest;
     if (this.#rest !== undefined) {
@@ -422,6 +445,7 @@ export class RespConnection
 
   /** Continues after an asynchronous reply has been sent completely. */
   #isAnswered(): void {
+    this.#meter.answered();
     for (const push of this.#pushes.take()) this.send(push);
     if (this.session.closing) {
       this.#endAfterReplies();

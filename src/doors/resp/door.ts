@@ -12,6 +12,7 @@ import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback, OpenConnections, type Refusal, refuseClient } from "../open-connections.ts";
 import { Pace, type PaceLimits } from "../pace.ts";
+import { ChunkMeter } from "./chunk-meter.ts";
 import { RespConnection } from "./connection.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
 import { InputBlocks } from "./input-blocks.ts";
@@ -63,6 +64,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly driver: RequestDriver;
   readonly gate: ReplyGate | undefined;
   readonly pace: Pace;
+  readonly meter: ChunkMeter;
   readonly inputBlocks = new InputBlocks();
   readonly log: Logger;
   readonly #node: RingletNode;
@@ -89,6 +91,8 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     ring?.replies.onRelease(this);
     this.#open = new OpenConnections(parts.limits, this.log);
     this.pace = new Pace(parts.limits, parts.node.runtime, this.log);
+    this.meter = new ChunkMeter(parts.dispatcher);
+    parts.node.onTick(() => this.meter.tick());
     parts.node.onTick(() => this.#keepPace());
     parts.node.onTick(() =>
       this.#open.tick(parts.node.store.now, (client) => this.#mayIdle(client)),

@@ -1,11 +1,10 @@
-// SLOWLOG: returns empty results. Slow commands are not logged, and slowlog-log-slower-than is
-// always -1.
+// SLOWLOG: reads and clears the log of slow commands, which COMMANDLOG calls SLOW.
 
 import { CommandError } from "../../store/commands/command.ts";
-import { readInteger } from "../../store/commands/parse.ts";
 import { container, type SessionCommand, subcommand } from "../session-command.ts";
+import { LOG_FAMILY, PER_ENTRY, readCount, replyEntries } from "./commandlog.ts";
 
-const FAMILY = { group: "server", flags: ["admin", "loading", "stale"] } as const;
+const DEFAULT_COUNT = 10;
 
 export const slowlog: SessionCommand = container(
   {
@@ -13,40 +12,43 @@ export const slowlog: SessionCommand = container(
     redisServer: { isLocalInRing: true },
     group: "server",
     since: "2.2.12",
-    summary: "Returns empty results, because slow commands are not logged.",
+    summary: "Reads the node's log of slow commands.",
   },
   [
     subcommand(
-      FAMILY,
+      LOG_FAMILY,
       {
         name: "get",
         arity: -2,
         syntax: "[count]",
         since: "2.2.12",
-        summary: "Returns an empty list.",
+        complexity: PER_ENTRY,
+        summary: "Returns the newest entries: 10 by default, or all entries if the count is -1.",
       },
-      ({ args, reply }) => {
-        if (args.length > 3) throw tooMany();
-        if (args.length === 3 && readInteger(args, 2, badCount) < -1n) throw badCount();
-        reply.array(0);
-      },
-    ),
-    subcommand(
-      FAMILY,
-      { name: "len", arity: 2, since: "2.2.12", summary: "Returns 0." },
-      ({ reply }) => {
-        reply.integer(0);
+      (call) => {
+        if (call.args.length > 3) throw tooMany();
+        const count = call.args.length === 3 ? readCount(call) : DEFAULT_COUNT;
+        replyEntries(call, call.host.timings.logs.slow, count);
       },
     ),
     subcommand(
-      FAMILY,
+      LOG_FAMILY,
+      { name: "len", arity: 2, since: "2.2.12", summary: "Returns the number of entries." },
+      ({ host, reply }) => {
+        reply.integer(host.timings.logs.slow.length);
+      },
+    ),
+    subcommand(
+      LOG_FAMILY,
       {
         name: "reset",
         arity: 2,
         since: "2.2.12",
-        summary: "Has no effect, because the slow log is always empty.",
+        complexity: PER_ENTRY,
+        summary: "Deletes all entries.",
       },
-      ({ reply }) => {
+      ({ host, reply }) => {
+        host.timings.logs.slow.reset();
         reply.ok();
       },
     ),
@@ -57,4 +59,3 @@ const tooMany = () =>
   new CommandError(
     "ERR unknown subcommand or wrong number of arguments for 'get'. Try SLOWLOG HELP.",
   );
-const badCount = () => new CommandError("ERR count should be greater than or equal to -1");

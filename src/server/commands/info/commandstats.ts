@@ -1,6 +1,5 @@
-// INFO commandstats and errorstats: one line per called command and per error code. The counts
-// cover both kernel and host. The times cover only the host, because the kernel does not measure
-// time.
+// INFO commandstats, latencystats and errorstats: one line per called command or per error code.
+// The counts are exact. The times of the fast paths are sampled under load.
 
 import type { CommandRow } from "../../../engine/command-table.ts";
 import type { CommandHost } from "../../session-command.ts";
@@ -12,13 +11,13 @@ export const commandstats: Section = {
   lines: (host) => [...host.table.allRows()].flatMap((row) => lineOf(host, row)),
 };
 
-function lineOf({ statistics, strict }: CommandHost, row: CommandRow) {
+function lineOf({ statistics, timings, strict }: CommandHost, row: CommandRow) {
   const { fullName, counters, kernelNumber } = row;
   const kernel = statistics.kernelCounts(kernelNumber);
   const calls = statistics.callsOf(row);
   const rejected = counters.rejected.sinceReset + kernel.rejected;
   if (calls === 0 && rejected === 0) return [];
-  const microseconds = Math.round(counters.microseconds.sinceReset);
+  const microseconds = Math.ceil(timings.byCommand.get(fullName)?.microseconds.sinceReset ?? 0);
   const perCall = calls === 0 ? 0 : microseconds / calls;
   const failed =
     counters.failed.sinceReset + kernel.failed + (strict?.counters.failedOf(fullName) ?? 0);
@@ -26,6 +25,20 @@ function lineOf({ statistics, strict }: CommandHost, row: CommandRow) {
   const line: Line = [`cmdstat_${fullName}`, value];
   return [line];
 }
+
+export const latencystats: Section = {
+  title: "Latencystats",
+  byDefault: false,
+  lines: ({ timings: { byCommand, percentiles }, settings }) => {
+    if (!settings.get("latencyTracking") || percentiles.length === 0) return [];
+    return [...byCommand]
+      .filter(([, { calls }]) => calls !== 0)
+      .map(([name, durations]) => [
+        `latency_percentiles_usec_${name}`,
+        percentiles.map((each) => `p${each}=${durations.percentile(each).toFixed(3)}`).join(","),
+      ]);
+  },
+};
 
 export const errorstats: Section = {
   title: "Errorstats",

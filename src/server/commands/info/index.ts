@@ -7,7 +7,7 @@ import type { CommandHost, SessionCommand } from "../../session-command.ts";
 import { backend } from "./backend.ts";
 import { clients } from "./clients.ts";
 import { cluster } from "./cluster.ts";
-import { commandstats, errorstats } from "./commandstats.ts";
+import { commandstats, errorstats, latencystats } from "./commandstats.ts";
 import { cpu } from "./cpu.ts";
 import { keyspace } from "./keyspace.ts";
 import { memory } from "./memory.ts";
@@ -88,6 +88,7 @@ const SECTIONS: readonly Section[] = [
   modules,
   commandstats,
   errorstats,
+  latencystats,
   cluster,
   keyspace,
   search,

@@ -4,6 +4,7 @@ import { CLIENT_SETTINGS } from "../../../../src/base/settings/client-settings.t
 import { DATA_SETTINGS } from "../../../../src/base/settings/data-settings.ts";
 import { ENTROPY_SETTINGS } from "../../../../src/base/settings/entropy-settings.ts";
 import { GROUP_SETTINGS } from "../../../../src/base/settings/group-settings.ts";
+import { LATENCY_SETTINGS } from "../../../../src/base/settings/latency-settings.ts";
 import { LINK_SETTINGS } from "../../../../src/base/settings/link-settings.ts";
 import { MAP_SETTINGS } from "../../../../src/base/settings/map-settings.ts";
 import { MEMBER_SETTINGS } from "../../../../src/base/settings/member-settings.ts";
@@ -34,6 +35,7 @@ describe("the table", () => {
       DATA_SETTINGS,
       SCRIPT_SETTINGS,
       SEARCH_SETTINGS,
+      LATENCY_SETTINGS,
       RING_SETTINGS,
       LINK_SETTINGS,
       MEMBER_SETTINGS,

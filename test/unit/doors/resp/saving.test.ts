@@ -16,8 +16,8 @@ it("says that nothing can be saved without --data", () => {
 
 it("answers what monitors ask for", () => {
   const client = new TestNode().connect();
-  expect(client.run("LATENCY", "DOCTOR")).toContain("not monitored");
   expect(client.run("LATENCY", "HISTOGRAM")).toEqual([]);
+  expect(client.run("LATENCY", "DOCTOR")).toContain("not monitored");
   expect(client.run("LATENCY", "GRAPH", "fork")).toEqual({
     error: "ERR No samples available for event 'fork'",
   });

@@ -1,0 +1,136 @@
+// Measures the commands on the fast paths. These paths run a whole chunk of input at once, so the
+// meter times each chunk, and looks at the commands of only a few: chunks that reach a threshold of
+// the command logs, and samples. The commands of a pipeline share its duration equally.
+
+import { KERNEL_COMMANDS } from "../../base/generated/commands.ts";
+import type { ClientState } from "../../server/client-state.ts";
+import type { Dispatcher } from "../../server/dispatcher.ts";
+import { ChunkMeasurement } from "./chunk-measurement.ts";
+import { ChunkRequests, type Span } from "./chunk-requests.ts";
+import { ChunkSampler } from "./chunk-sampler.ts";
+
+/** The most chunks that are logged in a tick, so that logging cannot deepen an overload. */
+const MAX_LOGGED_CHUNKS = 200;
+/** The most command names that describe a pipeline. */
+const MAX_PIPELINE_NAMES = 8;
+const MAX_FREE_MEASUREMENTS = 512;
+
+const IN_KERNEL: ReadonlySet<string> = new Set(KERNEL_COMMANDS.slice(1));
+
+type MeterHost = Pick<Dispatcher, "timings" | "runtime" | "table">;
+
+/** The calls of one command in a chunk. */
+interface Calls {
+  readonly first: Span;
+  count: number;
+}
+
+export class ChunkMeter {
+  readonly #host: MeterHost;
+  readonly #free: ChunkMeasurement[] = [];
+  readonly #sampler = new ChunkSampler();
+  #loggedLeft = MAX_LOGGED_CHUNKS;
+
+  constructor(host: MeterHost) {
+    this.#host = host;
+  }
+
+  tick(): void {
+    this.#sampler.tick();
+    this.#loggedLeft = MAX_LOGGED_CHUNKS;
+  }
+
+  /** Starts measuring the `total` bytes in `parts`, which are about to run. */
+  begin(session: ClientState, parts: readonly Uint8Array[], total: number): ChunkMeasurement {
+    const chunk =
+      this.#free.pop() ?? new ChunkMeasurement(this.#host.runtime, (done) => this.#record(done));
+    chunk.begin(session, parts, total);
+    return chunk;
+  }
+
+  /** Notes that the first `consumed` bytes of a chunk have run, and logs its large requests. */
+  ran(chunk: ChunkMeasurement, consumed: number): void {
+    chunk.bytes = chunk.readableBytes = consumed;
+    const { timings } = this.#host;
+    const { threshold } = timings.logs["large-request"];
+    if (consumed < threshold) return;
+    const input = new ChunkRequests(chunk.parts, consumed);
+    for (const request of fastRequests(chunk, input.list())) {
+      const requestBytes = request.end - request.start;
+      if (requestBytes < threshold) continue;
+      timings.report(chunk.session!, input.wordsOf(request), { requestBytes });
+    }
+  }
+
+  #record(chunk: ChunkMeasurement): void {
+    if (chunk.bytes !== 0) {
+      const ms = Math.max(0, chunk.ms - chunk.hostMs);
+      const replyBytes = chunk.sharesReplies ? -1 : chunk.replyBytes - chunk.hostReplyBytes;
+      if (this.#loggedLeft > 0 && this.#host.timings.isNotable(ms, -1, replyBytes)) {
+        this.#loggedLeft--;
+        this.#log(chunk, this.#count(chunk, ms, 1), { ms, replyBytes });
+      } else {
+        const weight = this.#sampler.weightOf(chunk.parts[0]!);
+        if (weight !== 0) this.#count(chunk, ms, weight);
+      }
+    }
+    if (this.#free.length < MAX_FREE_MEASUREMENTS) this.#free.push(chunk);
+  }
+
+  /** Adds a chunk's commands to the statistics `weight` times, and returns them by name. */
+  #count(chunk: ChunkMeasurement, ms: number, weight: number): Map<string, Calls> {
+    const { table, timings } = this.#host;
+    const input = new ChunkRequests(chunk.parts, chunk.readableBytes);
+    const requests = input.list();
+    this.#sampler.examined(requests.length);
+    const byName = new Map<string, Calls>();
+    let commands = 0;
+    for (const request of fastRequests(chunk, requests)) {
+      const name = input.nameOf(request);
+      // A name may be cut off or quoted. The table may not have loaded the kernel's commands yet.
+      if (!IN_KERNEL.has(name) && table.get(name) === undefined) continue;
+      if (!byName.has(name)) byName.set(name, { first: request, count: 0 });
+      byName.get(name)!.count++;
+      commands++;
+    }
+    // The part of a pipeline that was not copied is assumed to resemble its start.
+    const scale = requests.length > 1 ? Math.max(1, chunk.bytes / requests.at(-1)!.end) : 1;
+    for (const [name, calls] of byName) {
+      calls.count = Math.round(calls.count * scale);
+      timings.count(name, ms / (commands * scale), calls.count * weight);
+    }
+    return byName;
+  }
+
+  /**
+   * Logs a chunk. A pipeline is shown as its rarest command, which is the most likely cause,
+   * followed by a summary of its commands.
+   */
+  #log(
+    chunk: ChunkMeasurement,
+    byName: ReadonlyMap<string, Calls>,
+    cost: { ms: number; replyBytes: number },
+  ): void {
+    const rarestFirst = [...byName].sort(([, one], [, other]) => one.count - other.count);
+    const rarest = rarestFirst[0]?.[1];
+    if (rarest === undefined) return;
+    const words = new ChunkRequests(chunk.parts, chunk.readableBytes).wordsOf(rarest.first);
+    if (byName.size > 1 || rarest.count > 1) {
+      const names = rarestFirst.map(([name, { count }]) => `${count} ${name}`);
+      if (names.length > MAX_PIPELINE_NAMES) names.splice(MAX_PIPELINE_NAMES, names.length, "...");
+      words.push(`... (pipeline of ${names.join(", ")})`);
+    }
+    this.#host.timings.report(chunk.session!, words, cost);
+  }
+}
+
+/** Returns the requests of a chunk that took a fast path. */
+function fastRequests({ hostEnds }: ChunkMeasurement, requests: readonly Span[]): Span[] {
+  // A command's end in `hostEnds` includes any empty requests that follow the command.
+  let host = 0;
+  return requests.filter(({ start }, index) => {
+    while (host < hostEnds.length && hostEnds[host]! <= start) host++;
+    const next = requests[index + 1];
+    return host === hostEnds.length || (next !== undefined && hostEnds[host]! > next.start);
+  });
+}

@@ -1,0 +1,110 @@
+// Splits input that has already run into its requests, for the statistics of the fast paths. The
+// input is known to be valid, but may be cut off. Values are skipped rather than copied.
+
+import { latin1 } from "../../base/latin1.ts";
+import {
+  loggedWords,
+  MAX_LOGGED_WORD_BYTES,
+  MAX_LOGGED_WORDS,
+} from "../../server/latency/logged-words.ts";
+
+/** The position of a request or a word in the input. `end` may be beyond a cut. */
+export interface Span {
+  readonly start: number;
+  readonly end: number;
+}
+
+const [LF, SPACE, STAR, MINUS, ZERO] = [10, 32, 42, 45, 48];
+
+export class ChunkRequests {
+  readonly #parts: readonly Uint8Array[];
+  readonly #length: number;
+  /** The part that was read last, and the offset of its first byte. */
+  #part = 0;
+  #partStart = 0;
+  /** The offset up to which the current request has been parsed. */
+  #at = 0;
+
+  /** Reads the first `length` bytes of `parts`. */
+  constructor(parts: readonly Uint8Array[], length: number) {
+    this.#parts = parts;
+    this.#length = length;
+  }
+
+  /** Returns the requests, except empty ones. */
+  list(): Span[] {
+    const requests: Span[] = [];
+    for (let start = 0; start < this.#length; start = this.#at) {
+      if (this.#parse(start, [], 0) > 0) requests.push({ start, end: this.#at });
+    }
+    return requests;
+  }
+
+  /** Returns the command name of a request, in lower case. */
+  nameOf({ start }: Span): string {
+    const words: Span[] = [];
+    this.#parse(start, words, 1);
+    return words.length === 0 ? "" : latin1(this.#head(words[0]!)).toLowerCase();
+  }
+
+  /** Returns a request as the command logs show it. */
+  wordsOf({ start }: Span): string[] {
+    const words: Span[] = [];
+    const length = this.#parse(start, words, MAX_LOGGED_WORDS);
+    const size = (index: number) => words[index]!.end - words[index]!.start;
+    return loggedWords({ length, size, view: (index) => this.#head(words[index]!) }, words.length);
+  }
+
+  /** Parses a request, adds up to `most` of its words to `words`, and returns its word count. */
+  #parse(start: number, words: Span[], most: number): number {
+    this.#at = start;
+    if (this.#byte(start) !== STAR) return this.#parseInline(words, most);
+    const count = this.#number();
+    for (let index = 0; index < count; index++) {
+      const size = this.#number();
+      if (this.#at >= this.#length) break;
+      if (index < most) words.push({ start: this.#at, end: this.#at + size });
+      this.#at += size + 2;
+    }
+    return count;
+  }
+
+  /** Splits an inline request at spaces. Quotes are shown as the client sent them. */
+  #parseInline(words: Span[], most: number): number {
+    let count = 0;
+    for (let byte = SPACE; byte !== LF; this.#at++) {
+      const start = this.#at;
+      for (byte = this.#byte(start); byte > SPACE; ) byte = this.#byte(++this.#at);
+      if (this.#at !== start && count++ < most) words.push({ start, end: this.#at });
+    }
+    return count;
+  }
+
+  /** Parses a line such as "$12\r\n". A negative number is returned as 0. */
+  #number(): number {
+    const isNegative = this.#byte(++this.#at) === MINUS;
+    let value = 0;
+    for (let byte = this.#byte(this.#at++); byte !== LF; byte = this.#byte(this.#at++)) {
+      if (byte >= ZERO) value = value * 10 + byte - ZERO;
+    }
+    return isNegative ? 0 : value;
+  }
+
+  #head({ start, end }: Span): Uint8Array {
+    const length = Math.min(end - start, this.#length - start, MAX_LOGGED_WORD_BYTES);
+    const head = new Uint8Array(length);
+    for (let index = 0; index < length; index++) head[index] = this.#byte(start + index);
+    return head;
+  }
+
+  /** Returns the byte at an offset. Beyond the input it returns LF, which ends every loop. */
+  #byte(offset: number): number {
+    if (offset >= this.#length) return LF;
+    const parts = this.#parts;
+    while (offset < this.#partStart) this.#partStart -= parts[--this.#part]!.length;
+    while (offset >= this.#partStart + parts[this.#part]!.length) {
+      this.#partStart += parts[this.#part++]!.length;
+    }
+    return parts[this.#part]![offset - this.#partStart]!;
+  }
+}

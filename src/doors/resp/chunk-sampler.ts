@@ -1,0 +1,41 @@
+// Decides which chunks of input are examined for the statistics. Chunks are grouped by their first
+// command, so that a rare command is measured even while a frequent one is sampled.
+
+/** The number of groups. Commands whose names hash to the same group share its samples. */
+const GROUPS = 256;
+/** In each tick, every chunk of a group is examined until this many commands have been counted. */
+const EXACT_COMMANDS = 32;
+/** The sampling period then grows up to this value. A prime avoids the periods of workloads. */
+const MAX_PERIOD = 251;
+
+export class ChunkSampler {
+  /** For each group: the commands examined in this tick, and the chunks since the last sample. */
+  readonly #examined = new Uint32Array(GROUPS);
+  readonly #skipped = new Uint32Array(GROUPS);
+  #group = 0;
+
+  tick(): void {
+    this.#examined.fill(0);
+    this.#skipped.fill(0);
+  }
+
+  /** Returns the number of chunks that this chunk stands for, or 0 if it is not a sample. */
+  weightOf(input: Uint8Array): number {
+    const group = input.length > 10 ? groupOf(input) : 0;
+    const beyond = this.#examined[group]! - EXACT_COMMANDS;
+    const chunks = ++this.#skipped[group]!;
+    if (chunks < Math.min(4 * beyond + 1, MAX_PERIOD)) return 0;
+    this.#skipped[group] = 0;
+    this.#group = group;
+    return chunks;
+  }
+
+  /** Counts the commands of the last sample, so that long pipelines are sampled less often. */
+  examined(commands: number): void {
+    this.#examined[this.#group]! += commands;
+  }
+}
+
+/** Hashes the length and the first three letters of the name in "*2\r\n$3\r\nGET". */
+const groupOf = (input: Uint8Array): number =>
+  (input[5]! * 97 + input[8]! * 43 + input[9]! * 11 + input[10]!) & (GROUPS - 1);

@@ -1,0 +1,49 @@
+// Measures a command that the host has started, and that replies later.
+
+import type { Runtime } from "../../base/runtime.ts";
+import type { CommandRow } from "../../engine/command-table.ts";
+import type { ClientState } from "../client-state.ts";
+import type { CommandTimings } from "./command-timings.ts";
+import { type CommandWords, loggedWords, requestBytesOf } from "./logged-words.ts";
+import { ReplyMeasurement } from "./reply-measurement.ts";
+
+/** Commands that block the client although they lack the `blocking` flag. */
+const WAITS: ReadonlySet<string> = new Set(["wait", "waitaof"]);
+
+export class DeferredCommand extends ReplyMeasurement {
+  readonly #timings: CommandTimings;
+  readonly #session: ClientState;
+  readonly #row: CommandRow;
+  readonly #words: string[];
+  readonly #requestBytes: number;
+  readonly #startMs: number;
+
+  /** `startMs` is the time that the command has taken so far. */
+  constructor(
+    { timings, runtime }: { timings: CommandTimings; runtime: Runtime },
+    session: ClientState,
+    row: CommandRow,
+    args: CommandWords,
+    startMs: number,
+  ) {
+    super(runtime);
+    this.#timings = timings;
+    this.#session = session;
+    this.#row = row;
+    this.#words = loggedWords(args);
+    this.#requestBytes = requestBytesOf(args);
+    this.#startMs = startMs;
+    this.resume();
+  }
+
+  finish(): void {
+    const { fullName: name, facts } = this.#row;
+    const isBlocking = facts.flags.includes("blocking") || WAITS.has(name);
+    const ms = this.#startMs + (isBlocking ? 0 : this.ms);
+    const { replyBytes } = this;
+    const requestBytes = this.#requestBytes;
+    this.#timings.count(name, ms);
+    if (!this.#timings.isNotable(ms, requestBytes, replyBytes)) return;
+    this.#timings.report(this.#session, this.#words, { ms, requestBytes, replyBytes });
+  }
+}
