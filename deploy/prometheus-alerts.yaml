@@ -1,0 +1,126 @@
+# Prometheus alert rules for Ringlet. List this file under rule_files in prometheus.yml.
+# RingletNodeDown assumes that the scrape job is named "ringlet". See docs/slow-commands.md.
+groups:
+  - name: ringlet-nodes
+    rules:
+      - alert: RingletNodeDown
+        expr: up{job="ringlet"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+      - alert: RingletHighLatency
+        expr: histogram_quantile(0.99, rate(ringlet_command_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "More than 1% of the commands at {{ $labels.instance }} take over 100 ms. See SLOWLOG GET."
+      - alert: RingletSlowCommands
+        expr: rate(ringlet_commandlog_entries_total{type="slow"}[5m]) > 1
+        for: 15m
+        labels:
+          severity: info
+        annotations:
+          summary: "{{ $labels.instance }} logs more than one slow command per second. See SLOWLOG GET."
+      - alert: RingletMemoryNearLimit
+        expr: ringlet_memory_used_bytes / (ringlet_memory_limit_bytes > 0) > 0.9 unless rate(ringlet_evicted_keys_total[10m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90% of maxmemory and is not evicting keys."
+      - alert: RingletOutOfMemory
+        expr: rate(ringlet_error_replies_total{code="OOM"}[5m]) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes because its memory is full."
+      - alert: RingletDiskRefusesWrites
+        expr: ringlet_disk_refusing == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes because its disk is full or failing."
+      - alert: RingletClientsRejected
+        expr: rate(ringlet_clients_rejected_total[5m]) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} refuses connections. Check maxclients and protected mode."
+  - name: ringlet-ring
+    rules:
+      - alert: RingletMembersDown
+        expr: ringlet_ring_members{state="down"} > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} sees members that are down. See ringlet status."
+      - alert: RingletMemberFenced
+        expr: ringlet_ring_fenced == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot copy its ranges from the other replicas."
+      - alert: RingletRequestsFailing
+        expr: rate(ringlet_ring_quorums_refused_total[5m]) + rate(ringlet_ring_requests_expired_total[5m]) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Requests at {{ $labels.instance }} fail for lack of a quorum, or time out."
+      - alert: RingletHintsDropped
+        expr: increase(ringlet_ring_hints_dropped_total[10m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has dropped writes for a member that is down. Run ringlet repair when the member returns."
+      - alert: RingletTombstonesOverdue
+        expr: ringlet_repair_tombstones_overdue_seconds > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot free tombstones, so its memory use grows."
+      - alert: RingletClockOffset
+        expr: abs(ringlet_ring_peer_clock_offset_seconds) > 3
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ. Members refuse to connect beyond 10 seconds."
+  - name: ringlet-strict
+    rules:
+      - alert: RingletNoLeader
+        expr: ringlet_strict_has_leader == 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "The strict databases at {{ $labels.instance }} have no leader and are rejecting commands."
+      - alert: RingletVotersMissing
+        expr: ringlet_strict_voters_missing > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The strict databases at {{ $labels.instance }} are at risk of losing their majority."
+      - alert: RingletMemberLagging
+        expr: ringlet_strict_member_lag_seconds > 10
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.member }} is falling behind the leader."
+      - alert: RingletDataDiverged
+        expr: increase(ringlet_strict_differences_total[1h]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The data of {{ $labels.instance }} differed from the other members' data."
