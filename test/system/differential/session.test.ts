@@ -73,7 +73,7 @@ watch a → unwatch → set a 7 → multi → exec
 multi → wait 1 0 → exec
 wait 0 0 → wait a b → wait -1 0 → wait 1 -1 → wait 1 10 → wait 1 abc → wait
 role → role a → time a
-slowlog get a → slowlog get -2 → slowlog len → slowlog reset → slowlog get → slowlog foo → slowlog get 1 2
+config set slowlog-log-slower-than -1 → slowlog reset → slowlog get a → slowlog get -2 → slowlog len → slowlog reset → slowlog get → slowlog foo → slowlog get 1 2
 latency latest → latency history foo → latency reset → latency reset foo → latency foo
 module list a → module foo → acl whoami → acl users → acl cat foo → acl foo → cluster info → cluster
 function list → function flush → function flush foo → function flush sync

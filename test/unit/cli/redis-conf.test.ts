@@ -85,6 +85,20 @@ describe("a redis.conf", () => {
     });
   });
 
+  it("sets the command logs, with the names of Redis and of Valkey", () => {
+    const lines = [
+      "slowlog-log-slower-than -1",
+      "commandlog-slow-execution-max-len 7",
+      "latency-tracking-info-percentiles 50 99.90",
+    ];
+    expect(read(lines.join("\n")).settings).toMatchObject({
+      slowlogMicroseconds: -1,
+      slowlogEntries: 7,
+      latencyPercentiles: "50 99.9",
+    });
+    expect(() => read("latency-tracking-info-percentiles 101")).toThrow("from 0 to 100");
+  });
+
   it.each([
     ['"a b"', "a b"],
     ["'a \"b\" \\n'", 'a "b" \\n'],
