@@ -209,7 +209,11 @@ class LogFiles {
 
   #take(entry: Entry, { name }: StrictFile): void {
     const at = entry.index - this.#snapshot.at.index - 1;
-    if (at < 0) return;
+    if (at < 0) {
+      // The snapshot covers this entry, but the entry still replaces all later entries read so far.
+      this.#entries.length = 0;
+      return;
+    }
     if (at > this.#entries.length) {
       if (this.#isLenient) return;
       throw this.#damage(`${name} is missing the entry before ${entry.index}`);
