@@ -87,6 +87,7 @@ export class Leadership {
 
   /** Records that a member is waiting for the current end of the log to be committed. */
   hurry(id: NodeId): void {
+    this.#progress.get(id)?.proposed();
     this.#isAwaited(id, this.#member.log.last.index);
   }
 
@@ -102,6 +103,11 @@ export class Leadership {
    */
   isLogNeeded(index: LogIndex): boolean {
     return [...this.#progress.values()].some((progress) => progress.needsLog(index));
+  }
+
+  /** Returns true if a responsive member needs entries up to `index` to answer its clients. */
+  isLogAwaited(index: LogIndex): boolean {
+    return [...this.#progress.values()].some((progress) => progress.awaitsLog(index));
   }
 
   progressOf(id: NodeId): Progress | undefined {

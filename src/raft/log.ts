@@ -27,6 +27,7 @@ const NO_ENTRIES: readonly Entry[] = [];
 export class Log {
   /** The entries from #start.index + 1 onwards. */
   #entries: Entry[];
+  #bytes = 0;
   #start: Position;
   /** The configuration changes, oldest first. The first is the configuration at #start. */
   #configurations: { readonly from: LogIndex; readonly configuration: Configuration }[];
@@ -45,7 +46,7 @@ export class Log {
    * - `entries` are the entries after the snapshot. All of them are durable.
    * - `committed` is the last known commit index.
    * - `isVolatile` means that nothing is persisted, so entries count as durable once appended.
-   * - `memory` stores copies of the commands. Without it, callers must not modify their commands.
+   * - `memory` stores copies of appended commands. Without it, callers must not modify them.
    */
   constructor(
     snapshot: Snapshot,
@@ -61,6 +62,7 @@ export class Log {
     this.#configurations = [{ from: snapshot.at.index, configuration: snapshot.configuration }];
     this.#applied = snapshot.at.index;
     this.#committed = snapshot.at.index;
+    // Persisted entries are not copied into `memory`, which would double their size at startup.
     this.#push(entries);
     this.#durable = this.last.index;
     this.#written = this.last.index;
@@ -74,6 +76,11 @@ export class Log {
   /** The position of the last compacted entry. All later entries are in memory. */
   get start(): Position {
     return this.#start;
+  }
+
+  /** The size of all entries in memory. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   get committed(): LogIndex {
@@ -152,7 +159,7 @@ export class Log {
     if (first === -1) return;
     const { index } = entries[first]!;
     if (index <= this.last.index) this.#truncate(index);
-    this.#push(first === 0 ? entries : entries.slice(first));
+    this.#push(first === 0 ? entries : entries.slice(first), this.#memory);
   }
 
   /**
@@ -224,6 +231,7 @@ export class Log {
     }
     const configuration = this.configurationAt(index);
     const start = { index, term: this.termAt(index)! };
+    this.#bytes -= this.bytesBetween(this.#start.index, index);
     this.#entries = this.#entries.slice(index - this.#start.index);
     this.#start = start;
     this.#memory?.free(index);
@@ -237,6 +245,7 @@ export class Log {
   restore({ at, configuration }: Snapshot): void {
     this.#start = at;
     this.#entries = [];
+    this.#bytes = 0;
     this.#memory?.forget();
     this.#configurations = [{ from: at.index, configuration }];
     this.#committed = at.index;
@@ -246,11 +255,10 @@ export class Log {
     for (const mark of this.#marks) mark.index = 0;
   }
 
-  #push(entries: readonly Entry[]): void {
+  #push(entries: readonly Entry[], memory?: EntryMemory): void {
     for (const entry of entries) {
-      this.#entries.push(
-        this.#memory === undefined ? entry : withStoredCommand(entry, this.#memory),
-      );
+      this.#entries.push(memory === undefined ? entry : withStoredCommand(entry, memory));
+      this.#bytes += sizeOf(entry);
       if (entry.kind !== "configuration") continue;
       this.#configurations.push({ from: entry.index, configuration: entry.configuration });
     }
@@ -259,6 +267,7 @@ export class Log {
   /** Removes the entries from `from` onwards, because they conflict with a newer leader's log. */
   #truncate(from: LogIndex): void {
     if (from <= this.#committed) this.#contradicts(from);
+    this.#bytes -= this.bytesBetween(from - 1, this.last.index);
     this.#entries.length = from - this.#start.index - 1;
     this.#configurations = this.#configurations.filter((change) => change.from < from);
     this.#durable = Math.min(this.#durable, from - 1);

@@ -14,6 +14,14 @@ import type { LogIndex } from "./position.ts";
 
 type WindowLimits = Pick<RaftLimits, "maxAppendBytes" | "maxAppendsInFlight" | "maxBytesInFlight">;
 
+/**
+ * A follower does not respond while it writes a received snapshot to disk. It counts as installing
+ * the snapshot for this many quorum checks (election timeouts) of silence.
+ */
+const MAX_INSTALLING_CHECKS = 200;
+/** A client counts as waiting for this many quorum checks after its write was forwarded. */
+const AWAITING_CHECKS = 20;
+
 export class Progress {
   /** The index up to which the follower's log is durable and matches the leader's. */
   matches: LogIndex = 0;
@@ -31,7 +39,10 @@ export class Progress {
   unsentBytes = Number.POSITIVE_INFINITY;
   /** Whether the follower has responded since the leader's last quorum check. */
   isActive = true;
-  #wasActive = true;
+  /** The number of consecutive quorum checks before which the follower had not responded. */
+  #silentChecks = 0;
+  /** The remaining quorum checks for which a client of the follower counts as waiting. */
+  #awaitingChecks = 0;
   #state: "probe" | "replicate" | "snapshot" = "probe";
   /** Whether a probe has been sent and not answered. */
   #isWaiting = false;
@@ -90,17 +101,32 @@ export class Progress {
 
   /** Starts a new quorum check interval. */
   look(): void {
-    this.#wasActive = this.isActive;
+    this.#silentChecks = this.isActive ? 0 : this.#silentChecks + 1;
+    this.#awaitingChecks = Math.max(0, this.#awaitingChecks - 1);
     this.isActive = false;
   }
 
   /**
-   * Returns true if the follower is responsive and either needs entries up to `index` or is
-   * installing a snapshot, after which it will need the log.
+   * Returns true if the follower is responsive and needs entries up to `index`, or is installing a
+   * snapshot, after which it will need the log.
    */
   needsLog(index: LogIndex): boolean {
-    if (!this.isActive && !this.#wasActive) return false;
-    return this.#state === "snapshot" || this.matches < index;
+    const silentChecks = this.isActive ? 0 : this.#silentChecks;
+    if (this.#state === "snapshot") return silentChecks < MAX_INSTALLING_CHECKS;
+    return silentChecks === 0 && this.matches < index;
+  }
+
+  /** Records that the follower has forwarded a write of one of its clients. */
+  proposed(): void {
+    this.#awaitingChecks = AWAITING_CHECKS;
+  }
+
+  /**
+   * Returns true if the follower is replaying the log, needs entries up to `index`, and may have
+   * clients that are waiting for the replies to their writes.
+   */
+  awaitsLog(index: LogIndex): boolean {
+    return this.#state === "replicate" && this.#awaitingChecks > 0 && this.needsLog(index);
   }
 
   /**

@@ -144,6 +144,9 @@ export class Raft {
   /** See Leadership.isLogNeeded(). Returns false if this member is not the leader. */
   isLogNeeded = (index: LogIndex): boolean => this.#leadership()?.isLogNeeded(index) === true;
 
+  /** See Leadership.isLogAwaited(). Returns false if this member is not the leader. */
+  isLogAwaited = (index: LogIndex): boolean => this.#leadership()?.isLogAwaited(index) === true;
+
   // ---- Input ----
 
   /** Advances time by one tick. */

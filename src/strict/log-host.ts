@@ -14,6 +14,7 @@ import type { Ready, ReadyRead } from "../raft/ready.ts";
 import { OutOfMemory } from "../store/embedded-store.ts";
 import type { BatchScheduler } from "./batch-scheduler.ts";
 import type { StrictStore } from "./disk/strict-store.ts";
+import { type LogLimits, MAX_LOG_BYTES } from "./log-limits.ts";
 import type { StrictMachine } from "./machine.ts";
 import type { StatePart } from "./moving-state.ts";
 
@@ -23,8 +24,7 @@ export interface LogHostParts {
   /** Undefined if nothing is persisted. */
   readonly store: StrictStore | undefined;
   readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "monotonic" | "nextTurn">;
-  /** The log size in bytes at which the log is compacted to half. */
-  readonly maxLogBytes: number | undefined;
+  readonly limits: LogLimits;
   readonly scheduler: BatchScheduler;
   send(message: Message): void;
   /** Sends the buffered messages now. */
@@ -42,6 +42,8 @@ export interface LogHostParts {
   answerReads(reads: readonly ReadyRead[]): void;
   /** Replaces the local state with the state that has arrived for a snapshot. */
   install(snapshot: Snapshot): void;
+  /** Returns true while a state is copied for repair(), which needs the entries after that state. */
+  isRepairing(): boolean;
   /** Runs a task. If the task throws, this member leaves the group. */
   guard(task: () => void): void;
   failed(error: unknown): void;
@@ -60,15 +62,13 @@ const MOST_SILENCES = 4;
  * sendDeferred().
  */
 export const LIMITS = { maxHeldBytes: 192 * 1024 };
-/** The default of LogHostParts.maxLogBytes for a member without a disk. */
-const MAX_LOG_BYTES = 64 * 1024 * 1024;
-/** The default for a member with a disk, which writes a snapshot when its log reaches this size. */
-const STATE_AFTER_BYTES = 256 * 1024 * 1024;
 /**
- * How much further the log may grow for a member that lags or is copying a state. Without this
- * margin, the member could need another copy as soon as the first has arrived.
+ * The approximate memory of an entry's JavaScript objects, in bytes. It counts against the limits of
+ * the log, because it exceeds the size of a short command.
  */
-const SPARE_BYTES = 192 * 1024 * 1024;
+const ENTRY_OBJECT_BYTES = 160;
+/** The log in memory is trimmed to this fraction of its limit, so that not every tick trims it. */
+const TRIMMED_FRACTION = 7 / 8;
 /** The delay before retrying a snapshot that was cancelled or failed, in ms. */
 const RETRY_MS = 10_000;
 
@@ -85,7 +85,6 @@ const isFree = ({ type }: Message): boolean =>
 
 export class LogHost {
   readonly #parts: LogHostParts;
-  readonly #maxLogBytes: number;
   /** Committed entries. Those from #next on have not been applied yet. */
   #queue: Entry[] = [];
   #next = 0;
@@ -99,28 +98,31 @@ export class LogHost {
   readonly #schedule: () => void;
   #isClosed = false;
   #announceTimer: Timer | undefined;
-  /** The size of the applied entries that are still in the log. */
-  #logBytes = 0;
+  /** The index of the snapshot on disk, and the size of the entries applied after it. */
+  #savedIndex: LogIndex;
+  #unsavedBytes = 0;
   #shortenedAt: number | undefined;
   #compacting: Promise<void> | undefined;
 
   constructor(parts: LogHostParts) {
     this.#parts = parts;
-    const { raft, store, maxLogBytes } = parts;
+    const { raft } = parts;
     this.#schedule = parts.scheduler.scheduling(parts.runtime, this.#runGuarded);
     this.#syncedTerm = raft.term;
-    this.#maxLogBytes = maxLogBytes ?? (store === undefined ? MAX_LOG_BYTES : STATE_AFTER_BYTES);
+    this.#savedIndex = raft.snapshot.at.index;
   }
 
   /**
    * The snapshot metadata of the local state. Undefined if a newer snapshot is about to replace it.
    */
   get position(): Snapshot | undefined {
-    const { machine, raft } = this.#parts;
-    const { index } = machine;
-    const term = raft.log.termAt(index);
-    if (term === undefined) return undefined;
-    return { at: { index, term }, configuration: raft.log.configurationAt(index) };
+    return this.#snapshotAt(this.#parts.machine.index);
+  }
+
+  /** Whether the log on disk has reached its limit. */
+  get isSnapshotDue(): boolean {
+    const { store, limits } = this.#parts;
+    return store !== undefined && this.#unsavedBytes >= limits.diskBytes;
   }
 
   /** Whether a committed entry is waiting to be applied. */
@@ -136,7 +138,7 @@ export class LogHost {
     const { raft, runtime } = this.#parts;
     return {
       entries: raft.log.last.index - raft.log.start.index,
-      bytes: this.#logBytes,
+      bytes: this.#appliedBytes,
       shortenedMs: this.#shortenedAt && runtime.monotonic() - this.#shortenedAt,
     };
   }
@@ -280,6 +282,7 @@ export class LogHost {
     const write = async (): Promise<void> => {
       await this.#compacting;
       this.#install(snapshot);
+      this.#saved(snapshot.at.index);
       await store.replace(ready.persist!, { snapshot, parts: machine.parts() });
     };
     write().then(
@@ -301,7 +304,7 @@ export class LogHost {
     install();
     this.#clearQueue();
     // The snapshot on disk derives from the wrong state, so force a new snapshot.
-    if (this.#parts.store !== undefined) this.#logBytes = this.#maxLogBytes;
+    this.#unsavedBytes = Number.POSITIVE_INFINITY;
     this.#applyLater(log.slice(at.index + 1, Number.POSITIVE_INFINITY, log.applied));
   }
 
@@ -343,7 +346,7 @@ export class LogHost {
       // An installed snapshot may already cover this entry.
       if (entry.index > machine.index) {
         if (!this.#parts.apply(entry)) break;
-        this.#logBytes += sizeOf(entry);
+        this.#unsavedBytes += sizeOf(entry) + ENTRY_OBJECT_BYTES;
       }
       this.#next++;
     }
@@ -354,23 +357,72 @@ export class LogHost {
     this.#parts.applied();
   }
 
-  /** Compacts the log if it has reached its size limit. */
+  /** Compacts the log in memory and the log on disk, if they have reached their limits. */
   shorten(): void {
-    const { raft, runtime, store, failed } = this.#parts;
-    if (this.#compacting !== undefined || this.#isWriting) return;
-    if (this.#logBytes < this.#maxLogBytes) return;
-    const snapshot = this.position;
-    if (snapshot === undefined) return;
-    const { index } = snapshot.at;
-    if (index > raft.log.durable || index <= raft.snapshot.at.index) return;
-    const isLong = this.#logBytes >= this.#maxLogBytes + SPARE_BYTES;
-    if (!isLong && raft.isLogNeeded(this.#middle(index))) return;
-    if (store === undefined) {
-      this.#snapshotStored(snapshot);
-      return;
+    if (this.#isWriting || this.position === undefined) return;
+    this.#trimMemory();
+    const { store } = this.#parts;
+    if (store !== undefined && this.isSnapshotDue) this.#compactDisk(store);
+  }
+
+  /**
+   * Discards the oldest entries from memory. This needs no snapshot on disk: the log files still
+   * have the entries, and other members copy the live state.
+   */
+  #trimMemory(): void {
+    const { raft, limits, isRepairing, store, runtime } = this.#parts;
+    let index = this.#trimIndex(limits.retainedBytes);
+    if (index === undefined) return;
+    if (raft.isLogNeeded(index) || isRepairing()) index = this.#trimIndex(limits.catchUpBytes);
+    else limits.caughtUp();
+    // A snapshot has no replies for the clients that are waiting at the lagging member.
+    if (index !== undefined && raft.isLogAwaited(index)) index = this.#trimIndex(MAX_LOG_BYTES);
+    if (index === undefined) return;
+    raft.snapshotTaken(this.#snapshotAt(index)!, 0);
+    if (store === undefined) this.#shortenedAt = runtime.monotonic();
+  }
+
+  /**
+   * Returns the last index to discard, or undefined if the applied entries fit in `limitBytes` or
+   * none of them can be discarded yet.
+   */
+  #trimIndex(limitBytes: number): LogIndex | undefined {
+    const { raft, machine } = this.#parts;
+    const { log } = raft;
+    const start = log.start.index;
+    let bytes = this.#appliedBytes + (machine.index - start) * ENTRY_OBJECT_BYTES;
+    if (bytes <= limitBytes) return undefined;
+    const last = Math.min(machine.index, log.durable);
+    let index = start;
+    for (; index < last && bytes > limitBytes * TRIMMED_FRACTION; index++) {
+      bytes -= log.bytesBetween(index, index + 1) + ENTRY_OBJECT_BYTES;
     }
-    if (runtime.monotonic() < this.#notBefore) return;
-    this.#compacting = this.#writeState(store, index)
+    return index === start ? undefined : index;
+  }
+
+  /** The size of the applied entries that are still in memory. */
+  get #appliedBytes(): number {
+    const { raft, machine } = this.#parts;
+    const { log } = raft;
+    return log.bytes - log.bytesBetween(Math.max(machine.index, log.start.index), log.last.index);
+  }
+
+  #snapshotAt(index: LogIndex): Snapshot | undefined {
+    const { log } = this.#parts.raft;
+    const term = log.termAt(index);
+    if (term === undefined) return undefined;
+    return { at: { index, term }, configuration: log.configurationAt(index) };
+  }
+
+  /** Starts writing a snapshot, which replaces the log files that it covers. */
+  #compactDisk(store: StrictStore): void {
+    const { machine, runtime, failed } = this.#parts;
+    if (this.#compacting !== undefined || runtime.monotonic() < this.#notBefore) return;
+    // After a repair the state can be older than the snapshot on disk, whose log files are gone.
+    if (machine.index <= this.#savedIndex) return;
+    // The state has one reader at a time. Try again at the next tick.
+    if (machine.isMoving) return;
+    this.#compacting = this.#writeState(store)
       .catch((error: unknown) => {
         if (!(error instanceof OutOfMemory)) failed(error);
         return undefined;
@@ -378,7 +430,7 @@ export class LogHost {
       .then((persisted) => {
         this.#compacting = undefined;
         if (persisted === undefined) this.#notBefore = runtime.monotonic() + RETRY_MS;
-        else this.#snapshotStored(persisted);
+        else this.#shortenedAt = runtime.monotonic();
       });
   }
 
@@ -386,7 +438,7 @@ export class LogHost {
    * Writes a snapshot while entries continue to be applied. Resolves to undefined if it is
    * cancelled.
    */
-  async #writeState(store: StrictStore, from: LogIndex): Promise<Snapshot | undefined> {
+  async #writeState(store: StrictStore): Promise<Snapshot | undefined> {
     const { machine } = this.#parts;
     const state = machine.moving();
     if (state === undefined) return undefined;
@@ -400,13 +452,14 @@ export class LogHost {
     }
     try {
       return await store.compact({
-        from,
         parts: parts(),
         delay: () => (machine.isSettled || isCancelled() ? undefined : machine.nextChance()),
         end: () => {
           const snapshot = isCancelled() ? undefined : this.position;
           const last = snapshot && state.end();
-          return last && { parts: last, snapshot };
+          if (snapshot === undefined || last === undefined) return undefined;
+          this.#saved(snapshot.at.index);
+          return { parts: last, snapshot };
         },
       });
     } finally {
@@ -414,17 +467,10 @@ export class LogHost {
     }
   }
 
-  /** Registers a finished snapshot, and discards the older half of the log that it covers. */
-  #snapshotStored(snapshot: Snapshot): void {
-    const { raft, runtime } = this.#parts;
-    this.#logBytes = Math.ceil(this.#logBytes / 2);
-    this.#shortenedAt = runtime.monotonic();
-    const { index } = snapshot.at;
-    raft.snapshotTaken(snapshot, index - this.#middle(index));
-  }
-
-  /** Returns the index up to which the log is discarded after a snapshot at `index`. */
-  #middle(index: LogIndex): LogIndex {
-    return Math.ceil((index + this.#parts.raft.log.start.index) / 2);
+  /** Records that the snapshot on disk covers all applied entries, up to `index`. */
+  #saved(index: LogIndex): void {
+    this.#savedIndex = index;
+    this.#unsavedBytes = 0;
+    this.#notBefore = Number.NEGATIVE_INFINITY;
   }
 }

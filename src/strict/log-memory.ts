@@ -16,7 +16,7 @@ const BLOCK_BYTES = 1024 * 1024;
 /** A command longer than this gets its own buffer. */
 const MAX_SHARED_BYTES = BLOCK_BYTES / 2;
 /** The maximum number of free blocks cached for reuse. */
-const MAX_SPARE = 64;
+const MAX_SPARE = 32;
 /** From LONG_BLOCKS blocks on, blocks are allocated in groups of up to MOST_AT_A_TIME. */
 const LONG_BLOCKS = 16;
 const MOST_AT_A_TIME = 32;

@@ -331,6 +331,11 @@ export class StrictMachine {
     return state;
   }
 
+  /** Whether a read that moving() has started is in progress. */
+  get isMoving(): boolean {
+    return this.#live?.isMoving === true;
+  }
+
   /** The metadata that a receiver needs before the first page of this state. */
   get beginning(): Uint8Array {
     const live = this.#live;

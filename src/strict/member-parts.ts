@@ -20,7 +20,7 @@ export interface MemberParts {
   readonly machine: StrictMachine;
   /** Undefined if nothing is persisted. The data then survives only while a majority is running. */
   readonly store: StrictStore | undefined;
-  /** The log size in bytes at which the log is compacted to half. */
+  /** A fixed limit for the log, in bytes. By default, the limits follow the size of the data. */
   readonly maxLogBytes?: number;
   /** Stops the node at an entry that cannot be applied. If omitted, only the member stops. */
   readonly traps?: Pick<TrapGuard, "explain" | "stop" | "failure">;

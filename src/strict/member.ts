@@ -24,6 +24,7 @@ import { busy, notRun, type StrictError } from "./error.ts";
 import { KnownLeader } from "./known-leader.ts";
 import { LogClock } from "./log-clock.ts";
 import { LIMITS, LogHost } from "./log-host.ts";
+import { LogLimits } from "./log-limits.ts";
 import { LogMemory } from "./log-memory.ts";
 import { LogVersions } from "./log-versions.ts";
 import { LogWriter } from "./log-writer.ts";
@@ -51,6 +52,7 @@ export class StrictMember {
   readonly #writer: LogWriter;
   readonly #requests: StrictRequests;
   readonly #memory = new LogMemory();
+  readonly #limits: LogLimits;
   readonly #reads = new ReadRequests();
   readonly #scripts = new ScriptWrites();
   readonly #scriptEntries: ScriptEntries;
@@ -84,6 +86,11 @@ export class StrictMember {
     this.#parts = parts;
     this.#leader = new KnownLeader(runtime.monotonic());
     this.#clock = new LogClock({ wall: () => runtime.now(), monotonic: () => runtime.monotonic() });
+    this.#limits = new LogLimits({
+      dataBytes: () => machine.store?.counter("usedBytes") ?? 0,
+      rewriteMinBytes: () => settings.get("rewriteMinBytes"),
+      maxLogBytes: parts.maxLogBytes,
+    });
     this.#versions = new LogVersions(parts);
     this.#writer = new LogWriter({
       machine,
@@ -159,7 +166,8 @@ export class StrictMember {
           this.#writer.tick(raft);
           this.#scriptEntries.tick();
           if (store !== undefined) this.#tickStore(store);
-          this.#host!.shorten();
+          // Replaying the log without a failed entry requires all entries after the persisted state.
+          if (this.#persistedState === undefined) this.#host!.shorten();
           this.#checks!.tick();
         },
         touch: () => this.#touch(),
@@ -361,15 +369,18 @@ export class StrictMember {
   }
 
   #joined(raft: Raft): void {
-    const { links, runtime, machine, maxLogBytes, store } = this.#parts;
+    const { links, runtime, machine, store } = this.#parts;
     this.#host = new LogHost({
       raft,
       machine,
       runtime,
       store,
-      maxLogBytes,
+      limits: this.#limits,
       scheduler: this.#requests.scheduler,
       send: (message) => {
+        if (message.type === "snapshot") {
+          this.#limits.offered(message.to, raft.matchOf(message.to) ?? 0);
+        }
         this.#scriptEntries.beforeSending(message);
         this.#scripts.send(this.own, message);
       },
@@ -381,6 +392,7 @@ export class StrictMember {
       applied: () => this.#reads.applied(machine.index),
       answerReads: (reads) => this.#reads.answered(reads),
       install: (snapshot) => this.#install(snapshot),
+      isRepairing: () => this.#stream.isRepairing,
       guard: (task) => this.#guard(task),
       failed: (error) => this.#fail(error),
     });
@@ -535,7 +547,11 @@ export class StrictMember {
 
   #repaired(snapshot: Snapshot): void {
     // The entries after this snapshot may have been compacted in the meantime.
-    if (snapshot.at.index < this.#raft()!.log.start.index) return void this.#stream.repair();
+    if (snapshot.at.index < this.#raft()!.log.start.index) {
+      this.#limits.extend();
+      this.#stream.repair();
+      return;
+    }
     this.#host!.repair(snapshot, () => this.#install(snapshot));
     this.#parts.log.warn(
       "Replaced the strict databases of this node with a copy from another member.",

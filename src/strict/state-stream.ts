@@ -122,6 +122,11 @@ export class StateStream implements States {
     return this.#receiving !== undefined;
   }
 
+  /** Whether the state that is being received was requested by repair(). */
+  get isRepairing(): boolean {
+    return this.#receiving !== undefined && this.#receiving.message === undefined;
+  }
+
   /** Handles the leader's message that this member needs a snapshot. */
   offered(_from: string, message: SnapshotMessage): void {
     const { snapshot } = message;

@@ -1,13 +1,10 @@
 /** The interface through which StrictStore reads a state while writing it to disk. */
 import type { PersistedState } from "../../group/group-store.ts";
 import type { Snapshot } from "../../raft/entry.ts";
-import type { LogIndex } from "../../raft/position.ts";
 import type { StatePart } from "../moving-state.ts";
 
 /** A state that may keep changing while it is written. */
 export interface SnapshotSource {
-  /** The finished state covers the log at least up to this index. */
-  readonly from: LogIndex;
   readonly parts: Iterable<StatePart>;
   /**
    * Returns a promise to await before calling delay() again, or undefined if end() may be called.
@@ -25,5 +22,5 @@ export function standing({ snapshot, parts }: PersistedState): SnapshotSource {
   function* all(): Generator<StatePart> {
     for (const bytes of parts) yield { kind: "page", bytes };
   }
-  return { from: snapshot.at.index, parts: all(), end: () => ({ parts: [], snapshot }) };
+  return { parts: all(), end: () => ({ parts: [], snapshot }) };
 }

@@ -367,13 +367,13 @@ export class StrictStore implements MemberStore {
     const { disk, runtime } = this.#parts;
     await this.#turnOver();
     const { number } = this.#log!;
-    const older = isNew ? undefined : this.#older.find(({ last }) => last > state.from);
-    const since = older?.number ?? number;
     const name = strictName("state", number);
     const draft = `${name}${DRAFT_END}`;
     const records = new RecordWriter();
     const file = disk.create(draft);
     let snapshot: Snapshot;
+    /** The number of the oldest log file that has entries after the snapshot. */
+    let since: number;
     try {
       file.append(HEAD);
       let count = 0;
@@ -404,6 +404,8 @@ export class StrictStore implements MemberStore {
       }
       for (const part of end.parts) write(part);
       snapshot = end.snapshot;
+      const older = isNew ? undefined : this.#older.find(({ last }) => last > snapshot.at.index);
+      since = older?.number ?? number;
       const record = records.begin(RECORD.state);
       writeSnapshot(record, snapshot);
       record.integer(since);

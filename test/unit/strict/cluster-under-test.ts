@@ -4,6 +4,7 @@
 import { expect } from "vitest";
 import { type Logger, SILENT } from "../../../src/base/logger.ts";
 import type { Runtime } from "../../../src/base/runtime.ts";
+import type { SettingValues } from "../../../src/base/settings/setting-table.ts";
 import type { Settings } from "../../../src/base/settings/settings.ts";
 import { CommandTable } from "../../../src/engine/command-table.ts";
 import { CrossDatabaseGuard } from "../../../src/engine/cross-database-guard.ts";
@@ -43,13 +44,15 @@ export const proposalOf = (words: readonly Argument[], isRead = false): Proposal
 export class Seat {
   /** Options that take effect at the next start. */
   options: { maxLogVersion?: number; acceptsLoss?: boolean; postpones?: () => boolean } = {};
+  /** How much longer storing a snapshot from another member takes, from the next start on. */
+  snapshotDelayMs = 0;
   /** Warnings and errors. */
   readonly logged: string[] = [];
   node!: GroupNode;
   member!: StrictMember;
   machine!: StrictMachine;
   proposals!: Proposals;
-  readonly #disk = new SimDisk(new Random("disk"));
+  readonly disk = new SimDisk(new Random("disk"));
 
   start(parts: GroupParts, { durable = false, maxLogBytes }: ClusterOptions): StrictMember {
     const { acceptsLoss = false, ...version } = this.options;
@@ -77,11 +80,18 @@ export class Seat {
           runtime,
           log,
           acceptsLoss,
-          disk: this.#disk.lend(process, () => process.isAlive),
+          disk: this.disk.lend(process, () => process.isAlive),
           fsync: () => "always",
           isSoleFounder: false,
         })
       : undefined;
+    if (store !== undefined && this.snapshotDelayMs !== 0) {
+      const replace = store.replace.bind(store);
+      store.replace = async (persist, state) => {
+        await new Promise<void>((done) => process.after(this.snapshotDelayMs, done));
+        await replace(persist, state);
+      };
+    }
     this.member = new StrictMember({
       ...parts,
       ...version,
@@ -113,6 +123,7 @@ export interface ClusterOptions {
   readonly nodes?: number;
   readonly durable?: boolean;
   readonly maxLogBytes?: number;
+  readonly settings?: Partial<SettingValues>;
   /** The version of each node at its first start. */
   readonly versions?: readonly number[];
 }
@@ -137,7 +148,12 @@ export class Cluster {
       voters: Math.min(nodes, 3),
       kinds: [],
       durable,
-      settings: { groupHeartbeatMs: 50, groupElectionMs: 300, busyReplyMs: THRESHOLD_MS },
+      settings: {
+        groupHeartbeatMs: 50,
+        groupElectionMs: 300,
+        busyReplyMs: THRESHOLD_MS,
+        ...options.settings,
+      },
       host: (parts) =>
         this.seats.find(({ node }) => node.name === parts.links.self)!.start(parts, options),
     });

@@ -106,7 +106,6 @@ it.each(["always", "everysec"] as const)(
     const snapshot = { at: { index: 2, term: 1 }, configuration: FOUNDERS };
     const [head, page] = PARTS;
     const state = {
-      from: 2,
       parts: [{ kind: "page", bytes: page! } as const],
       end: () => ({ parts: [{ kind: "head", bytes: head! } as const], snapshot }),
     };
@@ -133,7 +132,6 @@ it("has log, vote and state again after a crash, and lets go of what the state s
   const [head, page] = PARTS;
   const change = Uint8Array.of(5);
   const state = {
-    from: 1,
     parts: [{ kind: "change", bytes: change } as const, { kind: "page", bytes: page! } as const],
     end: () => ({ parts: [{ kind: "head", bytes: head! } as const], snapshot }),
   };
@@ -163,6 +161,30 @@ it("has log, vote and state again after a crash, and lets go of what the state s
   expect(machine.files("strict-state")).toHaveLength(1);
 });
 
+it("deletes a log file whose last entries were applied while the snapshot was written", async () => {
+  const machine = new Machine();
+  const store = await begun(machine);
+  write(store, entriesFrom(1, "x", "y"));
+  const snapshot = { at: { index: 3, term: 1 }, configuration: FOUNDERS };
+  const end = () => {
+    write(store, entriesFrom(3, "z", "after"));
+    return { parts: [], snapshot };
+  };
+  await machine.done(store.compact({ parts: [], end }));
+  expect(machine.files("strict-log")).toEqual(["strict-log-00000002"]);
+  expect(commandsOf((await machine.done(machine.open().load()))!.entries)).toEqual(["after"]);
+});
+
+it("does not restore entries that were replaced by entries within the snapshot", async () => {
+  const machine = new Machine();
+  const store = await begun(machine);
+  write(store, entriesFrom(1, "x", "lost", "also lost"));
+  write(store, [{ kind: "empty", index: 2, term: 2 }]);
+  const snapshot = { at: { index: 2, term: 2 }, configuration: FOUNDERS };
+  await machine.done(store.compact({ parts: [], end: () => ({ parts: [], snapshot }) }));
+  expect(await machine.done(machine.open().load())).toMatchObject({ snapshot, entries: [] });
+});
+
 it("removes a state that was half written when the node ended", async () => {
   const machine = new Machine();
   await begun(machine, { fsync: "everysec" });
@@ -172,7 +194,7 @@ it("removes a state that was half written when the node ended", async () => {
   const store = await begun(machine, { fsync: "everysec" });
   expect(machine.files("strict-state")).toEqual([]);
   const snapshot = { at: { index: 1, term: 1 }, configuration: FOUNDERS };
-  const state = { from: 1, parts: [], end: () => ({ parts: [], snapshot }) };
+  const state = { parts: [], end: () => ({ parts: [], snapshot }) };
   expect(await machine.done(store.compact(state))).toBe(snapshot);
 });
 
