@@ -29,7 +29,7 @@ interface Case {
   readonly isPaused?: boolean;
   readonly losesDisk?: boolean;
   /**
-   * The value size decides whether the log is compacted: members with a disk retain 256 MiB of log.
+   * The value size decides whether the log is compacted: members retain log for half of their data.
    */
   readonly valueBytes: number;
 }

@@ -72,7 +72,7 @@ export const DATA_SETTINGS = {
     redisNames: ["auto-aof-rewrite-min-size"],
     atRunTime: true,
     description:
-      "Minimum size of the change log in --data before it is compacted. The node rewrites the files when the log exceeds both this size and the size of the data.",
+      "Minimum size of the change log in --data before it is compacted. The node rewrites the files when the log exceeds both this size and the size of the data. Also applies to the Raft log of strict databases.",
   },
   diskReserveBytes: {
     type: "bytes",

@@ -110,7 +110,7 @@ export const GROUP_SETTINGS = {
     flag: "group-snapshot-entries",
     atRunTime: false,
     description:
-      "Number of Raft log entries after which the log is compacted into a snapshot. Must be the same on all members.",
+      "Number of Raft log entries after which the log of a group of collections is compacted into a snapshot. Must be the same on all members. For strict databases, see --rewrite-min.",
   },
   groupSyncBatchBytes: {
     type: "bytes",
