@@ -1,9 +1,11 @@
-// Summarizes the health of a cluster in the one sentence with which `ringlet status` begins.
+// Summarizes the health of a cluster in the one sentence with which `ringlet status` and the
+// console begin.
 
 import type { DescribedGroup } from "../group/described-group.ts";
 import type { MemberDescription, RingDescription } from "../ring/report/view.ts";
 import type { Colour, Paint } from "./colours.ts";
 import { percent } from "./member-cells.ts";
+import type { StandaloneReport } from "./node-report.ts";
 import { wrap } from "./wrap.ts";
 
 const COLOURS = {
@@ -19,6 +21,9 @@ export type Health = readonly [verdict: keyof typeof COLOURS, explanation: strin
 /** A follower that has lagged for at least this long is reported as catching up. */
 const LAG_SECONDS = 5;
 
+/** A node rejects the write that would exceed its limit, so a full node is just below the limit. */
+const FULL_SHARE = 0.99;
+
 export function healthText([verdict, explanation]: Health, paint: Paint): string {
   const text = wrap(`${verdict}: ${explanation}.`);
   return `${paint(COLOURS[verdict], verdict)}${text.slice(verdict.length)}\n`;
@@ -28,6 +33,21 @@ export function healthText([verdict, explanation]: Health, paint: Paint): string
 export function clusterHealth(ring: RingDescription): Health {
   if (ring.founding) return ["Unavailable", "the cluster has not formed yet"];
   return unavailable(ring) ?? degraded(ring) ?? catchingUp(ring) ?? healthy(ring);
+}
+
+export function standaloneHealth({ at, info }: Pick<StandaloneReport, "at" | "info">): Health {
+  const node = `the standalone node at ${at}`;
+  const backendError = info.get("server_error") ?? "";
+  if (backendError !== "")
+    return ["Unavailable", `${node} cannot use its backend (${backendError})`];
+  if (info.get("aof_last_write_status") === "err") {
+    return ["Degraded", `${node} rejects writes, because it cannot write to its disk`];
+  }
+  const limit = Number(info.get("maxmemory"));
+  const isFull = limit > 0 && Number(info.get("used_memory")) >= limit * FULL_SHARE;
+  return isFull && info.get("maxmemory_policy") === "noeviction"
+    ? ["Degraded", `${node} is at its --maxmemory limit, and rejects writes that do not fit`]
+    : ["Healthy", `${node} is up`];
 }
 
 /** Returns true if some databases are known to be ring databases, whose keys need a quorum. */

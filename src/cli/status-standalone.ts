@@ -4,11 +4,8 @@ import { age } from "./ages.ts";
 import { type Paint, PLAIN } from "./colours.ts";
 import { count } from "./member-cells.ts";
 import type { StandaloneReport } from "./node-report.ts";
-import { type Health, healthText } from "./status-health.ts";
+import { healthText, standaloneHealth } from "./status-health.ts";
 import { wrap } from "./wrap.ts";
-
-/** A node rejects the write that would exceed its limit, so a full node is just below the limit. */
-const FULL_SHARE = 0.99;
 
 export function standaloneText(report: StandaloneReport, paint: Paint = PLAIN): string {
   const field = (name: string) => report.info.get(name) ?? "";
@@ -23,20 +20,5 @@ export function standaloneText(report: StandaloneReport, paint: Paint = PLAIN): 
       ? `Proxy mode: the data is stored in the backend at ${field("server_address")}.`
       : `${count(keys, "key")}, ${field("used_memory_human")}${limit} of memory used.\n${isPersisted ? "The data is persisted to disk." : "The data is in memory only (no --data)."}`,
   ];
-  return `${healthText(healthOf(report), paint)}\n${wrap(lines.join("\n"))}\n`;
-}
-
-function healthOf({ at, info }: StandaloneReport): Health {
-  const node = `the standalone node at ${at}`;
-  const backendError = info.get("server_error") ?? "";
-  if (backendError !== "")
-    return ["Unavailable", `${node} cannot use its backend (${backendError})`];
-  if (info.get("aof_last_write_status") === "err") {
-    return ["Degraded", `${node} rejects writes, because it cannot write to its disk`];
-  }
-  const limit = Number(info.get("maxmemory"));
-  const isFull = limit > 0 && Number(info.get("used_memory")) >= limit * FULL_SHARE;
-  return isFull && info.get("maxmemory_policy") === "noeviction"
-    ? ["Degraded", `${node} is at its --maxmemory limit, and rejects writes that do not fit`]
-    : ["Healthy", `${node} is up`];
+  return `${healthText(standaloneHealth(report), paint)}\n${wrap(lines.join("\n"))}\n`;
 }

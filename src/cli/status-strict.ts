@@ -3,6 +3,7 @@
 import type { DescribedGroup, DescribedGroupMember } from "../group/described-group.ts";
 import { age } from "./ages.ts";
 import { type Paint, PLAIN } from "./colours.ts";
+import { roleOf } from "./status-notes.ts";
 import { textTable } from "./text-table.ts";
 import { wrap } from "./wrap.ts";
 
@@ -15,7 +16,7 @@ export function strictText(
   if (group === undefined) return "";
   const rows = group.members.map((member) => [
     nameOf(member, group),
-    member.place === group.leader ? "leader" : ROLES[member.role],
+    roleOf(member, group),
     member.lacks === null ? "-" : String(member.lacks),
     member.lagSeconds === null ? "-" : age(member.lagSeconds * 1000),
   ]);
@@ -25,12 +26,6 @@ export function strictText(
   });
   return `\n${table}${problemsText(group, paint)}\n${wrap(summaryOf(group, now))}\n`;
 }
-
-const ROLES: Readonly<Record<DescribedGroupMember["role"], string>> = {
-  votes: "follower",
-  learns: "learner",
-  returns: "catching up",
-};
 
 function problemsText(group: DescribedGroup, paint: Paint): string {
   const { leader, voters, votersPresent, votersNeeded, waits } = group;

@@ -5,9 +5,10 @@ import { featuresOf } from "../base/ring-format.ts";
 import type { MemberDescription, RingDescription } from "../ring/report/view.ts";
 import { age } from "./ages.ts";
 import { type Paint, PLAIN } from "./colours.ts";
-import { count, nameOf, painted, percent } from "./member-cells.ts";
+import { nameOf, painted, percent } from "./member-cells.ts";
 import type { NodeReport } from "./node-report.ts";
 import { clusterHealth, hasRingDatabases, healthText, isSilent } from "./status-health.ts";
+import { changeNote, memberNote } from "./status-notes.ts";
 import { standaloneText } from "./status-standalone.ts";
 import { strictText } from "./status-strict.ts";
 import { textTable } from "./text-table.ts";
@@ -45,7 +46,7 @@ export function statusText(
   const texts = [
     healthText(clusterHealth(ring), paint),
     `\n${wrap(head)}`,
-    changeOf(ring, now),
+    ring.change === undefined ? "" : `\n${wrap(changeNote(ring.change, now))}\n`,
     problemsText(ring, paint),
     `\n${table}`,
     notes && `\n${notes}`,
@@ -64,44 +65,9 @@ export function statusText(
   ].join("");
 }
 
-/** Describes the membership change in progress, if any. */
-function changeOf({ change }: RingDescription, now: number): string {
-  if (change === undefined) return "";
-  const { what, step, since, copiedRecords, leftMs, waitsFor } = change;
-  const copied =
-    copiedRecords === 0 ? "" : `, ${count(copiedRecords, "record")} copied to this node`;
-  const left = leftMs === undefined ? "" : ` About ${age(leftMs)} remaining.`;
-  const wait = waitsFor === undefined ? "" : ` ${capitalised(waitsFor)}.`;
-  const text = `${what}: ${STEP_TEXTS[step]}, for ${age(now - since)}${copied}.${left}${wait}`;
-  return `\n${wrap(text)}\n`;
-}
-
-const STEP_TEXTS = {
-  waiting: "waiting for the new member to start",
-  writing: "starting to send writes to the new owners as well",
-  copying: "the new owners are copying their data",
-  reading: "the new owners are serving reads",
-  settling: "finishing",
-} as const;
-
-/**
- * Explains why a member is unhealthy and which hints are queued for it. Returns "" if there is
- * nothing to report.
- */
 function noteOn(member: MemberDescription, now: number): string {
-  const { address, hints, hintsSince, hintsFull } = member;
-  const reasons = [member.reason, isSilent(member) ? member.healthReason : null].filter(Boolean);
-  const writes = `${count(hints ?? 0, "write")} queued for it on this node, the oldest for ${age(now - (hintsSince ?? now))}`;
-  const parts = [
-    ...reasons,
-    ...(hints ? [writes] : []),
-    ...(hintsFull === true
-      ? [
-          "hint queue full (--hint-bytes-per-member, --hint-bytes): it will copy the rest when it returns",
-        ]
-      : []),
-  ];
-  return parts.length === 0 ? "" : `${wrap(`${address}: ${parts.join("; ")}`, "  ")}\n`;
+  const note = memberNote(member, now);
+  return note && `${wrap(`${member.address}: ${note}`, "  ")}\n`;
 }
 
 /** Returns the table of this node's links to the other members. */

@@ -1,0 +1,58 @@
+// The sentences about members and membership changes that `ringlet status` and the console share.
+
+import { capitalised } from "../base/capitalised.ts";
+import type { DescribedGroup, DescribedGroupMember } from "../group/described-group.ts";
+import type { ChangeUnderWay } from "../ring/membership/keeper-parts.ts";
+import type { MemberDescription } from "../ring/report/view.ts";
+import { age } from "./ages.ts";
+import { count } from "./member-cells.ts";
+import { isSilent } from "./status-health.ts";
+
+/** Describes a membership change in progress. `now` is in ms since the epoch. */
+export function changeNote(change: ChangeUnderWay, now: number): string {
+  const { what, step, since, copiedRecords, leftMs, waitsFor } = change;
+  const copied =
+    copiedRecords === 0 ? "" : `, ${count(copiedRecords, "record")} copied to this node`;
+  const left = leftMs === undefined ? "" : ` About ${age(leftMs)} remaining.`;
+  const wait = waitsFor === undefined ? "" : ` ${capitalised(waitsFor)}.`;
+  return `${what}: ${STEP_TEXTS[step]}, for ${age(now - since)}${copied}.${left}${wait}`;
+}
+
+const STEP_TEXTS = {
+  waiting: "waiting for the new member to start",
+  writing: "starting to send writes to the new owners as well",
+  copying: "the new owners are copying their data",
+  reading: "the new owners are serving reads",
+  settling: "finishing",
+} as const;
+
+/**
+ * Explains why a member is unhealthy and which hints are queued for it. Returns "" if there is
+ * nothing to report.
+ */
+export function memberNote(member: MemberDescription, now: number): string {
+  const { hints, hintsSince, hintsFull } = member;
+  const reasons = [member.reason, isSilent(member) ? member.healthReason : null].filter(Boolean);
+  const writes = `${count(hints ?? 0, "write")} queued for it on this node, the oldest for ${age(now - (hintsSince ?? now))}`;
+  const parts = [
+    ...reasons,
+    ...(hints ? [writes] : []),
+    ...(hintsFull === true
+      ? [
+          "hint queue full (--hint-bytes-per-member, --hint-bytes): it will copy the rest when it returns",
+        ]
+      : []),
+  ];
+  return parts.join("; ");
+}
+
+/** Returns a member's role in the Raft group of the strict databases. */
+export function roleOf({ place, role }: DescribedGroupMember, { leader }: DescribedGroup): string {
+  return place === leader ? "leader" : ROLES[role];
+}
+
+const ROLES: Readonly<Record<DescribedGroupMember["role"], string>> = {
+  votes: "follower",
+  learns: "learner",
+  returns: "catching up",
+};
