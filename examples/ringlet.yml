@@ -104,6 +104,7 @@ ringlet: # the pool name, which can be any word
   # zset_max_listpack_entries: 128
   # zset_max_listpack_value: 64
   # stats_token: secret
+  # console_data: false # key browser, command line and slow log in the console at stats_listen
   # web_origins: "" # origins allowed to use web_listen, such as https://example.org,https://example.com, or *
   # web_message_bytes: 16mb
   # offline_devices: 32 # devices with offline pages, for each ticket subject

@@ -160,7 +160,10 @@ function distPart() {
       "package.json",
       "node_modules/typescript/package.json",
       "node_modules/rolldown/package.json",
+      "node_modules/preact/package.json",
+      "node_modules/uplot/package.json",
       "tools/bundle.mjs",
+      "tools/bundle-console.mjs",
       "tools/declarations.mjs",
       ...files.map((file) => `build/${file}`),
     ],
@@ -172,7 +175,9 @@ function distPart() {
       removeOrphans();
       copyDeclarations();
       // Import lazily, because nothing else in this file needs installed packages.
+      const { consoleAssets } = await import("./bundle-console.mjs");
       const { joinModules } = await import("./bundle.mjs");
+      replaceModule("dist/doors/http/console/assets.js", await consoleAssets());
       await joinModules();
     },
   };
@@ -185,8 +190,16 @@ function distPart() {
 async function inlineModule(name) {
   const { textOf } = await import("../dist/runtime/web/module-text.js");
   const text = textOf(readFileSync(join(root, `build/${name}.wasm`)));
-  const script = join(root, `dist/runtime/web/${name}-text.js`);
-  writeWhole(script, `export const ${name}Text = ${JSON.stringify(text)};\n`);
+  replaceModule(`dist/runtime/web/${name}-text.js`, { [`${name}Text`]: text });
+}
+
+/** Replaces a compiled module with one that exports the given strings. */
+function replaceModule(file, texts) {
+  const script = join(root, file);
+  const lines = Object.entries(texts).map(
+    ([name, text]) => `export const ${name} = ${JSON.stringify(text)};\n`,
+  );
+  writeWhole(script, lines.join(""));
   rmSync(`${script}.map`, { force: true });
 }
 
@@ -194,7 +207,8 @@ async function inlineModule(name) {
 function removeOrphans() {
   for (const file of filesUnder("dist")) {
     const stem = /^dist\/(?!lib\/|types\/)(.*?)(\.d\.ts|\.js)(\.map)?$/.exec(file)?.[1];
-    if (stem !== undefined && !existsSync(join(root, `src/${stem}.ts`))) rmSync(join(root, file));
+    const hasSource = (ending) => existsSync(join(root, `src/${stem}.${ending}`));
+    if (stem !== undefined && !["ts", "tsx"].some(hasSource)) rmSync(join(root, file));
   }
 }
 

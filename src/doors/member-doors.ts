@@ -8,6 +8,7 @@ import { RingSearch } from "../ring/search/ring-search.ts";
 import { RingNotifier } from "../server/messages/ring-notifier.ts";
 import { RingKeyspace, type RingKeyspaceParts } from "../server/ring-keyspace.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { serveSummary } from "./member-summaries.ts";
 import { addMemberMetrics } from "./metrics/member-metrics.ts";
 import { addRingMetrics } from "./metrics/ring-metrics.ts";
 
@@ -25,6 +26,8 @@ export const memberDoors = {
   /** Creates the sender of the ring's keyspace notifications. */
   notifier: (...parts: ConstructorParameters<typeof RingNotifier>): RingNotifier =>
     new RingNotifier(...parts),
+  /** Answers the other members' requests for this member's statistics. */
+  serveSummary,
   addMetrics(metrics: MetricRegistry, view: RingView): void {
     addRingMetrics(metrics, view);
     addMemberMetrics(metrics, view);

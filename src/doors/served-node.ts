@@ -208,6 +208,7 @@ export class ServedNode {
     strict?.addMetrics(metrics, () => strict.describe(dispatcher));
     dispatcher.state.onChange((state) => ring?.gossip?.pause(state !== "normal"));
     if (report !== undefined) member!.addMetrics(metrics, report);
+    member?.serveSummary(ring!, this);
     if (node.persisted !== undefined) addDiskMetrics(metrics, node.persisted, store);
     if (node.entropy !== undefined) addEntropyMetrics(metrics, node.entropy);
     // The trap has been reported, and an error while closing adds nothing to it.

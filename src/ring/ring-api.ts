@@ -33,7 +33,7 @@ export const REQUEST_KIND = {
   copy: 2,
   /** Runs one member's part of SCAN, KEYS, DBSIZE or RANDOMKEY. */
   gather: 3,
-  /** Fetches a member's description of itself, for `ringlet ring` and `ringlet status`. */
+  /** Fetches a member's statistics for the console (doors/member-summaries.ts). */
   describe: 4,
   /**
    * Reports the oldest stamp (u64) of the writes that could not be sent to the receiver. The

@@ -32,10 +32,11 @@ export const LAYERS = [
   "runtime",
   "adapters",
   "cli",
+  "console",
 ] as const;
 
 /** The platform-specific layers. All other layers run unchanged on every runtime. */
-const PLATFORM_LAYERS: ReadonlySet<string> = new Set(["runtime", "adapters", "cli"]);
+const PLATFORM_LAYERS: ReadonlySet<string> = new Set(["runtime", "adapters", "cli", "console"]);
 
 /** Layers that may import only from some of the earlier layers. */
 const NARROW_LAYERS: Readonly<Record<string, readonly string[]>> = { raft: ["raft", "base"] };

@@ -51,7 +51,11 @@ export interface Violation {
   readonly message: string;
 }
 
-const WITH_PARENT: ReadonlySet<string> = new Set(["Identifier", "MemberExpression"]);
+const WITH_PARENT: ReadonlySet<string> = new Set([
+  "Identifier",
+  "JSXIdentifier",
+  "MemberExpression",
+]);
 const MARKED: ReadonlySet<string> = new Set([
   ...["TSModuleDeclaration", "MetaProperty", "PropertyDefinition"],
 ]);
@@ -75,7 +79,8 @@ export function parseImports(path: string, text: string): Source {
 }
 
 function parse(path: string, text: string) {
-  const { program, errors } = parseSync(path, text, { astType: "ts", lang: "ts" });
+  const lang = path.endsWith(".tsx") ? "tsx" : "ts";
+  const { program, errors } = parseSync(path, text, { astType: "ts", lang });
   if (errors.length > 0) throw new Error(`${path}: ${errors[0]!.message}`);
   const root = program as unknown as Syntax;
   const imports: Import[] = [];
@@ -86,7 +91,7 @@ function parse(path: string, text: string) {
     if (MARKED.has(node.type) || node.declare === true) marked.push(node);
     // analyze() needs ranges only for identifiers and function bodies. Requesting ranges from the
     // parser would make its output a third larger.
-    if (node.type === "Identifier") addRange(node);
+    if (node.type === "Identifier" || node.type === "JSXIdentifier") addRange(node);
     if (isSyntax(node.body)) addRange(node.body);
     const specifier = importedBy(node);
     if (specifier !== undefined) imports.push({ specifier: literal(specifier), at: node });
@@ -105,7 +110,7 @@ export function* readSources<T>(
 ): Generator<T> {
   const paths = readdirSync(folder, { recursive: true, encoding: "utf8" })
     .map((path) => path.replaceAll("\\", "/"))
-    .filter((path) => path.endsWith(".ts"))
+    .filter((path) => /\.tsx?$/.test(path))
     .sort();
   for (const path of paths) yield parse(path, readFileSync(join(folder, path), "utf8"));
 }

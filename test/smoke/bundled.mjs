@@ -32,6 +32,14 @@ async function findNearest(node) {
   return reply.get("results")[0].get("id");
 }
 
+async function useConsole({ statsAddress }) {
+  const origin = `http://127.0.0.1:${statsAddress.port}`;
+  const script = await (await fetch(`${origin}/console/console.js`)).text();
+  const request = { method: "POST", headers: { origin }, body: '[["SELECT",0],["PING"]]' };
+  const reply = await (await fetch(`${origin}/console/commands`, request)).text();
+  return `${script.includes("console/overview") ? "script" : "no script"}, ${reply.trim()}`;
+}
+
 const FEATURES = {
   lua: () => withNode({ listen }, runScript),
   search: () => withNode({ listen }, findNearest),
@@ -51,6 +59,7 @@ const FEATURES = {
       await map.set("key", "value");
       return [...map].join();
     }),
+  console: () => withNode({ listen, statsListen: listen, consoleData: true }, useConsole),
   data: () => withNode({ listen, data: process.env.DATA_FOLDER }, setAndGet),
 };
 

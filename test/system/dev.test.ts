@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it, onTestFinished } from "vitest";
-
+import { postCommands } from "./console-request.ts";
 import { RawClient } from "./differential/raw-client.ts";
 import { runRinglet, startNode } from "./harness.ts";
 import { until } from "./until.ts";
@@ -120,6 +120,9 @@ describe("ringlet dev", () => {
     const [first, , last] = dev.rows as [Row, Row, Row];
     expect(await ask(first.clients, ["SET", "greeting", "hello"])).toEqual(["+OK\r\n"]);
     expect(await ask(last.clients, ["GET", "greeting"])).toEqual(["$5\r\nhello\r\n"]);
+    const [, origin] = /^Open console: +(http:\S+)\/$/m.exec(dev.output())!;
+    const viaConsole = await postCommands(origin!, [["GET", "greeting"]]);
+    expect(viaConsole).toEqual({ status: 200, body: "$5\r\nhello\r\n" });
     for (const pid of [dev.process.pid!, ...dev.rows.map(({ pid }) => pid)]) {
       process.kill(pid, "SIGHUP");
     }

@@ -276,6 +276,14 @@ export const CLIENT_SETTINGS = {
     description:
       "Token (Authorization: Bearer …) that administrative HTTP requests from other machines must send. If empty, only requests from this machine can change the node.",
   },
+  consoleData: {
+    type: "boolean",
+    default: false,
+    flag: "console-data",
+    atRunTime: false,
+    description:
+      "Enable the key browser, the command line and the slow log in the console at --stats-listen. They need the same password or ticket as other clients. If clients use TLS, --stats-tls is required.",
+  },
   httpKeepAliveSeconds: {
     type: "integer",
     unit: "s",

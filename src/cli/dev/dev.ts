@@ -113,6 +113,7 @@ function introduction(nodes: readonly DevNode[]): string {
     `\n${wrap(`${runs} The data is discarded on exit.`)}\n`,
     table,
     `Connect:         redis-cli -p ${first!.plan.ports.clients}`,
+    `Open console:    http://${DEV_HOST}:${first!.plan.ports.stats}/`,
     "Show status:     type status or ring here, or run in another terminal:",
     command(["status", ...stats]),
     `Kill node ${number}:     type kill ${number} here, or run in another terminal: kill -9 ${last.pid}`,

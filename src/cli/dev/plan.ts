@@ -65,6 +65,8 @@ export function planNodes(
       at(ports.clients),
       "--stats-listen",
       at(ports.stats),
+      "--console-data",
+      "yes",
       "--cluster-name",
       DEV_CLUSTER,
       "--datacenter",

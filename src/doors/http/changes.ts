@@ -35,6 +35,6 @@ export function refuseChange(
 }
 
 /** Returns true if the Host header is absent, an IP address or localhost. */
-function isAddress(host: string | null): boolean {
+export function isAddress(host: string | null): boolean {
   return host === null || /^(?:localhost|[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i.test(host);
 }

@@ -1,13 +1,31 @@
-/** Renders the HTML index at /, which lists the HTTP endpoints for operators. */
+/**
+ * Renders the HTML at /: the frame of the console, and the list of HTTP endpoints for operators.
+ * Addresses are relative, so that a reverse proxy can serve the page under a path.
+ */
 import { isChange, type Page, type StatsSource } from "./page.ts";
-import { whyNotReady } from "./readiness.ts";
 import { respond } from "./responses.ts";
 
-export async function indexPage(pages: readonly Page[], source: StatsSource): Promise<Response> {
-  const reason = await whyNotReady(source);
+/** The page can run only its own script, connect only to its node, and cannot be framed. */
+const CONTENT_SECURITY_POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "connect-src 'self'",
+  "img-src data:",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+].join("; ");
+
+const ICON =
+  "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Ccircle cx='8' cy='8' r='6' fill='none' stroke='%234263eb' stroke-width='3'/%3E%3C/svg%3E";
+
+export function indexPage(pages: readonly Page[], source: StatsSource): Response {
   const there = pages.filter(({ needsRing }) => needsRing !== true || source.ring !== undefined);
   const canChange = (page: Page) => page.methods.some((method) => isChange(page, method));
-  const monitoring = there.filter((page) => !canChange(page) && page.path !== "/");
+  const isOfConsole = ({ path }: Page) => path === "/" || path.startsWith("/console/");
+  const monitoring = there.filter((page) => !canChange(page) && !isOfConsole(page));
   const changing = there.filter(canChange);
   const answer = respond(
     200,
@@ -17,10 +35,14 @@ export async function indexPage(pages: readonly Page[], source: StatsSource): Pr
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
 <title>Ringlet</title>
-<style>${STYLE}</style>
-<h1>Ringlet</h1>
-<p>These are the node's HTTP endpoints for operators. Clients connect to a different address.</p>
-<p class="${reason === undefined ? "ready" : "waits"}">${reason === undefined ? "The node is ready." : `The node is not ready. ${escapeHtml(reason)}`}</p>
+<link rel="icon" href="${ICON}">
+<link rel="stylesheet" href="console/console.css">
+<script type="module" src="console/console.js"></script>
+<div id="console"></div>
+<footer>
+<noscript><p>The console needs JavaScript. <code>ringlet status</code> shows the same overview in a terminal.</p></noscript>
+<details>
+<summary>HTTP endpoints</summary>
 <h2>Monitoring</h2>
 <dl>
 ${monitoring.map(linkTo).join("\n")}
@@ -30,15 +52,17 @@ ${monitoring.map(linkTo).join("\n")}
 <dl>
 ${changing.map(nameOf).join("\n")}
 </dl>
+</details>
+</footer>
 </html>
 `,
   );
-  answer.headers.set("content-security-policy", "default-src 'none'; style-src 'unsafe-inline'");
+  answer.headers.set("content-security-policy", CONTENT_SECURITY_POLICY);
   return answer;
 }
 
 function linkTo({ path, about }: Page): string {
-  return row(`<a href="${path}">${escapeHtml(path)}</a>`, about);
+  return row(`<a href=".${path}">${escapeHtml(path)}</a>`, about);
 }
 
 function nameOf({ path, about }: Page): string {
@@ -48,19 +72,6 @@ function nameOf({ path, about }: Page): string {
 function row(name: string, about: string): string {
   return `<dt>${name}<dd>${escapeHtml(about)}.`;
 }
-
-const STYLE = `
-:root { color-scheme: light dark; }
-body { font: 1rem/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto; padding: 0 1rem; }
-h1, h2 { line-height: 1.2; }
-h2 { margin-top: 2rem; }
-.ready, .waits { padding: .5rem 1rem; border-left: .3rem solid #2a8a4a; }
-.waits { border-color: #c77700; }
-dl { display: grid; grid-template-columns: minmax(0, 2fr) minmax(0, 3fr); gap: .4rem 1.5rem; }
-dt, code { font-family: ui-monospace, monospace; overflow-wrap: anywhere; }
-dd { margin: 0; }
-@media (max-width: 40rem) { dl { display: block; } dd { margin-bottom: .8rem; } }
-`;
 
 const ENTITIES: Readonly<Record<string, string>> = {
   "&": "&amp;",

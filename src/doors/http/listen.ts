@@ -1,9 +1,12 @@
 // Opens the HTTP listener for operators.
 
+import type { ClientCodec } from "../../codec/client-codec.ts";
 import { infoSnapshot } from "../../server/commands/info/index.ts";
 import type { Listener } from "../../transport/stream.ts";
 import type { ServedNode } from "../served-node.ts";
+import { History } from "./console/history.ts";
 import { engineInfo } from "./engine-info.ts";
+import type { ConsoleHandler, StatsSource } from "./page.ts";
 import { type HttpHandler, statsHandler } from "./stats.ts";
 import { TimeoutFactor } from "./timeout-factor.ts";
 
@@ -15,34 +18,44 @@ const SERVER_TIMEOUT_MS = 500;
 
 /**
  * Starts listening and resolves to the listener. It responds until the node is closed, including
- * while the node drains.
+ * while the node drains. `loadCodec` is called when the console sends its first command.
  */
-export async function listenStats(served: ServedNode, listen: ListenHttp): Promise<Listener> {
+export async function listenStats(
+  served: ServedNode,
+  listen: ListenHttp,
+  loadCodec: () => ClientCodec,
+): Promise<Listener> {
   const { node, dispatcher, metrics, ring } = served;
   const { settings, backend, groups, log, map } = node;
-  const listener = await listen(
-    statsHandler({
-      isDraining: () => served.isDraining,
-      info: () => ({
-        ...engineInfo({ dispatcher, ring, clientCount: served.clientCount, backend }),
-        ...infoSnapshot(dispatcher),
-      }),
-      links: node.ring?.hub,
-      state: dispatcher.state,
-      strict: dispatcher.strict?.group,
-      strictView: () => dispatcher.strict?.describe(dispatcher),
-      askServer: async () => node.proxy?.askTrouble(SERVER_TIMEOUT_MS),
-      timeoutFactor: new TimeoutFactor(settings),
-      metrics,
-      settings,
-      ring,
-      groups,
-      backend,
-      log,
-      map: map.shared,
-      gossip: map,
+  const history = new History(metrics, node.runtime);
+  node.onTick(() => history.tick());
+  let loaded: Promise<ConsoleHandler> | undefined;
+  const source: StatsSource = {
+    isDraining: () => served.isDraining,
+    info: () => ({
+      ...engineInfo({ dispatcher, ring, clientCount: served.clientCount, backend }),
+      ...infoSnapshot(dispatcher),
     }),
-  );
+    links: node.ring?.hub,
+    state: dispatcher.state,
+    strict: dispatcher.strict?.group,
+    strictView: () => dispatcher.strict?.describe(dispatcher),
+    askServer: async () => node.proxy?.askTrouble(SERVER_TIMEOUT_MS),
+    timeoutFactor: new TimeoutFactor(settings),
+    metrics,
+    settings,
+    ring,
+    groups,
+    backend,
+    log,
+    map: map.shared,
+    gossip: map,
+    loadConsole: () =>
+      (loaded ??= import("./console/console.ts").then(({ consoleHandler }) =>
+        consoleHandler({ served, source, history, loadCodec }),
+      )),
+  };
+  const listener = await listen(statsHandler(source));
   served.addListener(listener);
   return listener;
 }

@@ -49,7 +49,7 @@ const describeEntry = ({ value, version, writer, isDeleted }: MapEntry) => ({
 function answerKey(
   { map }: StatsSource,
   [encoded = ""]: readonly string[],
-  method: string,
+  { method }: Request,
 ): Response {
   const key = decoded(encoded);
   if (key === undefined) return text(400, "The key is not text in UTF-8, encoded for a URL.\n");

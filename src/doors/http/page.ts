@@ -9,11 +9,46 @@ import type { Groups } from "../../group/groups.ts";
 import type { LinkHub } from "../../link/hub.ts";
 import type { ClusterMap } from "../../members/cluster-map.ts";
 import type { NodeMap } from "../../node/node-map.ts";
-import type { RingView } from "../../ring/report/view.ts";
+import {
+  describeRing,
+  type RingDescription,
+  type RingView,
+  withExtras,
+} from "../../ring/report/view.ts";
 import type { ServingState } from "../../server/serving-state.ts";
 import type { Backend } from "../../store/backend/backend.ts";
 import { text } from "./responses.ts";
 import type { TimeoutFactor } from "./timeout-factor.ts";
+
+/** The runtime's information about the sender of a request. */
+export interface HttpClient {
+  /** True if the request comes from this machine. */
+  readonly isLocal: boolean;
+  /** The sender's address, as "host:port". */
+  readonly remoteAddress: string;
+  /**
+   * The raw path and query, if the runtime has them. A Request normalizes "." and ".." segments
+   * away.
+   */
+  readonly target?: string;
+  /**
+   * Opens a pipe for a response body, whose writes fail after the client has disconnected. Runtimes
+   * that do not reliably abort the request's signal pass it.
+   */
+  readonly openPipe?: () => TransformStream<Uint8Array, Uint8Array>;
+  /**
+   * Called with the size of the body so far, before that much of it is held in memory. Throws
+   * RingletError if there is not enough memory. Runtimes that stream request bodies pass it.
+   */
+  readonly chargeBody?: (bytes: number) => void;
+}
+
+/** Answers a request for /console/<name>. */
+export type ConsoleHandler = (
+  name: string,
+  request: Request,
+  client: HttpClient,
+) => Promise<Response>;
 
 /** The parts of the node that the HTTP endpoints report on and control. */
 export interface StatsSource {
@@ -46,6 +81,7 @@ export interface StatsSource {
   readonly state: ServingState;
   readonly timeoutFactor: TimeoutFactor;
   readonly log: Logger;
+  readonly loadConsole?: (() => Promise<ConsoleHandler>) | undefined;
 }
 
 export interface Page {
@@ -62,7 +98,8 @@ export interface Page {
   readonly answer: (
     source: StatsSource,
     words: readonly string[],
-    method: string,
+    request: Request,
+    client: HttpClient,
   ) => Response | Promise<Response>;
 }
 
@@ -88,4 +125,14 @@ export function withRing(
     source.ring === undefined
       ? text(404, "This node is not a member of a ring: start it with --tokens.\n")
       : answer(source.ring, source, words);
+}
+
+/** Returns the JSON of /ring. */
+export function describeMember(ring: RingView, source: StatsSource): RingDescription {
+  const { strict: group, strictView, state } = source;
+  return withExtras(describeRing(ring), {
+    group,
+    strict: strictView?.(),
+    servingState: state.name,
+  });
 }

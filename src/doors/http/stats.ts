@@ -1,38 +1,24 @@
 // The HTTP endpoints for operators (health, metrics and node information), as a `fetch`-style
 // handler that any runtime can serve.
 
-import { describeRing, withExtras } from "../../ring/report/view.ts";
 import { refuseChange } from "./changes.ts";
 import { ENGINE_PAGES } from "./engine-pages.ts";
 import { indexPage } from "./index-page.ts";
 import { MAP_PAGES } from "./map-pages.ts";
 import { OPEN_METRICS_TYPE, openMetrics } from "./open-metrics.ts";
-import { isChange, type Page, READ_METHODS, type StatsSource, withRing } from "./page.ts";
+import {
+  describeMember,
+  type HttpClient,
+  isChange,
+  type Page,
+  READ_METHODS,
+  type StatsSource,
+  withRing,
+} from "./page.ts";
 import { reportOrderedReadiness, reportReadiness } from "./readiness.ts";
 import { json, respond, text } from "./responses.ts";
 
-/** The runtime's information about the sender of a request. */
-export interface HttpClient {
-  /** True if the request comes from this machine. */
-  readonly isLocal: boolean;
-  /** The sender's address, as "host:port". */
-  readonly remoteAddress: string;
-  /**
-   * The raw path and query, if the runtime has them. A Request normalizes "." and ".." segments
-   * away.
-   */
-  readonly target?: string;
-  /**
-   * Opens a pipe for a response body, whose writes fail after the client has disconnected. Runtimes
-   * that do not reliably abort the request's signal pass it.
-   */
-  readonly openPipe?: () => TransformStream<Uint8Array, Uint8Array>;
-  /**
-   * Called with the size of the body so far, before that much of it is held in memory. Throws
-   * RingletError if there is not enough memory. Runtimes that stream request bodies pass it.
-   */
-  readonly chargeBody?: (bytes: number) => void;
-}
+export type { HttpClient };
 
 /** The status and reason with which a request is refused. */
 export interface HttpRefusal {
@@ -71,7 +57,7 @@ export function statsHandler(source: StatsSource): HttpHandler {
       if (reason !== undefined) return text(403, `${reason}\n`);
     }
     try {
-      return await answer(source, wordsOf(pathname, page), request.method);
+      return await answer(source, wordsOf(pathname, page), request, client);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       return text(500, `${pathname} failed: ${reason}\n`);
@@ -115,14 +101,19 @@ const PAGES: readonly Page[] = [
     methods: READ_METHODS,
     about: "The members of the ring as JSON, with their state and key ownership",
     needsRing: true,
-    answer: withRing((ring, { strict: group, strictView, state }) =>
-      json(
-        withExtras(describeRing(ring), { group, strict: strictView?.(), servingState: state.name }),
-      ),
-    ),
+    answer: withRing((ring, source) => json(describeMember(ring, source))),
   },
   ...MAP_PAGES,
   ...ENGINE_PAGES,
+  {
+    path: "/console/{name}",
+    methods: [...READ_METHODS, "POST"],
+    about: "The files and the data of the console",
+    answer: async ({ loadConsole }, [name], request, client) =>
+      loadConsole === undefined
+        ? text(404, "This node has no console.\n")
+        : (await loadConsole())(name!, request, client),
+  },
   {
     path: "/help",
     methods: READ_METHODS,
@@ -132,7 +123,7 @@ const PAGES: readonly Page[] = [
   {
     path: "/",
     methods: READ_METHODS,
-    about: "This page",
+    about: "The console",
     answer: (source) => indexPage(PAGES, source),
   },
 ];

@@ -104,7 +104,7 @@ async function runOne(
   return answer(await answerable(client, command!, "alone", format), format);
 }
 
-async function runAll(
+export async function runAll(
   client: PipelinedClient,
   commands: readonly JsonCommand[],
   format: ReplyFormat,

@@ -17,7 +17,7 @@ import type { ByteStream } from "../../transport/stream.ts";
 import type { HttpClient, HttpRefusal } from "../http/stats.ts";
 import type { RespConnection } from "../resp/connection.ts";
 import { readBody } from "./body.ts";
-import { failure, pageAt, reply, takesJson, type WebAnswer } from "./commands.ts";
+import { failure, pageAt, reply, takesJson, type WebAnswer, type WebPage } from "./commands.ts";
 import { DisconnectProbe } from "./disconnect-probe.ts";
 import { errorJson, formatOf, JSON_TYPE } from "./formats.ts";
 import { hasTooManyValues, MAX_JSON_VALUES } from "./json-command.ts";
@@ -65,8 +65,8 @@ export class WebDoor {
     for (const { code } of Object.values(CLOSINGS)) this.socketsClosed.set(code, 0);
   }
 
-  /** Handles a request. Never rejects. */
-  async answer(request: Request, client: HttpClient): Promise<Response> {
+  /** Handles a request. `page` replaces the endpoint that the path selects. Never rejects. */
+  async answer(request: Request, client: HttpClient, page?: WebPage): Promise<Response> {
     const { method, headers, signal } = request;
     const origin = headers.get("origin");
     const allowed = this.#parts.settings.get("webOrigins");
@@ -77,7 +77,7 @@ export class WebDoor {
       return new Response(null, { status: 204, headers: { ...sharedWith(origin), ...PREFLIGHT } });
     }
     const target = readTarget(client.target ?? targetOf(request.url));
-    const { methods, read, run } = pageAt(target);
+    const { methods, read, run } = page ?? pageAt(target);
     if (!methods.includes(method)) {
       const reason = `${target.path} accepts ${methods.join(", ")}, not ${method}: ${USAGE}`;
       const refusal = this.refuse({ status: 405, reason }, origin);

@@ -33,7 +33,8 @@ export function embeddedWeb(served: ServedNode, codec: ClientCodec): EmbeddedWeb
   return (request) => door.answer(request, { isLocal: true, remoteAddress: EMBEDDED_ADDRESS });
 }
 
-function webDoor(served: ServedNode, codec: ClientCodec, isTrusted: boolean): WebDoor {
+/** Creates a door without a listener. `isTrusted` skips authentication. */
+export function webDoor(served: ServedNode, codec: ClientCodec, isTrusted: boolean): WebDoor {
   const { node, dispatcher, requestLimits: limits } = served;
   const { settings, log, runtime } = node;
   return new WebDoor({

@@ -11,9 +11,13 @@
  */
 export function isAllowedOrigin(origin: string | null, allowed: string): boolean {
   if (origin === null) return true;
-  const names = allowed.split(",").map((name) => name.trim().toLowerCase());
+  const names = namedOrigins(allowed);
   return names.includes("*") || names.includes(origin.toLowerCase());
 }
+
+/** Splits a comma-separated list of origins, and converts them to lower case. */
+export const namedOrigins = (allowed: string): string[] =>
+  allowed.split(",").map((name) => name.trim().toLowerCase());
 
 export interface PageRule {
   /** See isAllowedOrigin(). */

@@ -9,6 +9,7 @@ import type { ServedNode } from "../../doors/served-node.ts";
 import type { WebDoor } from "../../doors/web/door.ts";
 import { listenWeb } from "../../doors/web/listen.ts";
 import type { Listener } from "../../transport/stream.ts";
+import { loadClientCodec } from "./client-codec.ts";
 import { type HttpOptions, listenHttp } from "./http.ts";
 import type { ListenAddress } from "./node-options.ts";
 import type { KeepAlive } from "./tcp.ts";
@@ -43,12 +44,13 @@ export function listenForOperators(
   tls: TlsOptions | undefined,
 ): Promise<Listener> {
   const { settings } = served.node;
-  return listenStats(served, (handler) =>
-    listenHttp(address, handler, {
-      tls: statsTls(settings, tls),
-      nextRequestMs: nextRequestMs(settings),
-    }),
-  );
+  const options = {
+    tls: statsTls(settings, tls),
+    nextRequestMs: nextRequestMs(settings),
+    // Only the console's commands have a body.
+    maxBodyBytes: settings.get("consoleData") ? settings.get("webMessageBytes") : 0,
+  };
+  return listenStats(served, (handler) => listenHttp(address, handler, options), loadClientCodec);
 }
 
 const nextRequestMs = (settings: Settings) => settings.get("httpKeepAliveSeconds") * 1000;

@@ -43,13 +43,20 @@ export function doorTls(settings: Settings, log: Logger): TlsOptions | undefined
 
 /**
  * Returns the TLS options for the operator endpoints, which reuse those of the client listeners.
- * Throws SettingError if `statsTls` is on but clients have no TLS.
+ * Throws SettingError if `statsTls` is on but clients have no TLS, or if the console would let
+ * clients bypass TLS.
  */
 export function statsTls(
   settings: Settings,
   doors: TlsOptions | undefined,
 ): TlsOptions | undefined {
-  if (!settings.get("statsTls")) return undefined;
+  if (!settings.get("statsTls")) {
+    if (doors === undefined || !settings.get("consoleData")) return undefined;
+    throw new SettingError(
+      "consoleData",
+      "clients use TLS, but the console would serve the data without it: also set --stats-tls yes",
+    );
+  }
   if (doors !== undefined) return doors;
   throw new SettingError("statsTls", "HTTPS needs a certificate: also set --tls-cert-file");
 }

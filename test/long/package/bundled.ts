@@ -20,6 +20,7 @@ export const WITHOUT_PACKAGES = {
   ring: "value",
   webSocket: "value",
   collection: "key,value",
+  console: "script, +PONG",
   data: expect.stringMatching(/^LMDB_MISSING: .*npm install lmdb.*external/),
 };
 

@@ -45,8 +45,14 @@ export interface Page {
   goto(url: string): Promise<unknown>;
   reload(): Promise<unknown>;
   on(event: "pageerror", listener: (error: Error) => void): void;
+  on(event: "console", listener: (message: { text(): string }) => void): void;
+  on(event: "request", listener: (request: { url(): string }) => void): void;
   evaluate(expression: string): Promise<unknown>;
   fill(selector: string, text: string): Promise<void>;
+  click(selector: string): Promise<void>;
+  selectOption(selector: string, value: string): Promise<unknown>;
+  setViewportSize(size: { width: number; height: number }): Promise<void>;
+  emulateMedia(media: { colorScheme: "light" | "dark" }): Promise<void>;
   press(selector: string, key: string): Promise<void>;
   close(): Promise<void>;
   context(): BrowserContext;

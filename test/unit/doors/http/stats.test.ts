@@ -108,30 +108,25 @@ describe("/info", () => {
 });
 
 describe("/", () => {
-  const index = async (options?: DoorOptions) => {
-    const answer = await door(options)("/");
+  const index = async () => {
+    const answer = await door()("/");
     return { type: answer.headers.get("content-type"), page: await answer.text() };
   };
 
   it("is a page that links to all that can be looked at, and says what it is", async () => {
     const { type, page } = await index();
     expect(type).toBe("text/html; charset=utf-8");
-    const links = [...page.matchAll(/<a href="([^"]+)">\1<\/a><dd>[A-Z][^<]+\./g)].map(
+    const links = [...page.matchAll(/<a href="\.([^"]+)">\1<\/a><dd>[A-Z][^<]+\./g)].map(
       ([, to]) => to,
     );
     expect(links).toEqual(expect.arrayContaining(["/healthz", "/readyz", "/metrics", "/info"]));
     for (const link of links) expect((await door()(link!)).status).toBe(200);
-    expect(page).toContain("The node is ready.");
   });
 
   it("names what changes the node, and links to none of it", async () => {
     const { page } = await index();
     expect(page).toContain("<code>/loglevelup</code>");
-    expect(page).not.toContain('href="/loglevelup"');
-  });
-
-  it("says why the node is not ready", async () => {
-    expect((await index({ draining: true })).page).toContain("The node is not ready. draining");
+    expect(page).not.toContain('href="./loglevelup"');
   });
 });
 
@@ -140,7 +135,7 @@ describe("any other request", () => {
     const answer = await door()("/metric");
     expect(answer.status).toBe(404);
     expect(await answer.text()).toBe(
-      "No endpoint at /metric. The index at / describes the endpoints: /healthz, /readyz, /readyz/ordered, /metrics, /info, /ring, /map, /map/{key}, /ping, /cluster_describe, /get_consistency, /set_consistency/{read|write}/{level}, /state/get_state, /state/{normal|standby|writes_only|resuming}, /peer/{up|down|reset}/{address|all}, /get_timeout_factor, /set_timeout_factor/{1-10}, /loglevelup, /logleveldown, /setloglevel/{0-11}, /read_repairs/{enable|disable}, /historeset, /help.\n",
+      "No endpoint at /metric. The index at / describes the endpoints: /healthz, /readyz, /readyz/ordered, /metrics, /info, /ring, /map, /map/{key}, /ping, /cluster_describe, /get_consistency, /set_consistency/{read|write}/{level}, /state/get_state, /state/{normal|standby|writes_only|resuming}, /peer/{up|down|reset}/{address|all}, /get_timeout_factor, /set_timeout_factor/{1-10}, /loglevelup, /logleveldown, /setloglevel/{0-11}, /read_repairs/{enable|disable}, /historeset, /console/{name}, /help.\n",
     );
   });
 

@@ -1,0 +1,123 @@
+// The key browser: a searchable list of keys beside the value of the selected key.
+
+import { useCallback, useState } from "preact/hooks";
+import { count } from "../../cli/member-cells.ts";
+import { Problem } from "../parts.tsx";
+import type { Connection } from "./connection.ts";
+import { type FoundKey, findKeys, type KeySearch } from "./key-search.ts";
+import { cellOf, KEY_TYPES, labelOf } from "./key-types.ts";
+import { KeyValue } from "./key-value.tsx";
+import { usePages } from "./use-pages.ts";
+
+const DATABASES = Array.from({ length: 16 }, (_, index) => index);
+
+interface Props {
+  readonly connection: Connection;
+  readonly onSelect: (database: number) => void;
+}
+
+export function KeyBrowser({ connection, onSelect }: Props) {
+  const [text, setText] = useState("");
+  const [search, setSearch] = useState<KeySearch>({ text, type: "" });
+  const [selected, setSelected] = useState<FoundKey>();
+  const keys = usePages(useCallback(() => findKeys(connection, search), [connection, search]));
+  const submit = (event: Event) => {
+    event.preventDefault();
+    setSearch({ ...search, text });
+  };
+  const selectDatabase = (database: number) => {
+    setSelected(undefined);
+    onSelect(database);
+  };
+  return (
+    <div class="browser">
+      <section class="card" aria-label="Keys">
+        <form class="toolbar" onSubmit={submit}>
+          <label class="grows">
+            Key or pattern
+            <input
+              id="pattern"
+              type="search"
+              placeholder="user:*"
+              autocomplete="off"
+              autocapitalize="off"
+              spellcheck={false}
+              value={text}
+              onInput={(event) => setText(event.currentTarget.value)}
+            />
+          </label>
+          <label>
+            Type
+            <select
+              id="type"
+              value={search.type}
+              onChange={(event) => setSearch({ text, type: event.currentTarget.value })}
+            >
+              <option value="">all</option>
+              {[...KEY_TYPES].map(([name, { label }]) => (
+                <option key={name} value={name}>
+                  {label}
+                </option>
+              ))}
+            </select>
+          </label>
+          <label>
+            Database
+            <select
+              id="database"
+              value={connection.database}
+              onChange={(event) => selectDatabase(Number(event.currentTarget.value))}
+            >
+              {DATABASES.map((index) => (
+                <option key={index}>{index}</option>
+              ))}
+            </select>
+          </label>
+          <button type="submit">Search</button>
+        </form>
+        <Problem text={keys.problem} />
+        <ul class="keys" onKeyDown={moveFocus}>
+          {keys.items.map((key, i) => (
+            <li key={key.name}>
+              <button
+                type="button"
+                tabIndex={i === 0 ? 0 : -1}
+                aria-current={key.name === selected?.name}
+                onClick={() => setSelected({ ...key })}
+              >
+                <span class="data">{cellOf(key.name)}</span>
+                <span class="type">{labelOf(key.type)}</span>
+              </button>
+            </li>
+          ))}
+        </ul>
+        <p class="more muted">
+          {keys.isLoading
+            ? "Searching…"
+            : keys.problem === undefined &&
+              `${count(keys.items.length, "key")}${keys.loadMore ? " so far" : ""}`}
+          {keys.loadMore && (
+            <button type="button" onClick={keys.loadMore}>
+              Scan more
+            </button>
+          )}
+        </p>
+      </section>
+      {selected ? (
+        <KeyValue key={selected.name} connection={connection} selected={selected} />
+      ) : (
+        <p class="card placeholder muted">Select a key to see its value.</p>
+      )}
+    </div>
+  );
+}
+
+/** Moves through the list with the arrow keys. Tab leaves the list. */
+function moveFocus(event: KeyboardEvent): void {
+  if (event.key !== "ArrowDown" && event.key !== "ArrowUp") return;
+  event.preventDefault();
+  const item = (event.target as HTMLElement).closest("li");
+  const neighbour =
+    event.key === "ArrowDown" ? item?.nextElementSibling : item?.previousElementSibling;
+  neighbour?.querySelector("button")?.focus();
+}

@@ -1,0 +1,52 @@
+// The health sentence. It is the one with which `ringlet status` begins.
+
+import { useEffect } from "preact/hooks";
+import { clusterHealth, type Health, standaloneHealth } from "../../cli/status-health.ts";
+import type { Overview } from "../../doors/http/console/overview.ts";
+import { formatTime } from "../format.ts";
+import type { Polled } from "../use-polled.ts";
+
+const TONES = {
+  Healthy: "good",
+  "Catching up": "warning",
+  Degraded: "warning",
+  Unavailable: "bad",
+  Unknown: "bad",
+  Connecting: "",
+} as const;
+
+export function HealthBanner(polled: Polled<Overview>) {
+  const [verdict, explanation] = sentenceOf(polled);
+  const notReady = polled.failure === undefined ? polled.value?.notReady : undefined;
+  useEffect(() => {
+    document.title = `${verdict} · Ringlet`;
+  }, [verdict]);
+  const tone = notReady !== undefined && verdict === "Healthy" ? "warning" : TONES[verdict];
+  return (
+    <div class={`health ${tone}`} role="status">
+      <p>
+        <strong>{verdict}:</strong> {explanation}.
+      </p>
+      {notReady && <p class="muted">This node is not ready for clients: {notReady}</p>}
+    </div>
+  );
+}
+
+function sentenceOf({
+  value,
+  failure,
+  receivedAt,
+}: Polled<Overview>): readonly [keyof typeof TONES, string] {
+  if (failure !== undefined) {
+    const since = receivedAt ? `. The last update was at ${formatTime(receivedAt)}` : "";
+    const advice = value?.ring ? ". To see the cluster, open the console of another member" : "";
+    return ["Unknown", `the node at ${location.host} ${failure}${since}${advice}`];
+  }
+  return value === undefined ? ["Connecting", "waiting for the node"] : healthOf(value);
+}
+
+function healthOf({ ring, info }: Overview): Health {
+  return ring === undefined
+    ? standaloneHealth({ at: location.host, info: new Map(Object.entries(info)) })
+    : clusterHealth(ring);
+}

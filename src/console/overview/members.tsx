@@ -1,0 +1,99 @@
+// The table of the members: their state, role, lag and memory.
+
+import { Fragment } from "preact";
+import { age } from "../../cli/ages.ts";
+import { percent } from "../../cli/member-cells.ts";
+import { hasRingDatabases } from "../../cli/status-health.ts";
+import { memberNote, roleOf } from "../../cli/status-notes.ts";
+import type { Overview } from "../../doors/http/console/overview.ts";
+import type { NodeSummary } from "../../doors/member-summaries.ts";
+import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
+import { formatBytes, formatCount } from "../format.ts";
+import { Card, Table } from "../parts.tsx";
+import { numberOf, stateOf } from "./member-state.ts";
+
+interface Props {
+  readonly ring: RingDescription;
+  readonly summaries: Overview["summaries"];
+  readonly now: number;
+}
+
+const HEAD = ["Member", "State", "Role", "Lag", "Keys", "Data size", "Process"];
+const UNKNOWN = "–";
+
+export function Members({ ring, summaries, now }: Props) {
+  return (
+    <Card title="Members">
+      <Table head={HEAD}>
+        {ring.members.map((member) => {
+          const { index, address, datacenter, rack, since } = member;
+          const { text, tone } = stateOf(member);
+          const summary = summaries[index];
+          const note = memberNote(member, now);
+          return (
+            <Fragment key={index}>
+              <tr class="member">
+                <th scope="row">
+                  <span class={`number ${tone}`}>{numberOf(member)}</span> {address}
+                  <small>
+                    {datacenter} / {rack}
+                    {index === ring.self && " · this node"}
+                  </small>
+                </th>
+                <td data-label="State">
+                  <span class={`state ${tone}`}>{text}</span>
+                  {text === member.state && <small>for {age(now - since)}</small>}
+                </td>
+                <td data-label="Role">
+                  {roleText(member, ring)}
+                  {hasRingDatabases(ring) && <small>{percent(member.share)} of keys</small>}
+                </td>
+                <td data-label="Lag">{lagText(member, ring, summaries)}</td>
+                <td data-label="Keys">{summary ? formatCount(summary.keys) : UNKNOWN}</td>
+                <td data-label="Data size">{summary ? memoryText(summary) : UNKNOWN}</td>
+                <td data-label="Process">
+                  {summary ? formatBytes(summary.residentBytes) : UNKNOWN}
+                </td>
+              </tr>
+              {note && (
+                <tr class="note">
+                  <td colSpan={HEAD.length}>{note}</td>
+                </tr>
+              )}
+            </Fragment>
+          );
+        })}
+      </Table>
+    </Card>
+  );
+}
+
+export function memoryText({ usedBytes, limitBytes }: NodeSummary): string {
+  return `${formatBytes(usedBytes)}${limitBytes > 0 ? ` of ${formatBytes(limitBytes)}` : ""}`;
+}
+
+function roleText({ address }: MemberDescription, ring: RingDescription): string {
+  const inGroup = ring.strict?.members.find((member) => member.address === address);
+  if (inGroup !== undefined) return roleOf(inGroup, ring.strict!);
+  return hasRingDatabases(ring) ? "replica" : UNKNOWN;
+}
+
+/** Returns the Raft entries that a member lacks, and the writes that this node has queued for it. */
+function lagText(
+  member: MemberDescription,
+  ring: RingDescription,
+  summaries: Props["summaries"],
+): string {
+  const { strict, members } = ring;
+  const leaderAddress = strict?.members.find(({ place }) => place === strict.leader)?.address;
+  const leader = members.find(({ address }) => address === leaderAddress);
+  const seenByLeader = leader && summaries[leader.index]?.group;
+  const entries = seenByLeader?.find(({ address }) => address === member.address)?.lacks;
+  const lags = [
+    entries && `${formatCount(entries)} ${entries === 1 ? "entry" : "entries"}`,
+    member.hints && `${formatCount(member.hints)} ${member.hints === 1 ? "write" : "writes"}`,
+  ].filter(Boolean);
+  if (lags.length > 0) return lags.join(", ");
+  const isKnown = stateOf(member).tone === "good" && (strict === undefined || entries === 0);
+  return isKnown ? "none" : UNKNOWN;
+}

@@ -1,0 +1,64 @@
+// Lets a member ask the other members for the statistics that only they know, such as their memory.
+
+import type { MetricRegistry } from "../base/metrics.ts";
+import type { DescribedGroupMember } from "../group/described-group.ts";
+import { REQUEST_KIND, type RingPort } from "../ring/ring-api.ts";
+import type { Dispatcher } from "../server/dispatcher.ts";
+import { totalOf } from "./metrics/totals.ts";
+
+/** What a node reports about itself. It is sent as UTF-8 JSON, and the request has no body. */
+export interface NodeSummary {
+  readonly usedBytes: number;
+  /** The maxmemory setting, or 0 if there is no limit. */
+  readonly limitBytes: number;
+  readonly residentBytes: number;
+  readonly keys: number;
+  readonly clients: number;
+  /** The members of the strict databases' Raft group. Only the leader knows their lag. */
+  readonly group?: readonly DescribedGroupMember[] | undefined;
+}
+
+export interface SummarySource {
+  readonly metrics: MetricRegistry;
+  readonly dispatcher: Dispatcher;
+}
+
+/** A member that takes longer to respond is shown without statistics. */
+const TIMEOUT_MS = 750;
+
+export function summaryOf({ metrics, dispatcher }: SummarySource): NodeSummary {
+  return {
+    usedBytes: totalOf(metrics, "ringlet_memory_used_bytes"),
+    limitBytes: totalOf(metrics, "ringlet_memory_limit_bytes"),
+    residentBytes: totalOf(metrics, "ringlet_process_resident_memory_bytes"),
+    keys: totalOf(metrics, "ringlet_keys"),
+    clients: totalOf(metrics, "ringlet_clients"),
+    group: dispatcher.strict?.describe(dispatcher)?.members,
+  };
+}
+
+export function serveSummary(ring: Pick<RingPort, "onRequest">, source: SummarySource): void {
+  ring.onRequest(REQUEST_KIND.describe, () =>
+    new TextEncoder().encode(JSON.stringify(summaryOf(source))),
+  );
+}
+
+/**
+ * Resolves to the summaries of all members, by member index. Members that are down, slow, or run a
+ * release without summaries are left out.
+ */
+export async function askSummaries(
+  ring: Pick<RingPort, "topology" | "request">,
+  source: SummarySource,
+): Promise<Record<number, NodeSummary>> {
+  const { members, self } = ring.topology;
+  const summaries = { [self.index]: summaryOf(source) };
+  const others = members.filter((member) => member !== self);
+  await Promise.allSettled(
+    others.map(async (member) => {
+      const body = await ring.request(member, REQUEST_KIND.describe, new Uint8Array(0), TIMEOUT_MS);
+      summaries[member.index] = JSON.parse(new TextDecoder().decode(body));
+    }),
+  );
+  return summaries;
+}
