@@ -8,6 +8,7 @@ import {
   FLAGS,
   GROUP_FLAGS,
   MEMBER_FLAGS,
+  MIGRATE_FLAGS,
   PLAN_FLAGS,
   REPAIR_FLAGS,
   STATUS_FLAGS,
@@ -148,6 +149,18 @@ export const COMMANDS = {
       "ringlet snapshot export dump.rdb --target redis",
       "ringlet snapshot export --file a.snapshot --entropy-allow-plain yes",
       "ringlet snapshot import --file a.snapshot --entropy-allow-plain yes",
+    ],
+  },
+  migrate: {
+    summary: "Copy a running Redis or Valkey, and follow its writes.",
+    flags: MIGRATE_FLAGS,
+    actions: ["status", "cutover"],
+    runsWithoutAction: true,
+    alsoCalled: ["replicaof", "follow"],
+    examples: [
+      "ringlet migrate --from redis://10.0.0.9:6379 --node 10.0.0.1",
+      "ringlet migrate status --node 10.0.0.1",
+      "ringlet migrate cutover --node 10.0.0.1",
     ],
   },
 } as const satisfies Readonly<Record<string, Command>>;

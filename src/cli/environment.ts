@@ -12,6 +12,9 @@ import type { Environment } from "./given.ts";
  */
 export const PASSWORD_VARIABLE = "RINGLET_PASSWORD";
 
+/** The environment variable for the password of the source of `ringlet migrate`. */
+export const SOURCE_PASSWORD_VARIABLE = "RINGLET_FROM_PASSWORD";
+
 /**
  * The variables that operator commands read the password from, in order of precedence. The second
  * is the node's own, so that commands work wherever the node was started.
@@ -40,6 +43,7 @@ export function unknownVariables(environment: Environment, command: CommandName)
     ...withVariable.map(({ name }) => variableOf(name)),
     SECRET_VARIABLE,
     PASSWORD_VARIABLE,
+    SOURCE_PASSWORD_VARIABLE,
   ]);
   const passwords: readonly string[] = PASSWORD_VARIABLES;
   const fitting = passwords[RUN_NODES.has(command) ? 1 : 0];

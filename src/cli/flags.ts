@@ -242,6 +242,64 @@ export const SNAPSHOT_SETTINGS = [
 /** Flags of `ringlet repair`. */
 export const REPAIR_FLAGS = [NODE_FLAG, ...TLS_FLAGS] as const satisfies readonly Flag[];
 
+/** The flags with which `ringlet migrate` connects to its source over TLS. */
+export const SOURCE_TLS_FLAGS = [
+  {
+    name: "from-cacert",
+    value: "path",
+    description: "CA certificates for verifying the source's certificate (PEM). Implies TLS.",
+    default: "the CAs that Node.js trusts",
+    flagOnly: true,
+  },
+  {
+    name: "from-cert",
+    value: "path",
+    description: "Client certificate (PEM), if the source requires one.",
+    default: "none",
+    flagOnly: true,
+  },
+  {
+    name: "from-key",
+    value: "path",
+    description: "Private key of the client certificate for the source (PEM).",
+    default: "none",
+    flagOnly: true,
+  },
+] as const satisfies readonly Flag[];
+
+/** Flags of `ringlet migrate`. */
+export const MIGRATE_FLAGS = [
+  {
+    name: "from",
+    value: "address",
+    description:
+      "The Redis or Valkey server to copy: host:port, the path of a Unix socket, or a redis:// or rediss:// URL. The password comes from the URL or RINGLET_FROM_PASSWORD.",
+    default: "none",
+    flagOnly: true,
+    alsoCalled: ["source"],
+  },
+  {
+    name: "replace",
+    value: "",
+    isSwitch: true,
+    description: "Delete the keys and functions that the target already has.",
+    default: "off",
+    flagOnly: true,
+  },
+  {
+    name: "force",
+    value: "",
+    isSwitch: true,
+    description:
+      "For cutover: do not pause the source. Use it if the source is gone, or if you have stopped all writes yourself.",
+    default: "off",
+    flagOnly: true,
+  },
+  NODE_FLAG,
+  ...TLS_FLAGS,
+  ...SOURCE_TLS_FLAGS,
+] as const satisfies readonly Flag[];
+
 /** Flags of `ringlet snapshot` that are not node settings. */
 export const SNAPSHOT_FLAGS = [
   {

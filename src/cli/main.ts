@@ -13,6 +13,7 @@ import { type Invocation, readInvocation } from "./options.ts";
 import {
   CannotAskError,
   CannotManageError,
+  CannotMigrateError,
   CannotServeError,
   CannotSnapshotError,
   CannotStartError,
@@ -43,7 +44,9 @@ async function begin(): Promise<void> {
     if (!isExpected(error)) throw error;
     process.stderr.write(`ringlet: ${error.message}\n`);
     // A refusal by the node is a failure (1), not a usage error (2).
-    const isRefused = error instanceof CannotSnapshotError || error instanceof CannotManageError;
+    const isRefused = [CannotSnapshotError, CannotManageError, CannotMigrateError].some(
+      (type) => error instanceof type,
+    );
     process.exitCode = isRefused ? 1 : 2;
   }
 }
@@ -93,6 +96,11 @@ async function run(invocation: Invocation): Promise<number> {
       process.stdout.write(`${await snapshot(invocation.options)}\n`);
       return 0;
     }
+    case "migrate": {
+      const { migrate } = await import("./migrate.ts");
+      process.stdout.write(`${await migrate(invocation.options)}\n`);
+      return 0;
+    }
     case "repair": {
       const { text, isWhole } = await repair(invocation.options);
       process.stdout.write(text);
@@ -134,5 +142,6 @@ function isExpected(error: unknown): error is Error {
     CannotAskError,
     CannotSnapshotError,
     CannotManageError,
+    CannotMigrateError,
   ].some((type) => error instanceof type);
 }

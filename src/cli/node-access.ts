@@ -2,8 +2,9 @@
 
 import { isIPv6 } from "node:net";
 import { type HostPort, parseAddress } from "../base/host-port.ts";
-import { PASSWORD_VARIABLES } from "./environment.ts";
-import { NODE_FLAG, TLS_FLAGS } from "./flags.ts";
+import type { Flag } from "../base/settings/flag.ts";
+import { PASSWORD_VARIABLES, SOURCE_PASSWORD_VARIABLE } from "./environment.ts";
+import { NODE_FLAG, SOURCE_TLS_FLAGS, TLS_FLAGS } from "./flags.ts";
 import { type Given, type GivenFlags, quote, UsageError } from "./given.ts";
 
 /** Everything that is needed to open a client connection to a node. */
@@ -36,13 +37,32 @@ export const NODE_SCHEME = /^\s*(rediss?|valkeys?|(?:redis\+)?unix):\/\//i;
 
 /** Reads --node, the TLS flags and the password variables. Throws UsageError. */
 export function readNodeAccess(given: GivenFlags): NodeAccess {
-  const { isSecure, ...named } = parseNode(given.lastOrDefault(NODE_FLAG));
-  const tls = readTls(given, isSecure === true);
+  const named = parseNode(given.lastOrDefault(NODE_FLAG), DEFAULT_PORT);
+  return readAccess(given, named, TLS_FLAGS, PASSWORD_VARIABLES);
+}
+
+/** Reads how `ringlet migrate` reaches its source, whose address is `from`. Throws UsageError. */
+export function readSourceAccess(given: GivenFlags, from: Given): NodeAccess {
+  const named = parseNode(from, DEFAULT_URL_PORT);
+  return readAccess(given, named, SOURCE_TLS_FLAGS, [SOURCE_PASSWORD_VARIABLE]);
+}
+
+/** The flags for the CA, the client certificate and its key. */
+type TlsFlags = readonly [Flag, Flag, Flag];
+
+function readAccess(
+  given: GivenFlags,
+  { isSecure, ...named }: NamedNode,
+  flags: TlsFlags,
+  variables: readonly string[],
+): NodeAccess {
+  const tls = readTls(given, isSecure === true, flags);
   if (tls !== undefined && "path" in named.node) {
-    throw new UsageError("a Unix socket does not use TLS: leave out --cacert, --cert and --key");
+    const [ca, cert, key] = flags.map(({ name }) => `--${name}`);
+    throw new UsageError(`a Unix socket does not use TLS: leave out ${ca}, ${cert} and ${key}`);
   }
   if (named.password !== undefined) return { ...named, passwordFrom: "the URL", tls };
-  const variable = PASSWORD_VARIABLES.map((name) => given.variable(name)).find(Boolean);
+  const variable = variables.map((name) => given.variable(name)).find(Boolean);
   return { ...named, password: variable?.value, passwordFrom: variable?.from, tls };
 }
 
@@ -50,10 +70,14 @@ export function readNodeAccess(given: GivenFlags): NodeAccess {
  * Reads the TLS flags. Returns undefined if none is given, unless `isRequired` is set. Throws
  * UsageError.
  */
-export function readTls(given: GivenFlags, isRequired: boolean): TlsPaths | undefined {
-  const [caFile, certFile, keyFile] = TLS_FLAGS.map((flag) => given.last(flag)?.value);
+export function readTls(
+  given: GivenFlags,
+  isRequired: boolean,
+  flags: TlsFlags = TLS_FLAGS,
+): TlsPaths | undefined {
+  const [caFile, certFile, keyFile] = flags.map((flag) => given.last(flag)?.value);
   if ((certFile === undefined) !== (keyFile === undefined)) {
-    throw new UsageError("--cert and --key must be used together");
+    throw new UsageError(`--${flags[1].name} and --${flags[2].name} must be used together`);
   }
   const isUsed = isRequired || caFile !== undefined || certFile !== undefined;
   return isUsed ? { caFile, certFile, keyFile } : undefined;
@@ -63,7 +87,7 @@ interface NamedNode extends Pick<NodeAccess, "node" | "user" | "password" | "dat
   readonly isSecure?: boolean;
 }
 
-function parseNode({ from, value }: Given): NamedNode {
+function parseNode({ from, value }: Given, defaultPort: number): NamedNode {
   // Quotes remain around a value that was copied from an .env file.
   const text = value.trim().replace(/^(["'])(.*)\1$/s, "$2");
   const refuse = (advice: string) =>
@@ -79,7 +103,7 @@ function parseNode({ from, value }: Given): NamedNode {
   }
   const isPath = /^(?:unix:|\.{0,2}\/)|^[^:@]*(?:\/|\.sock(?:et)?$)/.test(text);
   if (isPath) return { node: { path: text.replace(/^unix:/, "") } };
-  const node = /^\d+$/.test(text) ? parseHost(`:${text}`, 0) : parseHost(text, DEFAULT_PORT);
+  const node = /^\d+$/.test(text) ? parseHost(`:${text}`, 0) : parseHost(text, defaultPort);
   if (node !== undefined) return { node };
   throw refuse(
     "give host, host:port, the path of a Unix socket, or a URL such as redis://:password@127.0.0.1:8102",

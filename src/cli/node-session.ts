@@ -137,7 +137,7 @@ export async function askNode(
 export const replyText = (reply: unknown): string =>
   reply instanceof Uint8Array ? new TextDecoder().decode(reply) : String(reply);
 
-const addressOf = ({ node }: NodeAccess): string =>
+export const addressOf = ({ node }: NodeAccess): string =>
   "path" in node ? node.path : formatHostPort(node);
 
 /** The contents of PEM files. */
@@ -161,7 +161,8 @@ export function readTlsFiles({ caFile, certFile, keyFile }: TlsPaths): TlsFiles 
   return { ca: read(caFile), cert: read(certFile), key: read(keyFile) };
 }
 
-async function dial({ node, tls }: NodeAccess): Promise<TcpStream> {
+/** Opens a connection over TCP, TLS or a Unix socket. */
+export async function dial({ node, tls }: NodeAccess): Promise<TcpStream> {
   return tls === undefined || "path" in node
     ? TcpStream.dialled(node, CONNECT_TIMEOUT_MS, new SharedBuffers())
     : dialTls(node, readTlsFiles(tls));

@@ -17,6 +17,7 @@ import {
 } from "./given.ts";
 import { type GroupOptions, readGroup } from "./group.ts";
 import { type MemberOptions, readMember, readPlan, refuseOthers } from "./member.ts";
+import { type MigrateOptions, readMigrate } from "./migrate-options.ts";
 import { NODE_SCHEME, type NodeAccess, readNodeAccess, readTls } from "./node-access.ts";
 import {
   readServe,
@@ -45,6 +46,7 @@ export type Invocation =
   | { readonly command: "snapshot"; readonly options: SnapshotOptions }
   | { readonly command: "group"; readonly options: GroupOptions }
   | { readonly command: "member"; readonly options: MemberOptions }
+  | { readonly command: "migrate"; readonly options: MigrateOptions }
   | { readonly command: "repair"; readonly options: NodeAccess }
   | { readonly command: "ring"; readonly options: AskOptions }
   | { readonly command: "status"; readonly options: AskOptions; readonly isVerbose: boolean };
@@ -103,6 +105,8 @@ export function readInvocation(
       return { command, options: readMember(action, given) };
     case "snapshot":
       return { command, options: readSnapshot(action, given) };
+    case "migrate":
+      return { command, options: readMigrate(action, given) };
     case "repair":
       return { command, options: readNodeAccess(given) };
     case "ring":

@@ -15,3 +15,6 @@ export class CannotSnapshotError extends Error {}
 
 /** The node refused an administrative command. The message is one line that says why. */
 export class CannotManageError extends Error {}
+
+/** A migration or its cut-over failed. The message is one line that says what to do. */
+export class CannotMigrateError extends Error {}

@@ -11,10 +11,16 @@ const MAX_DELIVERIES = 2 ** 32 - 1;
 type Reply = any;
 type Ask = (name: string, ...args: (string | number)[]) => Promise<Reply>;
 
-/** `idleConsumers`: whether to include the consumers of streams that have no pending entries. */
+interface StreamOptions {
+  /** Whether to include the consumers that have no pending entries. */
+  readonly idleConsumers?: boolean;
+  /** Whether to include how many entries each group has read. */
+  readonly readCounters?: boolean;
+}
+
 export async function contentsOf(
   { client }: { readonly client: Redis },
-  { idleConsumers = true } = {},
+  options: StreamOptions = {},
 ): Promise<Contents> {
   const ask: Ask = async (name, ...args) => text(await client.callBuffer(name, ...args));
   const contents: Contents = {};
@@ -24,7 +30,7 @@ export async function contentsOf(
     await Promise.all(
       keys.map(async (key) => {
         const type: string = await ask("TYPE", key);
-        const value = await readValue(ask, type, key, idleConsumers);
+        const value = await readValue(ask, type, key, options);
         // Valkey lists a hash whose fields have all expired until it gets round to deleting it.
         if (type === "none" || (type === "hash" && (value as unknown[]).length === 0)) return;
         contents[`${database} ${key}`] = { type, expiry: await ask("PEXPIRETIME", key), value };
@@ -42,7 +48,7 @@ async function readValue(
   ask: Ask,
   type: string,
   key: string,
-  idleConsumers: boolean,
+  options: StreamOptions,
 ): Promise<unknown> {
   switch (type) {
     case "list":
@@ -67,10 +73,7 @@ async function readValue(
       return fields.map((field, at) => `${field} ${values[at]} ${times[at] ?? -1}`);
     }
     case "stream":
-      return streamOf(
-        recordOf(await ask("XINFO", "STREAM", key, "FULL", "COUNT", 0)),
-        idleConsumers,
-      );
+      return streamOf(recordOf(await ask("XINFO", "STREAM", key, "FULL", "COUNT", 0)), options);
     case "ReJSON-RL":
       return ask("JSON.GET", key);
     case "trietype0":
@@ -81,12 +84,15 @@ async function readValue(
 }
 
 /** Leaves out when consumers were last seen: a server sets that to the time of loading. */
-function streamOf(stream: Record<string, Reply>, idleConsumers: boolean): unknown {
+function streamOf(
+  stream: Record<string, Reply>,
+  { idleConsumers = true, readCounters = true }: StreamOptions,
+): unknown {
   return {
     counters: ["last-generated-id", "max-deleted-entry-id", "entries-added"].map((n) => stream[n]),
     entries: stream.entries.map((entry: unknown[]) => entry.flat().join(" ")),
     groups: stream.groups.map(recordOf).map((group: Record<string, Reply>) => ({
-      position: [group.name, group["last-delivered-id"], group["entries-read"]],
+      position: [group.name, group["last-delivered-id"], readCounters && group["entries-read"]],
       pending: group.pending.map(
         ([id, owner, time, count]: string[]) =>
           `${id} ${owner} ${time} ${Math.min(Number(count), MAX_DELIVERIES)}`,

@@ -48,9 +48,12 @@ export const SHORT_MS = 40;
 export class Workload {
   #state: number;
   #lastId = 1;
+  readonly #isWanted: (line: string) => boolean;
 
-  constructor(seed: number) {
+  /** `isWanted` selects the commands to send. */
+  constructor(seed: number, isWanted: (line: string) => boolean = () => true) {
     this.#state = seed;
+    this.#isWanted = isWanted;
   }
 
   /** Sends `count` commands, some of them in transactions. */
@@ -67,6 +70,7 @@ export class Workload {
     while (line.includes("{")) {
       line = line.replace(/\{([^{}]*)\}/g, (_, choices: string) => this.#pick(choices.split("|")));
     }
+    if (!this.#isWanted(line)) return this.#next();
     return line
       .replace(/\$(\w)/g, (_, letter: string) => this.#value(letter))
       .split(" ")

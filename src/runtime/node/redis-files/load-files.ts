@@ -1,23 +1,19 @@
 // Imports Redis's files into a starting standalone node, over an in-process connection.
 
 import { RingletError } from "../../../base/errors.ts";
-import type { Logger } from "../../../base/logger.ts";
 import { ClientConnections } from "../../../client/client-connections.ts";
 import type { Codec } from "../../../codec/codec.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
-import { errorOf, itemsOf, numberOf } from "../../../entropy/commands/reply-values.ts";
-import { DATABASES } from "../../../store/kernel/kernel.ts";
+import { errorOf } from "../../../entropy/commands/reply-values.ts";
 import { broken, RdbError } from "../../../store/rdb/rdb-error.ts";
 import { loadCodec } from "../whole-codec.ts";
 import { type FoundFiles, unreadable } from "./find.ts";
 import type { ImportRecord } from "./import-record.ts";
-import { Progress } from "./progress.ts";
+import { progressIn } from "./progress.ts";
 import { checkRdb, importRdb, withAdvice } from "./rdb/import-rdb.ts";
 import { openSource } from "./rdb/import-source.ts";
 import { NodeConnection } from "./rdb/node-connection.ts";
-
-/** The interval between progress messages in the log, in ms. */
-const PROGRESS_MS = 5000;
+import { clear, hasData } from "./rdb/node-data.ts";
 
 /**
  * Imports the files and syncs the result. Resolves to false, with nothing changed, if the node has
@@ -32,7 +28,7 @@ export async function loadFiles(
   const { log } = served.node;
   const codec = loadCodec();
   const client = new ClientConnections({ ...served.clientParts(codec), name: "import" }).open({});
-  const node = new NodeConnection(client, "the node", progressIn(log));
+  const node = new NodeConnection(client, "the node", progressIn(log, "Import progress"));
   try {
     await served.dispatcher.strict?.group.whenReady();
     if (record?.isUnfinished) {
@@ -91,19 +87,6 @@ function explained(cause: unknown, path: string): unknown {
   );
 }
 
-async function hasData(node: NodeConnection): Promise<boolean> {
-  for (let database = 0; database < DATABASES && (await node.trySelect(database)); database++) {
-    if (numberOf(await node.require("DBSIZE")) > 0) return true;
-  }
-  return itemsOf(await node.probe("FUNCTION", "LIST")).length > 0;
-}
-
-async function clear(node: NodeConnection): Promise<void> {
-  await node.require("SELECT", 0);
-  await node.require("FLUSHALL", "SYNC");
-  await node.probe("FUNCTION", "FLUSH");
-}
-
 async function rollBack(node: NodeConnection, record: ImportRecord): Promise<void> {
   await clear(node);
   await save(node);
@@ -117,11 +100,3 @@ async function save(node: NodeConnection): Promise<void> {
     "the imported data could not be written to the data directory. Free space on its disk",
   );
 }
-
-const progressIn = (log: Logger): Progress =>
-  new Progress({
-    firstMs: PROGRESS_MS,
-    everyMs: PROGRESS_MS,
-    show: (line) => log.info(`Import progress, ${line}.`),
-    note: (line) => log.info(`Import progress, ${line}.`),
-  });

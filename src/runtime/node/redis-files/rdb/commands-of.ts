@@ -43,7 +43,7 @@ export const hasPassed = (expiry: number | bigint, now: number): boolean =>
  * at the time `now` are left out.
  */
 export function* commandsOf(
-  file: RdbFile,
+  file: Pick<RdbFile, "read">,
   input: RdbInput,
   part: KeyPart,
   now: number,
@@ -53,7 +53,7 @@ export function* commandsOf(
 }
 
 function* commandsOfValue(
-  file: RdbFile,
+  file: Pick<RdbFile, "read">,
   input: RdbInput,
   part: KeyPart,
   now: number,

@@ -103,7 +103,8 @@ export function replayNotes({
   return modulesNote([...modules]) + indexes + truncationNote(truncatedBytes);
 }
 
-function modulesNote(modules: readonly string[]): string {
+/** Returns the part of a summary that names the modules whose auxiliary data was left out. */
+export function modulesNote(modules: readonly string[]): string {
   if (modules.length === 0) return "";
   const note = `; skipped the auxiliary data of these modules: ${modules.join(", ")}`;
   if (!modules.some((name) => SEARCH_MODULES.has(name))) return note;
@@ -148,7 +149,7 @@ async function importChecked(
 }
 
 /** Returns a function that counts the keys that the node has evicted since this call. */
-async function watchEvictions(node: NodeConnection): Promise<() => Promise<number>> {
+export async function watchEvictions(node: NodeConnection): Promise<() => Promise<number>> {
   const read = async () => Number((await node.info("stats")).get("evicted_keys") ?? 0);
   let before = await read();
   // Each member has its own counter.
@@ -167,7 +168,7 @@ function uncheckedImport(cause: unknown): never {
 }
 
 /** Loads all libraries or none. */
-async function loadFunctions(
+export async function loadFunctions(
   node: NodeConnection,
   codes: readonly Uint8Array[],
   need: "required" | "optional",

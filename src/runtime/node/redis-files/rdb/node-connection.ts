@@ -104,6 +104,7 @@ export class NodeConnection {
     throw new RdbError(
       "RDB_REFUSED",
       `${this.at} refused ${command[0]}: ${error.replace(/\.$/, "")}; nothing was written. Run the command again when the cause is fixed`,
+      { cause: error },
     );
   }
 

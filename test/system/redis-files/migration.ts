@@ -1,0 +1,97 @@
+/** Runs `ringlet migrate` in this process, and a write load for its source. */
+import { expect, onTestFinished, type TestContext } from "vitest";
+import { migrate } from "../../../src/cli/migrate.ts";
+import { readInvocation } from "../../../src/cli/options.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
+import { contentsOf } from "./contents.ts";
+import { connect, type Endpoint, HOST, type ServerName, startServer } from "./servers.ts";
+import { SHORT_MS, Workload } from "./workload.ts";
+
+export interface Run {
+  /** Resolves to the last line, or to "failed: " and the error message. */
+  readonly result: Promise<string>;
+  /** Waits until the progress output has `text` at least `times` times. */
+  shows(text: string, times?: number): Promise<void>;
+  output(): string;
+  interrupt(): void;
+}
+
+export function runMigrate(args: readonly string[], env: Record<string, string> = {}): Run {
+  const invocation = readInvocation(["migrate", ...args], env);
+  if (invocation.command !== "migrate") throw new Error("not a migrate command");
+  let output = "";
+  let last: string | undefined;
+  let interrupt!: () => void;
+  const stopped = new Promise<void>((resolve) => (interrupt = resolve));
+  const result = migrate(invocation.options, { write: (text) => (output += text) }, stopped)
+    .catch((error: Error) => `failed: ${error.message}`)
+    .then((line) => (last = line));
+  onTestFinished(async () => {
+    interrupt();
+    await result;
+  });
+  const shows = async (text: string, times = 1) => {
+    const isShown = () => output.split(text).length > times;
+    await until(() => isShown() || last !== undefined);
+    expect(isShown(), `${output}${last}`).toBe(true);
+  };
+  return { result, shows, output: () => output, interrupt };
+}
+
+type Port = Pick<Endpoint, "port">;
+
+export const startMigration = (source: Port, target: Port, ...flags: string[]): Run =>
+  runMigrate(["--from", `redis://${HOST}:${source.port}`, "--node", `${target.port}`, ...flags]);
+
+export const askMigration = (action: string, target: Port, ...flags: string[]): Promise<string> =>
+  runMigrate([action, "--node", `${target.port}`, ...flags]).result;
+
+export const FOLLOWING = "following the source";
+
+export const startSource = (context: TestContext, name: ServerName, ...flags: string[]) =>
+  startServer(context, name, temporaryFolder(), "--repl-diskless-sync-delay", "0", ...flags);
+
+/** Commands of Redis 8 and Valkey 9 that stop a migration, because nodes do not have them. */
+const UNSUPPORTED = /XNACK|XDELEX|XACKDEL|ACKED|DELREF|AGGREGATE COUNT|BYPOLYGON/;
+
+/** Valkey replicates this command with the fields that had expired too. See docs/migration.md. */
+const AMBIGUOUS = /^HPEXPIRE .* FIELDS 2/;
+
+/** Writes to a server until the returned function is called. */
+export function startLoad(source: Port, seed: number, skipped?: RegExp): () => Promise<void> {
+  const { client } = connect(source.port);
+  const workload = new Workload(
+    seed,
+    (line) => ![UNSUPPORTED, AMBIGUOUS, skipped].some((one) => one?.test(line)),
+  );
+  let isRunning = true;
+  const done = (async () => {
+    while (isRunning) await workload.run(client, 50);
+  })();
+  onTestFinished(() => void (isRunning = false));
+  return async () => {
+    isRunning = false;
+    await done;
+    const end = Date.now();
+    await until(() => Date.now() > end + SHORT_MS);
+  };
+}
+
+/** Waits until a server has replicated `bytes` more bytes. */
+export async function moreWrites({ client }: Endpoint, bytes = 50_000): Promise<void> {
+  const offset = async () => Number(/master_repl_offset:(\d+)/.exec(await client.info())![1]);
+  const start = await offset();
+  await until(async () => (await offset()) > start + bytes);
+}
+
+/** Compares every key. */
+export async function expectSameData(source: Endpoint, target: Endpoint): Promise<void> {
+  // No server replicates a consumer that has received nothing, and Redis 7.0 does not replicate
+  // how many entries a group has read.
+  const readCounters = !(await source.client.info("server")).includes("redis_version:7.0");
+  const options = { idleConsumers: false, readCounters };
+  const expected = await contentsOf(source, options);
+  expect(Object.keys(expected).length).toBeGreaterThan(0);
+  expect(await contentsOf(target, options)).toEqual(expected);
+}
