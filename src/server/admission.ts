@@ -87,7 +87,7 @@ const notWhileSubscribed = (name: string): CommandError =>
 /** Throws CommandError if a busy script or the node's serving state forbids the command. */
 function requireState(
   { state, scripts }: AdmittingNode,
-  { transaction }: ClientState,
+  { transaction, facts }: ClientState,
   row: CommandRow,
 ): void {
   const busyText = scripts?.busyText;
@@ -95,6 +95,14 @@ function requireState(
     throw new CommandError(busyText);
   }
   const isExec = row.fullName === "exec" && transaction !== undefined;
+  const { primary } = state;
+  if (primary !== undefined && (row.keyspace !== undefined || row.write || isExec)) {
+    if (primary.clientId === facts.id) return;
+    // The commands of a script or a transaction are checked one by one.
+    const asReplica = primary.refusal(row.write && row.keyspace?.group !== "scripting");
+    if (asReplica !== undefined) throw new CommandError(asReplica);
+    if (state.name === "normal") return;
+  }
   if (row.keyspace === undefined && !isExec) return;
   const refusal = state.refusal(isExec ? transaction.writes : row.write);
   if (refusal !== undefined) throw new CommandError(`ERR ${refusal}`);

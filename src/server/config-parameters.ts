@@ -77,9 +77,9 @@ const FIXED: readonly (readonly [name: string, value: string, why: string])[] = 
     "lazy freeing does not apply: this setting does not affect the cost of freeing memory",
   ],
   ["min-replicas-to-write", "0", "Redis replication is not supported"],
-  ["replica-read-only", "yes", "Redis replication is not supported"],
-  ["replicaof", "", "Redis replication is not supported"],
-  ["slaveof", "", "Redis replication is not supported"],
+  ["replica-read-only", "yes", "a replica is always read-only"],
+  ["replicaof", "", "use the REPLICAOF command"],
+  ["slaveof", "", "use the REPLICAOF command"],
   ["io-threads", "1", "can't set immutable config: one thread serves all clients"],
 ];
 

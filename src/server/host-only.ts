@@ -5,8 +5,8 @@ import type { ClientRegistry } from "./clients.ts";
 import type { ServingState } from "./serving-state.ts";
 
 /**
- * Routes all client commands to the host while the disk rejects writes or the serving state is not
- * "normal".
+ * Routes all client commands to the host while the disk rejects writes, the serving state is not
+ * "normal", or the node is a replica.
  */
 export function followRefusals(
   store: EmbeddedStore,
@@ -16,11 +16,12 @@ export function followRefusals(
   store.onRefusal(() => {
     for (const { session } of clients) session.setHostOnly("disk", store.refusal !== undefined);
   });
-  state.onChange((name) => {
-    for (const { session } of clients) session.setHostOnly("state", name !== "normal");
+  state.onChange(() => {
+    for (const { session } of clients)
+      session.setHostOnly("state", state.restricts(session.facts.id));
   });
   clients.onAdd(({ session }) => {
     if (store.refusal !== undefined) session.setHostOnly("disk", true);
-    if (state.name !== "normal") session.setHostOnly("state", true);
+    if (state.restricts(session.facts.id)) session.setHostOnly("state", true);
   });
 }

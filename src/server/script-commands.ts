@@ -103,6 +103,8 @@ class ServerScriptHost implements ScriptHost {
   }
 
   refusal(client: unknown, row: ServerRow, args: Arguments, database: number): string | undefined {
+    const { primary } = this.#host.state;
+    if (primary !== undefined && row.write) return primary.refusal(true);
     if (client instanceof ScriptReach && row.keyspace !== undefined) {
       const beyond = client.refusal(this.#host.ring!.ring, row.keyspace, args, database);
       if (beyond !== undefined) return beyond;
@@ -119,6 +121,7 @@ class ServerScriptHost implements ScriptHost {
   }
 
   isFree(client: unknown): boolean {
+    if (this.#host.state.primary !== undefined) return false;
     if (this.#host.keyspaces.all.length > 1) return false;
     if (client instanceof ScriptReach) return client.isUnrestricted(this.#host.ring!.ring);
     return !(client instanceof ClientState) || client.ticket === undefined;

@@ -2,6 +2,8 @@
 // are those of Dynomite's /state endpoint. They affect only clients: the node continues to act as a
 // replica for other members.
 
+import type { HostPort } from "../base/host-port.ts";
+
 /**
  * "normal" allows all commands. "standby" allows no commands on keys. "writes_only" and "resuming"
  * allow writes but not reads.
@@ -10,7 +12,25 @@ export const SERVING_STATES = ["normal", "standby", "writes_only", "resuming"] a
 
 export type ServingStateName = (typeof SERVING_STATES)[number];
 
+/** The Redis or Valkey server that a standalone node follows after REPLICAOF. */
+export interface Primary {
+  readonly address: HostPort;
+  /** The state of the link, as ROLE names it. */
+  readonly state: "connect" | "sync" | "connected";
+  /** The replication offset that the node has applied, or -1 before it has the snapshot. */
+  readonly offset: number;
+  /** The fields of INFO replication that describe the link. */
+  readonly info: Readonly<Record<string, string | number>>;
+  /** The ID of the connection that applies the primary's writes. Nothing is refused to it. */
+  readonly clientId: number | undefined;
+  /** Returns the error reply if another client may not read or write keys now. */
+  refusal(writes: boolean): string | undefined;
+}
+
 export class ServingState {
+  /** Implements REPLICAOF. Undefined if the node cannot be a replica. */
+  replicaOf: ((address: HostPort | undefined) => Promise<void>) | undefined;
+  #primary: Primary | undefined;
   readonly #listeners: ((state: ServingStateName) => void)[] = [];
   /** The error for commands on keys while a script is busy, in any state. Otherwise undefined. */
   busyText: string | undefined;
@@ -25,6 +45,23 @@ export class ServingState {
     for (const listener of this.#listeners) listener(name);
   }
 
+  /** Undefined unless the node is a replica. */
+  get primary(): Primary | undefined {
+    return this.#primary;
+  }
+
+  /** Sets the primary. Call it again when the primary's `clientId` has changed. */
+  setPrimary(primary: Primary | undefined): void {
+    this.#primary = primary;
+    this.set(this.#name);
+  }
+
+  /** Returns true if some commands on keys may be refused to a client. */
+  restricts(clientId: number): boolean {
+    const primary = this.#primary;
+    return primary === undefined ? this.#name !== "normal" : primary.clientId !== clientId;
+  }
+
   /** Calls `listener` with the new state after each change. */
   onChange(listener: (state: ServingStateName) => void): void {
     this.#listeners.push(listener);
@@ -33,7 +70,9 @@ export class ServingState {
   /** Returns the error text (without a code) if a command on keys may not run now. */
   refusal(writes: boolean): string | undefined {
     if (this.busyText !== undefined) return this.busyText;
-    if (this.#name === "normal" || (writes && this.#name !== "standby")) return undefined;
+    if (this.#name === "normal" || (writes && this.#name !== "standby")) {
+      return this.#primary?.refusal(writes);
+    }
     return `Dynomite: Dynomite's current state does not allow this request (${this.#name}: set by an operator; request /state/normal at the node's HTTP address to reset it)`;
   }
 }

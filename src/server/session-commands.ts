@@ -30,6 +30,7 @@ import { pfselftest } from "./commands/pfselftest.ts";
 import { ping } from "./commands/ping.ts";
 import { quit } from "./commands/quit.ts";
 import { asking, readonly, readwrite } from "./commands/readonly.ts";
+import { replicaof, slaveof } from "./commands/replicaof.ts";
 import { reset } from "./commands/reset.ts";
 import { ringletCommand } from "./commands/ringlet/index.ts";
 import { role } from "./commands/role.ts";
@@ -81,6 +82,7 @@ export const sessionCommands: readonly SessionCommand[] = [
   quit,
   readonly,
   readwrite,
+  replicaof,
   reset,
   ringletCommand,
   role,
@@ -92,6 +94,7 @@ export const sessionCommands: readonly SessionCommand[] = [
   select,
   sentinel,
   shutdown,
+  slaveof,
   slowlog,
   spublish,
   ssubscribe,

@@ -92,6 +92,24 @@ export const DATA_SETTINGS = {
     description:
       "Start even if files in --data are damaged or missing. The node loads whatever is still readable, and the rest is lost. Use this flag for one start only.",
   },
+  primaryPassword: {
+    type: "text",
+    default: "",
+    secret: true,
+    flag: "masterauth",
+    redisNames: ["masterauth", "primaryauth"],
+    atRunTime: true,
+    description: "Password for the server that the node follows after REPLICAOF.",
+  },
+  primaryUser: {
+    type: "text",
+    default: "",
+    secret: false,
+    flag: "masteruser",
+    redisNames: ["masteruser", "primaryuser"],
+    atRunTime: true,
+    description: "User name for the server that the node follows after REPLICAOF.",
+  },
   maxMemoryBytes: {
     type: "bytes",
     default: 0,

@@ -17,7 +17,7 @@ const REPLICA: Unsupported = {
   severity: "error",
   harmless: /^(no one)?$/i,
   advice:
-    "Ringlet cannot be a replica of a Redis server. To replicate between Ringlet nodes, use --peers. To copy the data once, use ringlet snapshot import",
+    "Ringlet cannot start as a replica. To follow a Redis server, send REPLICAOF to the running node, or use ringlet migrate. To replicate between Ringlet nodes, use --peers",
 };
 
 const USERS: Unsupported = {
@@ -164,8 +164,8 @@ export const TUNING: ReadonlySet<string> = new Set(
     no-appendfsync-on-rewrite rdb-del-sync-files rdb-key-save-delay rdb-save-incremental-fsync
     rdb-version-check rdbchecksum rdbcompression sanitize-dump-payload stop-writes-on-bgsave-error`,
     // Replication.
-    `dual-channel-replication-enabled masterauth masteruser min-replicas-max-lag min-slaves-max-lag
-    primaryauth primaryuser propagation-error-behavior repl-backlog-size repl-backlog-ttl
+    `dual-channel-replication-enabled min-replicas-max-lag min-slaves-max-lag
+    propagation-error-behavior repl-backlog-size repl-backlog-ttl
     repl-disable-tcp-nodelay repl-diskless-load repl-diskless-sync repl-diskless-sync-delay
     repl-diskless-sync-max-replicas repl-mptcp repl-ping-replica-period repl-ping-slave-period
     repl-timeout replica-announce-ip replica-announce-port replica-announced

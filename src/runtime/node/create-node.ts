@@ -39,6 +39,7 @@ import {
 } from "./node-options.ts";
 import { nodeRuntime } from "./node-runtime.ts";
 import { PROCESS_FACTS } from "./process-facts.ts";
+import type { ReplicaSwitch } from "./redis-files/replication/replica.ts";
 import { dialPrograms } from "./tcp-transport.ts";
 import type { TicketKeysFile } from "./ticket-keys.ts";
 import type { TlsOptions } from "./tls.ts";
@@ -308,6 +309,15 @@ async function startNode(given: NodeOptions): Promise<Node> {
     loadEmbeddedWeb: async () =>
       (await import("../../doors/web/listen.ts")).embeddedWeb(served, codec),
   });
+  let replicas: Promise<ReplicaSwitch> | undefined;
+  if (member === undefined && backend === undefined && strict === undefined) {
+    served.dispatcher.state.replicaOf = async (address) => {
+      replicas ??= import("./redis-files/replication/replica.ts").then(
+        async ({ ReplicaSwitch }) => new ReplicaSwitch(served, await loadCodec()),
+      );
+      await (await replicas).follow(address);
+    };
+  }
   const keepAlive = () => node.settings.get("tcpKeepalive");
   const portParts = { tls: clientTls, keepAlive, log };
   const { traps } = node;
@@ -321,6 +331,7 @@ async function startNode(given: NodeOptions): Promise<Node> {
   const close = () => {
     closing ??= traps
       .despiteTraps([
+        () => replicas?.then((replica) => replica.close()),
         () => client?.close(),
         () => strict?.changes.close(),
         () => strict?.group.close(),

@@ -1,5 +1,5 @@
 // ROLE: reports the Raft leader as a master and its followers as replicas. A node without strict
-// databases is a master without replicas.
+// databases is a master without replicas, unless REPLICAOF has made it a replica.
 
 import { NO_KEYS } from "../../store/commands/command.ts";
 import type { SessionCommand } from "../session-command.ts";
@@ -13,21 +13,30 @@ export const role: SessionCommand = {
   since: "2.8.12",
   complexity: "O(1)",
   summary:
-    "Returns the replication role. The Raft leader is the master and the other members are replicas. A node without strict databases is a master.",
+    "Returns the replication role. The Raft leader is the master and the other members are replicas. A node without strict databases is a master, or a replica after REPLICAOF.",
   dangerous: true,
   redisServer: { isLocalInRing: true },
   run({ host, reply }) {
     const view = host.clustering.role;
-    if (view?.role === "slave") {
+    const link =
+      view?.role === "slave"
+        ? {
+            address: view.leader?.address,
+            state: view.leader === undefined ? "connect" : view.isCopying ? "sync" : "connected",
+            offset: view.offset,
+          }
+        : host.state.primary;
+    if (link !== undefined) {
       reply.array(5);
       reply.bulk("slave");
-      reply.bulk(view.leader?.address.host ?? "");
-      reply.integer(view.leader?.address.port ?? 0);
-      reply.bulk(view.leader === undefined ? "connect" : view.isCopying ? "sync" : "connected");
-      reply.integer(view.offset);
+      reply.bulk(link.address?.host ?? "");
+      reply.integer(link.address?.port ?? 0);
+      reply.bulk(link.state);
+      reply.integer(link.offset);
       return;
     }
-    const followers = view?.followers.filter(({ offset }) => offset !== undefined) ?? [];
+    const followers =
+      view?.role === "master" ? view.followers.filter(({ offset }) => offset !== undefined) : [];
     reply.array(3);
     reply.bulk("master");
     reply.integer(view?.offset ?? 0);

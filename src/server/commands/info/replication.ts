@@ -1,6 +1,6 @@
 /**
  * INFO replication: the Raft leader and the progress of its followers. A node without strict
- * databases reports itself as a master without replicas.
+ * databases reports itself as a master without replicas, or as a replica after REPLICAOF.
  */
 import type { Following, Leading } from "../../clustering/replication.ts";
 import type { Line, Section } from "./section.ts";
@@ -8,7 +8,8 @@ import type { Line, Section } from "./section.ts";
 export const replication: Section = {
   title: "Replication",
   byDefault: true,
-  lines: ({ runId, clustering }) => {
+  lines: ({ runId, clustering, state: { primary } }) => {
+    if (primary !== undefined) return Object.entries(primary.info);
     const view = clustering.role;
     if (view === undefined) return [["role", "master"], ["connected_slaves", 0], ...rest(runId, 0)];
     return view.role === "master" ? leaderLines(view, runId) : followerLines(view, runId);

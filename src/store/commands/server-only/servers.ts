@@ -33,20 +33,6 @@ export const serverCommands: readonly ServerCommand[] = [
     redisServer: { way: "refused", isEndless: true, notInRing: EQUALS },
   },
   {
-    name: "replicaof",
-    arity: 3,
-    flags: ["admin"],
-    keys: NO_KEYS,
-    redisServer: { way: "refused", notInRing: EQUALS },
-  },
-  {
-    name: "slaveof",
-    arity: 3,
-    flags: ["admin"],
-    keys: NO_KEYS,
-    redisServer: { way: "refused", notInRing: EQUALS },
-  },
-  {
     name: "waitaof",
     arity: 4,
     flags: ["blocking"],

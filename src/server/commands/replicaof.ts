@@ -1,0 +1,57 @@
+// REPLICAOF and its old name SLAVEOF: make a standalone node follow a Redis or Valkey server.
+
+import type { LaterReply } from "../../engine/kernel-driver.ts";
+import { CommandError, NO_KEYS } from "../../store/commands/command.ts";
+import { readInteger } from "../../store/commands/parse.ts";
+import { EQUALS } from "../../store/commands/server-only/servers.ts";
+import type { SessionCommand } from "../session-command.ts";
+
+export const replicaof: SessionCommand = {
+  name: "replicaof",
+  arity: 3,
+  syntax: "host port",
+  flags: ["admin", "noscript", "stale", "no_async_loading"],
+  keys: NO_KEYS,
+  group: "server",
+  since: "5.0.0",
+  complexity: "O(1)",
+  summary: "Makes a standalone node a replica of a Redis or Valkey server. NO ONE promotes it.",
+  redisServer: { way: "refused", notInRing: EQUALS },
+  run({ host: { state }, args, reply, inTransaction }) {
+    const isNoOne = args.word(1) === "no" && args.word(2) === "one";
+    if (inTransaction) throw new CommandError("ERR Command not allowed inside a transaction");
+    if (state.replicaOf === undefined) {
+      throw new CommandError("ERR this node cannot be a replica: use ringlet migrate");
+    }
+    if (isNoOne) return answer(state.replicaOf(undefined));
+    const invalid = () => new CommandError("ERR Invalid master port");
+    const port = Number(readInteger(args, 2, invalid));
+    if (port < 0 || port > 65_535) throw invalid();
+    const host = args.text(1);
+    // The host is shown in INFO, where a line break would add a field.
+    if (!/^[\w.:%-]+$/.test(host)) throw new CommandError("ERR Invalid master host");
+    const { primary } = state;
+    if (
+      primary?.state === "connected" &&
+      primary.address.host === host &&
+      primary.address.port === port
+    ) {
+      reply.simple("OK Already connected to specified master");
+      return undefined;
+    }
+    return answer(state.replicaOf({ host, port }));
+  },
+};
+
+export const slaveof: SessionCommand = {
+  ...replicaof,
+  name: "slaveof",
+  since: "1.0.0",
+  summary: "The old name of REPLICAOF.",
+};
+
+const answer = (changed: Promise<void>): LaterReply =>
+  changed.then(
+    () => (reply) => reply.ok(),
+    (error: Error) => (reply) => reply.error(`ERR ${error.message}`),
+  );
