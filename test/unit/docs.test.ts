@@ -8,6 +8,7 @@ import {
   FLAGS,
   GROUP_FLAGS,
   MEMBER_FLAGS,
+  MIGRATE_FLAGS,
   PLAN_FLAGS,
   REPAIR_FLAGS,
   STATUS_FLAGS,
@@ -31,6 +32,7 @@ const FLAGS_OF_ALL = [
   GROUP_FLAGS,
   MEMBER_FLAGS,
   PLAN_FLAGS,
+  MIGRATE_FLAGS,
   REPAIR_FLAGS,
   ALL_SNAPSHOT_FLAGS,
 ];
@@ -81,7 +83,7 @@ it.each(guides)("%s names only flags that there are", (name) => {
   const page = read(name);
   const inText = [...page.matchAll(/`(--[a-z][a-z0-9-]+)/g)].map(([, flag]) => flag!);
   const commands = [
-    ...page.matchAll(/^.*\bringlet (?:serve|dev|status|ring|group|repair|snapshot)\b.*$/gm),
+    ...page.matchAll(/^.*\bringlet (?:serve|dev|status|ring|group|repair|snapshot|migrate)\b.*$/gm),
   ];
   const inCommands = commands.flatMap(([line]) => line.match(/(?<= )--[a-z][a-z0-9-]+/g) ?? []);
   const unknown = [...inText, ...inCommands].filter((flag) => !isKnown(flag));

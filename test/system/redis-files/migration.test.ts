@@ -90,7 +90,6 @@ describe("a cluster", () => {
     await source.client.call("CLIENT", "UNPAUSE");
     run = startMigration(source, target, "--replace");
     await run.shows(FOLLOWING);
-    // Short names that differ only at the end have nearby tokens, and so the same owner.
     const key = (at: number) => `${at}:of-some-owner`;
     await source.client.set(key(0), "v");
     for (let at = 0; at < 20; at++) await source.client.rename(key(at), key(at + 1));

@@ -12,8 +12,8 @@ import { shown } from "../aof/replay.ts";
 import type { Client } from "../rdb/node-connection.ts";
 import { MigrationError, oneLine, UnknownOutcome } from "./errors.ts";
 
-/** Matches temporary errors that a new copy would run into again. */
-const NO_SPACE = /^(OOM|MISCONF) /;
+/** Matches errors that isPermanent() lets a client retry, but that a new copy would not fix. */
+const LASTING = /^(OOM|MISCONF) |^ERR Dynomite: .*(different owners|hash tag)/;
 
 export class TargetWriter {
   readonly #client: Client;
@@ -74,4 +74,4 @@ export class TargetWriter {
 
 /** Returns true for a lost connection, an election or a missing quorum. */
 export const isTemporary = (error: RingletError): boolean =>
-  error.code === "UNKNOWN" || !(isPermanent(error) || NO_SPACE.test(error.message));
+  error.code === "UNKNOWN" || !(isPermanent(error) || LASTING.test(error.message));
