@@ -9,7 +9,7 @@ import type { SessionCommand } from "../session-command.ts";
 export const replicaof: SessionCommand = {
   name: "replicaof",
   arity: 3,
-  syntax: "host port",
+  syntax: "<host port | NO ONE>",
   flags: ["admin", "noscript", "stale", "no_async_loading"],
   keys: NO_KEYS,
   group: "server",

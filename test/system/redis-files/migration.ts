@@ -55,18 +55,20 @@ export const startSource = (context: TestContext, name: ServerName, ...flags: st
 /** Commands of Redis 8 and Valkey 9 that stop a migration, because nodes do not have them. */
 const UNSUPPORTED = /XNACK|XDELEX|XACKDEL|ACKED|DELREF|AGGREGATE COUNT|BYPOLYGON/;
 
-/** Valkey replicates this command with the fields that had expired too. See docs/migration.md. */
-const AMBIGUOUS = /^HPEXPIRE .* FIELDS 2/;
+/**
+ * Commands that make hash fields expire during a test. A target can differ from Valkey if such a
+ * field is written again, as docs/migration.md describes.
+ */
+const SHORT_LIVED_FIELDS = /^H.*\$t/;
 
 /** Writes to a server until the returned function is called. */
 export function startLoad(source: Port, seed: number, skipped?: RegExp): () => Promise<void> {
   const { client } = connect(source.port);
-  const workload = new Workload(
-    seed,
-    (line) => ![UNSUPPORTED, AMBIGUOUS, skipped].some((one) => one?.test(line)),
-  );
+  const filters = [UNSUPPORTED, skipped];
+  const workload = new Workload(seed, (line) => !filters.some((one) => one?.test(line)));
   let isRunning = true;
   const done = (async () => {
+    if ((await client.info("server")).includes("valkey_version")) filters.push(SHORT_LIVED_FIELDS);
     while (isRunning) await workload.run(client, 50);
   })();
   onTestFinished(() => void (isRunning = false));
