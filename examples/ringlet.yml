@@ -63,6 +63,8 @@ ringlet: # the pool name, which can be any word
   # disk_reserve: 16mb
   # strict: "" # the databases to replicate with Raft: all, or a list such as 0,1
   # accept_data_loss: no # set to yes for one start to skip damaged or missing data
+  # masterauth: "" # the password for the server that REPLICAOF follows
+  # masteruser: ""
   # maxmemory: 0
   # maxmemory_policy: noeviction
   # memory_ceiling: 4095mb

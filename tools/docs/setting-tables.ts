@@ -18,6 +18,7 @@ import {
   DEV_FLAGS,
   FLAGS,
   GROUP_FLAGS,
+  MIGRATE_FLAGS,
   REPAIR_FLAGS,
   SERVE_FLAGS,
   STATUS_FLAGS,
@@ -50,6 +51,7 @@ const OF_OTHERS: Readonly<Record<string, readonly Flag[]>> = {
   "ringlet-dev": DEV_FLAGS,
   "ringlet-status": STATUS_FLAGS,
   "ringlet-group": GROUP_FLAGS,
+  "ringlet-migrate": MIGRATE_FLAGS,
   "ringlet-repair": REPAIR_FLAGS,
   "ringlet-snapshot": ALL_SNAPSHOT_FLAGS,
 };
