@@ -68,6 +68,7 @@ export { holdStamp, observeStamp, setCountsFrequency, setNodeIndex, setNow } fro
 export { callsOf, failedOf, rejectedOf } from "./kernel/calls";
 export { digestsBuild, digestsList, digestsListed, digestsOpen, digestsRead, digestsVisited } from "./kernel/table/digests";
 export { feed, resume, scan } from "./kernel/feed";
+export { rulesAddress } from "./kernel/rules";
 export {
   changesBegin,
   changesEnd,

@@ -44,6 +44,9 @@ ringlet: # the pool name, which can be any word
   # auto_eject_hosts: true # (D) false is treated as not set
 
   # requirepass: secret # the password that clients must send
+  # aclfile: "" # path of a file with ACL users
+  # acl_pubsub_default: resetchannels # or allchannels
+  # acllog_max_len: 128
   # ticket_keys: "" # path of the keys that verify tickets
   # protected_mode: yes
   # tls_cert_file: "" # a path; if set, clients must use TLS

@@ -24,6 +24,8 @@ export const CONNECTION_NO_TOUCH: u32 = 4;
 export const CONNECTION_UNAUTHENTICATED: u32 = 8;
 /** The replies are discarded, so commands and errors are not counted. Not used in rings. */
 export const CONNECTION_UNHEARD: u32 = 16;
+/** Only the commands that the rules of the client's user allow may run (rules.ts). */
+export const CONNECTION_RESTRICTED: u32 = 32;
 
 export const CONNECTION_READ_LEVEL: u32 = 16;
 export const CONNECTION_WRITE_LEVEL: u32 = 17;

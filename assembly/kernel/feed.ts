@@ -17,6 +17,7 @@ import {
   CONNECTION_HOST,
   CONNECTION_NO_TOUCH,
   CONNECTION_RESP3,
+  CONNECTION_RESTRICTED,
   CONNECTION_UNAUTHENTICATED,
   CONNECTION_UNHEARD,
   connectionIsOfRing,
@@ -88,6 +89,7 @@ import { startsRun } from "./ring/coordinate/forward";
 import { ringOn } from "./ring/coordinate/route";
 import { MIN_ROOM, outEnd, outNext, replyErrorByte, replyErrorWith, setOutput, setProtocol } from "./reply";
 import { keyHash } from "./records/key-hash";
+import { rulesAllow } from "./rules";
 import { readyCount } from "./table/awaited";
 import { tableHint, tableHome } from "./table/table";
 
@@ -310,7 +312,7 @@ function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
     const reply = outNext;
     if (!RING && load<u32>(context, CTX_MARKS_LEFT) != 0) passMarks(context);
     let outcome = HOST;
-    if (command != 0 && !(flags & CONNECTION_HOST)) {
+    if (command != 0 && !(flags & CONNECTION_HOST) && (!(flags & CONNECTION_RESTRICTED) || rulesAllow(command, argv, argc))) {
       const hash = batchHash(context, next);
       tableHint(batchSlot(context, next));
       if (!RING) batchKnow(next);

@@ -3,6 +3,7 @@
 import { SILENT } from "../base/logger.ts";
 import { Settings } from "../base/settings/settings.ts";
 import { clientListenersOf } from "../conf/client-listeners.ts";
+import { checkUsers } from "../runtime/node/acl-source.ts";
 import { checkTlsPort } from "../runtime/node/client-ports.ts";
 import { readClusterFiles } from "../runtime/node/complete-cluster.ts";
 import { checkDataFolder } from "../runtime/node/data-folder.ts";
@@ -15,7 +16,7 @@ import { checkLogFile } from "./log.ts";
 import type { ServeOptions } from "./serve-options.ts";
 
 /**
- * Reads all key and certificate files, and checks the data directory. Rejects with
+ * Reads all key, certificate and ACL files, and checks the data directory. Rejects with
  * CannotServeError.
  */
 export async function checkFiles(options: ServeOptions): Promise<void> {
@@ -33,6 +34,7 @@ export async function checkFiles(options: ServeOptions): Promise<void> {
     if (cluster !== undefined) peerTls(all, SILENT);
     const [keys, folder] = [all.get("ticketKeysFile"), all.get("dataFolder")];
     if (keys !== "") await loadTicketKeys(keys, [], SILENT);
+    checkUsers(all);
     await loadMemberTickets(all, [], SILENT);
     if (folder !== "") checkDataFolder(folder);
   } catch (error) {

@@ -244,7 +244,7 @@ function warnOfOpenDoor(options: ServeOptions, log: Logger): void {
   const { web, settings } = options;
   const open = openAddressOf(options) ?? (web && !isLoopback(web.host) ? web : undefined);
   if (open === undefined || settings.password) return;
-  if (settings.ticketKeysFile !== undefined) return;
+  if (settings.ticketKeysFile !== undefined || settings.aclFile || settings.aclUsers) return;
   log.warn(
     settings.protectedMode === false
       ? "Anyone who can reach this address can read and change the data. Set --requirepass, or listen on 127.0.0.1."

@@ -344,7 +344,8 @@ export class ServedNode {
         introduce(client);
         return client;
       },
-      password: () => settings.get("password"),
+      // ACL rules may have replaced the password, which a trusted connection does not need.
+      password: () => (this.dispatcher.access.users?.isDefined ? "" : settings.get("password")),
       get refusal() {
         return traps.failure ?? refusal;
       },

@@ -2,6 +2,7 @@
 
 import type { IndexReader } from "../store/search/index-reader.ts";
 import type { FeedClient, FeedOutcome, KernelDriver } from "./kernel-driver.ts";
+import type { FastRules } from "./permissions/fast-rules.ts";
 import type { Transaction, WatchedKeys } from "./transaction.ts";
 
 /** The state of a client's connection that affects commands on keys. */
@@ -11,8 +12,10 @@ export interface Client extends IndexReader {
   readonly protocol: 2 | 3;
   readonly noTouch: boolean;
   readonly reads: ReadsFrom;
-  /** Whether its ticket excludes some keys or commands. */
-  readonly isRestricted: boolean;
+  /** The encoded permissions for the commands that its scripts call. Undefined if they allow all. */
+  readonly scriptPermissions: string | undefined;
+  /** The rules of a restricted user for the fast paths. */
+  readonly fastRules: FastRules | undefined;
   /** Whether its commands on strict databases are redirected to the leader with MOVED. */
   readonly isMoved: boolean;
   /** Whether its database is strict and its requests may go to the Raft log without dispatch. */

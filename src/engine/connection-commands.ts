@@ -75,6 +75,7 @@ export const PUBLISH: CommandFacts = {
   since: "2.0.0",
   complexity: "O(N + M) where N is the number of subscribers and M is the number of patterns.",
   summary: "Publishes a message to a channel and returns the number of subscribers.",
+  needs: (args) => [{ kind: "publish", name: args.text(1) }],
 };
 
 export const SPUBLISH: CommandFacts = {

@@ -77,6 +77,8 @@ export async function writeWhole(later: LaterReply, reply: RespWriter): Promise<
 export interface FeedClient {
   /** The address of the client's connection in kernel memory. */
   readonly kernelConnection: number;
+  /** The rules that the kernel checks if the connection is restricted. */
+  readonly fastRules?: { readonly bytes: Uint8Array } | undefined;
   /** The RESP version of the client's replies. */
   readonly protocol: 2 | 3;
   /** Runs one command. Writes its reply, returns a promise of it, or returns ComesAgain. */
@@ -203,6 +205,7 @@ export class KernelDriver {
     outcome.again = undefined;
     outcome.broken = false;
     this.#ring?.touch();
+    this.#loadRules(client);
     let status = kernel.feed(this.#context, client.kernelConnection, input, total);
     for (;;) {
       switch (status) {
@@ -240,8 +243,16 @@ export class KernelDriver {
         default:
           return this.#finish(client, input);
       }
+      this.#loadRules(client);
       status = kernel.resume(this.#context);
     }
+  }
+
+  /** The kernel holds the rules of one client, and the host may have changed them or fed others. */
+  #loadRules({ fastRules }: FeedClient): void {
+    if (fastRules === undefined || fastRules === this.#store.loadedRules) return;
+    this.#memory.bytes.set(fastRules.bytes, this.#kernel.rulesAddress() >>> 0);
+    this.#store.loadedRules = fastRules;
   }
 
   /**

@@ -68,6 +68,7 @@ export class Transaction {
   /** Whether any queued command has the "write" flag, and whether any has the "denyoom" flag. */
   writes = false;
   denyOom = false;
+  runsScripts = false;
 
   add(row: CommandRow, args: Arguments): void {
     if (this.broken) return;
@@ -78,6 +79,7 @@ export class Transaction {
     this.bytes += args.totalBytes;
     if (row.write) this.writes = true;
     if (row.denyOom) this.denyOom = true;
+    if (row.facts.group === "scripting") this.runsScripts = true;
   }
 
   /** Separates the commands on keys from the others. `database` is selected at the start. */

@@ -111,6 +111,8 @@ export const REQUEST_KIND = {
   searchShare: 62,
   /** Carries the values of cluster-wide settings (server/shared-settings.ts). */
   settings: 63,
+  /** Reads the ACL users, and votes on changes to them (records/voted-record.ts). */
+  users: 64,
 } as const;
 
 /**

@@ -49,6 +49,7 @@ import { type RetryHandler, Turns } from "./turns.ts";
 
 /** The ring, as its parts see it. */
 export interface RingDriver extends RingPort, PeerRequestHandlers {
+  readonly onPeerState: (() => void) | undefined;
   readonly startedAt: number;
   readonly placement: Placement;
   readonly isClosed: boolean;

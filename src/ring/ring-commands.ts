@@ -502,6 +502,6 @@ const NOTHING = new Uint8Array(0);
 const SWITCH_WAIT_MS = 2000;
 const NO_CLIENT = { database: 0, protocol: 2, noTouch: true } as const;
 
-function optionsOf({ database, protocol, noTouch }: ClientOptions) {
-  return { database, protocol, noTouch };
+function optionsOf({ database, protocol, noTouch, permissions }: ClientOptions) {
+  return { database, protocol, noTouch, permissions };
 }

@@ -76,6 +76,8 @@ export class Ring implements RingDriver {
   /** Reruns the commands that the kernel cannot complete. Set by the host's command runner. */
   onRetry: RetryHandler | undefined;
   readonly retryHandler = () => this.onRetry;
+  /** Called whenever a member has reported its state. */
+  onPeerState: (() => void) | undefined;
   /** Handlers for the requests of Dynomite peers. Set by the code that runs them for clients. */
   onPeerCommand: PeerCommandHandler | undefined;
   onPeerItem: PeerItemHandler | undefined;
@@ -207,6 +209,18 @@ export class Ring implements RingDriver {
     this.#own.catchingUp.lose(reason);
     this.#own.status.sayToAll();
     this.#own.catchingUp.begin();
+  }
+
+  /** Reports the version of this member's ACL users to the other members. */
+  announceUsers(version: number): void {
+    this.#own.status.users = version || undefined;
+    this.#own.status.sayToAll();
+  }
+
+  /** Returns the version of the ACL users that a connected member has reported. */
+  usersVersionOf({ index }: Member): number | undefined {
+    const peer = this.#own.peers.of(index);
+    return peer?.session && peer.state && (peer.state.users ?? 0);
   }
 
   /** Records that a frame could not be sent to a member, which is then notified. */

@@ -1,5 +1,5 @@
-// Authenticates clients by password or by ticket (JWT). If neither is configured, every client that
-// a listener accepts has full access.
+// Authenticates clients by password, ACL user or ticket (JWT), and applies changes of users to
+// their connections. If none is configured, every client that a listener accepts has full access.
 
 import { RingletError } from "../base/errors.ts";
 import { latin1 } from "../base/latin1.ts";
@@ -8,16 +8,18 @@ import type { Runtime } from "../base/runtime.ts";
 import { sameBytes } from "../base/same-bytes.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
+import type { CommandRow } from "../engine/command-table.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
+import { describeDenial } from "../engine/permissions/permissions.ts";
 import { hostOf } from "../link/failure.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
+import type { ArgumentReader } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
-import type { ClientState } from "./client-state.ts";
+import { type ClientState, DEFAULT_USER } from "./client-state.ts";
 import type { ClientHandle, ClientRegistry } from "./clients.ts";
 import { looksLikeTicket, type Ticket, type Tickets } from "./tickets/tickets.ts";
-
-/** The name of the only user. */
-export const USER = "default";
+import { AclLog, type DeniedAccess } from "./users/acl-log.ts";
+import type { UserDirectory } from "./users/user-directory.ts";
 
 const TEXT = new TextEncoder();
 
@@ -34,6 +36,9 @@ export interface AccessParts {
   readonly clients: ClientRegistry;
   /** Verifies tickets. Undefined if the node does not accept tickets. */
   readonly tickets: Tickets | undefined;
+  /** Formats a client as in CLIENT LIST. */
+  describe(session: ClientState): string;
+  endMonitor(session: ClientState): void;
 }
 
 /** The parts of a SessionCall that a login (AUTH or HELLO) needs. */
@@ -44,6 +49,15 @@ interface LoginCall {
 }
 
 export class Access {
+  /** Undefined until all commands have been loaded. */
+  users: UserDirectory | undefined;
+  readonly denials = new AclLog();
+  /** Called when the users have changed. */
+  readonly onUsers: (() => void)[] = [];
+  /** Clients whose change of users is in progress. */
+  readonly #changing = new Set<ClientState>();
+  /** Set while the users are pending. The promise resolves when they are current. */
+  #current: { promise: Promise<void>; resolve(): void; since: number } | undefined;
   readonly #parts: AccessParts;
   readonly #refusalLog: RepeatedLog;
   /** Clients that authenticated with a ticket. */
@@ -57,11 +71,15 @@ export class Access {
   constructor(parts: AccessParts) {
     this.#parts = parts;
     this.#refusalLog = new RepeatedLog(parts.log);
+    parts.clients.onAdd(({ session }) => {
+      if (this.isPending) session.setHostOnly("users", true);
+      if (session.authenticated && this.users?.isDefined) this.admitAs(session, DEFAULT_USER);
+    });
   }
 
   /** True if clients do not need to authenticate. */
   get isOpen(): boolean {
-    return this.#parts.tickets === undefined && this.#parts.settings.get("password") === "";
+    return this.#parts.tickets === undefined && this.#hasNoPassword;
   }
 
   /**
@@ -74,9 +92,15 @@ export class Access {
     welcome: (reply: RespWriter) => void,
   ): LaterReply | undefined {
     const text = latin1(secret);
-    if (this.#parts.tickets === undefined || !looksLikeTicket(text)) {
-      if (user !== USER || !this.#isPassword(secret)) throw wrongPassword();
-      session.admit(undefined);
+    const isOtherUser = user !== DEFAULT_USER && this.hasUser(user);
+    if (this.#parts.tickets === undefined || isOtherUser || !looksLikeTicket(text)) {
+      const name = this.#identify(user, secret);
+      if (name === undefined) {
+        const context = inTransaction ? "multi" : "toplevel";
+        this.#record(session, { reason: "auth", context, object: "AUTH", username: user });
+        throw wrongPassword();
+      }
+      this.admitAs(session, name);
       welcome(reply);
       return undefined;
     }
@@ -101,6 +125,7 @@ export class Access {
       return (reply) => reply.error(`WRONGPASS ${error.message}`);
     }
     this.tickets.accepted++;
+    if (!session.mayContinue("monitor")) this.#parts.endMonitor(session);
     const handle = this.#parts.clients.get(session.facts.id);
     if (handle !== undefined) this.#holders.add(handle);
     return welcome;
@@ -130,6 +155,7 @@ export class Access {
 
   /** Closes clients whose tickets are no longer valid, after answering their pending commands. */
   tick(): void {
+    this.users?.tick();
     const now = this.#now;
     for (const handle of this.#holders) {
       const { session } = handle;
@@ -149,12 +175,161 @@ export class Access {
     return this.#parts.runtime.now();
   }
 
-  /** Checks a password. If none is set, any password is accepted unless tickets are required. */
-  #isPassword(given: Uint8Array): boolean {
-    const password = this.#parts.settings.get("password");
-    return password === "" ? this.isOpen : sameBytes(TEXT.encode(password), given);
+  /**
+   * Returns the user that a password belongs to. A client that can send only a password may send
+   * "user:password" as the default user.
+   */
+  #identify(name: string, secret: Uint8Array): string | undefined {
+    if (this.#accepts(name, secret)) return name;
+    const colon = secret.indexOf(COLON);
+    if (name !== DEFAULT_USER || colon < 0) return undefined;
+    const named = latin1(secret.subarray(0, colon));
+    return this.#accepts(named, secret.subarray(colon + 1)) ? named : undefined;
+  }
+
+  /** Without a password, the default user accepts any password unless tickets are required. */
+  #accepts(name: string, given: Uint8Array): boolean {
+    const user = this.users?.get(name);
+    if (name !== DEFAULT_USER) return user?.accepts(given) === true;
+    if (this.#hasNoPassword) return this.isOpen && !this.#namesUser(given);
+    return (
+      user?.accepts(given) ?? sameBytes(TEXT.encode(this.#parts.settings.get("password")), given)
+    );
+  }
+
+  /** Returns true if a password has the form "user:password" with an existing user. */
+  #namesUser(secret: Uint8Array): boolean {
+    const colon = secret.indexOf(COLON);
+    return colon > 0 && this.users?.get(latin1(secret.subarray(0, colon))) !== undefined;
+  }
+
+  /** Returns true if AUTH with only this password is a mistake, because none is needed. */
+  isNeedless(secret: Uint8Array): boolean {
+    return this.isOpen && !this.#namesUser(secret);
+  }
+
+  get #hasNoPassword(): boolean {
+    const user = this.users?.get(DEFAULT_USER);
+    return user?.needsNoPassword ?? this.#parts.settings.get("password") === "";
+  }
+
+  hasUser(name: string): boolean {
+    return name === DEFAULT_USER || this.users?.get(name) !== undefined;
+  }
+
+  /** Logs a client in as an existing user. The default user of the application has no limits. */
+  admitAs(session: ClientState, name: string): void {
+    session.admit(session.isTrusted && name === DEFAULT_USER ? undefined : this.users?.get(name));
+    if (!session.mayContinue("monitor")) this.#parts.endMonitor(session);
+  }
+
+  // ---- Permissions
+
+  /**
+   * Throws a NOPERM CommandError, and records the denial, if the client may not run the command.
+   * For `isIndexChecked`, see Permissions.check().
+   */
+  require(
+    session: ClientState,
+    row: CommandRow,
+    args: ArgumentReader,
+    { isIndexChecked = false, isInScript = false } = {},
+  ): void {
+    const { permissions, transaction, ticket } = session;
+    const denial = permissions?.check(row, args, isIndexChecked);
+    if (denial === undefined) return;
+    if (ticket === undefined) {
+      const context = isInScript ? "lua" : transaction === undefined ? "toplevel" : "multi";
+      if (context === "toplevel") session.lastCommand = row.fullName;
+      this.#record(session, { ...describeDenial(denial), context, username: session.userName });
+    }
+    throw new CommandError(permissions!.errorOf(denial));
+  }
+
+  #record(session: ClientState, denied: Omit<DeniedAccess, "client">): void {
+    const { settings, describe } = this.#parts;
+    const entry = { ...denied, client: describe(session) };
+    this.denials.add(entry, Math.floor(this.#now), settings.get("aclLogEntries"));
+  }
+
+  // ---- Changes of users
+
+  /**
+   * Applies the current users to all connections. `wasUnconfirmed` is true if this member has just
+   * caught up after its start, so that earlier logins may have used outdated passwords.
+   */
+  usersChanged(wasUnconfirmed: boolean): void {
+    for (const listener of this.onUsers) listener();
+    for (const client of [...this.#parts.clients]) {
+      const { session } = client;
+      if (!session.authenticated || session.ticket !== undefined) continue;
+      if (session.isTrusted && session.userName === DEFAULT_USER) continue;
+      const user = this.users!.get(session.userName);
+      if (user === session.user && !wasUnconfirmed) continue;
+      const isLoginValid = this.hasUser(session.userName) && (!wasUnconfirmed || this.isOpen);
+      if (isLoginValid && session.update(user)) continue;
+      session.dismiss();
+      client.explain("user");
+      if (!this.#changing.has(session)) client.kill(false);
+    }
+  }
+
+  /** Runs a client's change of users. If it ends the client's own login, the reply is still sent. */
+  changeFor(session: ClientState, change: () => Promise<void>): Promise<void> {
+    const end = () => void this.#changing.delete(session);
+    this.#changing.add(session);
+    try {
+      return change().finally(end);
+    } catch (error) {
+      end();
+      throw error;
+    }
+  }
+
+  /** True while this member may have outdated users, and therefore serves no client. */
+  get isPending(): boolean {
+    return this.#current !== undefined;
+  }
+
+  setPending(isPending: boolean): void {
+    if (isPending === this.isPending) return;
+    this.#current?.resolve();
+    this.#current = undefined;
+    if (isPending) {
+      let resolve!: () => void;
+      const promise = new Promise<void>((end) => {
+        resolve = end;
+      });
+      this.#current = { promise, resolve, since: this.#parts.runtime.monotonic() };
+    }
+    for (const { session } of this.#parts.clients) {
+      session.setHostOnly("users", isPending);
+      if (!isPending && !session.authenticated && this.isOpen) this.admitAs(session, DEFAULT_USER);
+    }
+  }
+
+  /**
+   * While the users are pending, returns a promise for a client's command to wait for. Returns
+   * undefined once they have been pending for the request timeout.
+   */
+  untilCurrent(): Promise<void> | undefined {
+    if (this.#current === undefined) return undefined;
+    const { runtime, settings } = this.#parts;
+    const { promise, since } = this.#current;
+    const leftMs = since + settings.get("requestTimeoutMs") - runtime.monotonic();
+    if (leftMs <= 0) return undefined;
+    return new Promise((resolve) => {
+      const timer = runtime.after(leftMs, resolve);
+      void promise.then(() => timer.cancel()).then(resolve);
+    });
   }
 }
+
+/** The reason why a member serves no client while its users are pending. */
+export const USERS_PENDING =
+  "this member serves no client until it has confirmed its ACL users with more than half of the members";
+
+const COLON = 58;
 
 const wrongPassword = (): CommandError =>
   new CommandError("WRONGPASS invalid username-password pair or user is disabled.");

@@ -1,22 +1,24 @@
 // Checks whether a client may run a command. The checks run in the same order as in Redis.
 
 import type { Settings } from "../base/settings/settings.ts";
-import type { CommandRow } from "../engine/command-table.ts";
+import type { CommandRow, CommandTable } from "../engine/command-table.ts";
 import type { Keyspaces } from "../engine/keyspace.ts";
 import { transactionTooLong } from "../engine/transaction.ts";
 import type { Scripts } from "../scripts/scripts.ts";
-import type { Arguments } from "../store/arguments.ts";
+import { type Arguments, ListedArguments } from "../store/arguments.ts";
 import type { Backend } from "../store/backend/backend.ts";
 import { CommandError } from "../store/commands/command.ts";
+import { type Access, USERS_PENDING } from "./access.ts";
 import type { ClientState } from "./client-state.ts";
 import type { Clustering } from "./clustering/clustering.ts";
-import { requirePermission } from "./permission.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { ServerRow } from "./session-command.ts";
 
 /** The state of the node that admission depends on. */
 export interface AdmittingNode {
   readonly settings: Settings;
+  readonly access: Access;
+  readonly table: Pick<CommandTable, "get">;
   readonly state: ServingState;
   readonly keyspaces: Keyspaces<ClientState>;
   readonly backend: Backend | undefined;
@@ -33,13 +35,16 @@ export function requireAdmission(
   row: ServerRow,
   args: Arguments,
 ): void {
+  if (node.access.isPending && !session.isTrusted) {
+    throw new CommandError(`LOADING ${USERS_PENDING}; nothing was run`);
+  }
   if (!session.authenticated && !row.noAuth) {
     throw new CommandError("NOAUTH Authentication required.");
   }
-  if (session.ticket !== undefined) {
-    // Neither a backend nor the member that runs a transaction knows the client's ticket.
-    const isIndexChecked = node.backend === undefined && session.transaction === undefined;
-    requirePermission(session.ticket.grant, row, args, isIndexChecked);
+  if (session.permissions !== undefined) requirePermission(node, session, row, args);
+  const { fullName } = row;
+  if (fullName === "monitor" || fullName === "ringlet|changes" || fullName === "ringlet|sync") {
+    session.remember(fullName, row, args);
   }
   if (
     session.isSubscribed &&
@@ -64,6 +69,24 @@ export function requireAdmission(
   if (transaction.bytes + args.totalBytes <= limit) return;
   transaction.break();
   throw transactionTooLong(limit);
+}
+
+function requirePermission(
+  { access, backend, table }: AdmittingNode,
+  session: ClientState,
+  row: ServerRow,
+  args: Arguments,
+): void {
+  const { transaction } = session;
+  // Neither a backend nor the member that runs a transaction checks the indexes of a query.
+  const isIndexChecked = backend === undefined && transaction === undefined;
+  access.require(session, row, args, { isIndexChecked });
+  if (row.fullName !== "exec" || session.user === undefined) return;
+  // The user's rules may have changed since the commands were queued.
+  session.lastCommand = row.fullName;
+  for (const [index, words] of transaction?.commands.entries() ?? []) {
+    access.require(session, table.get(transaction!.names[index]!)!, new ListedArguments(words));
+  }
 }
 
 /** The commands that a RESP2 client may send while it is subscribed. */

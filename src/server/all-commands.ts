@@ -3,5 +3,10 @@
 import { commands } from "../store/commands/commands.ts";
 import type { CommandSet } from "./command-set.ts";
 import { sessionCommands } from "./session-commands.ts";
+import { Users } from "./users/users.ts";
 
-export const allCommands: CommandSet = { keyspace: commands, session: sessionCommands };
+export const allCommands: CommandSet = {
+  keyspace: commands,
+  session: sessionCommands,
+  users: (host) => new Users(host),
+};

@@ -1,15 +1,18 @@
 // Formats one client for CLIENT LIST and CLIENT INFO, with the same fields and order as Redis.
 // Fields that do not apply to Ringlet have Redis's empty values: fd=-1, redir=-1, rbs=0.
 
-import { USER } from "./access.ts";
 import type { ClientHandle } from "./clients.ts";
 import type { SessionCall } from "./session-command.ts";
 
-export function clientLine(call: SessionCall, handle: ClientHandle): string {
+/** `call` is the running command, or only the node if the line is not for a reply. */
+export function clientLine(
+  call: SessionCall | Pick<SessionCall, "host">,
+  handle: ClientHandle,
+): string {
   const { session } = handle;
   const { facts, transaction } = session;
   const now = call.host.store.now;
-  const current = session === call.session ? bytesOfCall(call) : NOT_RUNNING;
+  const current = "args" in call && session === call.session ? bytesOfCall(call) : NOT_RUNNING;
   const queued = transaction?.bytes ?? 0;
   const input = handle.pendingInputBytes + current.request;
   const fields: readonly (readonly [string, string | number])[] = [
@@ -38,7 +41,7 @@ export function clientLine(call: SessionCall, handle: ClientHandle): string {
     ["tot-mem", input + queued + handle.pendingOutputBytes],
     ["events", "r"],
     ["cmd", session.lastCommand],
-    ["user", USER],
+    ["user", session.userName],
     ["redir", -1],
     ["resp", session.protocol],
     ["lib-name", session.library],
@@ -61,7 +64,7 @@ function bytesOfCall({ args }: SessionCall): { readonly args: number; readonly r
 }
 
 /** Returns a client's flags as letters, or "N" if it has none. */
-export function flagsOf({ host }: SessionCall, handle: ClientHandle): string {
+export function flagsOf({ host }: Pick<SessionCall, "host">, handle: ClientHandle): string {
   const { session } = handle;
   let flags = "";
   if (host.clients.isWaiting(session.facts.id)) flags += "b";

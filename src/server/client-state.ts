@@ -1,8 +1,12 @@
 // The per-connection state of a client.
 
 import type { Client, NumberedWrite, ReadsFrom } from "../engine/client.ts";
+import type { CommandRow } from "../engine/command-table.ts";
+import type { FastRules } from "../engine/permissions/fast-rules.ts";
+import type { Permissions } from "../engine/permissions/permissions.ts";
 import { type Transaction, WatchedKeys } from "../engine/transaction.ts";
 import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
+import { type Arguments, ListedArguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION } from "../store/kernel/kernel.ts";
 import type { ReadableKeys } from "../store/search/index-reader.ts";
@@ -11,10 +15,23 @@ import type { Subscriber } from "./messages/subscriber.ts";
 import type { PageFeed } from "./offline/page-feed.ts";
 import type { Following } from "./pushes/change-pushes.ts";
 import type { FollowedMachines } from "./pushes/followed-machines.ts";
-import { isOfAllKeys } from "./tickets/grant.ts";
 import type { Ticket } from "./tickets/tickets.ts";
 import type { Tracker } from "./tracking/tracker.ts";
 import type { WriteSeries } from "./write-series.ts";
+
+export const DEFAULT_USER = "default";
+
+/** An ACL user, with its rules compiled. */
+export interface User {
+  readonly name: string;
+  /** Both are undefined if the user may do everything. */
+  readonly permissions: Permissions | undefined;
+  readonly fastRules: FastRules | undefined;
+  readonly needsNoPassword: boolean;
+  accepts(password: Uint8Array): boolean;
+}
+
+export type LastingCommand = "blocking" | "monitor" | "ringlet|changes" | "ringlet|sync";
 
 /** Information about a client's connection, provided by the listener. */
 export interface ConnectionInfo {
@@ -41,6 +58,8 @@ export class ClientState implements Client {
   #database = 0;
   #authenticated: boolean;
   #ticket: Ticket | undefined;
+  #user: User | undefined;
+  #lasting: Map<LastingCommand, { row: CommandRow; args: ListedArguments }> | undefined;
   #noTouch = false;
   #hostReasons = 0;
   #levels: SessionLevels | undefined;
@@ -49,6 +68,8 @@ export class ClientState implements Client {
   /** Returns true for strict databases. Undefined if there are none. */
   #isStrict: ((database: number) => boolean) | undefined;
 
+  /** True for a connection of the application that embeds the node. */
+  isTrusted = false;
   /** The values set by CLIENT SETNAME and CLIENT SETINFO. */
   name = "";
   library = "";
@@ -168,7 +189,7 @@ export class ClientState implements Client {
     return this.#hostReasons === HOST_REASONS.strict && this.#authenticated;
   }
 
-  /** True if the client may run commands. A ticket may still restrict which commands. */
+  /** True if the client may run commands. Its permissions may still restrict which commands. */
   get authenticated(): boolean {
     return this.#authenticated;
   }
@@ -178,26 +199,102 @@ export class ClientState implements Client {
     return this.#ticket;
   }
 
+  /** The client's user, if ACL rules define it. */
+  get user(): User | undefined {
+    return this.#user;
+  }
+
+  get userName(): string {
+    return this.#user?.name ?? DEFAULT_USER;
+  }
+
+  /** Identifies the login. It changes when the client logs in as someone else. */
+  get login(): Ticket | string {
+    return this.#ticket ?? this.userName;
+  }
+
+  /** Undefined if the client may run every command. */
+  get permissions(): Permissions | undefined {
+    return this.#ticket?.grant ?? this.#user?.permissions;
+  }
+
+  get fastRules(): FastRules | undefined {
+    return this.#user?.fastRules;
+  }
+
   get readableKeys(): ReadableKeys | undefined {
-    return this.#ticket?.grant.read;
+    return this.permissions;
   }
 
   get isRestricted(): boolean {
-    return this.#ticket !== undefined && !isOfAllKeys(this.#ticket.grant);
+    return this.permissions?.hasAllKeys === false;
   }
 
-  /** Marks the client as authenticated. Without a ticket, the client may run every command. */
-  admit(ticket: Ticket | undefined): void {
+  get scriptPermissions(): string | undefined {
+    const { permissions } = this;
+    return permissions?.allowsAnyScript === false ? permissions.encoded : undefined;
+  }
+
+  /** Marks the client as authenticated. With undefined, the client may run every command. */
+  admit(login: Ticket | User | undefined): void {
+    const isTicket = login !== undefined && "grant" in login;
     this.#authenticated = true;
-    // The new ticket may grant access to different keys.
-    if (ticket !== undefined) this.follow(undefined);
-    this.#ticket = ticket;
-    if (ticket !== undefined) {
-      this.followed?.keepOnly((key) => ticket.grant.read.has(key));
-      this.subscriber?.keepOnly(ticket.grant.read);
+    this.#ticket = isTicket ? login : undefined;
+    this.#user = isTicket ? undefined : login;
+    const { permissions } = this;
+    if (permissions !== undefined) {
+      // The new login may grant access to different keys.
+      this.follow(undefined);
+      this.#dropForbidden(permissions);
     }
     this.noteSubscriptions();
-    this.setHostOnly("ticket", this.isRestricted);
+    this.setHostOnly("ticket", isTicket && this.isRestricted);
+  }
+
+  /**
+   * Applies changed rules of the client's user. Returns false if they forbid a subscription or a
+   * command that is still in progress.
+   */
+  update(user: User | undefined): boolean {
+    this.#user = user;
+    this.#writeFlags();
+    if (user?.permissions === undefined) return true;
+    if (this.#dropForbidden(user.permissions)) return false;
+    return (
+      (this.#following === undefined || this.mayContinue("ringlet|changes", false)) &&
+      (this.pageFeed === undefined || this.mayContinue("ringlet|sync", false)) &&
+      this.mayContinue("blocking") &&
+      this.mayContinue("monitor")
+    );
+  }
+
+  /** Ends the subscriptions and collections that are not allowed. Returns true for a subscription. */
+  #dropForbidden(permissions: Permissions): boolean {
+    this.followed?.keepOnly((name) => permissions.meets({ kind: "read", name }));
+    return this.subscriber?.keepOnly(permissions) === true;
+  }
+
+  /** Remembers a command that outlasts its call, so that it can be checked against new rules. */
+  remember(kind: LastingCommand, row: CommandRow, args: Arguments): void {
+    this.#lasting ??= new Map();
+    this.#lasting.set(kind, { row, args: new ListedArguments(args.copy()) });
+  }
+
+  /** Remembers a blocking command until its reply is ready. */
+  noteBlocked(row: CommandRow, args: Arguments, reply: Promise<unknown>): void {
+    const forget = () => this.#lasting!.delete("blocking");
+    this.remember("blocking", row, args);
+    reply.then(forget, forget);
+  }
+
+  /**
+   * Returns false if the client's permissions forbid its last command of this kind. Returns
+   * `otherwise` if there is no such command, which is also the case after hibernation.
+   */
+  mayContinue(kind: LastingCommand, otherwise = true): boolean {
+    const command = this.#lasting?.get(kind);
+    if (command === undefined) return otherwise;
+    return this.permissions?.check(command.row, command.args) === undefined;
   }
 
   /** Marks the client as unauthenticated and ends its subscriptions. */
@@ -208,6 +305,7 @@ export class ClientState implements Client {
     this.noteSubscriptions();
     this.#authenticated = false;
     this.#ticket = undefined;
+    this.#user = undefined;
     this.setHostOnly("ticket", false);
   }
 
@@ -289,6 +387,7 @@ export class ClientState implements Client {
   #writeFlags(): void {
     let flags = 0;
     if (this.#hostReasons !== 0 || !this.#authenticated) flags |= CONNECTION.host;
+    if (this.#user?.fastRules !== undefined) flags |= CONNECTION.restricted;
     if (this.#protocol === 3) flags |= CONNECTION.resp3;
     if (this.#noTouch) flags |= CONNECTION.noTouch;
     if (!this.#authenticated) flags |= CONNECTION.unauthenticated;
@@ -322,6 +421,7 @@ export interface SessionLevels {
  * - tracking: the client uses client-side caching.
  * - disk: the disk does not accept writes.
  * - ticket: the client's ticket does not cover all keys.
+ * - users: this member may have outdated ACL users.
  * - listens: the client is subscribed in RESP2.
  * - strict: the selected database is strict.
  * - busy: a script has been running for too long.
@@ -338,6 +438,7 @@ export type HostReason =
   | "tracking"
   | "disk"
   | "ticket"
+  | "users"
   | "listens"
   | "strict"
   | "busy"
@@ -354,6 +455,7 @@ const HOST_REASONS: Readonly<Record<HostReason, number>> = {
   tracking: 8192,
   disk: 32,
   ticket: 64,
+  users: 16384,
   listens: 128,
   strict: 256,
   busy: 512,

@@ -5,6 +5,7 @@ import type { Arguments } from "../store/arguments.ts";
 import type { Command } from "../store/commands/command.ts";
 import type { MakeScripts } from "./script-commands.ts";
 import type { SessionCommand } from "./session-command.ts";
+import type { UserDirectory } from "./users/user-directory.ts";
 
 export interface CommandSet {
   readonly keyspace: readonly Command[];
@@ -13,6 +14,8 @@ export interface CommandSet {
   readonly scripts?: MakeScripts | undefined;
   /** Attaches the search engine. Undefined if search is not supported. */
   readonly search?: ((dispatcher: PartialDispatcher) => void) | undefined;
+  /** Creates the ACL users. Undefined in a partial set. */
+  readonly users?: ((dispatcher: PartialDispatcher) => UserDirectory) | undefined;
   /**
    * Loads the remaining commands on demand (see lateCommands()). Undefined if the set is complete.
    */

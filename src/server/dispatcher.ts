@@ -26,7 +26,8 @@ import { Slicer } from "../store/slices/slicer.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import { Access } from "./access.ts";
 import { requireAdmission } from "./admission.ts";
-import type { ClientState } from "./client-state.ts";
+import { clientLine } from "./client-line.ts";
+import { type ClientState, DEFAULT_USER } from "./client-state.ts";
 import { ClientRegistry } from "./clients.ts";
 import { Clustering } from "./clustering/clustering.ts";
 import type { LazyCommands } from "./command-set.ts";
@@ -97,7 +98,7 @@ export class Dispatcher implements CommandHost {
     this.settings = parts.settings;
     this.runtime = parts.runtime;
     this.log = parts.log;
-    const { keyspace, session, late, scripts, search } = parts.commands;
+    const { keyspace, session, late, scripts, search, users } = parts.commands;
     this.hasSearch = search !== undefined || late !== undefined;
     this.table = new CommandTable(keyspace, session);
     this.#late = late?.(this);
@@ -109,7 +110,18 @@ export class Dispatcher implements CommandHost {
     this.groups = parts.groups;
     this.persisted = parts.persisted;
     const { settings, runtime, log, tickets } = parts;
-    this.access = new Access({ settings, runtime, log, clients: this.clients, tickets });
+    this.access = new Access({
+      settings,
+      runtime,
+      log,
+      clients: this.clients,
+      tickets,
+      describe: (session) => {
+        const client = this.clients.get(session.id);
+        return client === undefined ? "" : clientLine({ host: this }, client);
+      },
+      endMonitor: (session) => this.monitors.leave(session),
+    });
     this.changes = parts.changes;
     this.tracking = new Tracking(this);
     this.channels = new Channels({
@@ -152,10 +164,13 @@ export class Dispatcher implements CommandHost {
     followStoreSettings(settings, parts.store);
     settings.onChange("password", () => {
       if (!this.access.isOpen) return;
-      for (const { session } of this.clients) session.admit(undefined);
+      for (const { session } of this.clients) {
+        if (!session.authenticated) this.access.admitAs(session, DEFAULT_USER);
+      }
     });
     this.scripts = scripts?.(this);
     search?.(this);
+    this.access.users = users?.(this);
     this.clustering = new Clustering({
       runtime,
       clients: this.clients,
@@ -213,10 +228,11 @@ export class Dispatcher implements CommandHost {
 
   /**
    * Runs one client command. Writes the reply or returns a promise of it. Returns ComesAgain if the
-   * command has to be loaded first.
+   * command has to be loaded first, or if this member is about to learn the current users.
    */
   execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome {
-    const missing = this.#late?.awaits(args);
+    const missing =
+      this.#late?.awaits(args) ?? (session.isTrusted ? undefined : this.access.untilCurrent());
     if (missing !== undefined) return new ComesAgain(missing);
     const later =
       session.replies === "on"
@@ -359,6 +375,8 @@ export class Dispatcher implements CommandHost {
       session.awaited = new DeferredCommand(this, session, row, args, ms);
     }
     if (reply.length !== before) this.statistics.countFailure(row, reply.view(), before);
+    if (later !== undefined && row.facts.flags.includes("blocking"))
+      session.noteBlocked(row, args, later);
     return later;
   }
 

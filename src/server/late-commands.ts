@@ -33,6 +33,7 @@ class LateCommands implements LazyCommands {
         table.take(all.keyspace, all.session);
         dispatcher.scripts = all.scripts?.(dispatcher);
         all.search?.(dispatcher);
+        dispatcher.access.users = all.users?.(dispatcher);
       },
       (error: unknown) => {
         this.#loadAll = undefined;

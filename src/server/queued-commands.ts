@@ -35,6 +35,9 @@ export class QueuedCommands {
       get protocol() {
         return session.protocol;
       },
+      get fastRules() {
+        return session.fastRules;
+      },
       closing: false,
       mustWait: false,
       mayReplyMuch: () => false,

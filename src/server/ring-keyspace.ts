@@ -2,6 +2,7 @@
 
 import { RingletError } from "../base/errors.ts";
 import { fromLatin1 } from "../base/latin1.ts";
+import { RING_FORMAT } from "../base/ring-format.ts";
 import { SettingError, type Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { CommandRow } from "../engine/command-table.ts";
@@ -33,8 +34,12 @@ import type { Member, ReplicaSet } from "../ring/placement/topology.ts";
 import type { Retry } from "../ring/quorum/host-quorums.ts";
 import type { ReplyGates } from "../ring/quorum/reply-gate.ts";
 import { waitMs } from "../ring/quorum/speculative-retry.ts";
+import {
+  VotedRecord,
+  type VotedRecordParts,
+  type VotingRing,
+} from "../ring/records/voted-record.ts";
 import type { MemberExtras, RingDescription } from "../ring/report/view.ts";
-import type { RingPort } from "../ring/ring-api.ts";
 import { RingCommands } from "../ring/ring-commands.ts";
 import type { RingCommandsParts } from "../ring/ring-commands-parts.ts";
 import type { RingSearch } from "../ring/search/ring-search.ts";
@@ -54,7 +59,7 @@ import { SharedSettings } from "./shared-settings.ts";
 import { WriteHolders } from "./write-holders.ts";
 
 /** The parts of the ring that client commands use. */
-export interface ClientsRing extends RingPort, Pick<RingLinks, "onMembers" | "tell"> {
+export interface ClientsRing extends VotingRing, Pick<RingLinks, "tell"> {
   /** The capabilities negotiated with each member. */
   readonly capabilities: Pick<MemberCapabilities, "with">;
   /** Writes stored for unavailable members (hinted handoff). */
@@ -71,7 +76,8 @@ export interface ClientsRing extends RingPort, Pick<RingLinks, "onMembers" | "te
 }
 
 /** The client state that affects commands on keys. */
-export type SessionOptions = Pick<ClientState, "database" | "protocol" | "noTouch" | "levels">;
+export type SessionOptions = Pick<ClientState, "database" | "protocol" | "noTouch" | "levels"> &
+  Partial<Pick<ClientState, "scriptPermissions">>;
 
 /** The parts that the dispatcher provides for the keyspace of the node's own table. */
 export interface KeyspaceParts extends LocalKeyspaceParts {
@@ -161,6 +167,14 @@ export class RingKeyspace extends LocalKeyspace {
     return this.commands.executorOf(this.ring.replicasOf(key));
   }
 
+  /** Creates the record that holds the cluster's ACL users. Returns undefined in proxy mode. */
+  votedRecord<T>(owner: Pick<VotedRecordParts<T>, "save" | "changed" | "veto">) {
+    if (this.#hasBackend) return undefined;
+    const { ring, runtime, settings } = this.#parts;
+    const timeoutMs = () => settings.get("requestTimeoutMs");
+    return new VotedRecord({ ...owner, ring, runtime, timeoutMs });
+  }
+
   /** Runs RINGLET MEMBER. */
   manageMembers(call: Parameters<typeof manageMembers>[0]): LaterReply | undefined {
     return manageMembers(call, this.ring.keeper);
@@ -168,10 +182,14 @@ export class RingKeyspace extends LocalKeyspace {
 
   /** The memory for a command on keys is checked by the member that runs the command. */
   override admit(client: ClientState, row: CommandRow, args: Arguments): void {
-    // The member that runs a script does not know the client's permissions.
-    if (client.isRestricted && this.store.replicated && runsScripts(row.facts)) {
+    const isChecked = runsScripts(row.facts) && client.scriptPermissions !== undefined;
+    if (
+      isChecked &&
+      this.store.replicated &&
+      !this.store.tryRingFormat(RING_FORMAT.jsonAndSearch)
+    ) {
       throw new CommandError(
-        "NOPERM scripts in a ring need a ticket for all keys and commands; nothing was run",
+        "NOPERM until all members are upgraded, scripts in a ring need permission for all keys and commands; nothing was run",
       );
     }
     this.requireDisk(client, row);
@@ -217,7 +235,7 @@ export class RingKeyspace extends LocalKeyspace {
     const routed = this.commands.run({
       name: row.fullName,
       args: words,
-      client: this.#optionsOf(client),
+      client: this.#optionsOf(client, runsScripts(row.facts)),
       after: row.write || this.#served.isEmpty ? after : this.#afterPops(client, row, words, after),
       share: () => this.#parts.shares().keysOf(client),
       readableKeys: client.readableKeys,
@@ -365,7 +383,7 @@ export class RingKeyspace extends LocalKeyspace {
     const set = owner as ReplicaSet | undefined;
     if (set === undefined) return merge([], runQueued);
     try {
-      const client = this.#optionsOf(session);
+      const client = this.#optionsOf(session, queue.runsScripts);
       const after = this.#earlier(session);
       const replies = await (owner === SEVERAL_OWNERS
         ? commands.splitTransaction(onKeys, client, after)
@@ -410,10 +428,11 @@ export class RingKeyspace extends LocalKeyspace {
     return undefined;
   }
 
-  #optionsOf(session: SessionOptions): ClientOptions {
+  #optionsOf(session: SessionOptions, runsScripts = false): ClientOptions {
     const { database, protocol, noTouch } = session;
     const { read, write } = session.levels ?? this.defaultLevels;
-    return { database, protocol, noTouch, readLevel: read, writeLevel: write };
+    const permissions = runsScripts ? session.scriptPermissions : undefined;
+    return { database, protocol, noTouch, readLevel: read, writeLevel: write, permissions };
   }
 
   /** Returns the options to use for a client that has disconnected. */

@@ -3,16 +3,16 @@
  * standalone node. Durable Objects use this to hibernate with open WebSockets.
  */
 
+import { type Grant, readGrant } from "../engine/permissions/grant.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../ring/messages/audience.ts";
 import type { ClosingReason } from "../transport/closing.ts";
-import type { ClientState } from "./client-state.ts";
+import { type ClientState, DEFAULT_USER } from "./client-state.ts";
 import type { ClientHandle } from "./clients.ts";
 import { setReplies } from "./commands/client/reply.ts";
 import { Subscriber } from "./messages/subscriber.ts";
 import { PageFeed, type SavedFeed } from "./offline/page-feed.ts";
 import type { SavedFollowing } from "./pushes/change-pushes.ts";
 import type { CommandHost } from "./session-command.ts";
-import { type Grant, readGrant } from "./tickets/grant.ts";
 import type { Ticket } from "./tickets/tickets.ts";
 import type { SavedSeries } from "./write-series.ts";
 
@@ -54,6 +54,8 @@ export interface SavedSession {
   readonly fields: Partial<Pick<ClientState, PlainField>>;
   /** The client's ticket, or the fingerprint of the password. Undefined before the login. */
   readonly login: SavedTicket | string | undefined;
+  /** The name of the ACL user, unless it is the default user. */
+  readonly user?: string | undefined;
   readonly subscriptions: Partial<Record<SubscriptionKind, string[]>> | undefined;
   readonly following: SavedFollowing | undefined;
   readonly feed: SavedFeed | undefined;
@@ -83,6 +85,7 @@ export function saveSession(
   return {
     fields: Object.fromEntries(changed.map((name) => [name, session[name]])),
     login: ticket === undefined ? password : saveTicket(ticket, prints),
+    user: session.userName === DEFAULT_USER ? undefined : session.userName,
     subscriptions: isSubscribed ? saveSubscriptions(subscriber) : undefined,
     following: following?.save(),
     feed,
@@ -92,14 +95,7 @@ export function saveSession(
 }
 
 function saveTicket({ grant, print, ...facts }: Ticket, { keys }: LoginPrints): SavedTicket {
-  const claim = {
-    read: grant.read.written,
-    write: grant.write.written,
-    groups: grant.groups.written,
-    commands: grant.commands && [...grant.commands],
-    admin: grant.isAdmin,
-  };
-  return { ...facts, key: keys.get(print)!, claim };
+  return { ...facts, key: keys.get(print)!, claim: grant.claim };
 }
 
 function saveSubscriptions({ names }: Subscriber): SavedSession["subscriptions"] {
@@ -124,7 +120,9 @@ export function restoreSession(
   if (login === undefined) session.dismiss();
   else if (typeof login === "string") {
     if (login !== prints.password) return "password";
-    session.admit(undefined);
+    const { user = DEFAULT_USER } = saved;
+    if (!host.access.hasUser(user)) return "user";
+    host.access.admitAs(session, user);
   } else {
     const ticket = restoreTicket(login, prints);
     if (ticket === undefined || !host.access.readmit(client, ticket)) return "ticket";

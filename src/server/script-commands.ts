@@ -2,6 +2,7 @@
 // call, and runs those that concern the connection or the node.
 
 import type { RespWriter } from "../codec/resp-writer.ts";
+import { ScriptPermissions } from "../engine/permissions/script-permissions.ts";
 import { REDIS_VERSION } from "../engine/versions.ts";
 import { ScriptReach } from "../ring/commands/script-reach.ts";
 import type { IsolateLimits } from "../scripts/isolate-limits.ts";
@@ -13,7 +14,6 @@ import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/commands/command.ts";
 import { ClientState } from "./client-state.ts";
 import { serveCacheRequests } from "./commands/script/ring-cache.ts";
-import { requirePermission } from "./permission.ts";
 import type { ClusterMembers } from "./pushes/members-news.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { CommandHost, ServerRow } from "./session-command.ts";
@@ -89,8 +89,11 @@ function ringLibrariesOf(
   });
 }
 
+const IN_SCRIPT = { isInScript: true };
+
 class ServerScriptHost implements ScriptHost {
   readonly #host: ScriptDispatcher;
+  readonly #permissions = new ScriptPermissions();
   /** The client state in which scripts run connection commands such as SELECT. */
   #session: ClientState | undefined;
 
@@ -109,9 +112,10 @@ class ServerScriptHost implements ScriptHost {
       const beyond = client.refusal(this.#host.ring!.ring, row.keyspace, args, database);
       if (beyond !== undefined) return beyond;
     }
-    const ticket = client instanceof ClientState ? client.ticket : undefined;
     try {
-      if (ticket !== undefined) requirePermission(ticket.grant, row, args);
+      if (client instanceof ClientState) this.#host.access.require(client, row, args, IN_SCRIPT);
+      else if (client instanceof ScriptReach)
+        this.#permissions.require(client.permissions, row, args);
       this.#host.keyspaces.guard.checkOfScript(database, row.fullName, args);
       return undefined;
     } catch (error) {
@@ -123,8 +127,9 @@ class ServerScriptHost implements ScriptHost {
   isFree(client: unknown): boolean {
     if (this.#host.state.primary !== undefined) return false;
     if (this.#host.keyspaces.all.length > 1) return false;
-    if (client instanceof ScriptReach) return client.isUnrestricted(this.#host.ring!.ring);
-    return !(client instanceof ClientState) || client.ticket === undefined;
+    if (client instanceof ScriptReach)
+      return client.permissions === undefined && client.isUnrestricted(this.#host.ring!.ring);
+    return !(client instanceof ClientState) || client.permissions === undefined;
   }
 
   isAlwaysFree(): boolean {

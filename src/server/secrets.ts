@@ -11,6 +11,8 @@ export function withoutSecrets(words: readonly string[]): string[] {
   switch (word(0)) {
     case "auth":
       return redact((index) => index >= 1);
+    case "acl":
+      return redact((index) => /^(set|get|del)user$/.test(word(1)) && index >= 2);
     case "hello":
       return redact((index) => index >= 2);
     case "migrate":

@@ -35,7 +35,6 @@ import type { MembersNews } from "./pushes/members-news.ts";
 import type { RingKeyspace } from "./ring-keyspace.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { Statistics } from "./statistics.ts";
-import type { Grant } from "./tickets/grant.ts";
 import type { Tracking } from "./tracking/tracking.ts";
 import type { WriteSeriesTable } from "./write-series.ts";
 
@@ -138,8 +137,6 @@ export interface SessionCall {
 export interface SessionCommand extends CommandFacts {
   /** The subcommands, which are selected by the first argument. */
   readonly subcommands?: readonly SessionCommand[];
-  /** Returns true if a ticket allows this call. If omitted, the command needs an admin ticket. */
-  isAllowed?(grant: Grant, args: Arguments): boolean;
   /**
    * Returns true if the call reports on all commands, so that lazily loaded commands must be loaded
    * first. Not needed for a command that is itself loaded lazily.

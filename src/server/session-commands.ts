@@ -1,6 +1,6 @@
 // The list of all session commands. To add a command, create a file in commands/ and list it here.
 
-import { acl } from "./commands/acl.ts";
+import { acl } from "./commands/acl/index.ts";
 import { auth } from "./commands/auth.ts";
 import { client } from "./commands/client/index.ts";
 import { cluster } from "./commands/cluster/index.ts";

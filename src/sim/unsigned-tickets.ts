@@ -1,6 +1,6 @@
 /** Tickets without a signature, because WebCrypto does not run in simulated time. */
 import { RingletError } from "../base/errors.ts";
-import { readGrant } from "../server/tickets/grant.ts";
+import { readGrant } from "../engine/permissions/grant.ts";
 import type { Ticket, Tickets } from "../server/tickets/tickets.ts";
 
 /** Returns a ticket. `ringlet` holds its permissions, and `expiresAt` is in ms since the epoch. */

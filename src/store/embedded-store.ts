@@ -105,6 +105,8 @@ export class EmbeddedStore implements Table {
   sparseSketchBytes = 3000;
   /** The maximum size of a reply with several values, in bytes (client-output-buffer-limit). */
   replyLimitBytes = MAX_REPLY_BYTES;
+  /** Identifies the rules of a restricted user that are in the kernel's memory. */
+  loadedRules: object | undefined;
   /** True if Database.find() counts as an access. False with CLIENT NO-TOUCH. */
   countsAccesses = true;
   /**

@@ -66,6 +66,8 @@ export const AREA = {
   topology: 0x05,
   /** The definitions and aliases of a ring's search indexes. */
   indexes: 0x06,
+  /** The ACL users, and this member's vote on them. */
+  users: 0x07,
   /** The state that a Durable Object needs after hibernation, apart from its table. */
   hibernation: 0x0a,
   /** The table's records, and the journal of changes since the records were written. */

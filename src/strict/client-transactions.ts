@@ -77,7 +77,8 @@ export class ClientTransactions {
         database,
         request: encodeRequest(args),
       }));
-      return merge(await this.run(session, { watched, commands }), runQueued);
+      const permissions = queue.runsScripts ? session.scriptPermissions : undefined;
+      return merge(await this.run(session, { watched, commands, permissions }), runQueued);
     } catch (error) {
       return (reply) => reply.raw(this.#parts.proposals.errorReplies(error, 1));
     }

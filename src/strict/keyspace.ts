@@ -2,8 +2,10 @@
  * The Keyspace of the strict databases. It runs the commands of this member's clients, through the
  * Raft log or as local reads. Any member accepts any command.
  */
+
 import { toHex } from "../base/hex.ts";
 import { latin1 } from "../base/latin1.ts";
+import { LOG_VERSION } from "../base/log-version.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { joined } from "../codec/concat.ts";
@@ -48,7 +50,7 @@ import { RequestScanner } from "./request-scanner.ts";
 import { type LogScripts, type PublishMessage, SCRIPT_READS } from "./scripts.ts";
 import { type ProposalClient, proposalOf, StrictDriver } from "./strict-driver.ts";
 import { TableCounters } from "./table-counters.ts";
-import { decodeReplies } from "./transaction.ts";
+import { decodeReplies, type StrictTransaction } from "./transaction.ts";
 import { type WaiterId, WaitingLines } from "./waiting-lines.ts";
 
 export interface DatabasesParts {
@@ -92,7 +94,7 @@ const OWN_WAY: ReadonlySet<string> = new Set(["migrate", "watch"]);
 const ON_OWN_TABLE: ReadonlySet<string> = new Set(["debug object", "debug populate"]);
 const NOBODY: ProposalClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
 const NEEDS_ALL_KEYS =
-  "NOPERM scripts in strict databases need a ticket for all keys and commands; nothing was run";
+  "NOPERM until all members are upgraded, scripts in strict databases need permission for all keys and commands; nothing was run";
 
 export class StrictKeyspace implements Keyspace {
   readonly group: StrictMember;
@@ -257,7 +259,10 @@ export class StrictKeyspace implements Keyspace {
   admit(session: Client, row: CommandRow, args: Arguments): void {
     const { fullName, facts, session: ofSession } = row;
     requireLogVersion(row, this.#parts.machine.logVersion);
-    if (facts.group === "scripting" && session.isRestricted) throw new CommandError(NEEDS_ALL_KEYS);
+    const isChecked = facts.group === "scripting" && session.scriptPermissions !== undefined;
+    if (isChecked && this.#parts.machine.logVersion < LOG_VERSION.jsonAndSearch) {
+      throw new CommandError(NEEDS_ALL_KEYS);
+    }
     const name = fullName === "debug" ? `debug ${args.word(1)}` : fullName;
     const isOnKeys = facts.keys.first !== 0 || ON_OWN_TABLE.has(name);
     if (ofSession !== undefined && isOnKeys && !OWN_WAY.has(name)) {
@@ -295,9 +300,10 @@ export class StrictKeyspace implements Keyspace {
       const query = proposalOf(session, encodeRequest(words), true);
       return this.#proposals.readInSlices({ ...query, readableKeys: session.readableKeys });
     }
-    return numbered === undefined
+    const permissions = row.facts.group === "scripting" ? session.scriptPermissions : undefined;
+    return numbered === undefined && permissions === undefined
       ? this.#runWords(session, words, isRead, row.facts.readsClock)
-      : this.#runOnce(session, words, numbered);
+      : this.#runAsTransaction(session, words, { once: numbered, permissions });
   }
 
   /** See BlockedParts.attempt(). */
@@ -359,12 +365,19 @@ export class StrictKeyspace implements Keyspace {
     return laterBytes(Promise.resolve(this.#proposals.perform(proposal)));
   }
 
-  /** Runs a numbered write at most once. A repeated write gets the original reply. */
-  async #runOnce(session: Client, words: readonly Uint8Array[], once: NumberedWrite): LaterReply {
+  /**
+   * Runs a command that carries more than a plain proposal can: the number of a write that runs at
+   * most once, or the permissions for a script.
+   */
+  async #runAsTransaction(
+    session: Client,
+    words: readonly Uint8Array[],
+    extra: Pick<StrictTransaction, "once" | "permissions">,
+  ): LaterReply {
     try {
       const { database } = session;
       const commands = [{ database, request: encodeRequest(words) }];
-      const [answer] = (await this.#transactions.run(session, { once, commands }))!;
+      const [answer] = (await this.#transactions.run(session, { ...extra, commands }))!;
       return (reply) => reply.raw(answer!);
     } catch (error) {
       return (reply) => reply.raw(this.#proposals.errorReplies(error, 1));

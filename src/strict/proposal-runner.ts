@@ -102,6 +102,7 @@ export class ProposalRunner {
       database: 0,
       noTouch: false,
       readableKeys: undefined as Proposal["readableKeys"],
+      permissions: undefined as StrictTransaction["permissions"],
       closing: false,
       mustWait: false,
       mayReplyMuch: () => false,
@@ -134,6 +135,7 @@ export class ProposalRunner {
     this.#sharesReplies = !this.#isHeard || transaction?.once !== undefined;
     // Do not serve blocked clients in the middle of a proposal.
     waits.hold(true);
+    this.#client.permissions = transaction?.permissions;
     try {
       if (transaction !== undefined) yield* this.#runTransaction(proposal, transaction, take);
       else if (proposal.isEviction === true) yield* this.#evict(proposal, take);
@@ -141,6 +143,7 @@ export class ProposalRunner {
     } finally {
       waits.hold(false);
       this.#run = undefined;
+      this.#client.permissions = undefined;
     }
     // The type checker does not see that the feed sets it.
     const missing = this.#missing as Missing | undefined;

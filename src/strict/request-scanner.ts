@@ -3,7 +3,9 @@
  * are complete commands on keys, sent as arrays of bulk strings or as simple inline commands. The
  * scanner examines only lengths and command names, and leaves all other requests to the dispatcher.
  */
+
 import { fromLatin1 } from "../base/latin1.ts";
+import { allowsKey, type FastRule, type FastRules } from "../engine/permissions/fast-rules.ts";
 import { inlineRequest } from "./inline-request.ts";
 import { RequestHead } from "./request-head.ts";
 
@@ -11,6 +13,7 @@ import { RequestHead } from "./request-head.ts";
 interface Known extends Omit<PlainCommand, "name"> {
   /** The name in lower case. */
   readonly name: Uint8Array;
+  readonly text: string;
   readonly next: Known | undefined;
 }
 
@@ -72,6 +75,7 @@ export class RequestScanner {
       const hash = hashOf(bytes, 0, bytes.length);
       this.#known.set(hash, {
         name: bytes,
+        text: name,
         writes,
         readsClock,
         runsLua,
@@ -84,9 +88,9 @@ export class RequestScanner {
 
   /**
    * Scans the requests from offset `from`. `maxBulkBytes` limits arguments, and must be at least
-   * 99.
+   * 99. With `rules`, the scan stops at a command that they do not allow.
    */
-  scan(bytes: Uint8Array, from: number, maxBulkBytes: number): void {
+  scan(bytes: Uint8Array, from: number, maxBulkBytes: number, rules?: FastRules): void {
     if (bytes !== this.#bytes) {
       const { buffer } = bytes;
       if (buffer !== this.#buffer) this.#view = new DataView(buffer);
@@ -125,6 +129,8 @@ export class RequestScanner {
         }
       }
       if (known === undefined) break;
+      if (rules !== undefined && !this.#isAllowed(rules.byName.get(known.text), bytes, at, argc))
+        break;
       if (known !== running) {
         if (known.isEnabled?.() === false) break;
         running = known;
@@ -149,6 +155,18 @@ export class RequestScanner {
     this.count = count;
     this.writes = anyWrites;
     this.#runCount = runs;
+  }
+
+  /** Checks the keys of a command whose arguments start at `from`. `argc` is 0 if it is inline. */
+  #isAllowed(rule: FastRule | undefined, bytes: Uint8Array, from: number, argc: number): boolean {
+    if (rule === undefined || argc === 0 || argc > rule.most) return false;
+    for (let index = 1, at = from; index < argc && index <= rule.last; index++) {
+      at = this.#endOfArgument(bytes, at, bytes.length);
+      if (at < 0) return false;
+      const isKey = (index - 1) % rule.step === 0;
+      if (isKey && !allowsKey(rule, bytes, this.#at, at - 2 - this.#at)) return false;
+    }
+    return true;
   }
 
   /** Adds the commands of the last scan to their call counters. */

@@ -4,6 +4,7 @@
  * script, under an instruction limit. In both versions the time and the random numbers derive from
  * the log.
  */
+
 import { fromLatin1 } from "../base/latin1.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
 import type { Logger } from "../base/logger.ts";
@@ -20,6 +21,7 @@ import {
 } from "../engine/connection-commands.ts";
 import type { CrossDatabaseGuard } from "../engine/cross-database-guard.ts";
 import { encodeRequest } from "../engine/kernel-driver.ts";
+import { ScriptPermissions } from "../engine/permissions/script-permissions.ts";
 import { REDIS_VERSION } from "../engine/versions.ts";
 import {
   FUNCTION_ACTIONS,
@@ -237,7 +239,12 @@ export const SCRIPTS_IN_LOG: ReadonlySet<string> = new Set([
 /** The read-only subcommands of SCRIPT and FUNCTION. */
 export const SCRIPT_READS: ReadonlySet<string> = new Set(["exists", "show", ...FUNCTION_READS]);
 
+/** Returns the permissions that the running transaction carries (see ProposalRunner). */
+const permissionsOf = (client: unknown): string | undefined =>
+  (client as { readonly permissions?: string | undefined } | undefined)?.permissions;
+
 class LogCommands implements ScriptHost {
+  readonly #permissions = new ScriptPermissions();
   readonly #table = new CommandTable(commands, [ECHO, PING, PUBLISH, SELECT, SPUBLISH, TIME]);
   readonly #guard: CrossDatabaseGuard;
   readonly #publish: PublishMessage;
@@ -260,15 +267,8 @@ class LogCommands implements ScriptHost {
     return this.#table.findFrom(args, 0);
   }
 
-  /**
-   * Permissions need no check here: StrictKeyspace.admit() refuses scripts from restricted clients.
-   */
-  refusal(
-    _client: unknown,
-    { fullName, facts }: CommandRow,
-    args: Arguments,
-    database: number,
-  ): string | undefined {
+  refusal(client: unknown, row: CommandRow, args: Arguments, database: number): string | undefined {
+    const { fullName, facts } = row;
     const supervisor = this.#supervisor;
     const isSmallHash = LISTS_HASH.has(fullName) && !this.#isLarge(database, args);
     if (!isSmallHash && !isRepeatable(fullName, facts)) supervisor.unrepeatable();
@@ -277,6 +277,7 @@ class LogCommands implements ScriptHost {
       supervisor.note("seed", fromLatin1(String(this.#store.types.randomState())));
     }
     try {
+      this.#permissions.require(permissionsOf(client), row, args);
       requireLogVersion({ fullName, facts }, this.#store.logVersion);
       this.#guard.checkOfScript(database, fullName, args);
       return undefined;
@@ -293,8 +294,8 @@ class LogCommands implements ScriptHost {
     return entry !== 0 && table.type(entry) === "hash" && (table.value(entry)[0]! & LARGE) !== 0;
   }
 
-  isFree(): boolean {
-    return true;
+  isFree(client: unknown): boolean {
+    return permissionsOf(client) === undefined;
   }
 
   /** All other commands pass through refusal() at each call. */

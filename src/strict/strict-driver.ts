@@ -92,7 +92,7 @@ export class StrictDriver implements RequestDriver {
     const bytes = joined(parts);
     let at = 0;
     while (!client.mustWait) {
-      scanner.scan(bytes, at, databases.maxBulkBytes);
+      scanner.scan(bytes, at, databases.maxBulkBytes, session.fastRules);
       const { end, count, writes } = scanner;
       if (end === at || (writes && (isMoved || !databases.hasFreeMemory(end - at)))) break;
       const proposal = proposalOf(

@@ -11,6 +11,7 @@
  *                2: the series to resume, and the series to start if that one is unknown
  *                3: the number and member of a client with a blocking command
  *                4: the step of an offline page's device, from log version 3 on
+ *     then       absent, or the encoded permissions for scripts, from log version 4 on
  *
  * The result is a 0 byte if a watched key has changed and nothing ran. Otherwise it is a 1 byte and
  * a list: the reply to each command or, for `watch`, the versions of the keys. For a device, the
@@ -35,6 +36,8 @@ export interface StrictTransaction {
   readonly waiter?: WaiterId | undefined;
   /** See DeviceTable. */
   readonly device?: DeviceStep | undefined;
+  /** The encoded permissions of a restricted client, for the commands that its scripts call. */
+  readonly permissions?: string | undefined;
 }
 
 export function encodeTransaction({
@@ -46,6 +49,7 @@ export function encodeTransaction({
   resume,
   waiter,
   device,
+  permissions,
 }: Partial<StrictTransaction>): Uint8Array {
   const writer = new FieldWriter().u32(watched.length);
   for (const { database, key, version } of watched) writer.u8(database).bytes(key).text(version);
@@ -59,6 +63,8 @@ export function encodeTransaction({
   else if (resume !== undefined) writer.u8(2).text(resume.name).text(resume.fresh);
   else if (waiter !== undefined) writer.u8(3).integer(waiter.number).text(waiter.member);
   else if (device !== undefined) writeDeviceStep(writer.u8(4), device);
+  else if (permissions !== undefined) writer.u8(0);
+  if (permissions !== undefined) writer.text(permissions);
   return writer.done();
 }
 
@@ -72,23 +78,28 @@ export function decodeTransaction(bytes: Uint8Array): StrictTransaction {
     watch: several(placed),
     release: several(placed),
   };
+  const extra = readExtra(reader);
+  return { ...all, ...extra, ...(!reader.isAtEnd && { permissions: reader.text() }) };
+}
+
+function readExtra(reader: FieldReader): Partial<StrictTransaction> {
   switch (reader.isAtEnd ? 0 : reader.u8()) {
     case 1: {
       const number = reader.integer();
-      return { ...all, once: { number, series: reader.text() } };
+      return { once: { number, series: reader.text() } };
     }
     case 2: {
       const name = reader.text();
-      return { ...all, resume: { name, fresh: reader.text() } };
+      return { resume: { name, fresh: reader.text() } };
     }
     case 3: {
       const number = reader.integer();
-      return { ...all, waiter: { number, member: reader.text() } };
+      return { waiter: { number, member: reader.text() } };
     }
     case 4:
-      return { ...all, device: readDeviceStep(reader) };
+      return { device: readDeviceStep(reader) };
     default:
-      return all;
+      return {};
   }
 }
 

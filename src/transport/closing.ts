@@ -17,6 +17,7 @@ export const CLOSINGS = {
   full: { code: 1013, text: "too many clients are connected" },
   ticket: { code: 3000, text: "the ticket is refused, or has expired" },
   password: { code: 3000, text: "the password has changed" },
+  user: { code: 3000, text: "the user was deleted, or has lost a permission" },
   idle: { code: 3008, text: "nothing was sent for too long" },
 } as const satisfies Readonly<Record<string, Closing>>;
 

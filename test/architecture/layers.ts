@@ -42,7 +42,12 @@ const PLATFORM_LAYERS: ReadonlySet<string> = new Set(["runtime", "adapters", "cl
 const NARROW_LAYERS: Readonly<Record<string, readonly string[]>> = { raft: ["raft", "base"] };
 
 /** Runtime-neutral npm packages, which a neutral layer may import. */
-const NEUTRAL_PACKAGES: ReadonlySet<string> = new Set(["msgpackr/pack", "porter2", "yaml"]);
+const NEUTRAL_PACKAGES: ReadonlySet<string> = new Set([
+  "@noble/hashes/sha2.js",
+  "msgpackr/pack",
+  "porter2",
+  "yaml",
+]);
 
 export function layerOf(path: string): string {
   return path.split("/")[0]!;

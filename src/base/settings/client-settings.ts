@@ -12,6 +12,45 @@ export const CLIENT_SETTINGS = {
     description:
       "Password that clients must send with AUTH or HELLO before any other command. If empty, no password is required.",
   },
+  aclFile: {
+    type: "text",
+    default: "",
+    secret: false,
+    flag: "aclfile",
+    redisNames: ["aclfile"],
+    atRunTime: false,
+    description:
+      "File with ACL users, in the format of Redis. ACL LOAD reads it again, and ACL SAVE writes it. Once a cluster has users, they take precedence over the file.",
+  },
+  aclUsers: {
+    type: "text",
+    default: "",
+    secret: true,
+    atRunTime: false,
+    description:
+      "ACL users as the text of an ACL file, instead of --aclfile. The user lines of a redis.conf set it.",
+  },
+  aclPubsubDefault: {
+    type: "choice",
+    default: "resetchannels",
+    choices: ["resetchannels", "allchannels"],
+    flag: "acl-pubsub-default",
+    redisNames: ["acl-pubsub-default"],
+    atRunTime: true,
+    isClusterWide: true,
+    description: "Whether a new ACL user may use no Pub/Sub channel or all of them.",
+  },
+  aclLogEntries: {
+    type: "integer",
+    unit: "",
+    default: 128,
+    min: 0,
+    max: 10_000,
+    flag: "acllog-max-len",
+    redisNames: ["acllog-max-len"],
+    atRunTime: true,
+    description: "Maximum number of entries in ACL LOG.",
+  },
   ticketKeysFile: {
     type: "text",
     default: "",

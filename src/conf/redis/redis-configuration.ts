@@ -86,7 +86,7 @@ export function readRedisConfiguration(sources: Sources, files: ConfFiles): Redi
     directives.refuse("dir", `cannot be used: ${whyNoDirectory}; create it, or correct the path`);
   }
   // Redis changes its working directory to `dir`, so its other paths are relative to `dir`.
-  for (const name of ["unixsocket", "logfile", ...TLS_FILES] as const) {
+  for (const name of ["unixsocket", "logfile", "aclFile", ...TLS_FILES] as const) {
     const path = directives.values[name];
     if (path) directives.values[name] = files.resolve(dir, path);
   }
@@ -248,7 +248,13 @@ class Directives {
         warn: (message) => this.#findings.warn(at, name, `${spelled(name, at)} ${message}`),
         ignore: (part) => this.#ignore(`${name} (${part})`, at),
       });
+      const { aclUsers = "" } = this.values;
       Object.assign(this.values, read);
+      if (read.aclUsers !== undefined) {
+        // Users add up. Blank lines give each user the line number that it has in the file.
+        const blank = Math.max(aclUsers === "" ? 0 : 1, at.line - aclUsers.split("\n").length);
+        this.values.aclUsers = aclUsers + "\n".repeat(blank) + read.aclUsers;
+      }
       for (const set of Object.keys(read)) this.#sources.set(set as ValueName, directive);
     } catch (error) {
       if (!(error instanceof BadValue)) throw error;

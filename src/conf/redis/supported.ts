@@ -193,6 +193,15 @@ export const SUPPORTED: Readonly<Record<string, DirectiveRule>> = {
   appenddirname: (values) => ({ appenddirname: fileName(values) }),
   appendfilename: (values) => ({ appendfilename: fileName(values) }),
   save,
+  user: (values) => {
+    if (values.length === 0) throw new BadValue("needs the name of a user, and its rules");
+    if (values.some((value) => /[\r\n]/.test(value) || /^[<>].*\s/.test(value))) {
+      throw new BadValue(
+        "has a password with white space, or a line break: give the password as #<SHA-256>",
+      );
+    }
+    return { aclUsers: `user ${values.join(" ")}` };
+  },
   "maxmemory-policy": evictionPolicy,
   "notify-keyspace-events": keyspaceEvents,
   "client-output-buffer-limit": outputLimits,

@@ -20,13 +20,6 @@ const REPLICA: Unsupported = {
     "Ringlet cannot start as a replica. To follow a Redis server, send REPLICAOF to the running node, or use ringlet migrate. To replicate between Ringlet nodes, use --peers",
 };
 
-const USERS: Unsupported = {
-  severity: "error",
-  harmless: EMPTY,
-  advice:
-    "Ringlet has no ACL users. Use requirepass for one password, or --ticket-keys for permissions per client",
-};
-
 const MIN_REPLICAS: Unsupported = {
   severity: "error",
   harmless: /^0$/,
@@ -49,15 +42,17 @@ const PEER_TLS: Unsupported = {
 export const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
   replicaof: REPLICA,
   slaveof: REPLICA,
-  user: USERS,
-  aclfile: USERS,
-  "tls-auth-clients-user": { ...USERS, harmless: /^off$/i },
+  "tls-auth-clients-user": {
+    severity: "error",
+    harmless: /^off$/i,
+    advice: "a client certificate does not select a user. Have clients log in with AUTH",
+  },
   "min-replicas-to-write": MIN_REPLICAS,
   "min-slaves-to-write": MIN_REPLICAS,
   "rename-command": {
     severity: "error",
     advice:
-      "the command would stay available under its own name. To restrict what clients can run, use --ticket-keys",
+      "the command would stay available under its own name. To restrict what clients can run, use ACL users",
   },
   "cluster-enabled": {
     severity: "error",
@@ -139,13 +134,13 @@ export const TUNING: ReadonlySet<string> = new Set(
     proc-title-template server-cpulist server_cpulist set-proc-title shutdown-on-sigint
     shutdown-on-sigterm shutdown-timeout use-exit-on-panic watchdog-period`,
     // Connections.
-    `acl-pubsub-default availability-zone bind-source-addr client-default-resp
+    `availability-zone bind-source-addr client-default-resp
     max-new-connections-per-cycle max-new-tls-connections-per-cycle maxmemory-clients mptcp
     rdma-bind rdma-completion-vector rdma-port rdma-rx-size socket-mark-id tcp-backlog
     tls-client-cert-file tls-client-key-file tls-client-key-file-pass tls-dh-params-file
     tls-prefer-server-ciphers tls-session-cache-size tls-session-cache-timeout tls-session-caching`,
     // Logs and statistics.
-    `acllog-max-len hide-user-data-from-log key-memory-histograms log-format log-timestamp-format
+    `hide-user-data-from-log key-memory-histograms log-format log-timestamp-format
     slowlog-entry-max-argc slowlog-entry-max-string-len syslog-enabled syslog-facility
     syslog-ident`,
     // Memory and encodings.

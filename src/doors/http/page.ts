@@ -79,6 +79,8 @@ export interface StatsSource {
    */
   readonly askServer?: (() => Promise<string | undefined>) | undefined;
   readonly state: ServingState;
+  /** `isPending` is true while the member may have outdated ACL users. */
+  readonly access?: { readonly isPending: boolean };
   readonly timeoutFactor: TimeoutFactor;
   readonly log: Logger;
   readonly loadConsole?: (() => Promise<ConsoleHandler>) | undefined;

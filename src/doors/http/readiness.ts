@@ -1,5 +1,7 @@
 /** Implements /readyz, which reports whether the node can serve clients and, if not, why. */
+
 import type { TroubledServer } from "../../ring/report/view.ts";
+import { USERS_PENDING } from "../../server/access.ts";
 import type { StatsSource } from "./page.ts";
 import { text } from "./responses.ts";
 
@@ -52,6 +54,7 @@ const STARTS = "LOADING ";
 function whyNotReadyInCluster(source: StatsSource): string | undefined {
   const { ring, settings } = source;
   if (ring?.refusal !== undefined) return ring.refusal;
+  if (source.access?.isPending) return `users: ${USERS_PENDING}`;
   // If no backend accepts writes, stay ready: no other member is better, and clients can still read
   // and free memory.
   if (ring?.trouble !== undefined && (!ring.trouble.answersReads || ring.trouble.isOutdone)) {

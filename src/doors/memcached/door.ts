@@ -92,6 +92,11 @@ export class MemcachedDoor implements MemcachedOwner {
     return this.#open.all;
   }
 
+  /** Closes all connections, because this member has learned that the cluster has ACL users. */
+  disconnectAll(): void {
+    for (const connection of [...this.#open.all]) connection.kill(false);
+  }
+
   /** Accepts a client, or refuses it with an error reply. */
   accept(stream: ByteStream): void {
     const refusal = this.#refusal(stream);
@@ -139,8 +144,11 @@ export class MemcachedDoor implements MemcachedOwner {
   }
 
   #refusal(stream: ByteStream): string | undefined {
-    const { limits } = this.#parts;
+    const { limits, dispatcher } = this.#parts;
     if (this.#open.isDraining) return "the node is shutting down";
+    if (dispatcher.access.isPending || dispatcher.access.users?.isDefined) {
+      return "the cluster has ACL users, and the memcached protocol cannot log in";
+    }
     if (this.#open.all.size >= limits.maxClients) return "max number of clients reached";
     if (limits.protectedMode && !isLoopback(stream.remoteAddress)) {
       return "this node answers only clients on its own machine, since the memcached protocol has no password. Set --protected-mode no if only trusted machines can reach it, or connect from loopback.";

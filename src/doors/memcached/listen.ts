@@ -26,10 +26,11 @@ export async function listenMemcached(
       "a node with a Redis backend cannot serve memcached clients: leave out --memcached-listen, or set data_store: embedded",
     );
   }
-  enforcePasswordRule(node.settings, isRelayed ? "data_store: 1" : "--memcached-listen");
+  enforcePasswordRule(dispatcher, isRelayed ? "data_store: 1" : "--memcached-listen");
   let port = 0;
   const door = new MemcachedDoor({ node, dispatcher, codec, limits, port: () => port });
   served.addDoor(door);
+  dispatcher.access.onUsers.push(() => door.disconnectAll());
   addMemcachedMetrics(metrics, door, isRelayed);
   const listener = await listen(
     (stream) => door.accept(served.held(stream)),

@@ -1,13 +1,14 @@
-// The memcached protocol has no passwords or tickets, so a node that requires either must not serve
-// it.
+// The memcached protocol has no passwords, users or tickets, so a node that has any of them must
+// not serve it.
 
-import { SettingError, type Settings } from "../../base/settings/settings.ts";
+import { SettingError } from "../../base/settings/settings.ts";
+import type { CommandHost } from "../../server/session-command.ts";
 
 /**
- * Throws SettingError if a password or ticket keys are set, and rejects any later attempt to set a
- * password. `servedBy` names the option that enabled memcached, for the message.
+ * Throws SettingError if a password, users or ticket keys are set, and rejects any later attempt to
+ * set a password or to define users. `servedBy` names the option that enabled memcached, for the message.
  */
-export function enforcePasswordRule(settings: Settings, servedBy: string): void {
+export function enforcePasswordRule({ settings, access }: CommandHost, servedBy: string): void {
   const check = (password: string): void => {
     if (password === "") return;
     throw new SettingError(
@@ -21,6 +22,15 @@ export function enforcePasswordRule(settings: Settings, servedBy: string): void 
       "ticketKeysFile",
       `memcached clients cannot send tickets, so ${servedBy} would be open to everyone: leave out --ticket-keys or ${servedBy}`,
     );
+  }
+  if (access.users?.isDefined) {
+    throw new SettingError(
+      "aclFile",
+      `ACL users are defined, but memcached clients cannot log in, so ${servedBy} would be open to everyone: delete the users or leave out ${servedBy}`,
+    );
+  }
+  if (access.users !== undefined) {
+    access.users.veto = `serves memcached clients, which cannot log in. Restart it without ${servedBy}`;
   }
   settings.onChange("password", check);
 }

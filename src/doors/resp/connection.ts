@@ -64,6 +64,10 @@ export class RespConnection
     this.kernelConnection = session.kernelConnection;
   }
 
+  get fastRules(): ClientState["fastRules"] {
+    return this.session.fastRules;
+  }
+
   get protocol(): 2 | 3 {
     return this.session.protocol;
   }

@@ -147,12 +147,14 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       connectedAt: known?.connectedAt ?? this.now(),
       probePeer: stream.probePeer,
     };
+    const { access } = this.dispatcher;
     const session = new ClientState(
       this.#node.store,
       kernelConnection,
       facts,
-      isTrusted || this.dispatcher.access.isOpen,
+      isTrusted || (access.isOpen && !access.isPending),
     );
+    session.isTrusted = isTrusted;
     const served = this.#serve(stream, session);
     const connection = new RespConnection(this, served, session, !isTrusted);
     this.#open.add(connection);

@@ -3,7 +3,9 @@
  * HTTP, and as RESP over a WebSocket. Each request and each WebSocket is a client of the RESP door,
  * so the same rules, limits and password apply.
  */
+
 import { RingletError } from "../../base/errors.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -35,6 +37,8 @@ export interface WebDoorParts {
   readonly log: Logger;
   /** Returns true if clients need neither a password nor a ticket. */
   readonly isOpen: () => boolean;
+  /** Returns true if ACL users are defined. */
+  readonly hasUsers: () => boolean;
   /** Hands a client to the RESP door. Returns its connection, unless the door refuses it. */
   readonly accept: (stream: ByteStream) => RespConnection | undefined;
 }
@@ -186,7 +190,9 @@ export class WebDoor {
     let answer: WebAnswer | undefined;
     try {
       const bearer = /^Bearer +(\S+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
-      const token = bearer ?? target.token;
+      // Without users, Basic credentials can only be meant for a reverse proxy.
+      const basic = this.#parts.hasUsers() ? basicCredentials(request.headers) : undefined;
+      const token = bearer ?? target.token ?? basic;
       // Queue the commands before the door accepts the client, so that they receive the reason if
       // it refuses.
       const known = token === undefined ? undefined : reply(connection, ["AUTH", token]);
@@ -252,6 +258,12 @@ const PREFLIGHT = {
 /** Returns the CORS headers that let a page from this origin read the response. */
 function sharedWith(origin: string | null): Record<string, string> {
   return origin === null ? {} : { "access-control-allow-origin": origin, vary: "origin" };
+}
+
+/** Returns "user:password" from HTTP Basic authentication. */
+function basicCredentials(headers: Headers): Uint8Array | undefined {
+  const encoded = /^Basic +([A-Za-z0-9+/]+)=*$/i.exec(headers.get("authorization") ?? "")?.[1];
+  return encoded === undefined || encoded.length % 4 === 1 ? undefined : fromLatin1(atob(encoded));
 }
 
 /** Returns the path and query of a URL. */

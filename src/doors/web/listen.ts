@@ -46,5 +46,6 @@ export function webDoor(served: ServedNode, codec: ClientCodec, isTrusted: boole
     maxBodyBytes: isTrusted ? Infinity : settings.get("webMessageBytes"),
     accept: (stream) => served.accept(stream, isTrusted),
     isOpen: () => dispatcher.access.isOpen,
+    hasUsers: () => dispatcher.access.users?.isDefined === true,
   });
 }

@@ -12,6 +12,8 @@ export interface ClientOptions {
   readonly noTouch: boolean;
   readonly readLevel: ConsistencyLevel;
   readonly writeLevel: ConsistencyLevel;
+  /** The encoded permissions of a restricted client, for the commands that its scripts call. */
+  readonly permissions?: string | undefined;
 }
 
 /** Call.client of a command that may wait for other members, unlike one in MULTI or in a script. */

@@ -54,10 +54,10 @@ export class EmbeddedCopy implements OwnCopy {
   }
 
   /** Returns the keys that a script may access, or undefined if the command is not a script. */
-  #reachOf({ found, keys, set, options: { database, level } }: OwnCommand) {
+  #reachOf({ found, keys, set, options: { database, level, permissions } }: OwnCommand) {
     if (!found.isScript) return undefined;
     const route = (key: Uint8Array) => this.#parts.port.replicasOf(key);
-    return new ScriptReach({ route, set, keys, database, level });
+    return new ScriptReach({ route, set, keys, database, level, permissions });
   }
 
   transaction({

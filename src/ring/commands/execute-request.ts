@@ -2,6 +2,7 @@
 // runs them.
 //
 //   u8 kind   u8 database   u8 level   u8 FLAG bits, and the number of relays in bits 4 and 5
+//   with FLAG.permissions: text permissions
 //   kinds that write: u64 counter   text run ID of the sender   text expected run ID of the executor
 //
 //   kind             the rest of the request                          the response
@@ -29,6 +30,8 @@ export interface RequestOptions extends RunOptions {
   readonly relays?: number | undefined;
   /** Asks the executor of a write for its newest stamp. Needs ring format 3. */
   readonly wantsStamp?: boolean | undefined;
+  /** The encoded permissions of a restricted client, for the commands that its scripts call. Needs ring format 3. */
+  readonly permissions?: string | undefined;
 }
 
 /** Identifies a write, so that its executor runs it once however often it is sent. */
@@ -85,7 +88,14 @@ export const MAX_RELAYS = 3;
 const RELAYS_SHIFT = 4;
 
 const KINDS = ["", "read", "write", "transaction", "versions", "readRuns", "writeRuns"] as const;
-const FLAG = { resp3: 1, noTouch: 2, retry: 4, isOfDatacenter: 8, wantsStamp: 64 } as const;
+const FLAG = {
+  resp3: 1,
+  noTouch: 2,
+  retry: 4,
+  isOfDatacenter: 8,
+  wantsStamp: 64,
+  permissions: 128,
+} as const;
 
 export function encodeExecute(request: ExecuteRequest): Uint8Array {
   const { options } = request;
@@ -99,9 +109,11 @@ export function encodeExecute(request: ExecuteRequest): Uint8Array {
         (options.noTouch ? FLAG.noTouch : 0) |
         (options.isOfDatacenter ? FLAG.isOfDatacenter : 0) |
         (options.wantsStamp ? FLAG.wantsStamp : 0) |
+        (options.permissions === undefined ? 0 : FLAG.permissions) |
         ((options.relays ?? 0) << RELAYS_SHIFT) |
         (id?.isRetry ? FLAG.retry : 0),
     );
+  if (options.permissions !== undefined) writer.text(options.permissions);
   if (id !== undefined) writer.u64(id.counter).text(id.epoch).text(id.executorEpoch);
   switch (request.kind) {
     case "read":
@@ -144,6 +156,7 @@ export function decodeExecute(body: Uint8Array): ExecuteRequest {
     noTouch: (flags & FLAG.noTouch) !== 0,
     ...((flags & FLAG.isOfDatacenter) !== 0 && { isOfDatacenter: true }),
     ...((flags & FLAG.wantsStamp) !== 0 && { wantsStamp: true }),
+    ...((flags & FLAG.permissions) !== 0 && { permissions: reader.text() }),
     ...(relays !== 0 && { relays }),
   };
   const request = readRest(reader, kind, options, (flags & FLAG.retry) !== 0);

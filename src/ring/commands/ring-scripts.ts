@@ -42,8 +42,14 @@ export class RingScripts {
     const found = commands.find(words)!;
     const [part, other] = partsOf(found.command, words, (key) => port.replicasOf(key));
     if (other !== undefined) throw crossOwner(found.name, port.topology.hashTag !== undefined);
-    const { database, protocol, noTouch, readLevel, writeLevel } = client;
-    const options = { database, protocol, noTouch, level: found.writes ? writeLevel : readLevel };
+    const { database, protocol, noTouch, readLevel, writeLevel, permissions } = client;
+    const options = {
+      database,
+      protocol,
+      noTouch,
+      permissions,
+      level: found.writes ? writeLevel : readLevel,
+    };
     const command = { found, args: words, keys: part?.keys ?? [], options };
     const set = part?.set ?? ownersOfAll(port);
     if (set === undefined) return embedded.write({ ...command, set }).result;

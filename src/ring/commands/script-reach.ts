@@ -25,6 +25,8 @@ export interface ScriptReachParts {
   readonly keys: readonly Uint8Array[];
   readonly database: number;
   readonly level: ConsistencyLevel;
+  /** The encoded permissions of a restricted client, for the commands that its scripts call. */
+  readonly permissions?: string | undefined;
 }
 
 export class ScriptReach {
@@ -34,6 +36,10 @@ export class ScriptReach {
   constructor(parts: ScriptReachParts) {
     this.#parts = parts;
     this.#named = new Set(parts.keys.map((key) => latin1(key)));
+  }
+
+  get permissions(): string | undefined {
+    return this.#parts.permissions;
   }
 
   /** Returns true if the script may use every key, so that its commands need no check. */

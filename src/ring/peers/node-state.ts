@@ -74,6 +74,8 @@ export interface NodeState {
   readonly postponesFormat: boolean;
   /** True if the node's runtime cannot run scripts. */
   readonly lacksLua: boolean;
+  /** The version of the ACL users that the node holds. Undefined if it has none. */
+  readonly users?: number | undefined;
 }
 
 /**
@@ -127,6 +129,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     format = RING_FORMAT.initial,
     postponesFormat,
     lacksLua,
+    users,
   } = json as Record<string, unknown>;
   if (typeof epoch !== "string" || epoch.length > MAX_EPOCH_LENGTH) return undefined;
   if (typeof runId !== "string" || runId.length > MAX_EPOCH_LENGTH) return undefined;
@@ -160,6 +163,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     format: format as number,
     postponesFormat: postponesFormat === true,
     lacksLua: lacksLua === true,
+    users: Number.isSafeInteger(users) ? (users as number) : undefined,
   };
 }
 

@@ -49,6 +49,7 @@ export interface PeerEventsParts {
     readonly topology: Topology;
     readonly epoch: string;
     readonly isClosed: boolean;
+    readonly onPeerState: (() => void) | undefined;
     readonly antiEntropy: Pick<AntiEntropy, "hear" | "pausedWith"> | string;
   };
   readonly runtime: Runtime;
@@ -301,6 +302,7 @@ export class PeerEvents implements LinkEvents {
     const before = peer.state;
     peer.state = state;
     this.#parts.format.heard(peer);
+    ring.onPeerState?.();
     if (this.#epochs.heard(peer, state)) {
       status.sayToAll();
       this.#parts.touch();

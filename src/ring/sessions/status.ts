@@ -49,6 +49,8 @@ interface Brought {
 }
 
 export class Status {
+  /** The value of NodeState.users. */
+  users: number | undefined;
   readonly #parts: StatusParts;
   /** The members that have not yet been notified that frames for them were dropped. */
   readonly #dropped = new Set<number>();
@@ -151,6 +153,7 @@ export class Status {
       format: this.#parts.format.current,
       postponesFormat: this.#parts.format.isPostponed,
       lacksLua: store.scripts === undefined,
+      users: this.users,
     };
   }
 }

@@ -29,6 +29,7 @@ export function createNode(options: CreateEdgeNodeOptions): Promise<EdgeNode>;
  * - DATA_*, DISK_*, LMDB_MISSING: the data directory cannot be used.
  * - TLS_*: a certificate or key cannot be used.
  * - TICKET_KEYS_*, TICKETS_BEHIND: the ticket keys cannot be used.
+ * - BAD_ACL_FILE: the configured ACL users cannot be used.
  * - ENTROPY_*: the snapshot options are invalid.
  * - BACKEND_LISTEN: `memcachedListen` was combined with a memcached backend.
  * - Other codes: the cluster configuration is invalid, or the node cannot join the cluster.

@@ -346,6 +346,10 @@ async function startNode(given: NodeOptions): Promise<Node> {
     const { scripts } = served.dispatcher;
     if (scripts) await data?.persistFunctions(scripts);
     if (data) await served.dispatcher.ring?.search?.catalog.persistIn(data.persistence);
+    if (!isLight) {
+      const { openUsers } = await import("./acl-source.ts");
+      await openUsers(served.dispatcher, data?.persistence);
+    }
     await node.start();
     await strict?.group.start();
     await data?.begun();
@@ -452,6 +456,8 @@ function isSimple(options: NodeOptions, settings: Settings): boolean {
   return (
     others.every((other) => other === undefined) &&
     settings.get("dataFolder") === "" &&
+    settings.get("aclFile") === "" &&
+    settings.get("aclUsers") === "" &&
     settings.get("strictDatabases") === ""
   );
 }

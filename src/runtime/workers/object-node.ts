@@ -19,6 +19,8 @@ import { allCommands } from "../../server/all-commands.ts";
 import type { CommandSet } from "../../server/command-set.ts";
 import { logSkippedKeys } from "../../server/tickets/keys.ts";
 import { Tickets } from "../../server/tickets/tickets.ts";
+import { sourceOfLines } from "../../server/users/acl-file.ts";
+import { usersOf } from "../../server/users/users.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
 import type { ValueFormat } from "../../store/rdb/value-format.ts";
 import type { ByteStream } from "../../transport/stream.ts";
@@ -144,6 +146,10 @@ export async function start(
       await persistFunctions(engine, persistence);
     }
     await served.dispatcher.ring?.search?.catalog.persistIn(persistence);
+    await usersOf(served.dispatcher).open(
+      persistence,
+      sourceOfLines(node.settings.get("aclUsers")),
+    );
     await node.start();
     const door = await new Promise<WebDoor>((resolve, reject) => {
       const listen = async (opened: WebDoor) => {

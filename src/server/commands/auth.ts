@@ -1,7 +1,7 @@
-// AUTH: authenticates with the password or a ticket. The only user is "default".
+// AUTH: authenticates with a password or a ticket.
 
 import { CommandError, NO_KEYS, syntaxError } from "../../store/commands/command.ts";
-import { USER } from "../access.ts";
+import { DEFAULT_USER } from "../client-state.ts";
 import type { SessionCommand } from "../session-command.ts";
 
 export const auth: SessionCommand = {
@@ -13,15 +13,15 @@ export const auth: SessionCommand = {
   group: "connection",
   since: "1.0.0",
   complexity: "O(N) where N is the length of the password.",
-  summary: 'Authenticates with the password or a ticket. The optional username must be "default".',
+  summary: 'Authenticates as a user, by default as "default", or with a ticket.',
   ofConnection: true,
   isForAnyTicket: true,
   redisServer: { way: "local" },
   run(call) {
     const { host, args } = call;
     if (args.length > 3) throw syntaxError();
-    if (args.length === 2 && host.access.isOpen) throw noPassword();
-    const user = args.length === 3 ? args.text(1) : USER;
+    if (args.length === 2 && host.access.isNeedless(args.view(1))) throw noPassword();
+    const user = args.length === 3 ? args.text(1) : DEFAULT_USER;
     const secret = args.view(args.length - 1);
     return host.access.login(call, { user, secret }, (reply) => reply.ok());
   },

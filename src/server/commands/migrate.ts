@@ -1,7 +1,7 @@
 // MIGRATE: parses the arguments and starts the transfer, which ../migration.ts implements.
 
 import type { LaterReply } from "../../engine/kernel-driver.ts";
-import type { Arguments } from "../../store/arguments.ts";
+import type { ArgumentReader, Arguments } from "../../store/arguments.ts";
 import { CommandError, syntaxError } from "../../store/commands/command.ts";
 import { readInteger } from "../../store/commands/parse.ts";
 import type { Migrate, Migration } from "../migration.ts";
@@ -29,8 +29,11 @@ export const migrate: SessionCommand = {
         "it would remove keys from one backend only, and the other replicas would restore them. Read keys with DUMP, write them with RESTORE, and delete them with DEL",
     },
   },
-  // Requires an admin ticket, because the node would connect to any address that the client names.
-  isAllowed: () => false,
+  needs: (args) =>
+    keysOf(args).flatMap((index) => [
+      { kind: "read", name: args.text(index) },
+      { kind: "write", name: args.text(index) },
+    ]),
   run({ host, session, args, inTransaction }) {
     const migration = readMigration(args, session.database);
     if (inTransaction) {
@@ -53,10 +56,21 @@ async function answer(moved: ReturnType<Migrate>): LaterReply {
   };
 }
 
+/** Returns the indexes of the keys, without validating the other arguments. */
+function keysOf(args: ArgumentReader): number[] {
+  for (let at = 6; at < args.length; at++) {
+    const word = args.word(at);
+    if (word === "auth") at += 1;
+    else if (word === "auth2") at += 2;
+    else if (word === "keys")
+      return Array.from({ length: args.length - at - 1 }, (_, i) => at + 1 + i);
+  }
+  return [3];
+}
+
 function readMigration(args: Arguments, database: number): Migration {
   let [copies, replaces] = [false, false];
   let password: Uint8Array[] = [];
-  let keys = [args.bytes(3)];
   for (let at = 6; at < args.length; at++) {
     const word = args.word(at);
     const left = args.length - 1 - at;
@@ -70,7 +84,6 @@ function readMigration(args: Arguments, database: number): Migration {
           "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string",
         );
       }
-      keys = Array.from({ length: left }, (_, index) => args.bytes(at + 1 + index));
       break;
     } else throw syntaxError();
   }
@@ -82,7 +95,7 @@ function readMigration(args: Arguments, database: number): Migration {
     to: { host: args.text(1), port },
     toDatabase,
     database,
-    keys,
+    keys: keysOf(args).map((index) => args.bytes(index)),
     copies,
     replaces,
     password,

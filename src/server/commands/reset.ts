@@ -1,6 +1,7 @@
 // RESET: restores the initial state of a connection, except for the values set by CLIENT SETINFO.
 
 import { NO_KEYS } from "../../store/commands/command.ts";
+import { DEFAULT_USER } from "../client-state.ts";
 import { defaultLevels } from "../default-levels.ts";
 import type { SessionCommand } from "../session-command.ts";
 import { setReplies } from "./client/reply.ts";
@@ -37,7 +38,7 @@ export const reset: SessionCommand = {
     session.isMoved = false;
     setLevels(call, defaultLevels(host.settings));
     setReplies(session, "on");
-    if (host.access.isOpen) session.admit(undefined);
+    if (host.access.isOpen) host.access.admitAs(session, DEFAULT_USER);
     else session.dismiss();
     reply.simple("RESET");
   },

@@ -1,10 +1,12 @@
 /**
  * A Pub/Sub subscriber: its subscriptions, and the buffered messages that it has not been sent yet.
  */
+
 import { concat } from "../../codec/concat.ts";
+import type { Permissions } from "../../engine/permissions/permissions.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../ring/messages/audience.ts";
+import type { Need } from "../../store/commands/needs.ts";
 import type { PushedClient } from "../pushes/pushes.ts";
-import type { KeyNames } from "../tickets/key-names.ts";
 import type { Tape } from "./tape.ts";
 
 /** The connection that a subscriber's messages are written to. */
@@ -24,12 +26,10 @@ interface SubscribedAt {
   unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void;
 }
 
-/**
- * Returns true if a ticket allows a subscription. A channel needs read permission for the key of
- * the same name.
- */
-export const maySubscribe = (read: KeyNames, kind: SubscriptionKind, name: string): boolean =>
-  kind === "pattern" ? read.hasAllThatFit(name) : read.has(name);
+export const subscriptionNeed = (kind: SubscriptionKind, name: string): Need => ({
+  kind: kind === "pattern" ? "psubscribe" : "subscribe",
+  name,
+});
 
 export class Subscriber {
   readonly client: SubscribedClient;
@@ -56,15 +56,20 @@ export class Subscriber {
     this.#channels = channels;
   }
 
-  /** Drops the subscriptions that `read` does not allow, or all of them if it is undefined. */
-  keepOnly(read: KeyNames | undefined): void {
+  /**
+   * Drops the subscriptions that `permissions` do not allow, or all of them if it is undefined.
+   * Returns true if it has dropped any.
+   */
+  keepOnly(permissions: Pick<Permissions, "meets"> | undefined): boolean {
+    let hasDropped = false;
     for (const kind of SUBSCRIPTION_KINDS) {
       for (const name of this.names[kind]) {
-        if (read === undefined || !maySubscribe(read, kind, name)) {
-          this.#channels.unsubscribe(this, kind, name);
-        }
+        if (permissions?.meets(subscriptionNeed(kind, name))) continue;
+        this.#channels.unsubscribe(this, kind, name);
+        hasDropped = true;
       }
     }
+    return hasDropped;
   }
 
   get isActive(): boolean {

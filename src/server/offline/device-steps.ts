@@ -1,9 +1,11 @@
 /** Parses and runs the requests of an offline page that concern its device. */
+
 import { latin1 } from "../../base/latin1.ts";
 import { type DeviceStep, devicesOf } from "../../store/changes/devices.ts";
 import { DEVICE_ID, SYNC_ERROR } from "../../store/changes/sync-protocol.ts";
 import { CommandError } from "../../store/commands/command.ts";
 import { readInteger } from "../../store/commands/parse.ts";
+import { DEFAULT_USER } from "../client-state.ts";
 import type { SessionCall } from "../session-command.ts";
 
 /** Throws CommandError if this connection or its database cannot serve an offline page now. */
@@ -35,7 +37,9 @@ export function readStep({ host, session, args }: SessionCall): DeviceStep {
   if (!DEVICE_ID.test(id)) {
     throw new CommandError("ERR the ID of a device must have 16 to 64 letters, digits, - or _");
   }
-  const subject = session.ticket?.subject;
+  const subject =
+    session.ticket?.subject ??
+    (session.userName === DEFAULT_USER ? undefined : { user: session.userName });
   return {
     id,
     // JSON escapes the unpaired surrogates that UTF-8 could not store.

@@ -7,7 +7,6 @@ import { Arguments } from "../../store/arguments.ts";
 import { type DeviceStep, devicesOf } from "../../store/changes/devices.ts";
 import { CommandError, syntaxError, wrongArity } from "../../store/commands/command.ts";
 import { whyNotReplayable } from "../../store/commands/replayable.ts";
-import { requirePermission } from "../permission.ts";
 import { runTransaction } from "../run-transaction.ts";
 import type { ServerRow, SessionCall } from "../session-command.ts";
 import { readCount, readStep, requireSync } from "./device-steps.ts";
@@ -72,7 +71,7 @@ function requireReplayable({ host, session }: SessionCall, args: Arguments): Ser
       `ERR '${row.fullName}' cannot be part of an offline write, because ${reason}. Nothing was run`,
     );
   }
-  if (session.ticket !== undefined) requirePermission(session.ticket.grant, row, args);
+  host.access.require(session, row, args);
   return row;
 }
 

@@ -47,7 +47,7 @@ interface FeedHost extends ScanHost {
 interface FeedSession {
   readonly id: number;
   readonly authenticated: boolean;
-  readonly ticket: Ticket | undefined;
+  readonly login: Ticket | string;
   pageFeed: PageFeed | undefined;
 }
 
@@ -75,7 +75,7 @@ export class PageFeed {
   readonly #host: FeedHost;
   readonly #session: FeedSession;
   readonly #client: PushedClient;
-  readonly #ticket: Ticket | undefined;
+  readonly #login: Ticket | string;
   readonly #store: EmbeddedStore;
   readonly #share: PageShare;
   readonly #device: string;
@@ -111,7 +111,7 @@ export class PageFeed {
     this.#host = host;
     this.#session = session;
     this.#client = host.clients.get(session.id)!;
-    this.#ticket = session.ticket;
+    this.#login = session.login;
     this.#store = store!;
     this.#share = { database, prefixes, maxBytes };
     this.#device = device;
@@ -198,9 +198,9 @@ export class PageFeed {
 
   /** False if the connection no longer has the permissions with which the feed was started. */
   get #isAllowed(): boolean {
-    const { authenticated, ticket } = this.#session;
-    if (!authenticated || ticket !== this.#ticket) return false;
-    return ticket === undefined || this.#host.runtime.now() < ticket.expiresAt;
+    const { authenticated, login } = this.#session;
+    if (!authenticated || login !== this.#login) return false;
+    return typeof login === "string" || this.#host.runtime.now() < login.expiresAt;
   }
 
   /** Takes the names of changed keys from the change log. */

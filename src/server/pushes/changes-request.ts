@@ -1,6 +1,6 @@
 // Parses the arguments of RINGLET CHANGES.
 
-import type { Arguments } from "../../store/arguments.ts";
+import type { ArgumentReader } from "../../store/arguments.ts";
 import type { FollowedKeys } from "../../store/changes/followers.ts";
 import { syntaxError } from "../../store/commands/command.ts";
 
@@ -12,11 +12,11 @@ export interface ChangesRequest {
 }
 
 /** Returns true for RINGLET CHANGES OFF. */
-export const endsFollowing = (args: Arguments): boolean =>
+export const endsFollowing = (args: ArgumentReader): boolean =>
   args.length === 3 && args.word(2) === "off";
 
 /** Parses the request. Throws CommandError on a syntax error. */
-export function readChangesRequest(args: Arguments, database: number): ChangesRequest {
+export function readChangesRequest(args: ArgumentReader, database: number): ChangesRequest {
   const keys: Uint8Array[] = [];
   const prefixes: Uint8Array[] = [];
   let from: string | undefined;

@@ -5,7 +5,7 @@
  */
 import { decodeBase64Url } from "../../base/base64.ts";
 import { RingletError } from "../../base/errors.ts";
-import { type Grant, readGrant } from "./grant.ts";
+import { type Grant, readGrant } from "../../engine/permissions/grant.ts";
 import { readTicketKeys, type TicketAlgorithm, type TicketKey } from "./keys.ts";
 
 /** A verified ticket. */

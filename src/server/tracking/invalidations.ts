@@ -123,10 +123,12 @@ export class Invalidations {
 
   #write(to: RespWriter): void {
     if (this.#isFlush) writeMessage(to, undefined);
-    const { ticket } = this.#client.session;
+    const { permissions } = this.#client.session;
     for (const [prefix, queued] of this.#keys) {
-      // A ticket must not reveal the names of keys that it cannot read.
-      const keys = [...queued].filter((key) => ticket?.grant.read.has(key) !== false);
+      // A client must not learn the names of keys that it cannot read.
+      const keys = [...queued].filter(
+        (name) => permissions?.meets({ kind: "read", name }) !== false,
+      );
       if (prefix === undefined) for (const key of keys) writeMessage(to, [key]);
       else if (keys.length !== 0) writeMessage(to, keys);
     }

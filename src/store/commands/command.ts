@@ -2,11 +2,12 @@
 // errors.
 
 import type { RingFormatName } from "../../base/ring-format.ts";
-import type { Arguments } from "../arguments.ts";
+import type { ArgumentReader, Arguments } from "../arguments.ts";
 import type { Database, Key } from "../database.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import type { LongReply, LongWork } from "../slices/steps.ts";
 import type { WaitRequest } from "../waits/wait-request.ts";
+import type { Need } from "./needs.ts";
 import type { DynomiteFacts, RedisServerFacts } from "./other-engines.ts";
 
 /** The context of a running command. A command writes exactly one reply, or throws CommandError. */
@@ -201,6 +202,11 @@ export interface CommandFacts {
    * public information.
    */
   readonly isForAnyTicket?: true;
+  /**
+   * Returns what the command accesses, if that does not follow from its keys and flags. Any ticket
+   * that meets these needs allows the command.
+   */
+  needs?(args: ArgumentReader): readonly Need[];
   /** MULTI does not queue the command. */
   readonly isRunInMulti?: true;
 }
@@ -217,10 +223,10 @@ export interface Command extends CommandFacts {
   /** The index of the cursor argument, for commands such as HSCAN that iterate over one key. */
   readonly cursor?: number;
   /** Returns the glob pattern of the keys that the command lists, if it has no key arguments. */
-  pattern?(args: Arguments): string;
+  pattern?(args: ArgumentReader): string;
   /** Returns glob patterns for the keys that the command reads in addition to its key arguments. */
-  patterns?(args: Arguments): readonly string[];
-  /** The command reads one search index. The engine checks its prefixes against the ticket. */
+  patterns?(args: ArgumentReader): readonly string[];
+  /** The command reads one search index. The engine checks its prefixes against the permissions. */
   readonly readsIndex?: true;
   /** The subcommands, one of which the first argument must name. */
   readonly subcommands?: readonly Command[];

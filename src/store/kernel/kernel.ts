@@ -59,6 +59,8 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
   connectionClose(connection: number): void;
   feed(context: number, connection: number, input: number, length: number): number;
   resume(context: number): number;
+  /** Returns the address of the rules for a restricted connection (assembly/kernel/rules.ts). */
+  rulesAddress(): number;
   scan(context: number, connection: number, input: number, length: number): number;
 
   hostFind(database: number, key: number, length: number, touch: number): number;
@@ -235,6 +237,7 @@ export const CONNECTION = {
   noTouch: 4,
   unauthenticated: 8,
   unheard: 16,
+  restricted: 32,
 } as const;
 
 /**

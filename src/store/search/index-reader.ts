@@ -1,7 +1,7 @@
 // Only the search engine knows which keys an index covers when a query runs. So the engine checks
-// the client's ticket, which every mode passes along with the query.
+// the client's permissions, which every mode passes along with the query.
 
-/** The keys that a ticket allows a client to read. */
+/** The keys that a client may read. */
 export interface ReadableKeys {
   /** Returns true if the client may read every key with this prefix. */
   hasAllFrom(prefix: string): boolean;
@@ -9,6 +9,6 @@ export interface ReadableKeys {
 
 /** What the engine reads from Call.client. */
 export interface IndexReader {
-  /** Undefined if the client has no ticket. */
+  /** Undefined if the client is not restricted. */
   readonly readableKeys?: ReadableKeys | undefined;
 }

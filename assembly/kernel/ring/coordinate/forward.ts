@@ -5,8 +5,9 @@
 
 import { countLarge, failCall, uncountCall } from "../../calls";
 import { argument, argumentLength } from "../../commands/command";
-import { CONNECTION_GATE, GATE_EXECUTED, GATE_HOST_NEXT } from "../../connection";
+import { CONNECTION_GATE, CONNECTION_RESTRICTED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT } from "../../connection";
 import { CTX_CONSUMED, CTX_END, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_LEVEL, CTX_RUN_WRITES } from "../../context";
+import { rulesAllow } from "../../rules";
 import { COMMANDS_COORDINATED, incrementCounter } from "../counters";
 import { ARRAY_MARKER, commandArgc, commandArgv, commandEnd, isRead, keysEnd, keyStep, MAX_RUN_ARGUMENTS, readCommand } from "../execute/run-reader";
 import { client, noteWritten, readLevel, writeLevel } from "./client";
@@ -59,6 +60,7 @@ export function gatherRun(context: u32): void {
   while (count < MAX_RUN_COMMANDS) {
     const command = readCommand(at, end);
     if (command == 0) break;
+    if (connectionFlags(client) & CONNECTION_RESTRICTED && !rulesAllow(command, commandArgv, commandArgc)) break;
     const next = groupOfCommand(command, commandArgv, commandArgc);
     if (count != 0 && (next != group || (!mayMix && isRead(command) == writes))) break;
     group = next;

@@ -5,7 +5,6 @@ import { ownValue } from "../../../base/own-value.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
 import { parseInteger } from "../../../store/commands/parse.ts";
 import { DATABASES } from "../../../store/kernel/kernel.ts";
-import { USER } from "../../access.ts";
 import { flagsOf, secondsBetween } from "../../client-line.ts";
 import type { ClientHandle } from "../../clients.ts";
 import type { SessionCall } from "../../session-command.ts";
@@ -95,9 +94,9 @@ const NEGATABLE: Readonly<Record<string, FilterReader>> = {
     if (!TYPES.includes(type)) throw new CommandError(`ERR Unknown client type '${value}'`);
     return ({ session }) => type === (session.subscriber?.isActive ? "pubsub" : "normal");
   },
-  user(value) {
-    if (value !== USER) throw new CommandError(`ERR No such user '${value}'`);
-    return () => true;
+  user(value, _name, { host }) {
+    if (!host.access.hasUser(value)) throw new CommandError(`ERR No such user '${value}'`);
+    return ({ session }) => session.userName === value;
   },
   db(value, name) {
     const database = readNumber(value, name);

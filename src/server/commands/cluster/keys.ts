@@ -2,10 +2,12 @@
  * CLUSTER KEYSLOT, COUNTKEYSINSLOT and GETKEYSINSLOT. Keys are not indexed by slot, so the last two
  * scan all keys. Other clients keep running during the scan.
  */
+
 import { latin1 } from "../../../base/latin1.ts";
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { CommandError } from "../../../store/commands/command.ts";
+import { READS_ALL } from "../../../store/commands/needs.ts";
 import { readInteger } from "../../../store/commands/parse.ts";
 import { keySlot, SLOTS } from "../../clustering/key-slot.ts";
 import { scannedKeys } from "../../clustering/scanned-keys.ts";
@@ -46,6 +48,7 @@ export const countkeysinslot: SessionCommand = ofCluster(
 export const getkeysinslot: SessionCommand = ofCluster(
   {
     name: "getkeysinslot",
+    needs: () => [READS_ALL],
     arity: 4,
     syntax: "slot count",
     since: "3.0.0",

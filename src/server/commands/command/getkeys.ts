@@ -1,10 +1,11 @@
 // COMMAND GETKEYS and GETKEYSANDFLAGS: extract the keys from a command's arguments.
 
 import { type CommandRow, fitsArity } from "../../../engine/command-table.ts";
-import { CommandError, type KeyRange } from "../../../store/commands/command.ts";
+import { keyFlagsOf } from "../../../engine/permissions/key-flags.ts";
+import { keyIndexesOf } from "../../../engine/permissions/needs-of.ts";
+import { CommandError } from "../../../store/commands/command.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { COMMAND } from "./family.ts";
-import { keyFlagsOf } from "./key-flags.ts";
 
 export const getkeys: SessionCommand = subcommand(
   COMMAND,
@@ -62,19 +63,9 @@ function findKeys({ host, args }: SessionCall): { row: CommandRow; keys: readonl
   if (!fitsArity(facts, length)) {
     throw new CommandError("ERR Invalid number of arguments specified for command");
   }
-  const found =
-    movable === undefined
-      ? rangeOf(facts.keys, length)
-      : movable(Array.from({ length }, (_, index) => args.text(START + index)));
-  if (found.length === 0) throw noKeys();
-  return { row, keys: found.map((index) => START + index) };
-}
-
-function rangeOf({ first, last, step }: KeyRange, length: number): number[] {
-  const end = last < 0 ? length + last : last;
-  const keys: number[] = [];
-  for (let i = first; i <= end; i += step) keys.push(i);
-  return keys;
+  const keys = keyIndexesOf(row, args, START);
+  if (keys.length === 0) throw noKeys();
+  return { row, keys };
 }
 
 const noKeys = () => new CommandError("ERR The command has no key arguments");

@@ -2,9 +2,9 @@
 
 import { fromLatin1 } from "../../../base/latin1.ts";
 import type { CommandRow } from "../../../engine/command-table.ts";
+import { categoriesOf } from "../../../engine/permissions/categories.ts";
 import { syntaxError } from "../../../store/commands/command.ts";
 import { Glob } from "../../../store/commands/glob.ts";
-import { categoriesOf } from "../../categories.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { COMMAND } from "./family.ts";
 

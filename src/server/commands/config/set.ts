@@ -5,9 +5,11 @@ import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { SettingError } from "../../../base/settings/settings.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { CommandError, syntaxError } from "../../../store/commands/command.ts";
+import { DEFAULT_USER } from "../../client-state.ts";
 import { FixedParameter, type Parameter } from "../../config-parameters.ts";
 import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "../../messages/event-classes.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
+import { replyAfterChange } from "../../users/change-reply.ts";
 import { CONFIG, findParameter } from "./family.ts";
 
 export const set: SessionCommand = subcommand(
@@ -45,7 +47,12 @@ export const set: SessionCommand = subcommand(
       const warning = parameter.warning?.(textAfter(call, i));
       if (warning !== undefined) host.log.warn(warning);
     }
-    return shareSettings(call, changes);
+    const { password } = changes;
+    const { users } = host.access;
+    if (password === undefined || users?.get(DEFAULT_USER) === undefined)
+      return shareSettings(call, changes);
+    void host.ring?.sharedSettings?.share(changes);
+    return replyAfterChange(call, () => users.setDefaultPassword(password));
   },
 );
 

@@ -32,6 +32,7 @@ export const info: SessionCommand = {
   complexity: "O(N) where N is the number of clients and of commands.",
   summary: "Reports the node's state and statistics, for the given sections or the default ones.",
   dangerous: true,
+  needs: () => [],
   redisServer: { way: "info" },
   dynomite: { isPassedOn: true },
   needsAllCommands: (args) => sectionsIn(args).some((name) => OF_ALL_COMMANDS.has(name)),
@@ -39,6 +40,16 @@ export const info: SessionCommand = {
     reply.verbatim("txt", infoText(host, sectionsIn(args), session));
   },
 };
+
+/** What client libraries need to know. A ticket without `admin` gets no other fields. */
+const PUBLIC_FIELDS: ReadonlySet<string> = new Set([
+  "redis_version",
+  "redis_mode",
+  "loading",
+  "role",
+  "maxmemory_policy",
+  "cluster_enabled",
+]);
 
 const OF_ALL_COMMANDS: ReadonlySet<string> = new Set(["commandstats", "all", "everything"]);
 
@@ -56,12 +67,16 @@ export function infoText(
 ): string {
   const names = new Set(asked.length === 0 ? ["default"] : asked);
   const all = names.has("all") || names.has("everything");
+  const isLimited = session?.ticket?.grant.isAdmin === false;
   const byDefault = names.has("default");
   return SECTIONS.filter(
     (section) => all || (byDefault && section.byDefault) || names.has(section.title.toLowerCase()),
   )
     .map((section) => {
-      const lines = section.lines(host, session).map(([name, value]) => `${name}:${value}\r\n`);
+      const lines = section
+        .lines(host, session)
+        .filter(([name]) => !isLimited || PUBLIC_FIELDS.has(name))
+        .map(([name, value]) => `${name}:${value}\r\n`);
       return `# ${section.title}\r\n${lines.join("")}`;
     })
     .join("\r\n");

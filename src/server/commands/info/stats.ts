@@ -5,7 +5,7 @@ import type { Section } from "./section.ts";
 export const stats: Section = {
   title: "Stats",
   byDefault: true,
-  lines({ statistics, channels, clustering, tracking }, session) {
+  lines({ access, statistics, channels, clustering, tracking }, session) {
     const scope = clustering.shares.scopeOf(session);
     return [
       ["total_connections_received", statistics.acceptedClients],
@@ -35,6 +35,10 @@ export const stats: Section = {
       ["tracking_total_items", tracking.counts.items],
       ["tracking_total_prefixes", tracking.counts.prefixes],
       ["total_error_replies", statistics.errorReplies],
+      ["acl_access_denied_auth", access.denials.totals.auth],
+      ["acl_access_denied_cmd", access.denials.totals.command],
+      ["acl_access_denied_key", access.denials.totals.key],
+      ["acl_access_denied_channel", access.denials.totals.channel],
     ];
   },
 };

@@ -11,7 +11,6 @@ export const spublish = publishing("shard", SPUBLISH);
 function publishing(kind: "channel" | "shard", facts: CommandFacts): SessionCommand {
   return {
     ...facts,
-    isAllowed: ({ write }, args) => write.has(args.text(1)),
     run({ host, args, reply }) {
       try {
         reply.integer(host.channels.publish(kind, args.view(1), args.view(2)));

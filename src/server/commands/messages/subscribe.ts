@@ -2,7 +2,7 @@
 
 import type { SubscriptionKind } from "../../../ring/messages/audience.ts";
 import { NO_KEYS } from "../../../store/commands/command.ts";
-import { maySubscribe, Subscriber } from "../../messages/subscriber.ts";
+import { Subscriber, subscriptionNeed } from "../../messages/subscriber.ts";
 import type { SessionCommand } from "../../session-command.ts";
 import { writeConfirmation } from "./confirmation.ts";
 
@@ -39,10 +39,8 @@ function subscribing(
     group: "pubsub",
     complexity: "O(N) where N is the number of channels.",
     ofConnection: true,
-    isAllowed({ read }, args) {
-      const names = Array.from({ length: args.length - 1 }, (_, i) => args.text(i + 1));
-      return names.every((name) => maySubscribe(read, kind, name));
-    },
+    needs: (args) =>
+      Array.from({ length: args.length - 1 }, (_, i) => subscriptionNeed(kind, args.text(i + 1))),
     run({ host, session, args, reply }) {
       session.subscriber ??= new Subscriber(host.clients.get(session.facts.id)!, host.channels);
       for (let i = 1; i < args.length; i++) {

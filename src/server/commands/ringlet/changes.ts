@@ -18,13 +18,13 @@ export const changes: SessionCommand = subcommand(
   {
     name: "changes",
     ofConnection: true,
-    isAllowed: ({ read }, args) => {
-      if (endsFollowing(args)) return true;
+    needs: (args) => {
+      if (endsFollowing(args)) return [];
       const { keys, prefixes } = readChangesRequest(args, 0).followed;
-      return (
-        keys.every((key) => read.has(latin1(key))) &&
-        prefixes.every((prefix) => read.hasAllFrom(latin1(prefix)))
-      );
+      return [
+        ...keys.map((key) => ({ kind: "read", name: latin1(key) }) as const),
+        ...prefixes.map((prefix) => ({ kind: "prefix", name: latin1(prefix) }) as const),
+      ];
     },
     arity: -3,
     syntax:

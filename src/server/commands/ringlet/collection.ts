@@ -19,7 +19,7 @@ import { FollowedMachines } from "../../pushes/followed-machines.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { afterGroupsLoad, RINGLET } from "./family.ts";
 
-/** `key` is the collection's name in the form that tickets use for keys. */
+/** `key` is the collection's name in the form that permissions use for keys. */
 type Action = (call: SessionCall, key: string) => void;
 
 const ACTIONS: Readonly<Record<string, Action>> = { follow, read, propose, leave };
@@ -30,8 +30,7 @@ export const collection: SessionCommand = subcommand(
     name: "collection",
     ofConnection: true,
     // For permissions, a collection is treated as a key with the same name.
-    isAllowed: ({ read, write }, args) =>
-      (args.word(2) === "propose" ? write : read).has(args.text(3)),
+    needs: (args) => [{ kind: args.word(2) === "propose" ? "write" : "read", name: args.text(3) }],
     arity: -4,
     syntax:
       "<FOLLOW name number kind type [origin index term] [GROUP group] | READ name id | PROPOSE name session since first command [command ...] | LEAVE name>",
@@ -72,7 +71,7 @@ function follow({ host, session, args }: SessionCall, key: string): void {
   const number = countAt(args, 4);
   const wanted = { name: textAt(args, 3), kind: textAt(args, 5), type: textAt(args, 6) };
   // A group stores collections permanently, so a read-only client may not create one.
-  const mayMake = session.ticket?.grant.write.has(key) ?? true;
+  const mayMake = session.permissions?.meets({ kind: "write", name: key }) ?? true;
   const from = length === 7 ? undefined : followedAt(args, 7);
   const group = hasGroup ? groupAt(args, args.length - 1) : undefined;
   if (group !== undefined && !mayMake && host.groups.definitionOf(group.name) === undefined) {

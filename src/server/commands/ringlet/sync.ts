@@ -4,7 +4,7 @@
 import { LOG_VERSION } from "../../../base/log-version.ts";
 import { errorText } from "../../../engine/error-text.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
-import type { Arguments } from "../../../store/arguments.ts";
+import type { ArgumentReader, Arguments } from "../../../store/arguments.ts";
 import type { DeviceStep } from "../../../store/changes/devices.ts";
 import {
   DIGEST_BYTES,
@@ -27,7 +27,7 @@ const MAX_PAGE_BYTES = 256 * 1024 * 1024;
 
 const SYNC = { ...RINGLET, flags: [...RINGLET.flags, "no_multi"] } as const;
 
-const prefixesOf = (args: Arguments): string[] =>
+const prefixesOf = (args: ArgumentReader): string[] =>
   Array.from({ length: args.length - FIRST_PREFIX }, (_, at) => args.text(FIRST_PREFIX + at));
 
 export const sync: SessionCommand = subcommand(
@@ -35,7 +35,7 @@ export const sync: SessionCommand = subcommand(
   {
     name: "sync",
     ofConnection: true,
-    isAllowed: ({ read }, args) => prefixesOf(args).every((prefix) => read.hasAllFrom(prefix)),
+    needs: (args) => prefixesOf(args).map((name) => ({ kind: "prefix", name })),
     arity: -7,
     syntax: "device <NEW | confirmed:integer> max-bytes:integer digests prefix [prefix ...]",
     since: "1.0.0",
@@ -85,11 +85,11 @@ async function open(
   digests: Uint8Array,
 ): LaterReply {
   const { runtime, settings, log } = host;
-  const { ticket } = session;
+  const { login } = session;
   try {
     await openDevice({ host, session }, step);
     if (host.clients.get(session.id) === undefined) return () => {};
-    if (session.ticket !== ticket) {
+    if (session.login !== login) {
       throw new CommandError("NOAUTH the ticket has expired; no key was sent");
     }
     const start = { ...share, device: step.id, reported: step.confirmed };
@@ -136,7 +136,7 @@ export const syncWrite: SessionCommand = subcommand(
     name: "sync-write",
     flags: ["write", ...SYNC.flags],
     ofConnection: true,
-    // Each command of the write is checked against the ticket.
+    // Each command of the write is checked against the permissions.
     isForAnyTicket: true,
     arity: -5,
     syntax: "device number:integer confirmed:integer [count arg [arg ...]]",

@@ -8,6 +8,14 @@ import { type FieldOperation, readOperations } from "./field-operations.ts";
 
 export const bitfield: Command = {
   name: "bitfield",
+  needs(args) {
+    const words = Array.from({ length: args.length - 2 }, (_, index) => args.word(index + 2));
+    const writes = words.includes("set") || words.includes("incrby");
+    return (writes ? (["read", "write"] as const) : (["read"] as const)).map((kind) => ({
+      kind,
+      name: args.text(1),
+    }));
+  },
   arity: -2,
   syntax:
     "key [<GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value:integer | INCRBY encoding offset increment>> [<GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset value:integer | INCRBY encoding offset increment>> ...]]",

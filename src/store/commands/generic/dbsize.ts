@@ -4,6 +4,7 @@ import { type Command, NO_KEYS } from "../command.ts";
 
 export const dbsize: Command = {
   name: "dbsize",
+  needs: () => [],
   arity: 1,
   flags: ["readonly", "fast"],
   keys: NO_KEYS,

@@ -2,7 +2,7 @@
 // the "*". A suffix "->field" selects a hash field. The pattern "#" is the element itself.
 
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
-import type { Arguments } from "../../arguments.ts";
+import type { ArgumentReader } from "../../arguments.ts";
 import { Elements } from "../../elements.ts";
 import { KIND } from "../../kernel/kernel-types.ts";
 import type { Call } from "../command.ts";
@@ -20,7 +20,7 @@ export function patternIndexes(args: readonly string[]): number[] {
 }
 
 /** Returns glob patterns for the keys that a SORT may read in addition to the keys that it names. */
-export function patternsOf(args: Arguments): string[] {
+export function patternsOf(args: ArgumentReader): string[] {
   const words = Array.from({ length: args.length }, (_, index) => args.text(index));
   return patternIndexes(words).map((index) => words[index]!.replace(/(\*.*?)->.+$/s, "$1"));
 }

@@ -1,5 +1,6 @@
 // The commands that create, change, describe and drop indexes.
 
+import type { ArgumentReader } from "../../arguments.ts";
 import type { Command } from "../command.ts";
 import { ADDING, LISTING, QUERYING, REMOVING } from "./family.ts";
 
@@ -9,7 +10,22 @@ export const ftCreate: Command = {
   arity: -4,
   syntax: "index:string [option [option ...]] SCHEMA field [field ...]",
   summary: "Creates a search index on hashes or JSON documents.",
+  needs: (args) => prefixesOf(args).map((name) => ({ kind: "prefix", name })),
 };
+
+/**
+ * Returns the prefixes of the keys that FT.CREATE indexes. Unless PREFIX directly follows the name
+ * or ON and is not repeated, the index counts as covering all keys.
+ */
+function prefixesOf(args: ArgumentReader): string[] {
+  const words = Array.from({ length: args.length }, (_, index) => args.word(index));
+  const at = words[2] === "on" ? 4 : 2;
+  const count = /^\d{1,9}$/.test(words[at + 1] ?? "") ? Number(words[at + 1]) : 0;
+  const end = at + 2 + count;
+  const isPlain = words[at] === "prefix" && count > 0 && end < words.length;
+  if (!isPlain || words.includes("prefix", end)) return [""];
+  return Array.from({ length: count }, (_, index) => args.text(at + 2 + index));
+}
 
 export const ftAlter: Command = {
   ...ADDING,
@@ -48,6 +64,7 @@ export const ftInfo: Command = {
 export const ftList: Command = {
   ...LISTING,
   name: "ft._list",
+  needs: () => [],
   arity: 1,
   complexity: "O(N), N being the number of indexes",
   summary: "Returns the names of the indexes in the selected database.",

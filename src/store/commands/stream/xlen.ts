@@ -5,6 +5,7 @@ import { runInKernel } from "../kernel-command.ts";
 
 export const xlen: Command = {
   name: "xlen",
+  keyFlags: [["RO"]],
   arity: 2,
   syntax: "key",
   flags: ["readonly", "fast"],

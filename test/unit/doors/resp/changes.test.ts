@@ -1,6 +1,6 @@
 // Tests the key change events of RINGLET CHANGES.
 import { describe, expect, it } from "vitest";
-import { type Grant, readGrant } from "../../../../src/server/tickets/grant.ts";
+import { type Grant, readGrant } from "../../../../src/engine/permissions/grant.ts";
 import type { Argument } from "../../store/harness.ts";
 import { failed, type TestClient, TestNode } from "./node-under-test.ts";
 

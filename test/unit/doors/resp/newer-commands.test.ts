@@ -1,6 +1,6 @@
 /** Notifications, permissions and limits of the commands from Redis 8 and Valkey 9. */
 import { describe, expect, it } from "vitest";
-import { type Grant, readGrant } from "../../../../src/server/tickets/grant.ts";
+import { type Grant, readGrant } from "../../../../src/engine/permissions/grant.ts";
 import { Tickets } from "../../../../src/server/tickets/tickets.ts";
 import { RandomSource } from "../../store/random-source.ts";
 import { type TestClient, TestNode } from "./node-under-test.ts";

@@ -1,7 +1,7 @@
 /** Tests the rate limit per client and the connection limit per address. */
 import { describe, expect, it } from "vitest";
 import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
-import { readGrant } from "../../../../src/server/tickets/grant.ts";
+import { readGrant } from "../../../../src/engine/permissions/grant.ts";
 import { failed, type TestClient, TestNode } from "./node-under-test.ts";
 
 const ALL = readGrant({ admin: true });

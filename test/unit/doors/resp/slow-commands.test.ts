@@ -4,8 +4,8 @@ import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { ChunkRequests } from "../../../../src/doors/resp/chunk-requests.ts";
+import { type Grant, readGrant } from "../../../../src/engine/permissions/grant.ts";
 import type { ClientHandle } from "../../../../src/server/clients.ts";
-import { type Grant, readGrant } from "../../../../src/server/tickets/grant.ts";
 import { encodeRequest } from "../../store/harness.ts";
 import { failed, settle, TestNode } from "./node-under-test.ts";
 

@@ -5,7 +5,7 @@
  */
 import { describe, expect, it } from "vitest";
 import type { CommandRow } from "../../../../src/engine/command-table.ts";
-import { type Grant, readGrant } from "../../../../src/server/tickets/grant.ts";
+import { type Grant, readGrant } from "../../../../src/engine/permissions/grant.ts";
 import { Tickets } from "../../../../src/server/tickets/tickets.ts";
 import { Random } from "../../../fuzz/random.ts";
 import { settle, type TestClient, TestNode } from "./node-under-test.ts";

@@ -1,6 +1,6 @@
 // Tests client-side caching on a standalone node: modes, the order of messages, and limits.
 import { describe, expect, it } from "vitest";
-import { readGrant } from "../../../../src/server/tickets/grant.ts";
+import { readGrant } from "../../../../src/engine/permissions/grant.ts";
 import { failed, TestNode } from "./node-under-test.ts";
 
 const invalidate = (...keys: string[]) =>

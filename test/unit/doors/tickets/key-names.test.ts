@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { KeyNames } from "../../../../src/server/tickets/key-names.ts";
+import { KeyNames } from "../../../../src/engine/permissions/key-names.ts";
 
 /** Returns the UTF-8 bytes of a key as a latin1 string. */
 const sent = (key: string) => Buffer.from(key).toString("latin1");

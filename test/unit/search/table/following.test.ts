@@ -3,7 +3,7 @@
 import { describe, expect, it, vi } from "vitest";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { type MemoryShare, SharedMemory } from "../../../../src/base/shared-memory.ts";
-import { readGrant } from "../../../../src/server/tickets/grant.ts";
+import { readGrant } from "../../../../src/engine/permissions/grant.ts";
 import { SimDisk } from "../../../../src/sim/disk.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import {

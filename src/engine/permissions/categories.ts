@@ -1,7 +1,7 @@
-// Derives a command's ACL categories from its flags and group, for COMMAND INFO and ACL CAT.
+// Derives a command's ACL categories from its flags and group, for COMMAND INFO and permissions.
 
-import type { CommandRow } from "../engine/command-table.ts";
-import { type CommandFlag, runsScripts } from "../store/commands/command.ts";
+import { type CommandFlag, runsScripts } from "../../store/commands/command.ts";
+import type { CommandRow } from "../command-table.ts";
 
 /** All supported categories, in the order that Redis lists them. */
 export const CATEGORIES: readonly string[] = [
@@ -48,13 +48,30 @@ const GROUP_CATEGORIES: Readonly<Record<string, string>> = {
   search: "search",
 };
 
+/** The commands whose categories in Redis are not those of their group. */
+const SPECIAL_CATEGORIES: Readonly<Record<string, string>> = {
+  asking: "connection",
+  command: "connection",
+  dbsize: "keyspace",
+  flushall: "keyspace",
+  flushdb: "keyspace",
+  lastsave: "admin dangerous",
+  readonly: "connection",
+  readwrite: "connection",
+  role: "admin",
+  sort: "set sortedset list",
+  sort_ro: "set sortedset list",
+  swapdb: "keyspace",
+  wait: "connection",
+  waitaof: "connection",
+};
+
 /** Returns the categories of a command, without the "@" prefix. */
-export function categoriesOf({ facts }: CommandRow): string[] {
+export function categoriesOf({ facts, fullName }: CommandRow): string[] {
   const has = (flag: CommandFlag) => facts.flags.includes(flag);
   const isScript = runsScripts(facts);
-  const categories: string[] = [];
-  const group = GROUP_CATEGORIES[facts.group];
-  if (group !== undefined) categories.push(group);
+  const special = SPECIAL_CATEGORIES[fullName.replace(/\|.*/, "")];
+  const categories = (special ?? GROUP_CATEGORIES[facts.group] ?? "").split(" ");
   if (has("write") && !isScript) categories.push("write");
   if (has("readonly") && !isScript) categories.push("read");
   if (has("pubsub")) categories.push("pubsub");

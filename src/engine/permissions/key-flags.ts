@@ -1,7 +1,7 @@
 // Describes how a command accesses its keys, using the flags of Redis's key specifications.
 
-import type { CommandRow } from "../../../engine/command-table.ts";
-import type { KeyFlag } from "../../../store/commands/command.ts";
+import type { KeyFlag } from "../../store/commands/command.ts";
+import type { CommandRow } from "../command-table.ts";
 
 /**
  * Returns the flags of the key at `position` among the command's keys, counting from 0. `options`

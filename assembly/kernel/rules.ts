@@ -1,0 +1,46 @@
+// Checks the commands of a restricted user on the fast path. The host copies the user's rules here
+// before it feeds the user's requests (src/engine/permissions/fast-rules.ts). A command that the
+// rules do not allow goes to the host, which makes the full check.
+//
+//      0  for each command number: u32 a bit for each pattern that allows its keys   u8 key step
+//         u8 index of the last key (0: no keys, 255: to the end)
+//         u8 most arguments (0: not allowed, 255: any number)   u8 unused
+//   1024  for each of 32 patterns: u16 offset and u16 length of its text   u8 1 for a prefix
+//         3 bytes unused
+//   1280  the texts
+
+import { argument, argumentLength } from "./commands/command";
+
+const rules: usize = memory.data(4096, 8);
+const PATTERNS_AT: usize = 1024;
+const UNLIMITED: u32 = 255;
+
+/** Returns the address to which the host copies the rules. */
+export function rulesAddress(): usize {
+  return rules;
+}
+
+export function rulesAllow(command: u32, argv: u32, argc: u32): bool {
+  const rule = rules + (command << 3);
+  const most = <u32>load<u8>(rule, 6);
+  if (most != UNLIMITED && argc > most) return false;
+  const last = <u32>load<u8>(rule, 5);
+  const end = last == UNLIMITED ? argc : min(last + 1, argc);
+  for (let index: u32 = 1; index < end; index += <u32>load<u8>(rule, 4)) {
+    if (!matchesAny(load<u32>(rule), argument(argv, index), argumentLength(argv, index))) return false;
+  }
+  return true;
+}
+
+function matchesAny(patterns: u32, key: u32, length: u32): bool {
+  for (; patterns != 0; patterns &= patterns - 1) {
+    const pattern = rules + PATTERNS_AT + (ctz(patterns) << 3);
+    const text = rules + load<u16>(pattern);
+    const textLength = <u32>load<u16>(pattern, 2);
+    if (load<u8>(pattern, 4) ? length < textLength : length != textLength) continue;
+    let same: u32 = 0;
+    while (same < textLength && load<u8>(key + same) == load<u8>(text + same)) same++;
+    if (same == textLength) return true;
+  }
+  return false;
+}

@@ -1,0 +1,110 @@
+/**
+ * The part of a user's permissions that the fast paths check themselves: for each of the kernel's
+ * commands, the key names and prefixes on which it is certainly allowed. Anything else goes to the
+ * host, which makes the full check. assembly/kernel/rules.ts describes the encoding.
+ */
+import { KERNEL_COMMANDS } from "../../base/generated/commands.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
+import { setU32 } from "../../base/little-endian.ts";
+import type { CommandRow, CommandTable } from "../command-table.ts";
+import { keyFlagsOf } from "./key-flags.ts";
+import { kindsOf } from "./needs-of.ts";
+import type { Permissions, Selector } from "./permissions.ts";
+
+const COMMAND_BYTES = 8;
+const PATTERNS_AT = 128 * COMMAND_BYTES;
+const PATTERN_BYTES = 8;
+const MAX_PATTERNS = 32;
+const TEXTS_AT = PATTERNS_AT + MAX_PATTERNS * PATTERN_BYTES;
+const MAX_BYTES = 4096;
+const TO_THE_END = 255;
+
+interface Pattern {
+  readonly text: Uint8Array;
+  readonly isPrefix: boolean;
+}
+
+/** The rule of one command. */
+export interface FastRule {
+  /** The indexes of the keys, as in KeyRange. They start at 1, and `last` is 0 without keys. */
+  readonly last: number;
+  readonly step: number;
+  /** The most arguments for which the rule holds. */
+  readonly most: number;
+  readonly patterns: readonly Pattern[];
+}
+
+export class FastRules {
+  /** The rules for the kernel. */
+  readonly bytes: Uint8Array;
+  /** The rules for the scanner of strict databases, by command name. */
+  readonly byName = new Map<string, FastRule>();
+
+  constructor({ selectors }: Permissions, table: Pick<CommandTable, "get">) {
+    const bytes = new Uint8Array(MAX_BYTES);
+    const numbers = new Map<string, number>();
+    let end = TEXTS_AT;
+    /** Returns the bit of a pattern, or 0 if the pattern does not fit. */
+    const bitOf = ({ text, isPrefix }: Pattern): number => {
+      const name = `${isPrefix} ${text}`;
+      if (!numbers.has(name)) {
+        if (numbers.size === MAX_PATTERNS || end + text.length > MAX_BYTES) return 0;
+        const at = PATTERNS_AT + numbers.size * PATTERN_BYTES;
+        setU32(bytes, at, end | (text.length << 16));
+        bytes[at + 4] = Number(isPrefix);
+        bytes.set(text, end);
+        end += text.length;
+        numbers.set(name, numbers.size);
+      }
+      return 1 << numbers.get(name)!;
+    };
+    for (const [number, name] of KERNEL_COMMANDS.entries()) {
+      const row = number === 0 ? undefined : table.get(name);
+      const selector = row && selectors.find((one) => one.allows(row));
+      const rule = selector && ruleOf(row!, selector);
+      if (rule === undefined) continue;
+      this.byName.set(name, rule);
+      const at = number * COMMAND_BYTES;
+      const mask = rule.patterns.reduce((bits, pattern) => bits | bitOf(pattern), 0);
+      setU32(bytes, at, mask);
+      bytes.set(
+        [rule.step || 1, Math.min(rule.last, TO_THE_END), Math.min(rule.most, 255)],
+        at + 4,
+      );
+    }
+    this.bytes = bytes.slice(0, end);
+  }
+}
+
+function ruleOf(row: CommandRow, selector: Selector): FastRule | undefined {
+  const { first, last, step } = row.facts.keys;
+  if (first > 1 || last < -1 || row.findKeys !== undefined) return undefined;
+  const { read, write } = selector;
+  // With options, SET may also read its key. That matters only if some keys are write-only.
+  const isPlain = row.fullName === "set" && !write.written.every((one) => read.hasAllThatFit(one));
+  const options = isPlain ? [] : ["get"];
+  const kinds = [0, 1].flatMap((position) => kindsOf(keyFlagsOf(row, position, options)));
+  const [reads, writes] = [kinds.includes("read"), kinds.includes("write")];
+  const prefixes = [...new Set([...read.prefixes, ...write.prefixes])].filter(
+    (prefix) => (!reads || read.hasAllFrom(prefix)) && (!writes || write.hasAllFrom(prefix)),
+  );
+  const names = [...new Set([...read.names, ...write.names])].filter((name) =>
+    kinds.every((kind) => selector.meets({ kind, name })),
+  );
+  const patterns = [
+    ...prefixes.map((prefix) => ({ text: fromLatin1(prefix), isPrefix: true })),
+    ...names.map((name) => ({ text: fromLatin1(name), isPrefix: false })),
+  ].slice(0, MAX_PATTERNS);
+  return { last: last < 0 ? Infinity : last, step, most: isPlain ? 3 : Infinity, patterns };
+}
+
+/** Returns true if a rule allows the key that is at `start` in `bytes`. */
+export function allowsKey(rule: FastRule, bytes: Uint8Array, start: number, length: number) {
+  for (const { text, isPrefix } of rule.patterns) {
+    if (isPrefix ? length < text.length : length !== text.length) continue;
+    let same = 0;
+    while (same < text.length && bytes[start + same] === text[same]) same++;
+    if (same === text.length) return true;
+  }
+  return false;
+}

@@ -1,0 +1,157 @@
+/**
+ * The permissions in a ticket's "ringlet" claim:
+ *
+ *     { "read": ["room:*"], "write": ["room:7:ann"], "commands": ["@hash", "get"], "admin": true }
+ *
+ * Every field is optional, and an omitted field grants nothing. The exception is "commands", which
+ * only restricts: without it, all commands are allowed. "admin" allows administrative commands and
+ * all keys. The ticket of a cluster member has "groups", the Raft groups that it may join.
+ */
+import type { ArgumentReader } from "../../store/arguments.ts";
+import type { Need } from "../../store/commands/needs.ts";
+import type { CommandRow } from "../command-table.ts";
+import { categoriesOf } from "./categories.ts";
+import { KeyNames } from "./key-names.ts";
+import { keyIndexesOf } from "./needs-of.ts";
+import { type Denial, meetsKeyNeed, Permissions, type Selector } from "./permissions.ts";
+
+interface Claim {
+  readonly read: readonly string[];
+  readonly write: readonly string[];
+  readonly groups: readonly string[];
+  readonly commands: readonly string[] | undefined;
+  readonly admin: boolean;
+}
+
+export class Grant extends Permissions implements Selector {
+  readonly claim: Claim;
+  readonly selectors = [this];
+  readonly read: KeyNames;
+  readonly write: KeyNames;
+  /**
+   * The allowed commands in lower case, with subcommands as "object|encoding" and categories as
+   * "@hash". Undefined allows all commands.
+   */
+  readonly commands: ReadonlySet<string> | undefined;
+  readonly isAdmin: boolean;
+  /** The groups that a cluster member may join. */
+  readonly groups: KeyNames;
+
+  constructor(claim: Claim) {
+    super();
+    const { read, write, groups, commands, admin } = claim;
+    this.claim = claim;
+    this.read = admin ? ALL : namesOf(read);
+    this.write = admin ? ALL : namesOf(write);
+    this.commands = commands ? new Set(commands.map((name) => name.toLowerCase())) : undefined;
+    this.isAdmin = admin;
+    this.groups = namesOf(groups);
+  }
+
+  get encoded(): string {
+    return JSON.stringify(this.claim);
+  }
+
+  get hasAllCommands(): boolean {
+    return this.commands === undefined;
+  }
+
+  get allowsAnyScript(): boolean {
+    return this.hasAllKeys;
+  }
+
+  /**
+   * Commands about the node need an admin ticket, unless their row has `isForAnyTicket` or `needs`.
+   */
+  allows(row: CommandRow, args?: ArgumentReader): boolean {
+    const { facts, fullName, keyspace } = row;
+    if (facts.isForAnyTicket || fullName.endsWith("|help")) return true;
+    if (fullName === "config|get" && args !== undefined && asksForLimits(args)) return true;
+    if (this.commands !== undefined && !isNamed(this.commands, row)) return false;
+    if (this.isAdmin) return true;
+    if (keyspace === undefined) {
+      // MIGRATE would make the node connect to any address that the client names.
+      if (fullName === "migrate" || fullName.startsWith("cluster|")) return false;
+      return facts.needs !== undefined || facts.keys.first !== 0;
+    }
+    if (keyspace.readsIndex || keyspace.pattern !== undefined) return true;
+    if (args !== undefined && keyIndexesOf(row, args).length !== 0) return true;
+    return (row.reads && this.read.isAll) || (row.write && this.write.isAll);
+  }
+
+  /** A channel is treated as a key with the same name. */
+  override meets({ kind, name }: Need): boolean {
+    return meetsKeyNeed(this, { kind: AS_KEYS[kind] ?? kind, name });
+  }
+
+  errorOf({ row }: Denial): string {
+    const { read, write, commands } = this;
+    const only = commands === undefined ? "" : `, only with ${shown([...commands])}`;
+    return `NOPERM the ticket does not allow this '${row.fullName}', and it was not run; it allows reading ${shown(read.written)} and writing ${shown(write.written)}${only}`;
+  }
+}
+
+const AS_KEYS: Partial<Record<Need["kind"], Need["kind"]>> = {
+  exists: "read",
+  publish: "write",
+  subscribe: "read",
+  psubscribe: "pattern",
+};
+
+/** The maximum number of entries in each list of a ticket. */
+export const MAX_NAMES = 256;
+
+/** Parses the claim. Returns a string with the reason if it is invalid. */
+export function readGrant(claim: unknown): Grant | string {
+  if (!isObject(claim)) return 'it has no "ringlet" claim with its permissions';
+  const unknown = Object.keys(claim).find((name) => !CLAIMS.has(name));
+  if (unknown !== undefined) return `its "ringlet" claim has an unknown field "${unknown}"`;
+  const { read = [], write = [], groups = [], commands, admin = false } = claim;
+  if (!isNames(read) || !isNames(write) || !isNames(groups) || !isNames(commands ?? [])) {
+    return `"read", "write", "groups" and "commands" in its "ringlet" claim must be lists of at most ${MAX_NAMES} strings`;
+  }
+  if (typeof admin !== "boolean") return '"admin" in its "ringlet" claim must be true or false';
+  return new Grant({ read, write, groups, commands: commands as Claim["commands"], admin });
+}
+
+const ALL = new KeyNames(["*"]);
+const NONE = new KeyNames([]);
+const namesOf = (written: readonly string[]) =>
+  written.length === 0 ? NONE : new KeyNames(written);
+const CLAIMS: ReadonlySet<string> = new Set(["read", "write", "groups", "commands", "admin"]);
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function isNames(value: unknown): value is readonly string[] {
+  return (
+    Array.isArray(value) &&
+    value.length <= MAX_NAMES &&
+    value.every((name) => typeof name === "string")
+  );
+}
+
+/**
+ * Limits that any client may read, so that it can avoid requests that would close its connection.
+ */
+const LIMITS: ReadonlySet<string> = new Set(["proto-max-bulk-len", "client-query-buffer-limit"]);
+
+function asksForLimits(args: ArgumentReader): boolean {
+  for (let index = 2; index < args.length; index++) if (!LIMITS.has(args.word(index))) return false;
+  return true;
+}
+
+function isNamed(commands: ReadonlySet<string>, row: CommandRow): boolean {
+  const parent = row.fullName.replace(/\|.*/, "");
+  if (commands.has(row.fullName) || commands.has(parent)) return true;
+  return categoriesOf(row).some((category) => commands.has(`@${category}`));
+}
+
+/** The maximum number of a ticket's patterns or commands that an error message lists. */
+const SHOWN_NAMES = 8;
+
+const shown = (names: readonly string[]): string =>
+  names.length === 0
+    ? "nothing"
+    : names.slice(0, SHOWN_NAMES).join(" ") + (names.length > SHOWN_NAMES ? " …" : "");

@@ -1,0 +1,73 @@
+/** Reads and writes the ACL file (`--aclfile`), or provides the `user` lines of a configuration. */
+
+import { readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { RingletError } from "../../base/errors.ts";
+import type { Settings } from "../../base/settings/settings.ts";
+import { CommandTable } from "../../engine/command-table.ts";
+import { allCommands } from "../../server/all-commands.ts";
+import type { CommandHost } from "../../server/session-command.ts";
+import { type AclSource, readUsers, sourceOfLines } from "../../server/users/acl-file.ts";
+import { ruleContextOf } from "../../server/users/rules.ts";
+import { usersOf } from "../../server/users/users.ts";
+import type { Persistence } from "../../store/persistence.ts";
+import { whyNot } from "./named-file.ts";
+
+const MAX_FILE_BYTES = 4 * 1024 * 1024;
+
+/** Loads the stored and the configured users. Rejects with RingletError BAD_ACL_FILE. */
+export function openUsers(host: CommandHost, persistence: Persistence | undefined): Promise<void> {
+  return usersOf(host).open(persistence, aclSourceOf(host.settings, host.backend !== undefined));
+}
+
+/** Parses the configured users without a node. Throws RingletError BAD_ACL_FILE. */
+export function checkUsers(settings: Settings): void {
+  const source = aclSourceOf(settings, false);
+  if (source === undefined) return;
+  const table = new CommandTable(allCommands.keyspace, allCommands.session);
+  readUsers(source.read(), source.name, ruleContextOf({ table, settings }));
+}
+
+/** Returns undefined if no users are configured. */
+function aclSourceOf(settings: Settings, isProxy: boolean): AclSource | undefined {
+  const [path, lines] = [settings.get("aclFile"), settings.get("aclUsers")];
+  if (path === "" && lines === "") return undefined;
+  if (isProxy) {
+    throw bad(
+      "a node in proxy mode cannot enforce ACL rules: remove either the users or the backend",
+    );
+  }
+  if (path === "") return sourceOfLines(lines);
+  if (lines !== "")
+    throw bad("users are defined both in aclfile and in user lines: remove one of them");
+  return { name: path, read: () => read(path), write: (text) => write(path, text) };
+}
+
+function read(path: string): string {
+  try {
+    const stats = statSync(path);
+    if (stats.size <= MAX_FILE_BYTES && !stats.isCharacterDevice())
+      return readFileSync(path, "latin1");
+  } catch (cause) {
+    throw bad(
+      `the ACL file ${path} cannot be read: ${whyNot(path, cause as Error)}. No user was changed`,
+    );
+  }
+  throw bad(`the ACL file ${path} is longer than ${MAX_FILE_BYTES} bytes. No user was changed`);
+}
+
+function write(path: string, text: string): void {
+  let temporary: string | undefined;
+  try {
+    const target = statSync(path, { throwIfNoEntry: false }) ? realpathSync(path) : path;
+    temporary = `${target}.${process.pid}.tmp`;
+    writeFileSync(temporary, text, { encoding: "latin1", mode: 0o600, flush: true });
+    renameSync(temporary, target);
+  } catch (cause) {
+    if (temporary !== undefined) rmSync(temporary, { force: true });
+    throw bad(
+      `the ACL file ${path} cannot be written, and is unchanged: ${whyNot(path, cause as Error)}`,
+    );
+  }
+}
+
+const bad = (message: string) => new RingletError("BAD_ACL_FILE", message);

@@ -1,0 +1,64 @@
+/** Parses the users of an ACL file, or of the `user` lines of a configuration. */
+
+import { RingletError } from "../../base/errors.ts";
+import { latin1 } from "../../base/latin1.ts";
+import {
+  checkUserName,
+  newUser,
+  type RuleContext,
+  RuleError,
+  type UserRules,
+  withRules,
+} from "./rules.ts";
+
+/** The ACL file or the `user` lines of a node. Text has one character per byte. */
+export interface AclSource {
+  /** The name for messages. */
+  readonly name: string;
+  /** Throws RingletError. */
+  read(): string;
+  /** Replaces the file atomically. Undefined if the users are not in an ACL file. */
+  readonly write: ((text: string) => void) | undefined;
+}
+
+/** Returns the source for the `aclUsers` setting, or undefined if it is empty. */
+export function sourceOfLines(lines: string): AclSource | undefined {
+  const text = latin1(new TextEncoder().encode(lines));
+  return text === "" ? undefined : { name: "user lines", read: () => text, write: undefined };
+}
+
+const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
+
+/** Throws RingletError BAD_ACL_FILE, which names the first invalid line. */
+export function readUsers(text: string, name: string, context: RuleContext): UserRules[] {
+  const users = new Map<string, UserRules>();
+  const lines = text.replace(BYTE_ORDER_MARK, "").split(/\r\n?|\n/);
+  for (const [index, line] of lines.entries()) {
+    const [keyword, user, ...rules] = line.split(/[ \t]+/).filter((word) => word !== "");
+    if (keyword === undefined || keyword.startsWith("#")) continue;
+    try {
+      if (line.includes("\0")) throw new RuleError("Null character: save the file as UTF-8");
+      if (keyword.toLowerCase() !== "user" || user === undefined) {
+        throw new RuleError("A line should start with user keyword followed by the username");
+      }
+      if ([user, ...rules].some((word) => /^["']/.test(word))) {
+        throw new RuleError("Quotes have no meaning in ACL rules: remove them");
+      }
+      checkUserName(user);
+      if (users.has(user)) throw new RuleError(`Duplicate user '${user}' found`);
+      users.set(user, withRules(newUser(user, context), rules, context));
+    } catch (error) {
+      if (!(error instanceof RuleError)) throw error;
+      const rule =
+        error.rule === undefined ? "" : `Error in applying operation '${shown(error.rule)}': `;
+      throw new RingletError(
+        "BAD_ACL_FILE",
+        `${name}:${index + 1}: ${rule}${error.message.replace(/\.$/, "")}. No user was changed`,
+      );
+    }
+  }
+  return [...users.values()];
+}
+
+/** A rule that is not understood may be a password without its ">". */
+const shown = (rule: string): string => (/^[-+~%&(<>]/.test(rule) ? rule.slice(0, 128) : "...");

@@ -1,0 +1,236 @@
+/** Applies the rules of ACL SETUSER to a user, and prints a user as rules. */
+
+import { sha256 } from "@noble/hashes/sha2.js";
+import { toHex } from "../../base/hex.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
+import type { Settings } from "../../base/settings/settings.ts";
+import type { CommandTable } from "../../engine/command-table.ts";
+import { CATEGORIES } from "../../engine/permissions/categories.ts";
+import type { SelectorRules } from "../../engine/permissions/user-permissions.ts";
+
+/** A user as plain data. Names and patterns have one character per byte. */
+export interface UserRules {
+  readonly name: string;
+  readonly isOn: boolean;
+  /** The SHA-256 hashes of the passwords, or "any" if every password is accepted. */
+  readonly passwords: readonly string[] | "any";
+  /** Accepted for compatibility, and only reported: RESTORE always checks its payload. */
+  readonly sanitize: "sanitize-payload" | "skip-sanitize-payload";
+  /** The user's own rules, followed by its selectors. */
+  readonly selectors: readonly SelectorRules[];
+}
+
+export interface RuleContext {
+  readonly table: Pick<CommandTable, "get">;
+  /** The channels of a new user or selector, from acl-pubsub-default. */
+  readonly channels: readonly string[];
+}
+
+export function ruleContextOf(node: {
+  table: RuleContext["table"];
+  settings: Settings;
+}): RuleContext {
+  const hasAll = node.settings.get("aclPubsubDefault") === "allchannels";
+  return { table: node.table, channels: hasAll ? ["*"] : [] };
+}
+
+/** An invalid rule. `rule` is undefined if the message names it. */
+export class RuleError extends Error {
+  rule: string | undefined;
+}
+
+export const hashOf = (password: Uint8Array): string => toHex(sha256(password));
+
+const newSelector = ({ channels }: RuleContext): SelectorRules => ({
+  commands: ["-@all"],
+  keys: [],
+  channels,
+});
+
+export const newUser = (name: string, context: RuleContext): UserRules => ({
+  name,
+  isOn: false,
+  passwords: [],
+  sanitize: "sanitize-payload",
+  selectors: [newSelector(context)],
+});
+
+/** The maximum number of rules in one command or line, and of entries in each list of a user. */
+export const MAX_RULES = 4096;
+
+/** Returns the user with the rules applied. Throws RuleError. */
+export function withRules(user: UserRules, words: readonly string[], context: RuleContext) {
+  if (words.length > MAX_RULES) throw new RuleError(`A user can have at most ${MAX_RULES} rules`);
+  return joinSelectors(words).reduce((before, rule) => {
+    try {
+      return withRule(before, rule, context);
+    } catch (error) {
+      if (error instanceof RuleError) error.rule = /^[<>]/.test(rule) ? `${rule[0]}...` : rule;
+      throw error;
+    }
+  }, user);
+}
+
+/** Joins the words from an opening to a closing parenthesis into one rule. */
+function joinSelectors(words: readonly string[]): string[] {
+  const rules: string[] = [];
+  for (let at = 0; at < words.length; at++) {
+    const start = at;
+    while (words[start]!.startsWith("(") && !words[at]!.endsWith(")")) {
+      if (++at < words.length) continue;
+      throw new RuleError(`Unmatched parenthesis in acl selector starting at '${words[start]}'.`);
+    }
+    rules.push(words.slice(start, at + 1).join(" "));
+  }
+  return rules;
+}
+
+function withRule(user: UserRules, rule: string, context: RuleContext): UserRules {
+  const [own, ...others] = user.selectors as [SelectorRules, ...SelectorRules[]];
+  const word = rule.toLowerCase();
+  switch (word) {
+    case "":
+      return user;
+    case "on":
+    case "off":
+      return { ...user, isOn: word === "on" };
+    case "sanitize-payload":
+    case "skip-sanitize-payload":
+      return { ...user, sanitize: word };
+    case "nopass":
+      return { ...user, passwords: "any" };
+    case "resetpass":
+      return { ...user, passwords: [] };
+    case "clearselectors":
+      return { ...user, selectors: [own] };
+    case "reset":
+      return newUser(user.name, context);
+  }
+  if (/^[<>#!]/.test(rule)) return { ...user, passwords: withPassword(user, rule) };
+  if (!rule.startsWith("(")) {
+    return { ...user, selectors: [withSelectorRule(own, rule, context), ...others] };
+  }
+  const inner = rule.slice(1, -1).split(" ");
+  if (inner.length > MAX_RULES)
+    throw new RuleError(`A selector can have at most ${MAX_RULES} rules`);
+  const added = inner.reduce(
+    (before, one) => (one === "" ? before : withSelectorRule(before, one, context)),
+    newSelector(context),
+  );
+  return { ...user, selectors: [...user.selectors, added] };
+}
+
+function withPassword({ passwords }: UserRules, rule: string): string[] {
+  const given = rule.slice(1);
+  const isHash = /^[#!]/.test(rule);
+  if (isHash && !/^[0-9a-f]{64}$/.test(given)) {
+    throw new RuleError(
+      "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters",
+    );
+  }
+  const hash = isHash ? given : hashOf(fromLatin1(given));
+  const before = passwords === "any" ? [] : passwords;
+  if (/^[>#]/.test(rule)) return [...new Set([...before, hash])];
+  if (before.includes(hash)) return before.filter((one) => one !== hash);
+  throw new RuleError("The password you are trying to remove from the user does not exist");
+}
+
+function withSelectorRule(rules: SelectorRules, rule: string, context: RuleContext): SelectorRules {
+  switch (rule.toLowerCase()) {
+    case "allkeys":
+    case "~*":
+      return { ...rules, keys: [["*", "RW"]] };
+    case "resetkeys":
+      return { ...rules, keys: [] };
+    case "allchannels":
+    case "&*":
+      return { ...rules, channels: ["*"] };
+    case "resetchannels":
+      return { ...rules, channels: [] };
+    case "allcommands":
+    case "+@all":
+      return { ...rules, commands: ["+@all"] };
+    case "nocommands":
+    case "-@all":
+      return { ...rules, commands: ["-@all"] };
+    case "alldbs":
+      return rules;
+  }
+  if (/^(db=|resetdbs$)/i.test(rule)) {
+    throw new RuleError("Rules for databases are not supported: use key patterns, or +select|0");
+  }
+  if (/[\s\0]/.test(rule.replaceAll("\xa0", ""))) throw new RuleError("Syntax error");
+  if (/^[+-]/.test(rule)) return withCommand(rules, rule.toLowerCase(), context);
+  if (rule.startsWith("&")) {
+    if (rules.channels.includes("*")) throw afterAll("channels", "channels");
+    return { ...rules, channels: [...new Set([...rules.channels, rule.slice(1)])] };
+  }
+  const [, letters = "RW", pattern] = /^(?:%([RW]+))?~(.*)$/is.exec(rule) ?? [];
+  if (pattern === undefined) throw new RuleError("Syntax error");
+  const keys = new Map(rules.keys);
+  if (keys.get("*") === "RW") throw afterAll("keys", "patterns");
+  const both = `${keys.get(pattern) ?? ""}${letters.toUpperCase()}`;
+  keys.set(pattern, both.includes("R") ? (both.includes("W") ? "RW" : "R") : "W");
+  return { ...rules, keys: keys.get("*") === "RW" ? [["*", "RW"]] : [...keys] };
+}
+
+const afterAll = (kind: string, plural: string): RuleError =>
+  new RuleError(
+    `Adding a pattern after the * pattern (or the 'all${kind}' flag) is not valid and does not have any effect. Try 'reset${kind}' to start with an empty list of ${plural}`,
+  );
+
+/** Categories of Redis's modules, whose commands Ringlet does not have. ACL files often name them. */
+const EMPTY_CATEGORIES = ["bloom", "cuckoo", "cms", "topk", "tdigest", "timeseries"];
+
+function withCommand(rules: SelectorRules, rule: string, { table }: RuleContext): SelectorRules {
+  const name = rule.slice(1);
+  const bar = name.lastIndexOf("|");
+  const parent = bar < 0 ? undefined : table.get(name.slice(0, bar));
+  const isKnown = name.startsWith("@")
+    ? [...CATEGORIES, ...EMPTY_CATEGORIES].includes(name.slice(1))
+    : table.get(name) !== undefined;
+  if (!isKnown) {
+    // A command without subcommands can be allowed with one first argument, as in +select|0.
+    if (parent === undefined || parent.subcommands !== undefined || rule.startsWith("-")) {
+      throw new RuleError("Unknown command or category name in ACL");
+    }
+    if (parent.fullName.includes("|")) {
+      throw new RuleError("Allowing first-arg of a subcommand is not supported");
+    }
+    if (name.endsWith("|")) throw new RuleError("Syntax error");
+  }
+  const isReplaced = (older: string) => older.slice(1) === name || older.startsWith(`${name}|`, 1);
+  return { ...rules, commands: [...rules.commands.filter((older) => !isReplaced(older)), rule] };
+}
+
+/** Returns the rules of a selector as ACL GETUSER shows them. */
+export const describeSelector = ({ commands, keys, channels }: SelectorRules) => ({
+  commands: commands.join(" "),
+  keys: keys.map(([name, access]) => `${access === "RW" ? "" : `%${access}`}~${name}`).join(" "),
+  channels: channels.map((name) => `&${name}`).join(" "),
+});
+
+export const flagsOf = ({ isOn, passwords, sanitize }: UserRules): string[] => [
+  isOn ? "on" : "off",
+  ...(passwords === "any" ? ["nopass"] : []),
+  sanitize,
+];
+
+/** Returns the line of a user in ACL LIST and in an ACL file. */
+export function lineOf(user: UserRules): string {
+  const [own, ...others] = user.selectors.map((selector) => {
+    const { commands, keys, channels } = describeSelector(selector);
+    const reset = channels === "&*" ? "" : "resetchannels";
+    return [keys, reset, channels, commands].filter((part) => part !== "").join(" ");
+  });
+  const hashes = user.passwords === "any" ? [] : user.passwords.map((hash) => `#${hash}`);
+  const selectors = others.map((selector) => `(${selector})`);
+  return ["user", user.name, ...flagsOf(user), ...hashes, own, ...selectors].join(" ");
+}
+
+/** Throws RuleError if a name could not be written to an ACL file. */
+export function checkUserName(name: string): void {
+  if (/[ \t-\r\0]/.test(name))
+    throw new RuleError("Usernames can't contain spaces or null characters");
+  if (name === "") throw new RuleError("Usernames can't be empty");
+}

@@ -1,0 +1,15 @@
+// What authentication needs from the ACL users, whose code is loaded with the ACL command.
+
+import type { User } from "../client-state.ts";
+
+export interface UserDirectory {
+  /** True if rules define any user. */
+  readonly isDefined: boolean;
+  /** Why this node rejects all changes of users, as a phrase that starts with a verb. */
+  veto: string | undefined;
+  /** Returns a user that rules define. The object is replaced when the user changes. */
+  get(name: string): User | undefined;
+  /** Applies CONFIG SET requirepass to the default user's rules. Throws or rejects with RingletError. */
+  setDefaultPassword(password: string): Promise<void>;
+  tick(): void;
+}

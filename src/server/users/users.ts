@@ -1,0 +1,253 @@
+/**
+ * The ACL users of a node: where they come from, how they change, and when a member may rely on
+ * them. A standalone node stores them itself. A cluster holds them in a VotedRecord.
+ */
+import { RingletError } from "../../base/errors.ts";
+import { fromLatin1 } from "../../base/latin1.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
+import { sameBytes } from "../../base/same-bytes.ts";
+import { FastRules } from "../../engine/permissions/fast-rules.ts";
+import { UserPermissions } from "../../engine/permissions/user-permissions.ts";
+import type { StoredVote, VotedRecord } from "../../ring/records/voted-record.ts";
+import { AREA, type Persistence } from "../../store/persistence.ts";
+import { DEFAULT_USER, type User } from "../client-state.ts";
+import type { CommandHost } from "../session-command.ts";
+import { type AclSource, readUsers } from "./acl-file.ts";
+import { hashOf, lineOf, type RuleContext, ruleContextOf, type UserRules } from "./rules.ts";
+import type { UserDirectory } from "./user-directory.ts";
+
+export interface UserTable {
+  /** Has the default user only if rules define it. Otherwise that follows --requirepass. */
+  readonly users: readonly UserRules[];
+  /** The hash of the ACL file that was last loaded or saved. */
+  readonly file?: string | undefined;
+}
+
+type Edit = (table: UserTable) => UserTable;
+
+/** The maximum size of all users as JSON. Every change sends all of them to every member. */
+const MAX_TABLE_BYTES = 4 * 1024 * 1024;
+const DISK_KEY = Uint8Array.of(AREA.users);
+const NO_USERS: UserTable = { users: [] };
+
+/** Returns the users of a node with all commands. */
+export const usersOf = ({ access }: Pick<CommandHost, "access">): Users => access.users as Users;
+
+export class Users implements UserDirectory {
+  source: AclSource | undefined;
+  veto: string | undefined;
+  readonly #host: CommandHost;
+  readonly #record: VotedRecord<UserTable> | undefined;
+  #persistence: Persistence | undefined;
+  /** On a standalone node, its users. On a member, those of its ACL file until the cluster has any. */
+  #own = NO_USERS;
+  #applied = NO_USERS;
+  #byName = new Map<string, UserRules>();
+  readonly #compiled = new WeakMap<UserRules, User>();
+  #isSharing = false;
+
+  constructor(host: CommandHost) {
+    this.#host = host;
+    this.#record = host.ring?.votedRecord<UserTable>({
+      save: (state) => this.#save(state),
+      changed: () => this.#apply(),
+      veto: () => this.veto && `a member ${this.veto}`,
+    });
+  }
+
+  /**
+   * Loads the stored users and the ACL file. Must be called before the node meets other members.
+   * Throws RingletError BAD_ACL_FILE.
+   */
+  async open(persistence: Persistence | undefined, source?: AclSource): Promise<void> {
+    this.#persistence = persistence;
+    this.source = source;
+    const bytes = await persistence?.get(DISK_KEY);
+    const stored: StoredVote<UserTable> | undefined = bytes && JSON.parse(UTF8.decode(bytes));
+    const file = source && this.readFile();
+    const isFileNew = file !== undefined && file.file !== stored?.value?.file;
+    if (this.#record === undefined) {
+      this.#own = isFileNew ? file : (stored?.value ?? NO_USERS);
+      if (isFileNew) await this.#saveOwn();
+    } else {
+      this.#own = file ?? NO_USERS;
+      if (stored !== undefined) this.#record.restore(stored);
+    }
+    this.#apply();
+  }
+
+  get isDefined(): boolean {
+    return this.#byName.size !== 0;
+  }
+
+  get isPending(): boolean {
+    const record = this.#record;
+    if (record === undefined) return false;
+    const isTrusted = record.isConfirmed || this.#host.settings.get("acceptDataLoss");
+    return record.isBehind || (!isTrusted && this.#table.users.length !== 0);
+  }
+
+  get context(): RuleContext {
+    return ruleContextOf(this.#host);
+  }
+
+  /** All users, sorted by name. */
+  get all(): UserRules[] {
+    const names = new Set([DEFAULT_USER, ...this.#byName.keys()]);
+    return [...names].sort().map((name) => this.rulesOf(name)!);
+  }
+
+  /** Returns the rules of a user, by default from the table in use. */
+  rulesOf(name: string, table?: UserTable): UserRules | undefined {
+    const rules = table ? table.users.find((user) => user.name === name) : this.#byName.get(name);
+    if (rules !== undefined || name !== DEFAULT_USER) return rules;
+    const password = this.#host.settings.get("password");
+    return {
+      name,
+      isOn: true,
+      passwords: password === "" ? "any" : [hashOf(TEXT.encode(password))],
+      sanitize: "sanitize-payload",
+      selectors: [{ commands: ["+@all"], keys: [["*", "RW"]], channels: ["*"] }],
+    };
+  }
+
+  get(name: string): User | undefined {
+    const rules = this.#byName.get(name);
+    if (rules === undefined) return undefined;
+    if (!this.#compiled.has(rules)) this.#compiled.set(rules, this.#compile(rules));
+    return this.#compiled.get(rules);
+  }
+
+  #compile({ name, isOn, passwords, selectors }: UserRules): User {
+    const all = new UserPermissions(name, selectors);
+    const isFree = all.selectors.some((selector) => selector.hasEverything);
+    return {
+      name,
+      permissions: isFree ? undefined : all,
+      fastRules: isFree ? undefined : new FastRules(all, this.#host.table),
+      needsNoPassword: isOn && passwords === "any",
+      accepts: (password) => {
+        if (!isOn || passwords === "any") return isOn;
+        const given = fromLatin1(hashOf(password));
+        return passwords.some((hash) => sameBytes(fromLatin1(hash), given));
+      },
+    };
+  }
+
+  /** Parses the ACL file. Throws RingletError. */
+  readFile(): UserTable {
+    const text = this.source!.read();
+    const users = readUsers(text, this.source!.name, this.context);
+    return { users, file: hashOf(fromLatin1(text)) };
+  }
+
+  /** Writes the ACL file, and resolves when the node has recorded that. Throws RingletError. */
+  saveFile(): Promise<void> {
+    const text = this.all.map((user) => `${lineOf(user)}\n`).join("");
+    this.source!.write!(text);
+    if (this.#record !== undefined) return Promise.resolve();
+    return this.change((table) => ({ ...table, file: hashOf(fromLatin1(text)) }));
+  }
+
+  /**
+   * Changes the users, and resolves when the change is stored. Throws or rejects with the error of
+   * `edit`, or with RingletError. `edit` may be called more than once.
+   */
+  change(edit: Edit): Promise<void> {
+    const { backend, ring, store } = this.#host;
+    if (backend !== undefined) throw refused("a node in proxy mode cannot enforce ACL rules");
+    if (this.veto !== undefined) throw refused(`this node ${this.veto}`);
+    const checked = (table: UserTable | undefined): UserTable => {
+      const edited = edit(table ?? this.#own);
+      if (JSON.stringify(edited).length <= MAX_TABLE_BYTES) return edited;
+      throw refused(`all users together would take more than ${MAX_TABLE_BYTES} bytes`);
+    };
+    if (this.#record === undefined) {
+      this.#own = checked(this.#own);
+      this.#apply();
+      return this.#saveOwn();
+    }
+    if (!store.tryRingFormat(RING_FORMAT.jsonAndSearch)) {
+      throw refused(
+        `not every member is known to support ACL users. ${ring!.ring.format?.pending}`,
+      );
+    }
+    return this.#record.change(checked);
+  }
+
+  setDefaultPassword(password: string): Promise<void> {
+    const passwords = password === "" ? "any" : [hashOf(TEXT.encode(password))];
+    return this.change((table) =>
+      withUser(table, { ...this.rulesOf(DEFAULT_USER, table)!, passwords }),
+    );
+  }
+
+  tick(): void {
+    const record = this.#record;
+    if (record === undefined) return;
+    record.compare();
+    const format = this.#host.ring!.ring.format?.current ?? RING_FORMAT.initial;
+    const isDue = record.value === undefined && this.#own !== NO_USERS && !this.isPending;
+    if (!isDue || this.#isSharing || format < RING_FORMAT.jsonAndSearch) return;
+    // The first ACL file becomes the cluster's users. After a failure, a later tick tries again.
+    this.#isSharing = true;
+    void record
+      .change((table) => table ?? this.#own)
+      .catch(() => {})
+      .then(() => {
+        this.#isSharing = false;
+      });
+  }
+
+  get #table(): UserTable {
+    return this.#record?.value ?? this.#own;
+  }
+
+  #apply(): void {
+    const { access, log } = this.#host;
+    const table = this.#table;
+    if (table !== this.#applied) {
+      const isFirstOfCluster = this.#record?.value !== undefined && this.#applied === this.#own;
+      const isStale = this.#own !== NO_USERS && table.file !== this.#own.file;
+      if (isStale && (isFirstOfCluster || this.#applied === NO_USERS)) {
+        log.warn(
+          "The cluster has its own ACL users, so those in this member's configuration are not used. To replace the cluster's users with an ACL file, run ACL LOAD.",
+        );
+      }
+      this.#applied = table;
+      const before = this.#byName;
+      // Unchanged users keep their compiled rules, and their connections are left alone.
+      const reuse = (user: UserRules) => {
+        const known = before.get(user.name);
+        return known !== undefined && lineOf(known) === lineOf(user) ? known : user;
+      };
+      this.#byName = new Map(table.users.map((user) => [user.name, reuse(user)]));
+      access.usersChanged(this.#record?.isConfirmed === false);
+    }
+    access.setPending(this.isPending);
+  }
+
+  #saveOwn(): Promise<void> {
+    return this.#save({ version: 0, promised: 0, changes: [], value: this.#own });
+  }
+
+  async #save(state: StoredVote<UserTable>): Promise<void> {
+    const value = TEXT.encode(JSON.stringify(state));
+    try {
+      await this.#persistence?.write([{ kind: "put", key: DISK_KEY, value }], true);
+    } catch (cause) {
+      this.#host.log.warn("Could not write the ACL users to disk.", { error: String(cause) });
+      const text = "the change is in effect, but could not be written to disk";
+      throw new RingletError("OUTCOME_UNKNOWN", text, { cause });
+    }
+  }
+}
+
+export const withUser = (table: UserTable, user: UserRules): UserTable => ({
+  ...table,
+  users: [...table.users.filter(({ name }) => name !== user.name), user],
+});
+
+const refused = (reason: string) => new RingletError("REFUSED", reason);
+const TEXT = new TextEncoder();
+const UTF8 = new TextDecoder();

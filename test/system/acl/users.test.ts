@@ -1,0 +1,232 @@
+// ACL users as applications and operators meet them, in every mode.
+
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { freePorts } from "../cluster-harness.ts";
+import { runRinglet } from "../harness.ts";
+import { connect, MODE_NAMES, MODES, startAll, startOne, threeMembers } from "./nodes.ts";
+
+function folder(): string {
+  const path = mkdtempSync(join(tmpdir(), "ringlet-acl-"));
+  onTestFinished(() => rmSync(path, { recursive: true, force: true }));
+  return path;
+}
+
+describe.each(MODE_NAMES)("on %s", (mode) => {
+  it("rules hold at every member, and changes reach open connections", async () => {
+    const nodes = await MODES[mode]();
+    const admin = connect(nodes[0]!).send;
+    const rules = "on >pw ~app:* %R~shared:* %W~log:* ~*:glob &news +@all -@admin -lpop";
+    expect(await admin(`ACL SETUSER app ${rules} (+lpop ~queue)`)).toBe("OK");
+    await admin("SET shared:1 value");
+    for (const node of nodes) {
+      const { send } = connect(node, "app", "pw");
+      expect(await send("ACL WHOAMI")).toBe("app");
+      for (const key of ["app:1", "log:1", "a:glob"]) expect(await send(`SET ${key} 1`)).toBe("OK");
+      expect(await send("MGET app:1 shared:1")).toEqual(["1", "value"]);
+      expect(await send("LPOP queue")).toBeNull();
+      const lines = [
+        "SET shared:1 x",
+        "GET log:1",
+        "SET log:1 x GET",
+        "MGET app:1 log:1",
+        "GET ap",
+      ];
+      for (const line of [...lines, "MSET app:1 1 other 1", "LPOP app:1", "FLUSHALL", "KEYS *"]) {
+        expect(await send(line), line).toMatch(/^NOPERM/);
+      }
+      const script = "redis.call('SET', KEYS[1], 'x') return redis.pcall('PUBLISH', ARGV[1], 'm')";
+      expect(await send("EVAL", script, "1", "app:2", "news")).toBe(0);
+      expect(await send("EVAL", script, "1", "app:2", "other")).toMatch(/^NOPERM .* channel/);
+      await send("MULTI");
+      await send("EVAL", "return redis.pcall('LPOP', KEYS[1])", "1", "app:list");
+      expect(String(await send("EXEC"))).toMatch(/NOPERM .* key/);
+      expect(await send("FT.CREATE all SCHEMA f TAG")).toMatch(/^NOPERM/);
+    }
+
+    const last = nodes.at(-1)!;
+    const [idle, blocked, kept, subscriber, queued] = [0, 1, 2, 3, 4].map(() =>
+      connect(last, "app", "pw"),
+    );
+    expect(await idle!.send("FT.CREATE own ON HASH PREFIX 1 app: SCHEMA f TAG")).toBe("OK");
+    expect(await idle!.send("FT.SEARCH own *")).toEqual([0]);
+    await subscriber!.redis.subscribe("news");
+    await queued!.send("MULTI");
+    await queued!.send("SET app:1 late");
+    void blocked!.send("BLPOP app:empty 0");
+    const popped = kept!.send("BLPOP a:list:glob 0");
+    const observer = connect(last).send;
+    await expect.poll(() => observer("INFO clients")).toContain("blocked_clients:2");
+    await admin("ACL SETUSER app resetkeys ~*:glob resetchannels");
+    await Promise.all([blocked!.closed, subscriber!.closed]);
+    expect(await idle!.send("GET app:1")).toMatch(/^NOPERM/);
+    expect(await queued!.send("EXEC")).toMatch(/^EXECABORT .*NOPERM/);
+    expect(await admin("GET app:1")).toBe("1");
+    await admin("LPUSH a:list:glob job");
+    expect(await popped).toEqual(["a:list:glob", "job"]);
+
+    expect(await admin("ACL DELUSER app nobody")).toBe(1);
+    await idle!.closed;
+    expect(await observer("AUTH app pw")).toMatch(/^WRONGPASS/);
+    expect(await observer("ACL LOG 1")).toEqual([expect.arrayContaining(["auth", "app"])]);
+  });
+
+  it("a restricted user's simple commands are not dispatched by the host", async () => {
+    const nodes = await MODES[mode]();
+    await connect(nodes[0]!).send("ACL SETUSER app on >pw ~app:* +@read +@write");
+    const { send } = connect(nodes[0]!, "app", "pw");
+    await send("SET app:1 1");
+    const { hostCommands } = nodes[0]!.served.dispatcher.statistics;
+    const before = hostCommands.total;
+    expect([await send("SET app:1 2 EX 100"), await send("GET app:1")]).toEqual(["OK", "2"]);
+    expect(hostCommands.total).toBe(before);
+  });
+});
+
+describe("a cluster", () => {
+  it("needs a majority, and a member that missed a change never serves old users", async () => {
+    const root = folder();
+    const aclFile = join(root, "users.acl");
+    writeFileSync(
+      aclFile,
+      "user default off\nuser admin on >root ~* &* +@all\nuser old on >pw +ping",
+    );
+    const member = await threeMembers({ requestTimeoutMs: 1000 });
+    const start = (at: number) =>
+      member(at, { dataFolder: join(root, `m${at}`), ...(at === 2 && { aclFile }) });
+    const nodes = await startAll(start);
+    const login = (at: number, line: string) => connect(nodes[at]!).send(`AUTH ${line}`);
+    await expect.poll(() => login(0, "old pw")).toBe("OK");
+    expect(await connect(nodes[0]!).send("GET key")).toMatch(/^NOAUTH/);
+
+    await nodes[2]!.close();
+    const admin = connect(nodes[0]!, "admin", "root").send;
+    await expect.poll(() => login(1, "old pw")).toBe("OK");
+    expect(await admin("ACL DELUSER old")).toBe(1);
+    await nodes[1]!.close();
+    expect(await admin("ACL SETUSER new on >pw")).toMatch(/^TRYAGAIN only 1 of 3 members/);
+    await nodes[0]!.close();
+
+    nodes[2] = await start(2);
+    expect(await login(2, "old pw")).toMatch(/^LOADING .* ACL users/);
+    nodes[1] = await start(1);
+    await expect.poll(() => login(2, "admin root")).toBe("OK");
+    expect(await connect(nodes[2], "admin", "root").send("ACL USERS")).toEqual([
+      "admin",
+      "default",
+    ]);
+    for (const name of readdirSync(join(root, "m1")).filter((file) => file.endsWith(".mdb"))) {
+      expect(readFileSync(join(root, "m1", name), "latin1")).not.toMatch(/[">]root/);
+    }
+  });
+
+  it("applies concurrent changes once each, and gives them to a member that joins", async () => {
+    const nodes = await startAll(await threeMembers({ requestTimeoutMs: 30_000 }));
+    const replies = await Promise.all(
+      nodes.flatMap((node, at) =>
+        [0, 1, 2].map((n) => connect(node).send(`ACL SETUSER app on >pw (~k${at}${n} +get)`)),
+      ),
+    );
+    expect(new Set(replies)).toEqual(new Set(["OK"]));
+    const join = `127.0.0.1:${nodes[0]!.peerAddress!.port}`;
+    const [port] = await freePorts(1);
+    const joined = await startOne({ join, rack: "r3", dynListen: `127.0.0.1:${port}` });
+    await joined.ready();
+    const [line] = (await connect(joined).send("ACL LIST")) as string[];
+    expect(
+      line!
+        .match(/~k\d\d/g)!
+        .sort()
+        .join(""),
+    ).toBe("~k00~k01~k02~k10~k11~k12~k20~k21~k22");
+  });
+
+  it("refuses changes before all members support them, or if one serves memcached", async () => {
+    const member = await threeMembers();
+    const nodes = await startAll((at) =>
+      member(at, at === 2 ? { formatUpgrade: "postpone", memcachedListen: "127.0.0.1:0" } : {}),
+    );
+    const admin = connect(nodes[0]!).send;
+    expect(await admin("ACL SETUSER app")).toMatch(/^ERR no user was changed: not every member/);
+    await connect(nodes[2]!).send("CONFIG SET format-upgrade auto");
+    await expect.poll(() => admin("ACL SETUSER app")).toMatch(/a member serves memcached clients/);
+    expect(await admin("ACL USERS")).toEqual(["default"]);
+  });
+});
+
+describe("a standalone node", () => {
+  it("stores its users, and reads the ACL file again only after it was edited", async () => {
+    const root = folder();
+    const options = { dataFolder: join(root, "data"), aclFile: join(root, "users.acl") };
+    writeFileSync(
+      options.aclFile,
+      "\ufeff# users\r\n\r\n  USER ann\tON >pw ~* +GET \r\nuser bob\r\n",
+    );
+    const usersAfter = async (...lines: string[]) => {
+      const node = await startOne(options);
+      const { send } = connect(node);
+      for (const line of lines) await send(line);
+      const users = await send("ACL USERS");
+      await node.close();
+      return users;
+    };
+    expect(await usersAfter("ACL SAVE", "ACL DELUSER bob")).toEqual(["ann", "default"]);
+    expect(readFileSync(options.aclFile, "utf8")).toMatch(/^user ann on \S+ #\w{64} ~\* .*\+get\n/);
+    expect(await usersAfter()).toEqual(["ann", "default"]);
+    expect(await usersAfter("ACL LOAD")).toEqual(["ann", "bob", "default"]);
+    writeFileSync(options.aclFile, "user cy");
+    expect(await usersAfter()).toEqual(["cy", "default"]);
+    await expect(
+      startOne({ dataFolder: options.dataFolder, memcachedListen: "127.0.0.1:0" }),
+    ).rejects.toThrow(/ACL users are defined/);
+  });
+
+  it("changes nothing for an invalid ACL file, and names the line", async () => {
+    const aclFile = join(folder(), "users.acl");
+    writeFileSync(aclFile, "user ann");
+    const { send } = connect(await startOne({ aclFile }));
+    writeFileSync(aclFile, "user bob\nuser cy on +nonsense");
+    expect(await send("ACL LOAD")).toMatch(/users.acl:2: .*'\+nonsense': Unknown command/);
+    expect(await send("ACL USERS")).toEqual(["ann", "default"]);
+    const confFile = join(folder(), "redis.conf");
+    writeFileSync(confFile, 'save ""');
+    for (const flags of [[], ["--conf-file", confFile, "--test-conf"]]) {
+      const ending = await runRinglet([
+        "serve",
+        "--aclfile",
+        aclFile,
+        "--listen",
+        "127.0.0.1:0",
+        ...flags,
+      ]);
+      expect(ending).toMatchObject({ code: 2, stderr: expect.stringContaining("users.acl:2:") });
+    }
+  });
+
+  it("reads the user lines of a redis.conf, whose default user replaces requirepass", async () => {
+    const confFile = join(folder(), "redis.conf");
+    writeFileSync(
+      confFile,
+      'save ""\nrequirepass old\nuser default on >new ~* +@all\n\nuser ann on >pw +ping',
+    );
+    const node = await startOne({ confFile });
+    expect(await connect(node).send("AUTH old")).toMatch(/^WRONGPASS/);
+    expect(await connect(node, undefined, "ann:pw").send("PING")).toBe("PONG");
+    expect(await connect(node, undefined, "new").send("CONFIG SET requirepass newer")).toBe("OK");
+    expect(await connect(node).send("AUTH newer")).toBe("OK");
+    await node.set("key", "the application needs no login");
+  });
+
+  it("keeps passwords out of the slow log, and answers a user who deletes itself", async () => {
+    const node = await startOne();
+    const admin = connect(node).send;
+    await admin("CONFIG SET slowlog-log-slower-than 0");
+    await admin("ACL SETUSER self on >hunter2 +acl");
+    expect(JSON.stringify(await admin("SLOWLOG GET"))).not.toContain("hunter2");
+    const self = connect(node, "self", "hunter2");
+    expect(await self.send("ACL DELUSER self")).toBe(1);
+    await self.closed;
+  });
+});
