@@ -34,6 +34,12 @@ export class Pause {
     return this.#mode;
   }
 
+  /** The time until the pause ends, in whole ms. 0 if clients are not paused. */
+  get remainingMs(): number {
+    if (this.#mode === undefined) return 0;
+    return Math.max(0, Math.floor(this.#until - this.#runtime.monotonic()));
+  }
+
   /** Returns true if the command must wait for the pause to end. */
   holds(session: ClientState, row: CommandRow, args: Arguments, node: PausedNode): boolean {
     if (this.#mode === undefined) return false;

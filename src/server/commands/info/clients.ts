@@ -1,11 +1,11 @@
-// INFO clients: connected and blocked clients.
+// INFO clients: connected, blocked and paused clients.
 
 import type { Section } from "./section.ts";
 
 export const clients: Section = {
   title: "Clients",
   byDefault: true,
-  lines({ clients: registry, settings, store, ring, strict, tracking }) {
+  lines({ clients: registry, settings, store, ring, strict, tracking, pause }) {
     let longestInput = 0;
     let longestOutput = 0;
     for (const handle of registry) {
@@ -25,6 +25,9 @@ export const clients: Section = {
       ["clients_in_timeout_table", 0],
       ["total_blocking_keys", own.keys + (added?.keys ?? 0)],
       ["total_blocking_keys_on_nokey", own.withRemoval + (added?.withRemoval ?? 0)],
+      ["paused_reason", pause.mode === undefined ? "none" : "client_pause"],
+      ["paused_actions", pause.mode ?? "none"],
+      ["paused_timeout_milliseconds", pause.remainingMs],
     ];
   },
 };

@@ -108,6 +108,18 @@ describe("CLIENT KILL", () => {
 });
 
 describe("CLIENT PAUSE", () => {
+  it("is reported by INFO", async () => {
+    const node = new TestNode();
+    const client = node.connect();
+    client.run("CLIENT", "PAUSE", 1000, "WRITE");
+    await node.runtime.advance(400);
+    expect(client.run("INFO", "clients")).toContain(
+      "paused_reason:client_pause\r\npaused_actions:write\r\npaused_timeout_milliseconds:600\r\n",
+    );
+    client.run("CLIENT", "UNPAUSE");
+    expect(client.run("INFO", "clients")).toContain("paused_actions:none\r\n");
+  });
+
   it("holds every command back, in order, also of clients that come later", async () => {
     const node = new TestNode();
     const one = node.connect();
