@@ -3,7 +3,7 @@
 
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { Arguments } from "../store/arguments.ts";
-import type { Call, Command } from "../store/commands/command.ts";
+import type { Call, Command, ScriptReads } from "../store/commands/command.ts";
 import { requireFormatOf } from "../store/commands/ring-formats.ts";
 import { replyNothing } from "../store/commands/waiting.ts";
 import type { Database, Key } from "../store/database.ts";
@@ -26,6 +26,8 @@ export interface RunOptions {
   /** Becomes Call.client. */
   readonly client?: unknown;
   readonly isOfScript?: boolean;
+  /** Becomes Call.scriptReads. */
+  readonly scriptReads?: ScriptReads | undefined;
   /** Whether the command produces keyspace notifications, if they are enabled. */
   readonly notifies?: boolean;
   /**
@@ -78,6 +80,7 @@ class CommandCall implements Call {
   readonly reply: LongReply;
   readonly client: unknown;
   readonly isOfScript: boolean;
+  readonly scriptReads: ScriptReads | undefined;
   /** The rest of a long command. */
   work: LongWork | undefined;
   /** Set by a blocking command that found no data. */
@@ -88,7 +91,7 @@ class CommandCall implements Call {
     database: Database,
     args: Arguments,
     reply: LongReply,
-    origin: Pick<RunOptions, "client" | "isOfScript">,
+    origin: Pick<RunOptions, "client" | "isOfScript" | "scriptReads">,
   ) {
     this.store = store;
     this.database = database;
@@ -96,6 +99,7 @@ class CommandCall implements Call {
     this.reply = reply;
     this.client = origin.client;
     this.isOfScript = origin.isOfScript === true;
+    this.scriptReads = origin.scriptReads;
   }
 
   key(index: number): Key {

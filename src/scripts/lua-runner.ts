@@ -62,6 +62,7 @@ export class LuaRunner {
     hasWritten: false,
     monitors: undefined,
     logs: undefined,
+    reads: undefined,
   };
   /**
    * In strict databases, records a script's writes so that other members need not run the script.

@@ -8,6 +8,7 @@ import { replyTime } from "../engine/connection-commands.ts";
 import { errorText } from "../engine/error-text.ts";
 import { runCommand } from "../engine/run-command.ts";
 import { Arguments } from "../store/arguments.ts";
+import type { ScriptReads } from "../store/commands/command.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION, POLICIES } from "../store/kernel/kernel.ts";
 import { RAN, type TypesKernelExports } from "../store/kernel/kernel-types.ts";
@@ -36,6 +37,7 @@ export interface ScriptRights extends ScriptConnection {
   hasWritten: boolean;
   monitors: ScriptMonitors | undefined;
   logs: ScriptLogs | undefined;
+  reads: ScriptReads | undefined;
 }
 
 /** A command, with the properties that are checked on every call. */
@@ -110,9 +112,12 @@ export class NestedCommands {
    */
   begin(): number {
     const store = this.#store;
-    const { client, onlyReads, monitors, logs } = this.rights;
+    const { client, onlyReads, monitors, logs, reads } = this.rights;
     const isObserved =
-      store.watch !== undefined || monitors?.isActive === true || logs?.logsAll === true;
+      store.watch !== undefined ||
+      monitors?.isActive === true ||
+      logs?.logsAll === true ||
+      reads !== undefined;
     let may = 0;
     if (this.#usesKernel && !isObserved && this.#host.isFree(client)) {
       may = FACTS.plain;
@@ -238,6 +243,7 @@ export class NestedCommands {
     if (rights.monitors?.isActive)
       rights.monitors.reportScriptCommand(rights.database, command, args);
     const { fullName } = command;
+    if (!command.write) rights.reads?.beforeScriptRead(fullName, args);
     // These commands cannot be replayed from the recorded writes, which omit the database.
     if (known.reachesOthers || RANDOM_READS.has(fullName) || fullName === "select")
       this.#lua.scripts.spoilWrites();

@@ -244,6 +244,7 @@ export class Scripts implements ScriptRunner {
     if (job.flags.noCluster && store.replicated) throw new CommandError(NOT_IN_CLUSTER);
     if (job.flags !== NO_FLAGS) this.#requireFreeMemory(call, job);
     rights.client = call.client;
+    rights.reads = call.scriptReads;
     rights.database = database.index;
     rights.protocol = 2;
     rights.onlyReads = job.onlyReads;

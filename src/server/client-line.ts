@@ -1,5 +1,5 @@
 // Formats one client for CLIENT LIST and CLIENT INFO, with the same fields and order as Redis.
-// Fields that do not apply to Ringlet have Redis's empty values: fd=-1, redir=-1, rbs=0.
+// Fields that do not apply to Ringlet have Redis's empty values: fd=-1, rbs=0.
 
 import type { ClientHandle } from "./clients.ts";
 import type { SessionCall } from "./session-command.ts";
@@ -42,7 +42,7 @@ export function clientLine(
     ["events", "r"],
     ["cmd", session.lastCommand],
     ["user", session.userName],
-    ["redir", -1],
+    ["redir", session.tracker?.pending.redirect ?? -1],
     ["resp", session.protocol],
     ["lib-name", session.library],
     ["lib-ver", session.libraryVersion],
@@ -70,6 +70,9 @@ export function flagsOf({ host }: Pick<SessionCall, "host">, handle: ClientHandl
   if (host.clients.isWaiting(session.facts.id)) flags += "b";
   if (session.subscriber?.isActive) flags += "P";
   if (session.transaction !== undefined) flags += "x";
+  if (session.tracker !== undefined) flags += "t";
+  if (session.tracker?.pending.isBroken) flags += "R";
+  if (session.tracker?.options.mode === "bcast") flags += "B";
   if (session.closing) flags += "c";
   if (session.noEvict) flags += "e";
   if (session.noTouch) flags += "T";

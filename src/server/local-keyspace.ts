@@ -96,6 +96,7 @@ export class LocalKeyspace implements Keyspace<ClientState> {
       database,
       noTouch,
       client,
+      scriptReads: client.tracker,
       notifies: true,
       onWork: inTransaction
         ? undefined
@@ -125,6 +126,8 @@ export class LocalKeyspace implements Keyspace<ClientState> {
         },
         textOf: this.#textOf(row, reply),
       });
+      // The invalidations of the command's own writes follow its reply.
+      if (!waits && client.tracker !== undefined) client.tracker.pending.isHeld = true;
       return waits;
     });
     return waiting.then((write) => {
@@ -149,14 +152,17 @@ export class LocalKeyspace implements Keyspace<ClientState> {
   }
 
   exec(
-    _client: ClientState,
+    { tracker }: ClientState,
     { queue }: EndedTransaction,
     runQueued: RunQueued,
     reply: RespWriter,
   ): LaterReply | undefined {
     reply.array(queue.commands.length);
     runTransaction(this.store, () => {
-      for (const command of queue.commands) runQueued(command, reply);
+      for (const [index, command] of queue.commands.entries()) {
+        tracker?.beforeQueued(queue, index);
+        runQueued(command, reply);
+      }
     });
     return undefined;
   }

@@ -19,6 +19,8 @@ export const quit: SessionCommand = {
   redisServer: { way: "local" },
   run({ session, reply }) {
     session.closing = true;
+    // The socket may stay open for a while, but receives no more invalidations.
+    session.tracker?.stop();
     reply.ok();
   },
 };

@@ -6,8 +6,10 @@ import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
 import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
 import type { Keyspace, Keyspaces } from "../../engine/keyspace.ts";
+import type { Transaction } from "../../engine/transaction.ts";
 import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { Arguments } from "../../store/arguments.ts";
+import type { ScriptReads } from "../../store/commands/command.ts";
 import { Invalidations, type InvalidationsHost } from "./invalidations.ts";
 import type { TrackedClient } from "./tracked-client.ts";
 import type { Tracking } from "./tracking.ts";
@@ -17,6 +19,7 @@ export interface TrackerHost extends InvalidationsHost {
   readonly table: { get(fullName: string): CommandRow | undefined };
   readonly keyspaces: Pick<Keyspaces, "of">;
   readonly ring: Keyspace | undefined;
+  readonly strict: Keyspace | undefined;
 }
 
 export interface TrackingOptions {
@@ -25,7 +28,7 @@ export interface TrackingOptions {
   readonly noLoop: boolean;
 }
 
-export class Tracker {
+export class Tracker implements ScriptReads {
   options: TrackingOptions;
   /** True if CLIENT CACHING applies to the next command or transaction. */
   isChosen = false;
@@ -39,6 +42,8 @@ export class Tracker {
   #written: string[] = [];
   /** True while the running command is CLIENT CACHING. */
   #isChoosing = false;
+  /** The index of the last command of the running transaction that may write, or -1. */
+  #lastWrite = -1;
 
   /** Throws OutOfMemory. */
   constructor(host: TrackerHost, client: TrackedClient, options: TrackingOptions) {
@@ -70,15 +75,28 @@ export class Tracker {
   before(row: CommandRow, args: Arguments): void {
     const { transaction } = this.#client.session;
     this.#host.tracking.catchUp();
-    if (transaction !== undefined && row.fullName === "exec") {
-      for (const [index, name] of transaction.names.entries()) {
-        if (name === "client|caching" && this.options.mode === "optin") this.isChosen = true;
-        this.#track(this.#host.table.get(name)!, transaction.commands[index]!);
-      }
-    } else if (transaction === undefined) {
-      const views = Array.from({ length: args.length }, (_, index) => args.view(index));
-      this.#track(row, views);
-    }
+    if (transaction === undefined) this.#track(row, viewsOf(args));
+    else if (row.fullName !== "exec") return;
+    else if (this.#isStandalone) {
+      this.#lastWrite = transaction.names.findLastIndex(
+        (name) => this.#host.table.get(name)!.write,
+      );
+    } else for (const index of transaction.names.keys()) this.#trackQueued(transaction, index);
+  }
+
+  /**
+   * On a standalone node, tracks a command of a transaction just before it runs. A key that is read
+   * after the last write is then not invalidated by that transaction. The changes are not processed
+   * earlier, because their other readers must receive those of a transaction together.
+   */
+  beforeQueued(transaction: Transaction, index: number): void {
+    if (!this.#isStandalone) return;
+    if (index === this.#lastWrite + 1) this.#host.tracking.catchUp(this);
+    this.#trackQueued(transaction, index);
+  }
+
+  beforeScriptRead(fullName: string, args: Arguments): void {
+    this.#track(this.#host.table.get(fullName)!, viewsOf(args));
   }
 
   /** Sends the invalidations after a command's reply. Returns the replacement for `later`. */
@@ -98,6 +116,11 @@ export class Tracker {
     });
   }
 
+  /** In a cluster, scripts and transactions may run at another member, or after a delay. */
+  get #isStandalone(): boolean {
+    return this.#host.ring === undefined && this.#host.strict === undefined;
+  }
+
   #finish(reply: RespWriter | undefined): void {
     if (this.#client.session.transaction === undefined && !this.#isChoosing) this.isChosen = false;
     this.#isChoosing = false;
@@ -106,13 +129,20 @@ export class Tracker {
     this.pending.release(reply);
   }
 
+  #trackQueued({ names, commands }: Transaction, index: number): void {
+    const name = names[index]!;
+    if (name === "client|caching" && this.options.mode === "optin") this.isChosen = true;
+    this.#track(this.#host.table.get(name)!, commands[index]!);
+  }
+
   #track({ facts, write }: CommandRow, args: readonly Uint8Array[]): void {
     const { mode } = this.options;
     const { tracking, ring, keyspaces } = this.#host;
     const isReadOnly = facts.flags.includes("readonly");
     const isScript = facts.group === "scripting";
-    const isTracked =
-      (isReadOnly || isScript) && mode !== "bcast" && this.isChosen === (mode === "optin");
+    // A standalone node reports the reads of a script. Otherwise the declared keys stand for them.
+    const readsKeys = isScript ? !this.#isStandalone : isReadOnly;
+    const isTracked = readsKeys && mode !== "bcast" && this.isChosen === (mode === "optin");
     // A ring may acknowledge a write before a replica has reported the change to this member.
     const isRingWrite =
       (write || (isScript && !isReadOnly)) && keyspaces.of(this.#client.session.database) === ring;
@@ -124,4 +154,8 @@ export class Tracker {
       if (isRingWrite) this.#written.push(key);
     }
   }
+}
+
+function viewsOf(args: Arguments): Uint8Array[] {
+  return Array.from({ length: args.length }, (_, index) => args.view(index));
 }

@@ -84,7 +84,8 @@ export class Tracking implements ChangeListener {
 
   /** Records that a client is about to read a key. */
   addKey(tracker: Tracker, key: string): void {
-    if (tracker.keys.has(key)) return;
+    // A transaction or a slow script can go on after its client has stopped tracking.
+    if (tracker.keys.has(key) || !this.#trackers.has(tracker)) return;
     let trackers = this.#keys.get(key);
     if (trackers === undefined) {
       trackers = new Set();

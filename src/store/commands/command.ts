@@ -10,6 +10,11 @@ import type { WaitRequest } from "../waits/wait-request.ts";
 import type { Need } from "./needs.ts";
 import type { DynomiteFacts, RedisServerFacts } from "./other-engines.ts";
 
+/** Is notified before each command without the `write` flag that a script calls. */
+export interface ScriptReads {
+  beforeScriptRead(fullName: string, args: Arguments): void;
+}
+
 /** The context of a running command. A command writes exactly one reply, or throws CommandError. */
 export interface Call {
   readonly store: EmbeddedStore;
@@ -23,6 +28,8 @@ export interface Call {
   readonly reply: LongReply;
   /** True if a script called the command. The reply must then be deterministic. */
   readonly isOfScript?: boolean;
+  /** Set if the client caches what its scripts read. */
+  readonly scriptReads?: ScriptReads | undefined;
   /** Returns an argument as a key. */
   key(index: number): Key;
   /**

@@ -62,6 +62,25 @@ describe("the default mode", () => {
     expect(await receivedAfter("SET", "a", "2")).toBe(invalidate("a"));
   });
 
+  it("tracks a key that a transaction reads after its writes, without invalidating it", async () => {
+    const { reader, receivedAfter } = start();
+    reader.send(["MULTI"], ["SET", "a", "1"], ["GET", "a"]);
+    reader.take();
+    expect(reader.raw("EXEC")).toBe("*2\r\n+OK\r\n$1\r\n1\r\n");
+    expect(await receivedAfter("SET", "a", "2")).toBe(invalidate("a"));
+  });
+
+  it("tracks the keys that a script reads, whichever it declares", async () => {
+    const { reader, receivedAfter } = start();
+    reader.raw("EVAL", "redis.call('GET', 'a') redis.call('GET', 'b')", 1, "declared");
+    expect(await receivedAfter("MSET", "declared", "1", "b", "1")).toBe(invalidate("b"));
+  });
+
+  it("is shown by CLIENT LIST", () => {
+    const { writer } = start();
+    expect(writer.run("CLIENT", "LIST", "FLAGS", "t")).toMatch(/^id=1 .* flags=t .* redir=0 /);
+  });
+
   it("ends with OFF, RESET and the connection", async () => {
     for (const end of [["CLIENT", "TRACKING", "OFF"], ["RESET"], undefined]) {
       const { reader, writer, receivedAfter } = start();
