@@ -25,6 +25,8 @@ interface Report {
 export class LogHolders {
   readonly #send: (message: Message) => void;
   readonly #reports = new Map<NodeId, Report>();
+  /** When a member last reported that it reaches all members, but no majority of the voters. */
+  #lackedVotersAt: number | undefined;
   #reportedAt = Number.NEGATIVE_INFINITY;
 
   constructor(send: (message: Message) => void) {
@@ -33,27 +35,47 @@ export class LogHolders {
 
   /**
    * Call on every tick while there is no leader. `present` lists the ids of the connected members.
+   * `lacksVoters` is true if this member knows that even all members together have no majority.
    */
-  tick({ id, term, log }: Raft, present: readonly NodeId[], now: number): void {
+  tick(
+    { id, term, log }: Raft,
+    present: readonly NodeId[],
+    lacksVoters: boolean,
+    now: number,
+  ): void {
+    if (now - (this.#lackedVotersAt ?? now) > VALID_MS) this.#lackedVotersAt = undefined;
     for (const [member, { at }] of this.#reports) {
       if (now - at > VALID_MS) this.#reports.delete(member);
     }
     if (now - this.#reportedAt < REPORT_MS) return;
     this.#reportedAt = now;
-    const body = { type: "ask-vote", isPre: true, isForced: false, last: log.last } as const;
+    const body = {
+      type: "ask-vote",
+      isPre: true,
+      isForced: false,
+      last: log.last,
+      lacksVoters,
+    } as const;
     for (const to of present) if (to !== id) this.#send({ ...body, from: id, to, term: term + 1 });
   }
 
   /** Discards all reports, because there is a leader. */
   clear(): void {
     this.#reports.clear();
+    this.#lackedVotersAt = undefined;
+  }
+
+  /** True if a member that knows the voters has reported that they have no majority. */
+  get lackVoters(): boolean {
+    return this.#lackedVotersAt !== undefined;
   }
 
   /** Handles an election message that is addressed to this node's current or former member id. */
   heard(message: Message, at: number): void {
     const { from } = message;
     if (message.type === "ask-vote") {
-      const { last } = message;
+      const { last, lacksVoters } = message;
+      if (lacksVoters) this.#lackedVotersAt = at;
       this.#reports.set(from, { end: last.term === START.term ? undefined : last, at });
     } else if (message.type === "vote" && message.isGranted) {
       // In older releases, a member without a log sends no requests but answers them.

@@ -71,6 +71,8 @@ const MESSAGE_TYPES = [
   "ask-read",
   "read",
 ] as readonly Message["type"][];
+/** A flag of a vote request. Releases that do not know the flag ignore it. */
+const LACKS_VOTERS = 4;
 const ENTRY_KINDS = ["command", "configuration", "empty"] as const;
 
 /** Encodes a packet. `writer` must be empty, and the result is a view into its buffer. */
@@ -185,7 +187,8 @@ function writeMessage(writer: FieldWriter, message: Message): void {
       writeSnapshot(writer, message.snapshot);
       break;
     case "ask-vote":
-      writePosition(writer.u8(flags(message.isPre, message.isForced)), message.last);
+      writer.u8(flags(message.isPre, message.isForced) | (message.lacksVoters ? LACKS_VOTERS : 0));
+      writePosition(writer, message.last);
       break;
     case "vote":
       writer.u8(flags(message.isPre, message.isGranted));
@@ -225,8 +228,10 @@ function readMessage(reader: FieldReader, ids: KnownNames): Message {
     case "snapshot":
       return { ...head, type, snapshot: readSnapshot(reader) };
     case "ask-vote": {
-      const [isPre, isForced] = unflag(reader.u8());
-      return { ...head, type, isPre, isForced, last: readPosition(reader) };
+      const bits = reader.u8();
+      const [isPre, isForced] = unflag(bits);
+      const request = { ...head, type, isPre, isForced, last: readPosition(reader) };
+      return (bits & LACKS_VOTERS) === 0 ? request : { ...request, lacksVoters: true };
     }
     case "vote": {
       const [isPre, isGranted] = unflag(reader.u8());

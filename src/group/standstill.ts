@@ -15,6 +15,7 @@ import { type GroupStatus, statusOf } from "./status.ts";
 import {
   failureOf,
   type GroupView,
+  lacksVoters,
   needsRecovery,
   unavailableReasonOf,
 } from "./unavailable-reason.ts";
@@ -80,6 +81,7 @@ export class Standstill {
       status: raft && statusOf(raft, raft.log.applied, present),
       holders: raft === undefined ? [] : this.#holders.among(raft, present),
       isConfirmed: raft !== undefined && this.#holders.isConfirmed(raft, present),
+      othersLackVoters: this.#holders.lackVoters,
       followsMembers: who().followsMembers,
     };
   }
@@ -129,7 +131,7 @@ export class Standstill {
     if (lasts >= LOG_AFTER_MS) this.#logReason();
     if (raft === undefined) return undefined;
     const { present } = founding;
-    if (lasts >= REPORT_AFTER_MS) this.#holders.tick(raft, present, now);
+    if (lasts >= REPORT_AFTER_MS) this.#holders.tick(raft, present, lacksVoters(this.#view), now);
     if (!raft.holdsLog) return this.#lostLog.consider(present);
     this.#lostLog.isFound();
     return undefined;

@@ -14,6 +14,8 @@ export interface GroupView {
   readonly holders: readonly string[];
   /** True if every connected member has reported that it has no leader either. */
   readonly isConfirmed: boolean;
+  /** True if another member has reported lacksVoters(). */
+  readonly othersLackVoters: boolean;
   /** The nodes that must connect before the group can start. */
   readonly awaited: readonly string[];
   /** The connected members, starting with this node. `absent` lists the others. */
@@ -59,6 +61,15 @@ export function needsRecovery(view: GroupView): boolean {
   return absent.length === 0 && isElsewhere && hasLostMajority(view);
 }
 
+/** Returns true if this member knows the voters, and all members together have no majority. */
+export function lacksVoters({ status, absent }: GroupView): boolean {
+  return (
+    status?.knowsVoters === true &&
+    absent.length === 0 &&
+    status.votes.present < status.votes.needed
+  );
+}
+
 /** Returns true if the connected members confirm that they cannot elect a leader. */
 function hasLostMajority(view: GroupView): boolean {
   const { status, holders, absent } = view;
@@ -68,17 +79,18 @@ function hasLostMajority(view: GroupView): boolean {
   // The voters may have changed since the start, and may have a quorum among the members with a log
   // or among the disconnected members.
   const mayHaveMajority = holders.length >= needed || absent.length >= view.present.length;
-  return status.knowsVoters || !mayHaveMajority;
+  return status.knowsVoters || view.othersLackVoters || !mayHaveMajority;
 }
 
 /** Counts the connected voters, and lists the voters that have restarted without their log. */
-function votesOf({ holders, absent }: GroupView, status: GroupStatus) {
-  // A member without a log knows only the initial voters, and assumes that every voter that has
-  // restarted since then has lost its vote.
+function votesOf({ holders, absent, othersLackVoters }: GroupView, status: GroupStatus) {
+  // A member without a log knows only the initial voters. It assumes that a restarted voter with a
+  // log has regained its vote, unless a member that knows the voters reports otherwise.
   const restarted = status.members
     .filter(({ node, role }) => role === "returns" && !absent.includes(node))
     .map(({ node }) => node);
-  const returned = restarted.filter((node) => status.knowsVoters || !holders.includes(node));
+  const isKnown = status.knowsVoters || othersLackVoters;
+  const returned = restarted.filter((node) => isKnown || !holders.includes(node));
   return { present: status.votes.present + restarted.length - returned.length, returned };
 }
 

@@ -47,6 +47,8 @@ export type MessageBody =
       readonly isPre: boolean;
       readonly last: Position;
       readonly isForced: boolean;
+      /** Raft ignores this. The sender reaches all members, and too few of them are voters. */
+      readonly lacksVoters?: boolean;
     }
   | { readonly type: "vote"; readonly isPre: boolean; readonly isGranted: boolean }
   /** TimeoutNow: asks the receiver to start an election immediately. */

@@ -95,3 +95,21 @@ it("members without a vote notice that the leader has stepped down, and confirm 
   await group.world.advance(5000);
   for (const node of group.members) expect(node.group!.isOnline).toBe(true);
 });
+
+it("a member without a log confirms the outage if another one got the log but not its vote", async () => {
+  const group = await begin({ durable: false });
+  await done(group, add(group.node(0), 5));
+  const leader = group.leader!;
+  const [early, late] = group.members.filter((node) => node !== leader) as [GroupNode, GroupNode];
+  late.crash();
+  early.crash();
+  // The leader replicates its log until it notices that it has no majority.
+  early.start();
+  await group.world.advance(5000);
+  expect(early.group!.status!.knowsVoters).toBe(true);
+  late.start();
+  await group.world.advance(10_000);
+  for (const node of group.members) {
+    expect(node.group!.unavailableReason).toContain("Run `ringlet group recover`");
+  }
+});
