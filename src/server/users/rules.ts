@@ -165,7 +165,9 @@ function withSelectorRule(rules: SelectorRules, rule: string, context: RuleConte
     if (rules.channels.includes("*")) throw afterAll("channels", "channels");
     return { ...rules, channels: [...new Set([...rules.channels, rule.slice(1)])] };
   }
-  const [, letters = "RW", pattern] = /^(?:%([RW]+))?~(.*)$/is.exec(rule) ?? [];
+  // As in Redis, %RW without a pattern means the empty key.
+  const full = /^%[RW]+$/i.test(rule) ? `${rule}~` : rule;
+  const [, letters = "RW", pattern] = /^(?:%([RW]+))?~(.*)$/is.exec(full) ?? [];
   if (pattern === undefined) throw new RuleError("Syntax error");
   const keys = new Map(rules.keys);
   if (keys.get("*") === "RW") throw afterAll("keys", "patterns");
