@@ -44,6 +44,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "commands",
     "generated",
     "names.ts",
+    "rules.ts",
     "context.ts",
     "batch-elements.ts",
     "batch.ts",

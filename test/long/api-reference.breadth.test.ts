@@ -11,7 +11,7 @@ it("has a page for each entry point, and for each value that ringlet/node export
   await promisify(execFile)(process.execPath, [join(tool, "generate.mjs")]);
   const output = join(tool, "../../build/api");
   expect(readdirSync(join(output, "modules")).sort()).toEqual(
-    ["adapters", "codec", "collections", "node", "offline", "sim", "web", "workers"].map(
+    ["adapters", "codec", "collections", "node", "offline", "search", "sim", "web", "workers"].map(
       (name) => `ringlet_${name}.html`,
     ),
   );

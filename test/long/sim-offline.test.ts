@@ -43,15 +43,15 @@ const CONTROLS: Record<string, Control> = {
   },
   "the server does not check writes against the ticket": {
     file: "server/offline/device-write.ts",
-    from: "requirePermission(session.ticket.grant, row, args)",
+    from: "host.access.require(session, row, args)",
     to: "undefined",
     faults: ["clock jump"],
     checker: "tickets",
   },
   "the server does not check prefixes against the ticket": {
     file: "server/commands/ringlet/sync.ts",
-    from: "read.hasAllFrom(prefix)",
-    to: "true",
+    from: 'prefixesOf(args).map((name) => ({ kind: "prefix", name }))',
+    to: "[]",
     faults: ["clock jump"],
     checker: "tickets",
   },

@@ -74,7 +74,8 @@ it("is not ready while the server follows another one, and is again by itself", 
   onTestFinished(() => own.disconnect());
   await own.replicaof("127.0.0.1", String(await freePort()) as never);
   await until(async () => (await readiness(node)).includes("READONLY"));
-  expect(await (await fetch(`${node.statsUrl}/`)).text()).toContain("The node is not ready.");
+  const overview = await (await fetch(`${node.statsUrl}/console/overview`)).json();
+  expect(overview.notReady).toContain("READONLY");
   await own.replicaof("NO", "ONE");
   await until(async () => (await readiness(node)) === "200 ready\n");
 });

@@ -34,7 +34,7 @@ export function* namedIndex(
   if (index === undefined) throw missing(name);
   if (readableKeys && !index.prefixes.every((prefix) => readableKeys.hasAllFrom(prefix))) {
     throw new CommandError(
-      "NOPERM the ticket or user may not read all keys of this index; nothing was run. It needs read permission for every PREFIX of the index",
+      "NOPERM the ticket or user does not allow reading all keys of this index; nothing was run. It needs read permission for every PREFIX of the index",
     );
   }
   return index;

@@ -177,11 +177,9 @@ describe("a redis.conf", () => {
   });
 
   it.each([
-    ['rename-command FLUSHALL ""', "--ticket-keys"],
+    ['rename-command FLUSHALL ""', "ACL users"],
     ["replicaof 10.0.0.1 6379", "--peers"],
     ["SLAVEOF 10.0.0.1 6379", "--peers"],
-    ["user default on >sesame ~* +@all", "requirepass"],
-    ["aclfile /etc/users.acl", "requirepass"],
     ["min-replicas-to-write 1", "--peers"],
     ["cluster-enabled yes", "--peers"],
     ["tls-protocols TLSv1.3", "proxy"],
