@@ -305,7 +305,7 @@ export class Dispatcher implements CommandHost {
       row = this.table.find(args);
       if (!fitsArity(row.facts, args.length)) throw wrongArity(row.fullName);
       requireAdmission(this, session, row, args);
-      if (!this.#inTransaction) session.tracker?.before(row, args);
+      if (!this.#inTransaction) session.tracker?.before(row, args, reply);
     } catch (error) {
       this.#refuse(session, row, error, reply);
       return undefined;

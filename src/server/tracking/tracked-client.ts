@@ -11,6 +11,7 @@ export interface TrackedClient extends SubscribedClient {
     readonly permissions: Permissions | undefined;
     readonly isSubscribed: boolean;
     readonly closing: boolean;
+    readonly replies: string;
     track(tracker: undefined): void;
   };
 }

@@ -10,12 +10,16 @@ import type { Transaction } from "../../engine/transaction.ts";
 import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ScriptReads } from "../../store/commands/command.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { Pause } from "../pause.ts";
 import { Invalidations, type InvalidationsHost } from "./invalidations.ts";
 import type { TrackedClient } from "./tracked-client.ts";
 import type { Tracking } from "./tracking.ts";
 
 export interface TrackerHost extends InvalidationsHost {
   readonly tracking: Tracking;
+  readonly store: Pick<EmbeddedStore, "makeRoom">;
+  readonly pause: Pick<Pause, "mode">;
   readonly table: { get(fullName: string): CommandRow | undefined };
   readonly keyspaces: Pick<Keyspaces, "of">;
   readonly ring: Keyspace | undefined;
@@ -72,9 +76,14 @@ export class Tracker implements ScriptReads {
    * Tracks the keys of a command that has been admitted. This precedes the read, so that no change
    * can fall between the two. The commands of a transaction are tracked at EXEC.
    */
-  before(row: CommandRow, args: Arguments): void {
-    const { transaction } = this.#client.session;
-    this.#host.tracking.catchUp();
+  before(row: CommandRow, args: Arguments, reply: RespWriter): void {
+    const { transaction, replies } = this.#client.session;
+    const { store, pause, tracking } = this.#host;
+    // Evict before a read, so that the client does not cache a key that is about to be evicted.
+    if (this.#isStandalone && row.reads && pause.mode === undefined) store.makeRoom(0);
+    tracking.catchUp();
+    // Earlier invalidations precede the reply, so that they do not discard the value in it.
+    if (this.#isStandalone && replies === "on" && !this.pending.isHeld) this.pending.release(reply);
     if (transaction === undefined) this.#track(row, viewsOf(args));
     else if (row.fullName !== "exec") return;
     else if (this.#isStandalone) {

@@ -45,6 +45,16 @@ describe("the default mode", () => {
     expect(await receivedAfter("SWAPDB", "0", "1")).toBe(FLUSH);
   });
 
+  it("evicts before a read, and sends earlier invalidations before its reply", () => {
+    const { reader, writer } = start();
+    writer.run("SET", "volatile", "1", "EX", "100");
+    reader.raw("GET", "volatile");
+    const used = Number(/used_memory:(\d+)/.exec(String(writer.run("INFO", "memory")))![1]);
+    writer.run("CONFIG", "SET", "maxmemory", used + 100_000, "maxmemory-policy", "volatile-random");
+    expect(reader.raw("SETBIT", "big", 1_600_000, 0)).toBe(":0\r\n");
+    expect(reader.raw("GETBIT", "big", 0)).toBe(`${invalidate("volatile")}:0\r\n`);
+  });
+
   it("appends the invalidation of a client's own write to the reply, also of EXEC", () => {
     const { reader } = start();
     reader.raw("GET", "a");
