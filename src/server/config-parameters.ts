@@ -41,6 +41,7 @@ export function fixedParameter(name: string, value: string, why: string): Parame
 }
 
 const DATA_FLAG = "persistence is configured at startup with --data";
+const ENCRYPTED_KEY = "encrypted keys are not supported: decrypt the key with openssl pkey";
 
 /** Constant parameters: the Redis name, the value, and the reason why it cannot be changed. */
 const FIXED: readonly (readonly [name: string, value: string, why: string])[] = [
@@ -80,6 +81,8 @@ const FIXED: readonly (readonly [name: string, value: string, why: string])[] = 
   ["replica-read-only", "yes", "a replica is always read-only"],
   ["replicaof", "", "use the REPLICAOF command"],
   ["slaveof", "", "use the REPLICAOF command"],
+  ["tls-key-file-pass", "", ENCRYPTED_KEY],
+  ["tls-client-key-file-pass", "", ENCRYPTED_KEY],
   ["io-threads", "1", "can't set immutable config: one thread serves all clients"],
 ];
 

@@ -108,6 +108,13 @@ describe("EXEC", () => {
     expect(client.read()).toEqual([0, failed("ERR DEBUG SLEEP is not possible in a transaction")]);
   });
 
+  it("runs a short DEBUG SLEEP", () => {
+    const client = new TestNode().connect();
+    client.send(["MULTI"], ["DEBUG", "SLEEP", "0.001"], ["EXEC"]);
+    for (let i = 0; i < 2; i++) client.read();
+    expect(client.read()).toEqual(["OK"]);
+  });
+
   it("is refused when the queue is longer than a request may be, and the memory is given back", () => {
     const node = new TestNode({ maxRequestBytes: 1024 * 1024 });
     const client = node.connect();
