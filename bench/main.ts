@@ -49,6 +49,7 @@ import { strictPauseBench } from "./strict-pause.ts";
 import type { BenchTable } from "./table.ts";
 import { textSearchBench } from "./text-search.ts";
 import { typesBench } from "./types.ts";
+import { usersBench } from "./users.ts";
 import { vectorCommandsBench } from "./vector-commands.ts";
 import { vectorRecallBench } from "./vector-recall.ts";
 import { vectorsBench } from "./vectors.ts";
@@ -169,6 +170,9 @@ async function run(
     case "offline-rebase":
       say(name);
       return offlineRebaseBench(options);
+    case "users":
+      say(name);
+      return unlessMissing(usersBench(processes, options));
     case "indexing":
       say(name);
       return unlessMissing(indexingBench(processes, options));

@@ -26,6 +26,7 @@ export const SECTIONS = [
   "memcached",
   "members",
   "groups",
+  "users",
   "indexing",
   "text-search",
   "vectors",
