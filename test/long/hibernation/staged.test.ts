@@ -87,6 +87,20 @@ describe("a socket", () => {
     expect(await client.run("GET k", "GET none")).toBe("$1 v _");
   });
 
+  it("keeps its ACL user, whose stored rules outlast the sleep", async () => {
+    await stage({ options: { password: "secret", aclUsers: "user old on >pw +ping" } });
+    const admin = await login("ACL SETUSER app on >pw ~app:* +@all -@admin", "ACL DELUSER old");
+    const client = await open("AUTH app pw", "SET app:1 v");
+    await hibernate();
+    expect(await client.run("ACL WHOAMI", "GET app:1", "GET other")).toMatch(
+      /^\$3 app \$1 v -NOPERM/,
+    );
+    expect(await admin.run("ACL USERS")).toBe("*2 $3 app $7 default");
+    await hibernate();
+    expect(await admin.run("ACL DELUSER app")).toBe(":1");
+    await client.closed;
+  });
+
   it("stays silent after CLIENT REPLY OFF, and its unanswered writes are stored", async () => {
     const client = await login();
     client.send(["CLIENT REPLY OFF", "SET k v"].map(encoded).join(""));
