@@ -137,8 +137,13 @@ export class Users implements UserDirectory {
   /** Parses the ACL file. Throws RingletError. */
   readFile(): UserTable {
     const text = this.source!.read();
-    const users = readUsers(text, this.source!.name, this.context);
-    return { users, file: hashOf(fromLatin1(text)) };
+    const { name } = this.source!;
+    const table = { users: readUsers(text, name, this.context), file: hashOf(fromLatin1(text)) };
+    if (JSON.stringify(table).length <= MAX_TABLE_BYTES) return table;
+    throw new RingletError(
+      "BAD_ACL_FILE",
+      `${name}: its users would take more than ${MAX_TABLE_BYTES} bytes: remove some users or rules. No user was changed`,
+    );
   }
 
   /** Writes the ACL file, and resolves when the node has recorded that. Throws RingletError. */

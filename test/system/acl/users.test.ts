@@ -205,6 +205,14 @@ describe("a standalone node", () => {
     }
   });
 
+  it("does not start with more users than could be changed afterwards", async () => {
+    const aclUsers = Array.from({ length: 30_000 }, (_, at) => `user u${at} on >pw`).join("\n");
+    await expect(startOne({ aclUsers })).rejects.toMatchObject({
+      code: "BAD_ACL_FILE",
+      message: expect.stringContaining("more than 4194304 bytes"),
+    });
+  });
+
   it("reads the user lines of a redis.conf, whose default user replaces requirepass", async () => {
     const confFile = join(folder(), "redis.conf");
     writeFileSync(
