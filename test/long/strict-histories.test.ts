@@ -22,7 +22,7 @@ import { type Change, Mutants } from "../unit/mutant.ts";
 
 const SEEDS = 30;
 /** Seeds of the histories that must pass. The controls search more. */
-const RUNS = breadth(8, SEEDS);
+const RUNS = breadth(4, SEEDS);
 
 const addScripts = (store: EmbeddedStore, log: Logger): void =>
   void addLogScripts(store, log, new CrossDatabaseGuard(new Set()), loadLua);

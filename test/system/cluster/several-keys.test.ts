@@ -2,8 +2,10 @@
  * Compares a ring with a standalone node, for commands that use several keys or whole values. One
  * ring has a member per rack, and in the other a rack's keys are split between two members.
  */
+
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { createNode, type Node } from "../../../src/runtime/node/create-node.ts";
+import { breadth } from "../../breadth.ts";
 import { places } from "../cluster-harness.ts";
 import { InProcessRing, sendTo, type Words } from "./in-process-ring.ts";
 
@@ -49,7 +51,7 @@ const reading = (key: string) =>
 
 describe.each([
   { shape: "three racks", racks: 3, perRack: 1, level: "dc_one" },
-  { shape: "three racks", racks: 3, perRack: 1, level: "dc_quorum" },
+  ...breadth([], [{ shape: "three racks", racks: 3, perRack: 1, level: "dc_quorum" }] as const),
   { shape: "two racks of two", racks: 2, perRack: 2, level: "dc_quorum" },
 ] as const)("$shape at $level", ({ racks, perRack, level }) => {
   const isSharded = perRack > 1;

@@ -173,22 +173,25 @@ describe("over the entropy channel", () => {
     return { client: connect(nodes[0]!.address.port).client, take };
   }
 
-  it.each(["records", "commands", "aof"] as const)("%s are checked first", async (format) => {
-    const path = await fileAs(format);
-    const ring = await startTarget(2, UNSWITCHED);
-    await expect(ring.take(path)).rejects.toThrow(/DOES_NOT_FIT.*database 5 .* "last"/);
-    expect(await ring.client.dbsize()).toBe("0");
+  it.each(["records", ...breadth([], ["commands", "aof"])])(
+    "%s are checked first",
+    async (format) => {
+      const path = await fileAs(format);
+      const ring = await startTarget(2, UNSWITCHED);
+      await expect(ring.take(path)).rejects.toThrow(/DOES_NOT_FIT.*database 5 .* "last"/);
+      expect(await ring.client.dbsize()).toBe("0");
 
-    for (const options of breadth(
-      [{}],
-      [{}, { strict: "all" }, { maxMemoryPolicy: "allkeys-lru" }],
-    )) {
-      const { client, take } = await startTarget(1, { ...options, maxMemoryBytes: 300_000 });
-      await expect(take(path)).rejects.toThrow(/DOES_NOT_FIT.*--maxmemory/);
-      expect(await client.dbsize()).toBe("0");
-      await client.config("SET", "maxmemory", 800_000);
-      for (let round = 0; round < 2; round++) await take(path);
-      expect(await client.dbsize()).toBe("4020");
-    }
-  });
+      for (const options of breadth(
+        [{}],
+        [{}, { strict: "all" }, { maxMemoryPolicy: "allkeys-lru" }],
+      )) {
+        const { client, take } = await startTarget(1, { ...options, maxMemoryBytes: 300_000 });
+        await expect(take(path)).rejects.toThrow(/DOES_NOT_FIT.*--maxmemory/);
+        expect(await client.dbsize()).toBe("0");
+        await client.config("SET", "maxmemory", 800_000);
+        for (let round = 0; round < 2; round++) await take(path);
+        expect(await client.dbsize()).toBe("4020");
+      }
+    },
+  );
 });

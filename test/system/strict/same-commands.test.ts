@@ -3,9 +3,11 @@
  * standalone node's, and all members must reach the same state. The commands come from the
  * differential tests, so new families are covered automatically.
  */
+
 import { readdirSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { Reply } from "../../../src/client/plain-reply.ts";
+import { breadth } from "../../breadth.ts";
 import { SEED } from "../../seed.ts";
 import { RandomSource } from "../../unit/store/random-source.ts";
 import { type CommandSource, KEYS } from "../differential/command-source.ts";
@@ -16,7 +18,7 @@ import { until } from "../until.ts";
 import { type StrictTarget, startTarget } from "./targets.ts";
 
 const FOLDER = new URL("../differential/", import.meta.url);
-const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? 4);
+const ROUNDS = Number(process.env.RINGLET_ROUNDS ?? breadth(2, 4));
 const COMMANDS_PER_ROUND = 150;
 
 const sources: [string, CommandSource][] = [];

@@ -1,8 +1,10 @@
 // Tests the change streams of a simulated ring for every data type, at members with and without
 // a replica of the key.
+
 import { describe, expect, it } from "vitest";
 import { latin1 } from "../../../src/base/latin1.ts";
 import { NodeClient } from "../../../src/client/node-client.ts";
+import { breadth } from "../../breadth.ts";
 import { codec } from "../codec/codec-under-test.ts";
 import { QUORUM, SIX, SimulatedRing } from "./simulated-ring.ts";
 
@@ -36,31 +38,34 @@ const TYPES = [
 ];
 
 describe("change streams of a ring", () => {
-  it.each(TYPES)("report a %s until it is empty or expires", async (_, first, second, empty) => {
-    const ring = await SimulatedRing.start(SIX, QUORUM);
-    const take = await followEverywhere(ring);
-    const writer = await ring.connect(ring.nodes[0]!);
-    const steps = [
-      [first, ["set"]],
-      [second, ["set"]],
-      [empty, ["deleted"]],
-      [first, ["set"]],
-      ["PEXPIRE k 500", ["set", "expired"]],
-      [first, ["set"]],
-      [second, ["set"]],
-      [empty, ["deleted"]],
-      [first, ["set"]],
-      [second, ["set"]],
-      ["PEXPIRE k 5000", ["set"]],
-      [empty, ["deleted"]],
-    ] as const;
-    for (const [line, events] of steps) {
-      await writer.run(line);
-      expect(await take(2000), line).toEqual(ring.nodes.map(() => events));
-    }
-    // Comparing the replicas and freeing the tombstones change nothing that clients can see.
-    expect((await take(150_000)).flat()).toEqual([]);
-  });
+  it.each(breadth(TYPES.slice(0, 2), TYPES))(
+    "report a %s until it is empty or expires",
+    async (_, first, second, empty) => {
+      const ring = await SimulatedRing.start(SIX, QUORUM);
+      const take = await followEverywhere(ring);
+      const writer = await ring.connect(ring.nodes[0]!);
+      const steps = [
+        [first, ["set"]],
+        [second, ["set"]],
+        [empty, ["deleted"]],
+        [first, ["set"]],
+        ["PEXPIRE k 500", ["set", "expired"]],
+        [first, ["set"]],
+        [second, ["set"]],
+        [empty, ["deleted"]],
+        [first, ["set"]],
+        [second, ["set"]],
+        ["PEXPIRE k 5000", ["set"]],
+        [empty, ["deleted"]],
+      ] as const;
+      for (const [line, events] of steps) {
+        await writer.run(line);
+        expect(await take(2000), line).toEqual(ring.nodes.map(() => events));
+      }
+      // Comparing the replicas and freeing the tombstones change nothing that clients can see.
+      expect((await take(150_000)).flat()).toEqual([]);
+    },
+  );
 
   it("report the value of a counter", async () => {
     const ring = await SimulatedRing.start(SIX, QUORUM);

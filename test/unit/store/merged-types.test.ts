@@ -1,9 +1,11 @@
 // Runs random commands on all types in the ring's kernel. A replica must answer like a standalone
 // store, and replicas that receive the same frames in any order must end up equal.
+
 import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../src/base/latin1.ts";
 import { effectOf } from "../../../src/store/replication/effect.ts";
 import { recordFrames } from "../../../src/store/replication/record-frames.ts";
+import { breadth } from "../../breadth.ts";
 import { type Argument, Harness } from "./harness.ts";
 import { RandomSource } from "./random-source.ts";
 import { contentOf, Replica } from "./replica.ts";
@@ -46,7 +48,7 @@ describe("a replica with all types", () => {
   );
 
   it.each(SIZES)("converges in any order of delivery (%i names)", (names) => {
-    for (let seed = 0; seed < 2 + 400 / names; seed++) {
+    for (let seed = 0; seed < 2 + breadth(100, 400) / names; seed++) {
       const random = new RandomSource(seed);
       const next = commandsOf(random, names, false);
       const replicas = [new Replica(0), new Replica(1), new Replica(2)];

@@ -1,5 +1,7 @@
 // Tests that each subscriber of a simulated ring receives each keyspace notification exactly once.
+
 import { describe, expect, it } from "vitest";
+import { breadth } from "../../../breadth.ts";
 import {
   type Connection,
   QUORUM,
@@ -28,7 +30,7 @@ async function subscribeEverywhere(ring: SimulatedRing) {
 
 describe.each([
   ["three members at DC_ONE", THREE, {}],
-  ["six members at DC_QUORUM", SIX, QUORUM],
+  ...breadth([], [["six members at DC_QUORUM", SIX, QUORUM]]),
   ["two datacenters", TWO_DATACENTERS, QUORUM],
 ])("keyspace notifications on %s", (_, shape, settings) => {
   it("report the commands of every member, after CONFIG SET on one member", async () => {

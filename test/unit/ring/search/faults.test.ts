@@ -84,13 +84,13 @@ async function runFaults(ring: SimulatedRing, seed: string, faults: readonly Fau
 }
 
 describe.each(SEEDS)("with seed %s", (seed) => {
-  it.each([
-    ["full replicas", THREE],
-    ["a sharded ring", SIX],
-  ])("results on %s are exact while one member fails", async (_, shape) => {
-    const ring = await startSearchRing(shape, { ...QUORUM, ...SLOW_HINTS }, { disks: true });
-    await runFaults(ring, seed, Object.values(FAULTS));
-  });
+  it.each([...breadth([], [["full replicas", THREE]]), ["a sharded ring", SIX]])(
+    "results on %s are exact while one member fails",
+    async (_, shape) => {
+      const ring = await startSearchRing(shape, { ...QUORUM, ...SLOW_HINTS }, { disks: true });
+      await runFaults(ring, seed, Object.values(FAULTS));
+    },
+  );
 
   it("results at DC_ONE are exact while one member stops and returns", async () => {
     const ring = await startSearchRing(SIX, {}, { disks: true });
@@ -117,40 +117,40 @@ describe.each(SEEDS)("with seed %s", (seed) => {
     await workload.check(await senderTo(ring, joined));
   });
 
-  it.each([
-    ["DC_ONE", {}],
-    ["DC_QUORUM", QUORUM],
-  ])("results at %s are exact while members join and leave", async (_, levels) => {
-    const ring = await startSearchRing(THREE, levels, { areChanging: true });
-    const { cluster } = ring;
-    const random = new Random(`changes ${seed}`);
-    const workload = await filled(ring, seed);
-    const [leaving, ...staying] = ring.nodes as [SimNode, SimNode, SimNode];
-    const clients = [await senderTo(ring, staying[0]), await senderTo(ring, staying[1])];
-    const steps = new Set<string | undefined>();
-    const workUntil = async (isDone: () => boolean) => {
-      while (!isDone()) {
-        const { version, change } = cluster.document!;
-        steps.add(change?.step);
-        await workload.write(random.pick(clients), 2);
-        await workload.check(random.pick(clients));
-        await ring.world.until(() => cluster.document!.version !== version, 400);
+  it.each([...breadth([], [["DC_ONE", {}]]), ["DC_QUORUM", QUORUM]])(
+    "results at %s are exact while members join and leave",
+    async (_, levels) => {
+      const ring = await startSearchRing(THREE, levels, { areChanging: true });
+      const { cluster } = ring;
+      const random = new Random(`changes ${seed}`);
+      const workload = await filled(ring, seed);
+      const [leaving, ...staying] = ring.nodes as [SimNode, SimNode, SimNode];
+      const clients = [await senderTo(ring, staying[0]), await senderTo(ring, staying[1])];
+      const steps = new Set<string | undefined>();
+      const workUntil = async (isDone: () => boolean) => {
+        while (!isDone()) {
+          const { version, change } = cluster.document!;
+          steps.add(change?.step);
+          await workload.write(random.pick(clients), 2);
+          await workload.check(random.pick(clients));
+          await ring.world.until(() => cluster.document!.version !== version, 400);
+        }
+      };
+      for (const [i, { place }] of [leaving, ...staying].entries()) {
+        const joined = cluster.join({ ...place, host: `10.0.8.${i + 1}` });
+        await workUntil(() => cluster.isWhole);
+        clients.push(await senderTo(ring, joined));
+        await workload.check(clients.at(-1)!);
       }
-    };
-    for (const [i, { place }] of [leaving, ...staying].entries()) {
-      const joined = cluster.join({ ...place, host: `10.0.8.${i + 1}` });
-      await workUntil(() => cluster.isWhole);
-      clients.push(await senderTo(ring, joined));
-      await workload.check(clients.at(-1)!);
-    }
-    await ring.settle(3000);
-    await clients[0]!(["RINGLET", "MEMBER", "LEAVE", `${leaving.host}:${PEER_PORT}`]);
-    await workUntil(() => cluster.document!.change?.step === "settling");
-    void leaving.served!.node.ring!.keeper.letGo().then(() => cluster.letGo(leaving));
-    await workUntil(() => leaving.hasLeft && cluster.isWhole);
-    for (const client of clients) await workload.check(client);
-    expect([...steps]).toEqual(expect.arrayContaining(["copying", "reading"]));
-  });
+      await ring.settle(3000);
+      await clients[0]!(["RINGLET", "MEMBER", "LEAVE", `${leaving.host}:${PEER_PORT}`]);
+      await workUntil(() => cluster.document!.change?.step === "settling");
+      void leaving.served!.node.ring!.keeper.letGo().then(() => cluster.letGo(leaving));
+      await workUntil(() => leaving.hasLeft && cluster.isWhole);
+      for (const client of clients) await workload.check(client);
+      expect([...steps]).toEqual(expect.arrayContaining(["copying", "reading"]));
+    },
+  );
 });
 
 it.each(["kill", "isolate"] as const)(
