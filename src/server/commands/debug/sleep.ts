@@ -15,7 +15,8 @@ export const sleep: SessionCommand = subcommand(
     name: "sleep",
     arity: 3,
     since: "1.0.0",
-    summary: "Blocks only this client for the given number of seconds, which may be fractional.",
+    summary:
+      "Blocks only this client for the given number of seconds, which may be fractional. In a transaction, stops a standalone node for up to 0.5 seconds.",
   },
   (call) => {
     const seconds = Number.parseFloat(call.args.text(2));
