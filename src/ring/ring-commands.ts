@@ -380,9 +380,14 @@ export class RingCommands {
     return replies!.at(-1)!;
   }
 
+  /** Returns the wait of a command for this member to find the others, or undefined if none. */
+  untilStarted(): Promise<void> | undefined {
+    return this.#start.wait();
+  }
+
   /** Runs a command that needs all types if the ring switches shortly, and otherwise refuses it. */
   async #runAfterSwitch(found: KeyspaceCommand, command: ClientCommand): Promise<Uint8Array> {
-    await this.#switch.wait();
+    if (!this.#start.hasTimedOut) await this.#switch.wait();
     const { args } = command;
     const { local } = this.#context;
     return this.#refusalOf(found, args) ?? this.run(command) ?? local.run(found, args, NO_CLIENT);

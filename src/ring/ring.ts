@@ -248,6 +248,10 @@ export class Ring implements RingDriver {
     return this.#own.readiness.isStarting;
   }
 
+  get isMeeting(): boolean {
+    return this.#own.readiness.isMeeting;
+  }
+
   get isFenced(): boolean {
     return this.#own.catchingUp.isFenced;
   }

@@ -232,7 +232,8 @@ export class Dispatcher implements CommandHost {
    */
   execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome {
     const missing =
-      this.#late?.awaits(args) ?? (session.isTrusted ? undefined : this.access.untilCurrent());
+      this.#late?.awaits(args) ??
+      (session.isTrusted ? undefined : this.#untilUsersKnown(session, args));
     if (missing !== undefined) return new ComesAgain(missing);
     const later =
       session.replies === "on"
@@ -241,14 +242,31 @@ export class Dispatcher implements CommandHost {
     return session.tracker === undefined ? later : session.tracker.after(later, reply);
   }
 
+  /** Returns a promise if the command must not be admitted before this member knows the users. */
+  #untilUsersKnown(session: ClientState, args: Arguments): Promise<void> | undefined {
+    const { access, ring } = this;
+    if (access.isPending || access.users?.isUninformed !== true) return access.untilCurrent();
+    // A ring command would wait for the other members after its admission, and then run unchecked.
+    if (!ring?.ring.isStarting || this.keyspaces.of(session.database) !== ring) return undefined;
+    const row = this.#rowOf(args);
+    const isQueued = session.transaction !== undefined && row?.facts.isRunInMulti !== true;
+    const needsRing = row?.keyspace !== undefined || row?.fullName === "exec";
+    return needsRing && !isQueued ? ring.commands.untilStarted() : undefined;
+  }
+
+  /** Returns undefined for an unknown command. */
+  #rowOf(args: Arguments): ServerRow | undefined {
+    try {
+      return this.table.find(args);
+    } catch {
+      return undefined;
+    }
+  }
+
   /** Returns true if the reply may be large, because the command reads values or is EXEC. */
   mayReplyMuch(args: Arguments): boolean {
-    try {
-      const row = this.table.find(args);
-      return row.fullName === "exec" || (row.keyspace !== undefined && !row.write);
-    } catch {
-      return false;
-    }
+    const row = this.#rowOf(args);
+    return row?.fullName === "exec" || (row?.keyspace !== undefined && !row.write);
   }
 
   runQueued(session: ClientState, command: readonly Uint8Array[], reply: RespWriter): void {

@@ -217,6 +217,11 @@ export class StrictMember {
     return refusal;
   }
 
+  /** Fails the proposals that have not been answered yet. */
+  cancelWaiting(why: string): void {
+    this.#requests.giveUpAll(why);
+  }
+
   /**
    * Flags proposals that run Lua. From log version 2 on, a read-only script in the log is treated
    * as a write, because it may have to be suspended.

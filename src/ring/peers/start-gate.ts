@@ -23,6 +23,11 @@ export class StartGate {
     this.#parts = parts;
   }
 
+  /** True if wait() would return at once although the node is not ready. */
+  get hasTimedOut(): boolean {
+    return this.#isTired && !this.#parts.isReady();
+  }
+
   /**
    * Returns a promise that resolves when the node is ready or the wait times out. Returns undefined
    * if there is no need to wait.

@@ -29,6 +29,8 @@ export interface StoredVote<T> extends Versioned<T> {
 }
 
 export interface VotingRing extends RingPort, Pick<RingLinks, "onMembers"> {
+  /** See Readiness.isMeeting. */
+  readonly isMeeting: boolean;
   /** Reports this member's version to the others. */
   announceUsers(version: number): void;
   /** Returns the version that a connected member has reported. */
@@ -82,6 +84,11 @@ export class VotedRecord<T> {
 
   get value(): T | undefined {
     return this.#held.value;
+  }
+
+  /** True while this member has just started, and may hear of a newer version at any moment. */
+  get isAsking(): boolean {
+    return !this.isConfirmed && this.#parts.ring.isMeeting;
   }
 
   /** True while a connected member has a newer version. */

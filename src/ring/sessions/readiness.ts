@@ -64,6 +64,11 @@ export class Readiness {
     return !this.#hasMajority || this.#isMeeting;
   }
 
+  /** True during the first moments, while the node is dialling a member for the first time. */
+  get isMeeting(): boolean {
+    return this.#isMeeting;
+  }
+
   /**
    * True while the node waits, after its start, for the members that it should reach before it
    * reports itself as ready.

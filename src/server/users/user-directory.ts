@@ -5,6 +5,8 @@ import type { User } from "../client-state.ts";
 export interface UserDirectory {
   /** True if rules define any user. */
   readonly isDefined: boolean;
+  /** True if this member has no users, but has not confirmed that the cluster has none. */
+  readonly isUninformed: boolean;
   /** Why this node rejects all changes of users, as a phrase that starts with a verb. */
   veto: string | undefined;
   /** Returns a user that rules define. The object is replaced when the user changes. */

@@ -35,7 +35,7 @@ export const usersOf = ({ access }: Pick<CommandHost, "access">): Users => acces
 
 export class Users implements UserDirectory {
   source: AclSource | undefined;
-  veto: string | undefined;
+  #veto: string | undefined;
   readonly #host: CommandHost;
   readonly #record: VotedRecord<UserTable> | undefined;
   #persistence: Persistence | undefined;
@@ -84,7 +84,22 @@ export class Users implements UserDirectory {
     const record = this.#record;
     if (record === undefined) return false;
     const isTrusted = record.isConfirmed || this.#host.settings.get("acceptDataLoss");
-    return record.isBehind || (!isTrusted && this.#table.users.length !== 0);
+    if (record.isBehind) return true;
+    // A member without users waits only briefly, so that a cluster without any starts as usual.
+    return this.isDefined ? !isTrusted : record.isAsking && this.#veto === undefined;
+  }
+
+  get isUninformed(): boolean {
+    return this.#record?.isConfirmed === false && !this.isDefined;
+  }
+
+  get veto(): string | undefined {
+    return this.#veto;
+  }
+
+  set veto(reason: string | undefined) {
+    this.#veto = reason;
+    this.#apply();
   }
 
   get context(): RuleContext {
@@ -211,6 +226,7 @@ export class Users implements UserDirectory {
   #apply(): void {
     const { access, log } = this.#host;
     const table = this.#table;
+    if (this.isUninformed && this.#record!.isBehind && !access.isPending) this.#dropUnchecked();
     if (table !== this.#applied) {
       const isFirstOfCluster = this.#record?.value !== undefined && this.#applied === this.#own;
       const isStale = this.#own !== NO_USERS && table.file !== this.#own.file;
@@ -230,6 +246,18 @@ export class Users implements UserDirectory {
       access.usersChanged(this.#record?.isConfirmed === false);
     }
     access.setPending(this.isPending);
+  }
+
+  /** Cancels the commands that were admitted before this member heard that the cluster has users. */
+  #dropUnchecked(): void {
+    const { clients, strict } = this.#host;
+    for (const client of [...clients]) {
+      const { session } = client;
+      if (session.isTrusted || !session.authenticated || session.ticket !== undefined) continue;
+      client.explain("user");
+      client.kill(false);
+    }
+    strict?.group.cancelWaiting("this member had not yet received the cluster's ACL users");
   }
 
   #saveOwn(): Promise<void> {

@@ -122,6 +122,39 @@ describe("a cluster", () => {
     }
   });
 
+  it.each([
+    ["a ring", { readConsistency: "dc_one", writeConsistency: "dc_one" }],
+    ["strict databases", { strict: "all" }],
+  ])("runs no command in %s that a member accepted before it knew of users", async (_, options) => {
+    const root = folder();
+    const member = await threeMembers({ ...options, requestTimeoutMs: 30_000 });
+    const start = (at: number) => member(at, at < 2 ? { dataFolder: join(root, `m${at}`) } : {});
+    const nodes = await startAll(start);
+    const { send } = connect(nodes[0]!);
+    expect(await send("ACL SETUSER admin on >root ~* +@all")).toBe("OK");
+    expect(await send("ACL SETUSER default off")).toBe("OK");
+    const keys = () => connect(nodes[0]!, "admin", "root").send("KEYS *");
+    const writeAsStranger = () =>
+      ["SET early 1", "LPUSH list 1"].map((line) => connect(nodes[2]!).send(line));
+
+    // The member without a data directory restarts beside the others.
+    await nodes[2]!.close();
+    nodes[2] = await start(2);
+    for (const reply of writeAsStranger()) expect(await reply).toMatch(/^NOAUTH|is closed/);
+
+    // It restarts alone, so nothing tells it of the users.
+    await Promise.all(nodes.map((node) => node.close()));
+    nodes[2] = await start(2);
+    expect(await connect(nodes[2]).send("PING")).toBe("PONG");
+    const replies = writeAsStranger();
+    await expect.poll(() => connect(nodes[2]!).send("CLIENT LIST")).toMatch(/(id=.*){4}/s);
+    [nodes[0], nodes[1]] = await Promise.all([start(0), start(1)]);
+    for (const reply of replies) expect(await reply).toMatch(/is closed|^CLUSTERDOWN/);
+    await Promise.all(nodes.map((node) => node.ready()));
+    expect(await connect(nodes[2], "admin", "root").send("SET allowed 1")).toBe("OK");
+    await expect.poll(keys).toEqual(["allowed"]);
+  });
+
   it("applies concurrent changes once each, and gives them to a member that joins", async () => {
     const nodes = await startAll(await threeMembers({ requestTimeoutMs: 30_000 }));
     const replies = await Promise.all(
