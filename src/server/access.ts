@@ -62,6 +62,11 @@ export class Access {
   readonly #refusalLog: RepeatedLog;
   /** Clients that authenticated with a ticket. */
   readonly #holders = new Set<ClientHandle>();
+  /**
+   * Clients that connected while the users were pending, and have run no command yet. Whether they
+   * are the default user is decided afterwards.
+   */
+  readonly #undecided = new WeakSet<ClientState>();
   readonly tickets: Record<(typeof TICKET_OUTCOMES)[number], number> = {
     accepted: 0,
     refused: 0,
@@ -73,6 +78,7 @@ export class Access {
     this.#refusalLog = new RepeatedLog(parts.log);
     parts.clients.onAdd(({ session }) => {
       if (this.isPending) session.setHostOnly("users", true);
+      if (this.isPending && !session.isTrusted) this.#undecided.add(session);
       if (session.authenticated && this.users?.isDefined) this.admitAs(session, DEFAULT_USER);
     });
   }
@@ -263,6 +269,7 @@ export class Access {
     for (const client of [...this.#parts.clients]) {
       const { session } = client;
       if (!session.authenticated || session.ticket !== undefined) continue;
+      if (this.#undecided.has(session)) continue;
       if (session.isTrusted && session.userName === DEFAULT_USER) continue;
       const user = this.users!.get(session.userName);
       if (user === session.user && !wasUnconfirmed) continue;
@@ -304,7 +311,9 @@ export class Access {
     }
     for (const { session } of this.#parts.clients) {
       session.setHostOnly("users", isPending);
-      if (!isPending && !session.authenticated && this.isOpen) this.admitAs(session, DEFAULT_USER);
+      if (isPending || !this.#undecided.delete(session)) continue;
+      if (this.isOpen) this.admitAs(session, DEFAULT_USER);
+      else session.dismiss();
     }
   }
 

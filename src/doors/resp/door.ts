@@ -152,7 +152,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       this.#node.store,
       kernelConnection,
       facts,
-      isTrusted || (access.isOpen && !access.isPending),
+      isTrusted || access.isOpen,
     );
     session.isTrusted = isTrusted;
     const served = this.#serve(stream, session);

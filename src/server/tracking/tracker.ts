@@ -11,7 +11,6 @@ import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ScriptReads } from "../../store/commands/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import type { Pause } from "../pause.ts";
 import { Invalidations, type InvalidationsHost } from "./invalidations.ts";
 import type { TrackedClient } from "./tracked-client.ts";
 import type { Tracking } from "./tracking.ts";
@@ -19,7 +18,7 @@ import type { Tracking } from "./tracking.ts";
 export interface TrackerHost extends InvalidationsHost {
   readonly tracking: Tracking;
   readonly store: Pick<EmbeddedStore, "makeRoom">;
-  readonly pause: Pick<Pause, "mode">;
+  readonly pause: { readonly mode: string | undefined };
   readonly table: { get(fullName: string): CommandRow | undefined };
   readonly keyspaces: Pick<Keyspaces, "of">;
   readonly ring: Keyspace | undefined;
