@@ -38,6 +38,12 @@ export const exec: SessionCommand = {
       return undefined;
     }
     const runQueued: RunQueued = (command, to) => host.runQueued(session, command, to);
-    return host.keyspaces.ofTransaction(session, ended).exec(session, ended, runQueued, reply);
+    const keyspace = host.keyspaces.ofTransaction(session, ended);
+    const later = keyspace.exec(session, ended, runQueued, reply);
+    const replies = host.ring?.ring.replies;
+    if (later === undefined || !replies?.isGated(session.kernelConnection)) return later;
+    // While earlier replies wait for a quorum, the kernel queues all output of the connection after
+    // them. The replies of the commands that run on this node would then precede EXEC's header.
+    return Promise.all([later, replies.settled(session.kernelConnection)]).then(([write]) => write);
   },
 };
