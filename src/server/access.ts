@@ -326,7 +326,11 @@ export class Access {
     const { runtime, settings } = this.#parts;
     const { promise, since } = this.#current;
     const leftMs = since + settings.get("requestTimeoutMs") - runtime.monotonic();
-    if (leftMs <= 0) return undefined;
+    if (leftMs <= 0) {
+      // The wait of a member without users may have ended since the last tick.
+      this.users?.tick();
+      return undefined;
+    }
     return new Promise((resolve) => {
       const timer = runtime.after(leftMs, resolve);
       void promise.then(() => timer.cancel()).then(resolve);

@@ -233,7 +233,9 @@ export class Dispatcher implements CommandHost {
   execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome {
     const missing =
       this.#late?.awaits(args) ??
-      (session.isTrusted ? undefined : this.#untilUsersKnown(session, args));
+      (session.isTrusted
+        ? undefined
+        : (this.#untilInformed(session, args) ?? this.access.untilCurrent()));
     if (missing !== undefined) return new ComesAgain(missing);
     const later =
       session.replies === "on"
@@ -242,11 +244,13 @@ export class Dispatcher implements CommandHost {
     return session.tracker === undefined ? later : session.tracker.after(later, reply);
   }
 
-  /** Returns a promise if the command must not be admitted before this member knows the users. */
-  #untilUsersKnown(session: ClientState, args: Arguments): Promise<void> | undefined {
+  /**
+   * Returns a promise if a ring command must wait for this member to hear whether there are users.
+   * Otherwise it would wait for the other members after its admission, and then run unchecked.
+   */
+  #untilInformed(session: ClientState, args: Arguments): Promise<void> | undefined {
     const { access, ring } = this;
-    if (access.isPending || access.users?.isUninformed !== true) return access.untilCurrent();
-    // A ring command would wait for the other members after its admission, and then run unchecked.
+    if (access.users?.isUninformed !== true) return undefined;
     if (!ring?.ring.isStarting || this.keyspaces.of(session.database) !== ring) return undefined;
     const row = this.#rowOf(args);
     const isQueued = session.transaction !== undefined && row?.facts.isRunInMulti !== true;

@@ -68,6 +68,7 @@ export class VotedRecord<T> {
   /** True once this member has been as new as a majority of the members since it started. */
   isConfirmed = false;
   readonly #parts: VotedRecordParts<T>;
+  readonly #createdAt: number;
   #held: Versioned<T> = { version: 0, value: undefined, changes: [] };
   #promised = 0;
   #saved: Promise<void> = Promise.resolve();
@@ -76,6 +77,7 @@ export class VotedRecord<T> {
 
   constructor(parts: VotedRecordParts<T>) {
     this.#parts = parts;
+    this.#createdAt = parts.runtime.monotonic();
     const { ring } = parts;
     ring.onRequest(REQUEST_KIND.users, async ({ body }) => encode(await this.#serve(decode(body))));
     ring.onPeerState = () => this.compare();
@@ -86,9 +88,14 @@ export class VotedRecord<T> {
     return this.#held.value;
   }
 
-  /** True while this member has just started, and may hear of a newer version at any moment. */
+  /**
+   * True while this member has just started, and may hear of a newer version at any moment. This
+   * ends well within the request timeout.
+   */
   get isAsking(): boolean {
-    return !this.isConfirmed && this.#parts.ring.isMeeting;
+    const { ring, runtime, timeoutMs } = this.#parts;
+    const isEarly = runtime.monotonic() - this.#createdAt < timeoutMs() / 2;
+    return !this.isConfirmed && ring.isMeeting && isEarly;
   }
 
   /** True while a connected member has a newer version. */
