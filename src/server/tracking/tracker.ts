@@ -84,12 +84,17 @@ export class Tracker implements ScriptReads {
     // Earlier invalidations precede the reply, so that they do not discard the value in it.
     if (this.#isStandalone && replies === "on" && !this.pending.isHeld) this.pending.release(reply);
     if (transaction === undefined) this.#track(row, viewsOf(args));
-    else if (row.fullName !== "exec") return;
-    else if (this.#isStandalone) {
-      this.#lastWrite = transaction.names.findLastIndex(
-        (name) => this.#host.table.get(name)!.write,
-      );
-    } else for (const index of transaction.names.keys()) this.#trackQueued(transaction, index);
+    else if (row.fullName === "exec") this.#beforeExec(transaction);
+  }
+
+  /** A cluster member tracks all queued commands now. A standalone node uses beforeQueued(). */
+  #beforeExec(transaction: Transaction): void {
+    const { names } = transaction;
+    if (this.#isStandalone) {
+      this.#lastWrite = names.findLastIndex((name) => this.#host.table.get(name)!.write);
+      return;
+    }
+    for (const index of names.keys()) this.#trackQueued(transaction, index);
   }
 
   /**
