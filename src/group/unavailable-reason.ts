@@ -14,7 +14,7 @@ export interface GroupView {
   readonly holders: readonly string[];
   /** True if every connected member has reported that it has no leader either. */
   readonly isConfirmed: boolean;
-  /** True if another member has reported lacksVoters(). */
+  /** True if another member reports that it reaches all members, but no majority of the voters. */
   readonly othersLackVoters: boolean;
   /** The nodes that must connect before the group can start. */
   readonly awaited: readonly string[];

@@ -380,7 +380,10 @@ export class RingCommands {
     return replies!.at(-1)!;
   }
 
-  /** Returns the wait of a command for this member to find the others, or undefined if none. */
+  /**
+   * Returns a promise that resolves when this member has reached enough peers to coordinate
+   * commands, or at the request timeout. Returns undefined if there is no need to wait.
+   */
   untilStarted(): Promise<void> | undefined {
     return this.#start.wait();
   }

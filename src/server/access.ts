@@ -327,7 +327,8 @@ export class Access {
     const { promise, since } = this.#current;
     const leftMs = since + settings.get("requestTimeoutMs") - runtime.monotonic();
     if (leftMs <= 0) {
-      // The wait of a member without users may have ended since the last tick.
+      // Update isPending before the command is refused. A member without users waits for its peers
+      // only for a limited time, which may have run out since the last tick.
       this.users?.tick();
       return undefined;
     }

@@ -89,8 +89,8 @@ export class VotedRecord<T> {
   }
 
   /**
-   * True while this member has just started, and may hear of a newer version at any moment. This
-   * ends well within the request timeout.
+   * True while this member is dialling the others for the first time, and has not yet compared its
+   * version with a majority. This lasts for at most half the request timeout.
    */
   get isAsking(): boolean {
     const { ring, runtime, timeoutMs } = this.#parts;
