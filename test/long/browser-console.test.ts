@@ -1,5 +1,4 @@
 // Uses the console in a browser, on a standalone node and on a cluster whose members are killed.
-import { gzipSync } from "node:zlib";
 import { afterAll, expect, it, onTestFinished, type TestContext } from "vitest";
 import { places, startCluster } from "../system/cluster-harness.ts";
 import { postCommands } from "../system/console-request.ts";
@@ -53,13 +52,12 @@ async function run(page: Page, line: string, output: unknown): Promise<void> {
 const fitsWidth = (page: Page) =>
   expect.poll(() => page.evaluate("document.documentElement.scrollWidth <= innerWidth")).toBe(true);
 
-it("the console is at most 100 kB gzipped, includes its licences, and shows no data by default", async (context) => {
+it("the console includes its licences, and shows no data by default", async (context) => {
   const { statsUrl } = await startNode({ flags: ["--stats-listen", "127.0.0.1:0"] });
   const responses = await Promise.all(
     ["/", "/console/console.js", "/console/console.css"].map((path) => fetch(statsUrl + path)),
   );
   const files = await Promise.all(responses.map((response) => response.text()));
-  expect(files.reduce((sum, file) => sum + gzipSync(file).length, 0)).toBeLessThanOrEqual(100_000);
   expect(files[1]).toMatch(/\/\*! preact\nThe MIT License.*\/\*! uplot\nThe MIT License/s);
   expect(responses[0]!.headers.get("content-security-policy")).toMatch(
     /^default-src 'none'; (?!.*unsafe)/,

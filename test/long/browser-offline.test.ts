@@ -1,7 +1,6 @@
 // Runs ringlet/offline and examples/offline-todo in a browser.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { gzipSync } from "node:zlib";
 import { expect, it, onTestFinished, type TestContext } from "vitest";
 import { testDirectory } from "../system/certificates.ts";
 import { freePorts, places, startCluster } from "../system/cluster-harness.ts";
@@ -27,10 +26,6 @@ import { workerStarter } from "./package/workerd.ts";
 
 const newProfile = sharedBrowser();
 const pathOf = (path: string) => fileURLToPath(new URL(path, import.meta.url));
-
-it("the offline library is at most 171 kB gzipped, including the kernel", () => {
-  expect(gzipSync(readFileSync(OFFLINE_FILE), { level: 9 }).length).toBeLessThanOrEqual(171_000);
-});
 
 it("can be imported on a server, where openPage() explains that it needs a browser", async () => {
   const { openPage } = await import(OFFLINE_FILE.href);

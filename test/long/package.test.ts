@@ -2,12 +2,11 @@
 // runtime.
 import { execFile } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, statSync, symlinkSync, unlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, symlinkSync, unlinkSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { gzipSync } from "node:zlib";
 import { publint } from "publint";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { bundle } from "../../bench/bundle.ts";
@@ -173,14 +172,6 @@ describe("the package", () => {
     expect(compiled).toContain("dist/types.wasm");
   });
 
-  it("takes less than 14.5 MB, also in disk blocks of 4 KiB", () => {
-    const sizes = installed.files.map(
-      (file) => statSync(join(installed.folder, "node_modules/ringlet", file)).size,
-    );
-    const blocks = sizes.reduce((sum, size) => sum + Math.ceil(size / 4096), 0);
-    expect(blocks * 4096).toBeLessThan(14_500_000);
-  });
-
   it("has stack traces that name functions and lead to readable code", async () => {
     const program = `import { createNode } from "ringlet/node";
       await createNode({ listen: 1.5 }).catch((error) => console.log(error.stack));`;
@@ -234,56 +225,6 @@ describe("the package", () => {
       expect(found.size).toBeLessThanOrEqual(most);
       expect([...imported].sort()).toEqual(packages);
       for (const rare of ["tls", "dns"]) expect(builtins).not.toContain(`node:${rare}`);
-    },
-  );
-
-  it.each([
-    ["codec.wasm", 10_500],
-    ["kernel.wasm", 93_000],
-    ["types.wasm", 50_000],
-  ])("contains a %s of at most %i bytes when gzipped", (file, most) => {
-    const bytes = readFileSync(join(installed.folder, "node_modules/ringlet/dist", file));
-    expect(gzipSync(bytes, { level: 9 }).length).toBeLessThanOrEqual(most);
-  });
-
-  const COLLECTIONS = "defineCell, defineList, defineMap, defineOnce, defineSet";
-
-  it.each([
-    ["the codec", "browser", 26_000, ['{ loadCodec } from "ringlet/codec"']],
-    ["the codec", "workerd", 26_000, ['{ loadCodec } from "ringlet/codec"']],
-    // These bundles omit the ring, which a standalone node does not need, and each contains only
-    // its own kernel.
-    ["a node in a Durable Object", "workerd", 459_000, ['{ nodeObject } from "ringlet/workers"']],
-    [
-      "a node with search in a Durable Object",
-      "workerd",
-      529_000,
-      ['{ nodeObject } from "ringlet/workers"', '{ search } from "ringlet/search"'],
-    ],
-    [
-      "a member in a Durable Object",
-      "workerd",
-      717_000,
-      ['{ memberObject } from "ringlet/workers"'],
-    ],
-    [
-      "an edge node with collections",
-      "browser",
-      66_000,
-      ['{ createNode } from "ringlet/web"', `{ ${COLLECTIONS} } from "ringlet/collections"`],
-    ],
-  ])(
-    "bundles %s for %s in at most %i bytes, minified and gzipped, including its module",
-    async (_, condition, most, exports) => {
-      const entry = join(installed.folder, "size.mjs");
-      const outFile = join(installed.folder, "size.bundle.mjs");
-      writeFileSync(entry, exports.map((each) => `export ${each};\n`).join(""));
-      const modules = await bundle(entry, outFile, [condition], true);
-      if (condition === "browser") expect(modules).toEqual([]);
-      const sizes = [outFile, ...modules].map(
-        (file) => gzipSync(readFileSync(file), { level: 9 }).length,
-      );
-      expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(most);
     },
   );
 

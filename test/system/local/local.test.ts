@@ -1,8 +1,7 @@
 /** An in-memory local database, from the built package. */
-import { readFileSync, symlinkSync } from "node:fs";
+import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { gzipSync } from "node:zlib";
 import { Redis as Upstash } from "@upstash/redis";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
@@ -10,16 +9,9 @@ import { ioredisOptions, upstashRequester } from "../../../src/adapters/adapters
 import { sessionCommands } from "../../../src/server/session-commands.ts";
 import { blocksOf, PageShell } from "../page-shell.ts";
 import { requireProgram } from "../programs.ts";
-import { folderWithout, LIB, LOCAL_FILES, opened } from "./opened.ts";
+import { folderWithout, opened } from "./opened.ts";
 
 const LUA_AND_SEARCH = /-(lua|search|languages)-/;
-
-it("a stored database is at most 300 kB gzipped without the parts that are loaded on first use", () => {
-  const sizes = LOCAL_FILES.filter(
-    (name) => !/-(lua|search|languages|values|transfer|http-api)-/.test(name),
-  ).map((name) => gzipSync(readFileSync(join(LIB, name)), { level: 9 }).length);
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(300_000);
-});
 
 it("runs transactions, blocking commands and Pub/Sub, and exports, without the files of Lua and search", async () => {
   const { db, run } = await opened({}, folderWithout(LUA_AND_SEARCH));

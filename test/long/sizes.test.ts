@@ -1,0 +1,134 @@
+// The size budgets of everything that users download or load.
+import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
+import { expect, it } from "vitest";
+import { bundle } from "../../bench/bundle.ts";
+import { testDirectory } from "../system/certificates.ts";
+import { startNode } from "../system/harness.ts";
+import { charactersOf, loadedCode } from "../system/loaded-code.ts";
+import { LOCAL_FILES } from "../system/local/opened.ts";
+import { packagedFiles } from "./package/installed.ts";
+
+/**
+ * The budgets, in bytes after gzip unless the name gives another unit. They detect accidents, such
+ * as an import that pulls in a whole feature. Each release resets them to the size plus HEADROOM.
+ */
+const BUDGETS = {
+  "codec.wasm": 10_500,
+  "kernel.wasm": 97_600,
+  "types.wasm": 50_500,
+  "the codec in a browser": 26_300,
+  "the codec in a Worker": 25_500,
+  "an edge node with collections": 65_300,
+  "a node in a Durable Object": 479_000,
+  "a node with search in a Durable Object": 553_000,
+  "a member in a Durable Object": 751_000,
+  "ringlet/offline": 179_000,
+  "ringlet/local with persistence": 304_000,
+  "the console": 50_100,
+  "startup code, in characters": 806_000,
+  "the package, in bytes on disk": 14_800_000,
+};
+
+const HEADROOM = 0.05;
+const DISK_BLOCK_BYTES = 4096;
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+
+const CODEC = '{ loadCodec } from "ringlet/codec"';
+const EDGE_NODE = '{ createNode } from "ringlet/web"';
+const COLLECTIONS =
+  '{ defineCell, defineList, defineMap, defineOnce, defineSet } from "ringlet/collections"';
+const NODE = '{ nodeObject } from "ringlet/workers"';
+const MEMBER = '{ memberObject } from "ringlet/workers"';
+const SEARCH = '{ search } from "ringlet/search"';
+
+type Name = keyof typeof BUDGETS;
+
+const MEASURES: Record<Name, () => number | Promise<number>> = {
+  "codec.wasm": () => builtSize("codec.wasm"),
+  "kernel.wasm": () => builtSize("kernel.wasm"),
+  "types.wasm": () => builtSize("types.wasm"),
+  "the codec in a browser": () => bundleSize("browser", [CODEC], []),
+  "the codec in a Worker": () => bundleSize("workerd", [CODEC], ["codec"]),
+  "an edge node with collections": () => bundleSize("browser", [EDGE_NODE, COLLECTIONS], []),
+  "a node in a Durable Object": () =>
+    bundleSize("workerd", [NODE], ["codec", "lua", "scripts", "types"]),
+  "a node with search in a Durable Object": () =>
+    bundleSize("workerd", [NODE, SEARCH], ["codec", "lua", "scripts", "search", "types"]),
+  "a member in a Durable Object": () =>
+    bundleSize("workerd", [MEMBER], ["codec", "kernel", "lua", "scripts"]),
+  "ringlet/offline": () => builtSize("lib/offline.js"),
+  "ringlet/local with persistence": localSize,
+  "the console": consoleSize,
+  "startup code, in characters": startupSize,
+  "the package, in bytes on disk": packageSize,
+};
+
+it.for(Object.keys(BUDGETS) as Name[])("the size budget holds for %s", async (name) => {
+  const size = await MEASURES[name]();
+  const row = `"${name}": ${literal(Number((size * (1 + HEADROOM)).toPrecision(3)))},`;
+  console.log(`${row} // measured: ${literal(size)}`);
+  const advice =
+    `The measured size is ${literal(size)}. If the growth is intended, put this row into BUDGETS ` +
+    `in test/long/sizes.test.ts:\n  ${row}\nNever shorten a message to fit a budget`;
+  expect(size, advice).toBeLessThanOrEqual(BUDGETS[name]);
+});
+
+function builtSize(file: string): number {
+  return gzipped(readFileSync(join(ROOT, "dist", file)));
+}
+
+/** Measures a minified bundle with its WebAssembly, and checks that it imports only `wasm`. */
+async function bundleSize(condition: string, exports: string[], wasm: string[]): Promise<number> {
+  const folder = testDirectory();
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(ROOT, join(folder, "node_modules/ringlet"), "junction");
+  const [entry, outFile] = [join(folder, "entry.mjs"), join(folder, "bundle.mjs")];
+  writeFileSync(entry, exports.map((each) => `export ${each};\n`).join(""));
+  const modules = await bundle(entry, outFile, [condition], true);
+  expect.soft(modules.map((file) => basename(file, ".wasm")).sort()).toEqual(wasm);
+  return sum([outFile, ...modules].map((file) => gzipped(readFileSync(file))));
+}
+
+function localSize(): number {
+  const loadedOnFirstUse = /-(lua|search|languages|values|transfer|http-api)-/;
+  const files = LOCAL_FILES.filter((name) => !loadedOnFirstUse.test(name));
+  return sum(files.map((name) => builtSize(`lib/${name}`)));
+}
+
+async function consoleSize(): Promise<number> {
+  const { statsUrl } = await startNode({ flags: ["--stats-listen", "127.0.0.1:0"] });
+  const sizes = ["/", "/console/console.js", "/console/console.css"].map(async (path) => {
+    const response = await fetch(statsUrl + path);
+    expect(response.status).toBe(200);
+    return gzipped(await response.text());
+  });
+  return sum(await Promise.all(sizes));
+}
+
+/** The embedded WebAssembly does not count, because it has its own budgets. */
+async function startupSize(): Promise<number> {
+  const embedded = ["codec", "types"].map(
+    (name) => readFileSync(join(ROOT, `dist/${name}.wasm`), "base64").length,
+  );
+  return charactersOf((await loadedCode()).atStart) - sum(embedded);
+}
+
+function packageSize(): number {
+  const blocksOf = (path: string) => Math.ceil(statSync(path).size / DISK_BLOCK_BYTES);
+  return sum([...packagedFiles().values()].map(blocksOf)) * DISK_BLOCK_BYTES;
+}
+
+function gzipped(content: string | Uint8Array): number {
+  return gzipSync(content, { level: 9 }).length;
+}
+
+function sum(sizes: number[]): number {
+  return sizes.reduce((total, size) => total + size);
+}
+
+function literal(size: number): string {
+  return size.toLocaleString("en-US").replaceAll(",", "_");
+}
