@@ -56,8 +56,8 @@ const METRICS = readdirSync(new URL("src/doors/", pathOf("")), {
 
 const read = (name: string) => readFileSync(pathOf(name), "utf8");
 const names = pageNames();
-/** The pages for users. */
-const guides = names.filter((name) => /^(README|docs\/[\w-]+)\.md$/.test(name));
+/** The pages for users: the README, and the manual in all its folders except the internals. */
+const guides = names.filter((name) => /^(README\.md$|docs\/(?!internals\/))/.test(name));
 
 describe.each(names)("%s", (name) => {
   it("has up-to-date generated tables and examples (if not: npm run docs)", () => {
@@ -79,6 +79,13 @@ describe.each(names)("%s", (name) => {
 
 it("limits the README to 150 lines", () => {
   expect(read("README.md").trimEnd().split("\n").length).toBeLessThanOrEqual(150);
+});
+
+it("lists every page for users in the manual's index", () => {
+  const index = "docs/README.md";
+  const listed = linksOf(read(index)).map(({ path }) => new URL(path, pathOf(index)).href);
+  const unlisted = guides.filter((name) => !listed.includes(pathOf(name).href));
+  expect(unlisted).toEqual(["README.md", index]);
 });
 
 it.each(guides)("%s names only flags that exist", (name) => {
