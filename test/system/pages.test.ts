@@ -15,14 +15,27 @@ it("README.md: a node answers redis-cli", async (context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
   await shell.start("npx ringlet serve --listen 127.0.0.1:8102");
   await shell.listens(8102);
-  const session = blocksOf("README.md", "Start a node").find(
+  const session = blocksOf("README.md", "Run a server or a cluster").find(
     ({ language }) => language === "console",
   );
   expect(await shell.session(session!.text)).toBe(session!.text);
 });
 
 it.for([
-  ["README.md", "Start a cluster"],
+  ["README.md", "Ringlet"],
+  ["README.md", "Import only the codec"],
+  ["docs/codec.md", "The codec"],
+  ["docs/codec.md", "Parsing a stream"],
+  ["docs/gossip.md", "Gossip and failure detection"],
+] as const)("%s: the program below '%s' prints its comments", async ([page, heading], context) => {
+  const shell = new PageShell(requireProgram(context, "redis-cli"));
+  const { text } = blocksOf(page, heading).find(({ language }) => language === "js")!;
+  const comments = [...text.matchAll(/^console\.log.*; \/\/ (.*)$/gm)].map(([, line]) => line);
+  expect((await shell.program(text)).trimEnd().split("\n")).toEqual(comments);
+});
+
+it.for([
+  ["README.md", "A cluster on one machine"],
   ["docs/cluster.md", "Try it on one machine"],
 ] as const)("%s: %s", async ([page, heading], context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
