@@ -243,8 +243,8 @@ describe("the package", () => {
     });
   });
 
-  it("runs the example in docs/api.md with the documented output", async () => {
-    const page = readFileSync(join(ROOT, "docs/api.md"), "utf8");
+  it("runs the example in docs/codec.md with the documented output", async () => {
+    const page = readFileSync(join(ROOT, "docs/codec.md"), "utf8");
     const [, example] = /```js\n(import \{ loadCodec[\s\S]*?)```/.exec(page)!;
     writeFileSync(join(installed.folder, "example.mjs"), example!);
     const { stdout } = await run(process.execPath, ["example.mjs"], { cwd: installed.folder });
