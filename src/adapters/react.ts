@@ -2,7 +2,7 @@
  * The `ringlet/react` entry point: a hook for live queries. It imports only React, so a server can
  * load it without loading a database.
  */
-import { useMemo, useSyncExternalStore } from "react";
+import * as React from "react";
 import type { RingletError } from "../base/errors.ts";
 import type { As } from "../client/call-options.ts";
 import type {
@@ -54,10 +54,16 @@ export function useRead(
   command: Command | null | undefined,
   options?: object,
 ): LiveResult<unknown> {
+  // The package accepts any version of React as its peer, so npm has not checked the version.
+  if (React.useSyncExternalStore === undefined) {
+    throw new TypeError(
+      `useRead() needs React 18 or newer, but this application has React ${React.version}: upgrade React, or subscribe to db.live() in an effect`,
+    );
+  }
   const identity = JSON.stringify([identityOf(command), identityOf(Object.entries(options ?? {}))]);
   // A query holds no resources until React subscribes, so a discarded render leaks nothing.
-  const query = useMemo(() => queryOf(db, command, options), [db, identity]);
-  return useSyncExternalStore(query.subscribe, query.getSnapshot, loading);
+  const query = React.useMemo(() => queryOf(db, command, options), [db, identity]);
+  return React.useSyncExternalStore(query.subscribe, query.getSnapshot, loading);
 }
 
 const LOADING: LiveResult<never> = { status: "loading", data: undefined, error: undefined };
