@@ -4,6 +4,7 @@ import { nearestOf } from "../../base/nearest.ts";
 import { SettingError, type Settings } from "../../base/settings/settings.ts";
 import type { CommandTable } from "../../engine/command-table.ts";
 import { DisabledCommands } from "../../engine/permissions/disabled-commands.ts";
+import { withVariant } from "../../engine/permissions/implied-denials.ts";
 import type { CommandHost } from "../session-command.ts";
 import { isAbsent } from "./absent-commands.ts";
 
@@ -37,5 +38,5 @@ export function disabledNames(settings: Settings, table: Table, isProxy: boolean
     const known = [...table.rows()].map(({ fullName }) => fullName);
     throw refused(`there is no command ${JSON.stringify(name)}${nearestOf(name, known)}`);
   }
-  return new Set(names.filter((name) => table.get(name) !== undefined));
+  return new Set(names.flatMap(withVariant).filter((name) => table.get(name) !== undefined));
 }

@@ -2,11 +2,13 @@
  * The ACL users of a node: where they come from, how they change, and when a member may rely on
  * them. A standalone node stores them itself. A cluster holds them in a VotedRecord.
  */
+
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import { sameBytes } from "../../base/same-bytes.ts";
 import { UserFastRules } from "../../engine/permissions/fast-rules.ts";
+import { withImpliedDenials } from "../../engine/permissions/implied-denials.ts";
 import { UserPermissions } from "../../engine/permissions/user-permissions.ts";
 import type { StoredVote, VotedRecord } from "../../ring/records/voted-record.ts";
 import { AREA, type Persistence } from "../../store/persistence.ts";
@@ -137,7 +139,7 @@ export class Users implements UserDirectory {
   }
 
   #compile({ name, isOn, passwords, selectors }: UserRules): User {
-    const all = new UserPermissions(name, selectors);
+    const all = new UserPermissions(name, selectors.map(withImpliedDenials));
     const isFree = all.selectors.some((selector) => selector.hasEverything);
     return {
       name,

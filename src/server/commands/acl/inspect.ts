@@ -2,6 +2,7 @@
 
 import type { RespWriter } from "../../../codec/resp-writer.ts";
 import { fitsArity } from "../../../engine/command-table.ts";
+import { withImpliedDenials } from "../../../engine/permissions/implied-denials.ts";
 import {
   type SelectorRules,
   UserPermissions,
@@ -101,7 +102,7 @@ export const dryrun = subcommand(
     const row = host.table.findFrom(args, START);
     if (row === undefined) throw new CommandError(`ERR Command '${args.text(START)}' not found`);
     if (!fitsArity(row.facts, args.length - START)) throw wrongArity(row.fullName);
-    const permissions = new UserPermissions(user.name, user.selectors);
+    const permissions = new UserPermissions(user.name, user.selectors.map(withImpliedDenials));
     const denial = permissions.check(row, new ListedArguments(args.copy().slice(START)), true);
     if (denial === undefined) reply.ok();
     else reply.latin1(permissions.explain(denial));
