@@ -184,6 +184,7 @@ function distPart() {
       "tools/bundle.mjs",
       "tools/bundle-console.mjs",
       "tools/declarations.mjs",
+      "tools/notices.mjs",
       ...files.map((file) => `build/${file}`),
     ],
     async make() {

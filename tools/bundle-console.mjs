@@ -2,13 +2,14 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
+import { noticesOf } from "./notices.mjs";
 
 const pathOf = (file) => fileURLToPath(new URL(`../${file}`, import.meta.url));
 const read = (file) => readFileSync(pathOf(file), "utf8");
 
 /** Returns the exports of src/doors/http/console/assets.ts, built from the compiler's output. */
 export async function consoleAssets() {
-  const { code } = await bundlePage("dist/console/main.js", ["preact", "uplot"]);
+  const { code } = await bundlePage("dist/console/main.js");
   const sheets = ["node_modules/uplot/dist/uPlot.min.css", "src/console/console.css"];
   return { script: code, styles: sheets.map(read).join("\n") };
 }
@@ -34,19 +35,17 @@ export async function playgroundPage() {
         : undefined,
     load: (id) => replaced.get(id),
   };
-  const { code } = await bundlePage(main, ["preact"], [plugin]);
+  const { code } = await bundlePage(main, [plugin]);
   return { fileName: "lib/playground.js", code, isEntry: true };
 }
 
-/** The licences of the bundled `libraries` require that copies include their notices. */
-async function bundlePage(main, libraries, plugins = []) {
-  const notices = libraries.map((name) => `/*! ${name}\n${read(`node_modules/${name}/LICENSE`)}*/`);
+async function bundlePage(main, plugins = []) {
   const { output } = await build({
     input: pathOf(main),
     platform: "browser",
     plugins,
     write: false,
-    output: { comments: false, minify: true, postBanner: notices.join("\n") },
+    output: { comments: false, minify: true, postBanner: noticesOf },
   });
   return output[0];
 }

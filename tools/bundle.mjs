@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { build, rolldown } from "rolldown";
 import { esmExternalRequirePlugin } from "rolldown/plugins";
 import { playgroundPage } from "./bundle-console.mjs";
+import { noticesOf } from "./notices.mjs";
 
 const dist = fileURLToPath(new URL("../dist/", import.meta.url));
 
@@ -210,6 +211,7 @@ async function joined(entries, groups, plugins) {
       comments: { jsdoc: false },
       entryFileNames: ({ name }) => (name === "main" ? "cli/main.js" : "lib/[name].js"),
       chunkFileNames: "lib/[name]-[hash].js",
+      postBanner: noticesOf,
       codeSplitting: {
         groups: groups.map(({ name, modules }, at) => ({
           name,
@@ -273,7 +275,12 @@ async function offlinePage() {
     platform: "browser",
     plugins: [leaveOutCommandDocs(), keepNamesOfSubclasses()],
     write: false,
-    output: { entryFileNames: "lib/offline.js", comments: false, minify: true },
+    output: {
+      entryFileNames: "lib/offline.js",
+      comments: false,
+      minify: true,
+      postBanner: noticesOf,
+    },
   });
   return output[0];
 }
@@ -294,6 +301,7 @@ async function localDatabase() {
       codeSplitting: { groups: [{ name: "core", tags: ["$initial"] }] },
       comments: false,
       minify: true,
+      postBanner: noticesOf,
     },
   });
   return output;
@@ -383,7 +391,6 @@ function importWsByCondition() {
  */
 async function wsAsModule() {
   const folder = dirname(createRequire(import.meta.url).resolve("ws/package.json"));
-  const licence = readFileSync(join(folder, "LICENSE"), "utf8");
   const { output } = await build({
     input: join(folder, "wrapper.mjs"),
     platform: "neutral",
@@ -396,7 +403,7 @@ async function wsAsModule() {
       },
     },
     experimental: { attachDebugInfo: "none" },
-    output: { entryFileNames: "lib/ws.js", comments: false, postBanner: `/*! ws\n${licence}*/` },
+    output: { entryFileNames: "lib/ws.js", comments: false, postBanner: noticesOf },
   });
   return output[0];
 }
