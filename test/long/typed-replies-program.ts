@@ -1,7 +1,7 @@
 // A program for types.test.ts. It states the types that calls infer, and uses the declarations in
 // the ways that applications did before replies had types.
 export const TYPED_REPLIES = `
-import { type CommandArgument, createNode, type Node, type Reply, type ReplyFormat, type ReplyTo, type TextReply } from "ringlet/node";
+import { type CommandArgument, createNode, type Node, type Reply, type ReplyFormat, type ReplyTo, type SetOptions, type TextReply } from "ringlet/node";
 import { openLocal } from "ringlet/local";
 import type { OfflinePage } from "ringlet/offline";
 import { useRead } from "ringlet/react";
@@ -111,6 +111,28 @@ class Wrapper implements Pick<Node, "execute"> {
   execute(command: readonly CommandArgument[], options?: { as?: "bytes" }): Promise<Reply>;
   execute(): Promise<unknown> { return Promise.resolve(); }
 }
+
+// The types of results follow the options.
+typeOf(await node.get("a")).is<Uint8Array | undefined>();
+typeOf(await node.get("a", { as: "bytes", database: 1 })).is<Uint8Array | undefined>();
+typeOf(await node.get("a", { as: "text" })).is<string | undefined>();
+typeOf(await node.get("a", { as: "json" })).is<unknown>();
+typeOf(await node.get<number>("a", { as: "json" })).is<number | undefined>();
+typeOf(await node.set("a", 1)).is<void>();
+typeOf(await node.set("a", 1, {} as SetOptions)).is<void>();
+typeOf(await node.set("a", 1, { keepTtl: true })).is<void>();
+typeOf(await node.set("a", 1, { nx: true })).is<boolean>();
+typeOf(await node.set("a", 1, { xx: true, expiresInMs: 1000 })).is<boolean>();
+typeOf(await node.set("a", 1, { get: true, nx: true })).is<Uint8Array | undefined>();
+typeOf(await node.set("a", 1, { get: true, as: "text" })).is<string | undefined>();
+typeOf(await node.set<number>("a", 1, { get: true, as: "json" })).is<number | undefined>();
+typeOf(await node.execute(["PING"])).is<string>();
+typeOf(await node.execute(["PING"], { as: "text" })).is<string>();
+typeOf(await node.execute<number[]>(["MGET", "a"], { as: "json" })).is<number[]>();
+typeOf(await node.transaction([])).is<Reply[]>();
+typeOf(await node.transaction([], { as: "text" })).is<TextReply[]>();
+const counted = await node.transaction<[number]>([["GET", "a"]], { as: "json" });
+typeOf(counted).is<[number]>();
 
 // Options may be undefined, and the environment of a Worker needs no annotation.
 await createNode({ cluster: { secret: unset, name: unset, peers: unset } });
