@@ -18,12 +18,14 @@ export const RING_FORMAT = {
    * MDUMP, KEEPREF, DELREF and ACKED in XADD and XTRIM, and AGGREGATE COUNT for sorted sets.
    */
   orderedWrites: 4,
+  /** The frames and records that release 0.3.0 does not know. */
+  datacenters: 5,
 } as const;
 
 export type RingFormatName = keyof typeof RING_FORMAT;
 
 /** The newest ring format that this release supports. */
-export const LATEST_RING_FORMAT: number = RING_FORMAT.orderedWrites;
+export const LATEST_RING_FORMAT: number = RING_FORMAT.datacenters;
 
 /** Describes what a ring offers in a format, for operators. */
 export function featuresOf(format: number): string {

@@ -336,7 +336,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     persistence: parts.persistence,
     copies: () => copies,
     unavailableReason: () => unavailableReasonIn(parts),
-    pendingFormat: () => format.pending,
+    pendingFormat: (needed) => (format.current < needed ? format.pending : undefined),
     refusalOf: (joining) => otherStrict(parts, joining),
     refusalOfRacks: () => refusalOfRacks(settings),
     requiresAuth: () => requiresAuth(settings),

@@ -13,7 +13,7 @@ it("the switch to --hash slot is refused, and names the member to upgrade", asyn
   await cluster.ready();
   const [upgraded, older] = cluster.members;
   const [reply] = await upgraded!.send(["RINGLET", "MEMBER", "PLAN", "HASH", "slot"]);
-  expect(reply).toMatch(/^-RING_REFUSED .*only in the newest ring format/);
+  expect(reply).toMatch(/^-RING_REFUSED .*only in ring format 4 or later/);
   expect(reply).toContain(`:${older!.peerPort}`);
 });
 

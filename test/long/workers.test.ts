@@ -1,4 +1,5 @@
 // Runs nodes in Durable Objects under workerd, from the installed package.
+
 import { once } from "node:events";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,6 +15,7 @@ import {
   onTestFinished,
 } from "vitest";
 import { WebSocket } from "ws";
+import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
 import type { NodeClient } from "../../src/client/node-client.ts";
 import { loadCodec } from "../../src/runtime/node/codec.ts";
 import { clientMaker } from "../../src/runtime/web/client.ts";
@@ -86,7 +88,7 @@ it("examples/worker-durable-object forms a ring with Node.js members, and recove
   expect(await client.execute(["FCALL", "length", "1", "list"])).toBe(4);
   // The second run has the ring format from its storage, and does not switch again.
   const switches = [first, second].map(({ stdout, stderr }) =>
-    /ring format 4, which/.test(stdout + stderr),
+    (stdout + stderr).includes(`ring format ${LATEST_RING_FORMAT}, which`),
   );
   expect(switches).toEqual([true, false]);
 });

@@ -220,7 +220,7 @@ function formatText({ format, founding }: RingDescription): string {
     `Ring format ${current}: ${featuresOf(current)}.`,
     upgraded &&
       "The switch to this format is permanent, and older releases and Dynomite nodes are refused.",
-    pending !== "" && `The rest needs the permanent switch to format ${latest}. ${pending}.`,
+    pending !== "" && `Newer features need the permanent switch to format ${latest}. ${pending}.`,
   ];
   return `\n${wrap(sentences.filter(Boolean).join(" "))}\n`;
 }

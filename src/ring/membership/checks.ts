@@ -2,8 +2,10 @@
  * The preconditions of a membership change. All members that must learn of the change have to be
  * reachable, and the change must not lose anything that the operator has not explicitly accepted.
  */
+
 import { RingletError } from "../../base/errors.ts";
 import { formatHostPort } from "../../base/host-port.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import { memberName } from "../placement/member.ts";
 import { shareOfKeys } from "../placement/placement.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
@@ -54,9 +56,12 @@ export class ChangeChecks {
     if (why !== undefined) {
       throw refused(`the hash function cannot change while this cluster runs: ${why}`);
     }
-    const pending = pendingFormat();
+    const needed = RING_FORMAT.orderedWrites;
+    const pending = pendingFormat(needed);
     if (pending !== undefined) {
-      throw refused(`the hash function can change only in the newest ring format. ${pending}`);
+      throw refused(
+        `the hash function can change only in ring format ${needed} or later. ${pending}`,
+      );
     }
   }
 

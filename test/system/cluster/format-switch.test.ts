@@ -1,5 +1,7 @@
 /** Tests when a cluster switches to the ring format with all data types, and what operators see. */
+
 import { expect, it, onTestFinished } from "vitest";
+import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { type ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
 import { DnodeClient, request } from "../dnode/dnode-client.ts";
@@ -39,7 +41,8 @@ async function infoOf(node: Node): Promise<string> {
   return typeof info === "string" ? info : new TextDecoder().decode(info as Uint8Array);
 }
 
-const switched = (node: Node) => until(async () => /^ring_format:4\r$/m.test(await infoOf(node)));
+const switched = (node: Node) =>
+  until(async () => (await infoOf(node)).includes(`\nring_format:${LATEST_RING_FORMAT}\r\n`));
 
 it.each([1, 3, 5])("the first ZADD succeeds on every member of a new ring of %i", async (count) => {
   const nodes = await (await ringOf(count)).startAll();
@@ -104,7 +107,7 @@ it("the format switch waits while any member postpones it, even with force", asy
       new RegExp(`CONFIG SET format-upgrade auto .*: ${addresses[1]}$`),
     );
     expect(await infoOf(node)).toContain(
-      `ring_format:1\r\nring_format_latest:4\r\nring_format_blocker_1:member=${addresses[1]},reason=postponed\r\n`,
+      `ring_format:1\r\nring_format_latest:${LATEST_RING_FORMAT}\r\nring_format_blocker_1:member=${addresses[1]},reason=postponed\r\n`,
     );
   }
   await nodes[1]!.execute(["CONFIG", "SET", "format-upgrade", "auto"]);
@@ -119,7 +122,7 @@ it("a member with a data directory has the format before it reaches any peer", a
   expect(await zadd(nodes[0]!, "a")).toBe(1);
   await Promise.all(nodes.map((node) => node.close()));
   const restarted = await start(0, { data });
-  expect(await infoOf(restarted)).toContain("ring_format:4\r\n");
+  expect(await infoOf(restarted)).toContain(`ring_format:${LATEST_RING_FORMAT}\r\n`);
 });
 
 it("status, the log and the metrics show the switch, after which a Dynomite node is refused", async () => {
@@ -140,16 +143,24 @@ it("status, the log and the metrics show the switch, after which a Dynomite node
   );
 
   await one.send(["CONFIG", "SET", "format-upgrade", "auto"]);
-  for (const member of cluster.members) await member.logs(/switched to ring format 4.* permanent/);
-  expect(await status()).toMatch(/Ring format 4: all data types and search\. .* permanent/);
-  expect(await one.page("/metrics")).toMatch(/^ringlet_ring_format 4$/m);
+  for (const member of cluster.members) {
+    await member.logs(new RegExp(`switched to ring format ${LATEST_RING_FORMAT}.* permanent`));
+  }
+  expect(await status()).toMatch(
+    new RegExp(`Ring format ${LATEST_RING_FORMAT}: all data types and search\\. .* permanent`),
+  );
+  expect(await one.page("/metrics")).toContain(`\nringlet_ring_format ${LATEST_RING_FORMAT}\n`);
 
   await three.kill();
   await FakeCNode.listen(three.peerPort);
-  await one.logs(/a Dynomite node: the cluster has permanently switched to ring format 4/);
+  await one.logs(
+    `a Dynomite node: the cluster has permanently switched to ring format ${LATEST_RING_FORMAT}`,
+  );
   const dynomite = await DnodeClient.connect(one.peerPort);
   onTestFinished(() => dynomite.destroy());
   dynomite.write(request(1, ["SET", "k", "v"]));
-  expect(await dynomite.answers(1)).toEqual([expect.stringMatching(/^-ERR .* ring format 4/)]);
+  expect(await dynomite.answers(1)).toEqual([
+    expect.stringMatching(`^-ERR .* ring format ${LATEST_RING_FORMAT}`),
+  ]);
   expect(await one.send(["GET", "k"])).toEqual(["$-1\r\n"]);
 });

@@ -1,10 +1,12 @@
 // Tests what real members report to operators about each other: identity, location and
 // reachability.
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
+import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { encodeMembers } from "../../../src/link/host-frame.ts";
 import { encodeMemberMessage } from "../../../src/members/member-messages.ts";
 import {
@@ -81,8 +83,10 @@ it("a killed member is reported as dead, still counts towards the quorum size, a
     `127.0.0.1:${three.peerPort} ${clientAddress} 100.0 % ${consoleUrl}\n`,
   );
   // A new cluster has no format switch to announce.
-  expect(status.stdout).toContain("Ring format 4: all data types and search.\n");
-  await one.logs("The cluster uses ring format 4");
+  expect(status.stdout).toContain(
+    `Ring format ${LATEST_RING_FORMAT}: all data types and search.\n`,
+  );
+  await one.logs(`The cluster uses ring format ${LATEST_RING_FORMAT}`);
   expect(status.stdout + one.log).not.toMatch(/switch/);
   expect(status.stdout).toMatch(/ dead +[\d.>]+ /);
   expect(status.stdout.replace(/\s+/g, " ")).toMatch(/received no response from it for [\d.]+ s/);

@@ -1,9 +1,11 @@
 // `ringlet make-strict` on running clusters of real processes.
+
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
+import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
 import { breadth } from "../../breadth.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import { encodeRequest } from "../../unit/store/harness.ts";
@@ -148,7 +150,7 @@ it("the writes of a pipeline that waits for its client to read prevent the chang
     ...keys.map((key) => ["EVAL", write, "1", key]),
   ];
   // Before the format switch, a member runs the scripts of a pipeline one by one.
-  await a.logs("uses ring format 4");
+  await a.logs(`uses ring format ${LATEST_RING_FORMAT}`);
   // Scripts are loaded on first use, which ends a pipeline.
   await a.send(["EVAL", "return 1", "1", "large"]);
   socket.write(commands.map(encodeRequest).join(""));

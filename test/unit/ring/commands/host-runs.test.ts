@@ -93,7 +93,7 @@ describe("single requests", () => {
     return listed();
   }
 
-  it.each(SETUPS)("are never used in ring format 4, %s", async (_, setup) => {
+  it.each(SETUPS)("are never used in the latest ring format, %s", async (_, setup) => {
     expect(await singleRequests(setup)).toEqual([]);
   });
 

@@ -1,5 +1,7 @@
 /** Tests the choice of the ring format among members of different releases. */
+
 import { expect, it } from "vitest";
+import { LATEST_RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
 import { FormatSwitch, type FormatSwitchParts } from "../../../../src/ring/peers/format-switch.ts";
 import type { Peer } from "../../../../src/ring/peers/peers.ts";
@@ -32,5 +34,7 @@ it("switches to the newest format that every member supports, one upgrade at a t
   connect(3);
   expect(used).toEqual([2, 3]);
   connect(4);
-  expect([format.require(), used]).toEqual([undefined, [2, 3, 4]]);
+  expect(format.require()).toContain("older release");
+  connect(LATEST_RING_FORMAT);
+  expect([format.require(), used]).toEqual([undefined, [2, 3, 4, LATEST_RING_FORMAT]]);
 });
