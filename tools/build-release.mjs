@@ -23,6 +23,7 @@ const BUILD_SCRIPTS = {
   "4dfb69c": ".ci/build.mjs",
   "1eb10f76": "tools/build.mjs",
   b8d9a48f: "tools/build.mjs",
+  d12fcb36: "tools/build.mjs",
 };
 
 for (const commit of process.argv.slice(2)) {

@@ -57,6 +57,8 @@ export interface ProbedObject {
 
 export class ProbedWorker {
   readonly #folder = mkdtempSync(join(tmpdir(), "ringlet-probed-"));
+  /** The directory in which workerd stores the objects. */
+  readonly storage = join(this.#folder, "storage");
   #running: RingletProcess | undefined;
   port = 0;
 
@@ -66,7 +68,7 @@ export class ProbedWorker {
 
   /** Kills the Worker if it is running, and starts `release` with the same storage. */
   async start(context: TestContext, release: Release | "this build" = "this build"): Promise<void> {
-    await this.#kill();
+    await this.stop();
     const root = release === "this build" ? ROOT : join(releasedMain(context, release), "../../..");
     const project = mkdtempSync(join(this.#folder, "project-"));
     cpSync(join(ROOT, "test/smoke/worker-log"), project, { recursive: true });
@@ -98,11 +100,11 @@ export class ProbedWorker {
   }
 
   async close(): Promise<void> {
-    await this.#kill();
+    await this.stop();
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  async #kill(): Promise<void> {
+  async stop(): Promise<void> {
     this.#running?.process.kill("SIGKILL");
     await this.#running?.ended;
   }

@@ -8,11 +8,23 @@ import type { TestContext } from "vitest";
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const EXIT_NO_HISTORY = 3;
 
-/** The commits of the releases, oldest first. tools/build-release.mjs can build each of them. */
-export type Release = "4dfb69c" | "1eb10f76" | "b8d9a48f";
+/**
+ * The releases, oldest first, and the newest formats that they support. Log version 0 means that a
+ * release has no strict databases. tools/build-release.mjs can build each release.
+ */
+export const FORMATS = {
+  "4dfb69c": { ringFormat: 1, logVersion: 0 },
+  "1eb10f76": { ringFormat: 1, logVersion: 1 },
+  b8d9a48f: { ringFormat: 3, logVersion: 4 },
+  d12fcb36: { ringFormat: 4, logVersion: 5 },
+} as const;
 
-/** The release before this build (0.2.0), and the newest formats that it supports. */
-export const PREVIOUS = { release: "b8d9a48f", ringFormat: 3, logVersion: 4 } as const;
+export type Release = keyof typeof FORMATS;
+
+/** The release before this build (0.3.0). Only breadth tests may run an older release. */
+export const PREVIOUS = { release: "d12fcb36", ...FORMATS.d12fcb36 } as const;
+
+export const RELEASES = Object.keys(FORMATS) as Release[];
 
 /** Matches the error of a release that is started on a data directory with a newer format. */
 export const REFUSES_DIRECTORY = /(later release|has switched to ring format).*nothing was changed/;

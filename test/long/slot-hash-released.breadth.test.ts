@@ -1,10 +1,10 @@
-// Placement by hash slot is unavailable while a member runs the previous release.
+// Placement by hash slot is unavailable while a member runs release 0.2.0.
 import { expect, it } from "vitest";
 import { places, startCluster } from "../system/cluster-harness.ts";
-import { PREVIOUS, releasedMain } from "./package/released.ts";
+import { releasedMain } from "./package/released.ts";
 
 it("the switch to --hash slot is refused, and names the member to upgrade", async (context) => {
-  const released = { main: releasedMain(context, PREVIOUS.release) };
+  const released = { main: releasedMain(context, "b8d9a48f") };
   const cluster = await startCluster({
     places: places(2),
     flags: ["--hash-tag", "{}"],
@@ -17,8 +17,8 @@ it("the switch to --hash slot is refused, and names the member to upgrade", asyn
   expect(reply).toContain(`:${older!.peerPort}`);
 });
 
-it("a member with --hash slot refuses the previous release, and both log why", async (context) => {
-  const released = { main: releasedMain(context, PREVIOUS.release) };
+it("a member with --hash slot refuses release 0.2.0, and both log why", async (context) => {
+  const released = { main: releasedMain(context, "b8d9a48f") };
   const { members } = await startCluster({
     places: places(2),
     flagsOf: (i) => (i === 0 ? ["--hash", "slot"] : []),

@@ -1,0 +1,69 @@
+// Data directories that a node of an earlier release has filled, or still uses.
+import { mkdirSync, readdirSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, it } from "vitest";
+import { countMissing, fill, type Load } from "../../fill.ts";
+import { senderTo } from "../../system/full-node.ts";
+import { runRinglet, startNode } from "../../system/harness.ts";
+import { newDirectory } from "../../system/killed-under-load.ts";
+import { type Release, releasedMain } from "./released.ts";
+
+const LOADS: Load[] = [
+  { shape: "string", valueBytes: 50_000, keys: 1, pipeline: 4 },
+  { shape: "list", valueBytes: 2000, keys: 1, pipeline: 100 },
+];
+
+const serveAt = (data: string) => ["serve", "--listen", "127.0.0.1:0", "--data", data];
+
+/** Declares the tests for one release. */
+export function testDirectoriesOf(release: Release): void {
+  it.for(LOADS)(
+    "a full directory of the release opens with the same flags, and becomes private: $shape",
+    async (load, context) => {
+      const data = await newDirectory();
+      const flags = ["--data", data, "--memory-ceiling", "32mb", "--fsync", "always"];
+      const old = await startNode({ flags, main: releasedMain(context, release) });
+      const proofs = await fill(await senderTo(old), load);
+      await old.stop("SIGKILL");
+      const send = await senderTo(await startNode({ flags }));
+      expect(await countMissing(send, proofs)).toBe(0);
+      const paths = [data, ...readdirSync(data).map((name) => join(data, name))];
+      expect(paths.filter((path) => (statSync(path).mode & 0o077) !== 0)).toEqual([]);
+      expect(await send([["FLUSHALL"], ["SET", "again", "1"]])).toEqual(["OK", "OK"]);
+    },
+  );
+
+  it.for([
+    { owner: "the release", path: "short" },
+    { owner: "the release", path: "long" },
+    { owner: "this version", path: "short" },
+    { owner: "this version", path: "long" },
+  ])(
+    "$owner locks the other version out of a directory with a $path path",
+    async ({ owner, path }, context) => {
+      const data = (await newDirectory()) + (path === "long" ? "x".repeat(100) : "");
+      const released = { main: releasedMain(context, release) };
+      const [first, second] = owner === "the release" ? [released, {}] : [{}, released];
+      const node = await startNode({ flags: ["--data", data], ...first });
+      expect(await runRinglet(serveAt(data), second)).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining(`process ${node.process.pid}`),
+      });
+    },
+  );
+
+  it.runIf(process.platform === "linux")(
+    "the release's directory lock is detected although the release has another TMPDIR",
+    async (context) => {
+      const data = (await newDirectory()) + "x".repeat(100);
+      const TMPDIR = join(dirname(data), "t");
+      mkdirSync(TMPDIR);
+      const main = releasedMain(context, release);
+      const node = await startNode({ flags: ["--data", data], main, env: { TMPDIR } });
+      expect(await runRinglet(serveAt(data))).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining(`process ${node.process.pid}`),
+      });
+    },
+  );
+}

@@ -1,0 +1,5 @@
+// Data directories that a node of an older release has filled, or still uses.
+import { describe } from "vitest";
+import { testDirectoriesOf } from "./package/released-directories.ts";
+
+describe.each(["b8d9a48f", "1eb10f76"] as const)("release %s", testDirectoriesOf);

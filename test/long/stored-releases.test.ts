@@ -1,0 +1,72 @@
+// Data directories that killed nodes of every earlier release have left, opened by this build.
+import { expect, it } from "vitest";
+import { LATEST_RING_FORMAT } from "../../src/base/ring-format.ts";
+import type { Command } from "../fill.ts";
+import { freePorts } from "../system/cluster-harness.ts";
+import { senderTo } from "../system/full-node.ts";
+import { startNode } from "../system/harness.ts";
+import { newDirectory } from "../system/killed-under-load.ts";
+import { FORMATS, RELEASES, releasedMain } from "./package/released.ts";
+import {
+  EXPECTED,
+  READS,
+  TYPE_READS,
+  TYPE_WRITES,
+  TYPES_EXPECTED,
+  WRITES,
+} from "./package/released-data.ts";
+import { storeAs } from "./package/stored-fixtures.ts";
+
+/** A ring of one. */
+const MEMBER = ["--datacenter", "dc", "--rack", "r1", "--tokens", "0"];
+const FLAGS = { standalone: [], ring: MEMBER, strict: [...MEMBER, "--strict", "all"] };
+
+const CASES = RELEASES.flatMap((release) =>
+  (["standalone", "ring", "strict"] as const).map((mode) => ({ release, mode })),
+).filter(({ release, mode }) => mode !== "strict" || FORMATS[release].logVersion > 0);
+
+const SEARCH_WRITES: readonly Command[] = [
+  ["FT.CREATE", "index", "ON", "JSON", "SCHEMA", "$.title", "AS", "title", "TEXT"],
+  ["JSON.SET", "json", "$", '{"title":"hello"}'],
+];
+
+it.for(CASES)(
+  "a $mode directory of $release opens with all its data, and accepts writes",
+  async ({ release, mode }, context) => {
+    const data = await newDirectory();
+    const listen =
+      mode === "standalone" ? [] : ["--dyn-listen", `127.0.0.1:${(await freePorts(1))[0]}`];
+    const flags = ["--data", data, "--fsync", "always", ...FLAGS[mode], ...listen];
+    const { ringFormat } = FORMATS[release];
+    const hasTypes = mode === "ring" ? ringFormat > 1 : release !== "4dfb69c";
+    const hasSearch = ringFormat > 2;
+    await storeAs(release, mode, data, async () => {
+      const old = await startNode({ flags, main: releasedMain(context, release) });
+      const send = await senderTo(old);
+      for (const command of WRITES) await send([command]);
+      if (hasTypes) await send(TYPE_WRITES);
+      if (hasSearch) await send(SEARCH_WRITES);
+      await old.stop("SIGKILL");
+    });
+
+    // The second start reads what the first has converted.
+    for (const start of ["1", "2"]) {
+      const node = await startNode({ flags });
+      const send = await senderTo(node);
+      expect(await send(READS)).toEqual(EXPECTED);
+      if (hasTypes) expect(await send(TYPE_READS)).toEqual(TYPES_EXPECTED);
+      if (hasSearch) {
+        await expect
+          .poll(() => send([["FT.SEARCH", "index", "hello"]]))
+          .toEqual(['1,json,$,{"title":"hello"}']);
+      }
+      if (mode !== "standalone") {
+        await expect
+          .poll(async () => (await send([["INFO", "ring"]]))[0])
+          .toContain(`ring_format:${LATEST_RING_FORMAT}\r\n`);
+      }
+      expect(await send([["INCR", "starts"]])).toEqual([start]);
+      await node.stop("SIGKILL");
+    }
+  },
+);

@@ -1,0 +1,5 @@
+// Upgrades strict databases from older releases. Runs alone, because it chooses the leader.
+import { testStrictUpgrade } from "./package/strict-upgrade.ts";
+
+testStrictUpgrade("b8d9a48f");
+testStrictUpgrade("1eb10f76");
