@@ -1,0 +1,79 @@
+// Compiles programs for the previous release against the current types: one that is generated from
+// the declarations of each entry point, and the release's own program about inferred replies.
+import { execFileSync, spawnSync } from "node:child_process";
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { afterAll, beforeEach, expect, it, onTestFinished } from "vitest";
+import { PREVIOUS, releasedMain } from "./package/released.ts";
+import { requireRuntime } from "./package/runtimes.ts";
+
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
+
+/** A project with the current types, and a folder of programs for each export condition. */
+let project: string;
+
+// Only a hook of a test can skip it if the release or the compiler is missing.
+beforeEach(async (context) => {
+  if (project !== undefined) return;
+  requireRuntime(context, "typescript5/bin/tsc");
+  const release = join(releasedMain(context, PREVIOUS.release), "../../..");
+  project = mkdtempSync(join(tmpdir(), "ringlet-types-"));
+  for (const path of ["package.json", "dist/types"]) {
+    cpSync(join(ROOT, path), join(project, "node_modules/ringlet", path), { recursive: true });
+  }
+  for (const name of ["ioredis", "redis", "@types"]) {
+    symlinkSync(join(ROOT, "node_modules", name), join(project, "node_modules", name), "junction");
+  }
+  execFileSync(process.execPath, [join(ROOT, "tools/released-programs.mjs"), release, project]);
+  const { TYPED_REPLIES } = await import(join(release, "test/long/typed-replies-program.ts"));
+  writeFileSync(join(project, "node/replies.mts"), TYPED_REPLIES);
+});
+afterAll(() => {
+  if (project !== undefined) rmSync(project, { recursive: true, force: true });
+});
+
+it.for(["node", "workerd", "browser", "deno", "bun", "default"])(
+  "programs for the previous release compile with the export condition %s",
+  (condition) => expect(errorsOf(condition)).toBe(""),
+);
+
+it("detects a removed export, a removed option, a narrower option and a changed result", () => {
+  const types = join(project, "node_modules/ringlet/dist/types");
+  onTestFinished(() => cpSync(join(ROOT, "dist/types"), types, { recursive: true }));
+  for (const name of readdirSync(types, { recursive: true, encoding: "utf8" })) {
+    if (!name.endsWith(".d.ts")) continue;
+    const broken = readFileSync(join(types, name), "utf8")
+      .replace(/\bcreateClient\b/g, "makeClient")
+      .replaceAll("keepTtl?", "keepsTtl?")
+      .replaceAll("timeoutMs?: number", "timeoutMs?: 1000")
+      .replaceAll("close(): Promise<void>", "close(): void");
+    writeFileSync(join(types, name), broken);
+  }
+  const errors = errorsOf("browser");
+  for (const use of ["{ createClient }", "keepTtl: given", "timeoutMs: given", ".close()"]) {
+    expect(errors).toContain(use);
+  }
+});
+
+/** Returns the compiler's errors, each with the line of the program. */
+function errorsOf(condition: string): string {
+  const cwd = join(project, condition);
+  const resolution =
+    condition === "node"
+      ? ["--module", "nodenext", "--types", "node"]
+      : ["--module", "preserve", "--customConditions", condition];
+  const flags = ["--strict", "--noEmit", "--skipLibCheck", "--target", "esnext", "--pretty"];
+  const args = [join(ROOT, "node_modules/typescript/bin/tsc"), ...flags, ...resolution];
+  const result = spawnSync(process.execPath, [...args, ...readdirSync(cwd)], { cwd });
+  return result.status === 0 ? "" : `tsc failed:\n${result.stdout}${result.stderr}`;
+}
