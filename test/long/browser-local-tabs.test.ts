@@ -71,3 +71,17 @@ it("undoes a write to a local database that exceeds the quota", async (context) 
   await devtools.send("Storage.clearDataForOrigin", { origin, storageTypes: "all" });
   await expect.poll(() => call(owner, "LLEN", "list")).toBe("STORE_DELETED");
 });
+
+it("reconnects without an error after IndexedDB was closed in the background", async (context) => {
+  const tab = await notesTab(await newProfile(context), await serveLocal());
+  const closeBeforeNextUse = `const { transaction } = IDBDatabase.prototype;
+    IDBDatabase.prototype.transaction = function (...args) {
+      IDBDatabase.prototype.transaction = transaction;
+      this.close();
+      return this.transaction(...args);
+    }`;
+  for (const count of [1, 2]) {
+    await run(tab, closeBeforeNextUse);
+    expect(await call(tab, "INCR", "n")).toBe(count);
+  }
+});

@@ -71,8 +71,9 @@ class IndexedDbStore implements PageStore {
     this.#end(new RingletError("CLOSED", "the page is closed"));
   }
 
-  async #begin(mode: "read" | "write"): Promise<IDBTransaction> {
-    const database = await this.#connected();
+  async #begin(mode: "read" | "write", mayRetry = true): Promise<IDBTransaction> {
+    const connection = this.#connected();
+    const database = await connection;
     if (this.#ended !== undefined) throw this.#ended;
     try {
       const wanted = mode === "read" ? "readonly" : "readwrite";
@@ -85,7 +86,9 @@ class IndexedDbStore implements PageStore {
     } catch (error) {
       // Safari can lose a connection without a "close" event.
       database.close();
-      this.#connection = undefined;
+      if (this.#connection === connection) this.#connection = undefined;
+      // No transaction has started, so a second attempt cannot repeat a write.
+      if (mayRetry) return this.#begin(mode, false);
       throw storeError(error);
     }
   }
