@@ -2,9 +2,11 @@
 import type { Runtime } from "../../base/runtime.ts";
 import type { PageChannel, PageLock } from "../../offline/platform.ts";
 import type { StoredNodeParts } from "../stored/stored-node.ts";
+import type { TabCode } from "./tab-code.ts";
 
 export interface SharedPlatform extends StoredNodeParts {
   readonly runtime: Pick<Runtime, "now" | "randomBytes" | "after" | "every">;
+  readonly code: TabCode;
   /** Returns one of the database's locks. */
   readonly lock: (name: string) => PageLock;
   /** Opens one of the database's channels. It loses no message between tabs that are open. */

@@ -5,6 +5,8 @@
  * A *term* is the life of one node. It ends when its tab closes, is suspended or is deposed, and
  * when a transaction fails. The next owner loads the stored data, which undoes all changes that were
  * not stored. Nothing but the store passes from one term to the next.
+ *
+ * An owner that cannot download a feature hands over to a tab that has downloaded all features.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Timer } from "../../base/runtime.ts";
@@ -39,14 +41,31 @@ type Message =
       readonly term: string;
       readonly revision: number | undefined;
     }
-  /** Asks the owner to serve the link with this name. */
-  | { readonly type: "join"; readonly term: string; readonly link: string };
+  | Join
+  /** The owner cannot download a feature. Tabs answer with a "join" that has `hasCode`. */
+  | { readonly type: "lacks-code" }
+  /** The owner has stopped, and this tab should take the lock. */
+  | { readonly type: "take-over"; readonly tab: string };
+
+/** Asks the owner to serve the link with this name. */
+interface Join {
+  readonly type: "join";
+  readonly term: string;
+  readonly link: string;
+  /** Absent in release 0.3.0. `hasCode` tells whether the tab could download all features. */
+  readonly tab?: {
+    readonly id: string;
+    readonly build: string;
+    readonly hasCode: boolean | undefined;
+  };
+}
 
 /** A term in which this tab is the owner. */
 interface Term {
   readonly id: string;
   /** Undefined while the data is loading. */
   owner?: Owner;
+  isHandingOver?: true;
 }
 
 /** This tab's link to the owner. */
@@ -56,7 +75,7 @@ interface Membership {
   readonly link: Link;
   isWelcome: boolean;
   /** Sends the request to join. Undefined until the tab holds the link's lock. */
-  join?: () => void;
+  join?: (hasCode?: boolean) => void;
 }
 
 /** Waits for a link to the owner. */
@@ -82,6 +101,7 @@ export async function openSharedTab(platform: SharedPlatform): Promise<SharedTab
 
 export class SharedTab implements NodeAccess {
   readonly #platform: SharedPlatform;
+  readonly #id: string;
   readonly #election: Election;
   readonly #poll: Timer;
   readonly #endWatching: () => void;
@@ -99,6 +119,8 @@ export class SharedTab implements NodeAccess {
 
   constructor(platform: SharedPlatform) {
     this.#platform = platform;
+    this.#id = this.#randomId();
+    platform.code.onFailure = () => this.#post({ type: "lacks-code" });
     this.#election = new Election(
       platform.lock("owner"),
       () => this.#elected(),
@@ -203,7 +225,12 @@ export class SharedTab implements NodeAccess {
     if (term !== undefined) {
       if (message?.type === "ask") this.#announce(term);
       else if (message?.type === "join" && message.term === term.id)
-        term.owner?.admit(message.link);
+        void this.#answerJoin(term, message);
+    } else if (message?.type === "lacks-code") {
+      const { code, runtime } = this.#platform;
+      void code.downloadAll(runtime).then((hasCode) => this.#membership?.join?.(hasCode));
+    } else if (message?.type === "take-over") {
+      if (message.tab === this.#id && this.#state === "running") this.#election.enter(true);
     } else if (message?.type === "owner") {
       this.#election.answered();
       if (message.protocol !== PROTOCOL) this.#fail(tabVersion(this.#platform.name));
@@ -254,6 +281,26 @@ export class SharedTab implements NodeAccess {
     } else this.#fail(error);
   }
 
+  /** Admits a tab, or hands over to it if only that tab has the code of all features. */
+  async #answerJoin(term: Term, { link, tab }: Join): Promise<void> {
+    const { code, runtime } = this.#platform;
+    // Another build suggests a deployment. Checking now spares the new tab a failed command.
+    if (tab !== undefined && tab.build !== code.build) await code.downloadAll(runtime);
+    if (this.#term !== term || term.isHandingOver) return;
+    if (!code.isIncomplete || tab === undefined || tab.hasCode === false) term.owner?.admit(link);
+    else if (tab.hasCode) await this.#handOver(term, tab.id);
+    else this.#post({ type: "lacks-code" });
+  }
+
+  /** Ends the term but holds the lock, so that no tab that queued earlier precedes the successor. */
+  async #handOver(term: Term, successor: string): Promise<void> {
+    term.isHandingOver = true;
+    await term.owner?.drain();
+    if (this.#term !== term) return;
+    this.#endTerm(ownerChanged());
+    this.#post({ type: "take-over", tab: successor });
+  }
+
   #announce({ id, owner }: Term): void {
     this.#post({ type: "owner", protocol: PROTOCOL, term: id, revision: owner?.revision });
   }
@@ -282,7 +329,10 @@ export class SharedTab implements NodeAccess {
     const release = this.#platform.lock(name).request({
       steal: false,
       granted: () => {
-        membership.join = () => this.#post({ type: "join", term, link: name });
+        membership.join = (hasCode) => {
+          const tab = { id: this.#id, build: this.#platform.code.build, hasCode };
+          this.#post({ type: "join", term, link: name, tab });
+        };
         membership.join();
       },
       lost: () => {},

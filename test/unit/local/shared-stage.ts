@@ -8,6 +8,7 @@ import type { FeatureLoaders } from "../../../src/local/late-features.ts";
 import { LocalDatabase } from "../../../src/local/local-database.ts";
 import { startLocalNode } from "../../../src/local/local-node.ts";
 import { openSharedTab } from "../../../src/local/shared/shared-tab.ts";
+import { TabCode } from "../../../src/local/shared/tab-code.ts";
 import type { PageStore } from "../../../src/offline/platform.ts";
 import { nodeCommands } from "../../../src/runtime/node/all-commands.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
@@ -48,6 +49,8 @@ export class SharedStage {
   onPut: (key: string, value: unknown) => void = () => {};
   /** If true, a tab is not notified when its lock is stolen. */
   hidesLockLoss = false;
+  /** The build that new tabs get, and whether its Lua can be downloaded. */
+  site = { build: "first", isAvailable: true };
   /** A SimBrowser has one lock and one channel, so each name has its own. */
   readonly #named = new Map<string, SimBrowser>();
   #tabs = 0;
@@ -62,6 +65,12 @@ export class SharedStage {
   named(name: string): SimBrowser {
     if (!this.#named.has(name)) this.#named.set(name, new SimBrowser(this.world, name));
     return this.#named.get(name)!;
+  }
+
+  /** Replaces the site's files. */
+  deploy(build: string): void {
+    this.site.isAvailable = false;
+    this.site = { build, isAvailable: true };
   }
 
   open(): Promise<Tab> {
@@ -80,7 +89,11 @@ export class SharedStage {
     };
     const { store, witness } = this.browser.open(process);
     let suspend = (_isSuspended: boolean) => {};
+    const { site } = this;
+    const lua = () => (site.isAvailable ? FEATURES.lua() : Promise.reject(new Error("404")));
+    const code = new TabCode(site.build, { ...FEATURES, lua });
     const access = await openSharedTab({
+      code,
       name: "notes",
       runtime,
       store: this.#observed(store),
@@ -99,7 +112,7 @@ export class SharedStage {
         return () => {};
       },
       startNode: (storage) => {
-        const parts = { runtime, log: SILENT, settings: {}, features: FEATURES };
+        const parts = { runtime, log: SILENT, settings: {}, features: code.features };
         return startLocalNode({ ...parts, kernel: openKernel("types"), ...storage });
       },
     });

@@ -23,14 +23,17 @@ import { localRuntime } from "./local-runtime.ts";
 export async function openLocal(options: LocalOptions = {}): Promise<LocalDatabase> {
   const { name, log, settings } = readLocalOptions(options);
   const runtime = localRuntime();
-  const start = async (storage?: Pick<LocalNodeParts, "table" | "persistence" | "defaults">) => {
+  const start = async (
+    features: LocalNodeParts["features"],
+    storage?: Pick<LocalNodeParts, "table" | "persistence" | "defaults">,
+  ) => {
     const kernel = await loadKernel();
-    return startLocalNode({ runtime, kernel, log, settings, features: FEATURES, ...storage });
+    return startLocalNode({ runtime, kernel, log, settings, features, ...storage });
   };
   const access =
     name === undefined
-      ? accessTo(await start())
-      : await (await loadShared()).openShared(name, start);
+      ? accessTo(await start(FEATURES))
+      : await (await loadShared()).openShared(name, FEATURES, start);
   const loadTransfer = async () =>
     (await import("../../../migration/local/transfer.ts")).rdbTransfer(name !== undefined);
   return new LocalDatabase({ runtime, codec: loadClientCodec(), access, loadTransfer });

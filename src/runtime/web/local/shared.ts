@@ -1,8 +1,11 @@
 /** Stores a local database in IndexedDB, and shares it with Web Locks and BroadcastChannel. */
 import { RingletError } from "../../../base/errors.ts";
-import type { SharedPlatform } from "../../../local/shared/platform.ts";
+import type { ServedNode } from "../../../doors/served-node.ts";
+import type { FeatureLoaders } from "../../../local/late-features.ts";
 import { openSharedTab, type SharedTab } from "../../../local/shared/shared-tab.ts";
+import { TabCode } from "../../../local/shared/tab-code.ts";
 import { storeError } from "../../../local/stored/errors.ts";
+import type { NodeStorage } from "../../../local/stored/stored-node.ts";
 import { openIndexedDb } from "../offline/indexed-db.ts";
 import { broadcastChannel, localWitness, webLock } from "../offline/tabs.ts";
 import { webRuntime } from "../web-runtime.ts";
@@ -12,20 +15,26 @@ const DELETE_TIMEOUT_MS = 10_000;
 
 const storedName = (name: string) => `ringlet-local:${name}`;
 
+/** Returns the URL of this file. Some bundlers replace import.meta.url with a path of the source. */
+const ownUrl = (): string => /\w+:\/\/\S+/.exec(new Error().stack ?? "")?.[0] ?? "";
+
 /** Joins the tabs that use the database. Rejects as openLocal() does. */
 export async function openShared(
   name: string,
-  startNode: SharedPlatform["startNode"],
+  features: FeatureLoaders,
+  startNode: (features: FeatureLoaders, storage: NodeStorage) => Promise<ServedNode>,
 ): Promise<SharedTab> {
   checkEnvironment();
   const stored = storedName(name);
   const store = await openIndexedDb(stored).catch((error: unknown) => {
     throw storeError(name, error);
   });
+  const code = new TabCode(ownUrl(), features);
   return openSharedTab({
     name,
     store,
-    startNode,
+    code,
+    startNode: (storage) => startNode(code.features, storage),
     runtime: webRuntime,
     witness: localWitness(stored),
     lock: (lock) => webLock(`ringlet-local/${lock}/${name}`),
