@@ -16,6 +16,8 @@ export interface CatalogNames {
   readonly words: WordLists;
   /** The word lists of all databases, which share one limit. */
   readonly allWords: readonly WordLists[];
+  /** EmbeddedStore.workBytes, which lowers that limit in a Durable Object. */
+  readonly workBytes?: number;
 }
 
 /** The maximum number of indexes in a database, and also of aliases. */
@@ -60,7 +62,8 @@ export function editsFor(change: CatalogChange, names: CatalogNames): CatalogEdi
     case "words": {
       const { edit } = change;
       if (isSynonymList(edit.name)) requireIndex(indexes, ownerOf(edit.name));
-      if (edit.kind === "addWords") requireSpaceFor(changedWords(edit, words), names.allWords);
+      if (edit.kind === "addWords")
+        requireSpaceFor(changedWords(edit, words), names.allWords, names.workBytes);
       return [edit];
     }
   }

@@ -39,6 +39,9 @@ export const MAX_WORD_BYTES = 256;
 /** The maximum number and total length of the synonyms and dictionary words of all databases. */
 export const MAX_LISTED_WORDS = 500_000;
 export const MAX_LISTED_BYTES = 16 * 1024 * 1024;
+/** A Durable Object needs this much of EmbeddedStore.workBytes for each such word and byte. */
+export const WORK_BYTES_PER_LISTED_WORD = 128;
+export const WORK_BYTES_PER_LISTED_BYTE = 4;
 /** The maximum number of terms in one FT.SYNUPDATE, FT.DICTADD or FT.DICTDEL. */
 export const MAX_CHANGED_WORDS = 200_000;
 /** The maximum number of words in the query of FT.SPELLCHECK, and of its suggestions. */

@@ -79,6 +79,14 @@ it("an object keeps synonyms and dictionaries, and a shard needs them in its slo
   expect(await run("shards", `${spellcheck} TERMS EXCLUDE {b}d`)).toMatch(/CROSSSLOT/);
 });
 
+it("an object limits its dictionaries to what fits its isolate", async (context) => {
+  const run = await startWorker(context);
+  const words = Array.from({ length: 32_768 }, (_, i) => `w${i}`).join(" ");
+  for (const name of "abcd") expect(await run("one", `FT.DICTADD ${name} ${words}`)).toBe(32_768);
+  expect(await run("one", "FT.DICTADD a more")).toMatch(/131072 words .*isolateMemoryBytes/);
+  expect(await run("one", "FT.DICTDEL a w0", "FT.DICTADD a more")).toBe(1);
+});
+
 it("the first query after an object wakes waits for the whole index", async (context) => {
   const run = await startWorker(context);
   await run("one", ...[CREATE_INDEX, ...writeDocuments(LONG_PADDING)].map((all) => all.join(" ")));

@@ -99,7 +99,8 @@ export class RingCatalog {
     this.#followFloors();
     const { indexes, aliases, floor } = this.#catalogOf(database);
     const allWords = this.words.lists;
-    return { indexes, aliases, floor, words: allWords[database]!, allWords };
+    const { workBytes } = this.#parts.store;
+    return { indexes, aliases, floor, words: allWords[database]!, allWords, workBytes };
   }
 
   /** Finds an index by its name or an alias. */

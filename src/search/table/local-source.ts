@@ -74,7 +74,8 @@ export class LocalSource implements SearchSource {
     const indexes = this.#catalog.entries(this.#database, "index");
     const aliases = this.#catalog.entries(this.#database, "alias");
     const allWords = this.#catalog.words;
-    const names = { indexes, aliases, words: allWords[this.#database]!, allWords };
+    const { workBytes } = this.#indexes.queryMemory;
+    const names = { indexes, aliases, words: allWords[this.#database]!, allWords, workBytes };
     const count = countWords(change, names);
     this.#catalog.edit(this.#database, editsFor(change, names));
     return finished(count);

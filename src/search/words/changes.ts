@@ -9,6 +9,8 @@ import {
   MAX_LISTED_BYTES,
   MAX_LISTED_WORDS,
   MAX_WORD_BYTES,
+  WORK_BYTES_PER_LISTED_BYTE,
+  WORK_BYTES_PER_LISTED_WORD,
 } from "../limits.ts";
 
 /** Returns a name or a term. Throws CommandError if it is too long. */
@@ -41,13 +43,20 @@ export function changedWords({ kind, name, words }: WordEdit, lists: WordLists):
 }
 
 /** Throws CommandError if the words do not fit. `all` has the lists of every database. */
-export function requireSpaceFor(words: readonly string[], all: readonly WordLists[]): void {
+export function requireSpaceFor(
+  words: readonly string[],
+  all: readonly WordLists[],
+  workBytes = Number.POSITIVE_INFINITY,
+): void {
   if (words.length === 0) return;
   const count = all.reduce((sum, lists) => sum + lists.count, words.length);
   const added = words.reduce((sum, word) => sum + word.length, 0);
   const bytes = all.reduce((sum, lists) => sum + lists.bytes, added);
-  if (count <= MAX_LISTED_WORDS && bytes <= MAX_LISTED_BYTES) return;
+  const maxWords = Math.min(MAX_LISTED_WORDS, Math.floor(workBytes / WORK_BYTES_PER_LISTED_WORD));
+  const maxBytes = Math.min(MAX_LISTED_BYTES, Math.floor(workBytes / WORK_BYTES_PER_LISTED_BYTE));
+  if (count <= maxWords && bytes <= maxBytes) return;
+  const where = maxWords < MAX_LISTED_WORDS ? " in this Durable Object (isolateMemoryBytes)" : "";
   throw new CommandError(
-    `ERR all dictionaries and synonym groups together can have at most ${MAX_LISTED_WORDS} words and ${MAX_LISTED_BYTES} bytes; nothing was changed. Remove words with FT.DICTDEL, or drop an index that has synonyms`,
+    `ERR all dictionaries and synonym groups together can have at most ${maxWords} words and ${maxBytes} bytes${where}; nothing was changed. Remove words with FT.DICTDEL, or drop an index that has synonyms`,
   );
 }
