@@ -326,10 +326,9 @@ class Parser {
 
   #text(term: Term, verbatim = this.#options.verbatim): Clause {
     const fields = this.#fields;
-    const analyzer = this.#analyzer;
     const { language, noStopWords } = this.#options;
     const canBeStopWord = term.match === "exact" && !noStopWords;
-    if (canBeStopWord && analyzer.stopWords.has(analyzer.fold(term.text))) return undefined;
+    if (canBeStopWord && this.#analyzer.isStopWord(term.text)) return undefined;
     if (fields?.length === 0) return { kind: "none" };
     if (term.text === "" && fields !== undefined) {
       requireIndexEmpty(fields.map((field) => this.#options.definition.fields[field]!));

@@ -2,6 +2,7 @@
 
 import type { ByteString } from "../definition.ts";
 import type { Analyzer } from "../text/analyzer.ts";
+import { WordScanner } from "../text/words.ts";
 import { type Scanner, unescaped } from "./scanner.ts";
 import type { Term } from "./tree.ts";
 
@@ -20,6 +21,8 @@ export const ASCII_PUNCTUATION = /[^\w\x80-\xff]/g;
 const UNSPACED_WILDCARDS = /(?<![\w?])\?+(?![\w?])/g;
 /** Stands for such a question mark. It is U+3FFFF, a noncharacter that counts as an ideograph. */
 const ANY_CHARACTER = "\xf0\xbf\xbf\xbf";
+/** A longer word is assumed to have a term, unlike a stray soft hyphen or accent. */
+const MAX_EMPTY_WORD_BYTES = 24;
 
 /** Returns the terms of a phrase, which must follow each other in a document. */
 export const splitPhrase = (text: ByteString, analyzer: Analyzer, scanner: Scanner): Term[] =>
@@ -55,7 +58,13 @@ export function splitTerm(term: Term, analyzer: Analyzer, scanner: Scanner): Ter
 
 function wordsOf(text: ByteString, analyzer: Analyzer, scanner: Scanner): Word[] {
   const words: Word[] = [];
-  for (const source = analyzer.scan(text); source.next() !== undefined; ) {
+  // Parsing cannot be interrupted, so it folds only to skip the words without a term.
+  const source = new WordScanner(text, {
+    isUnicode: analyzer.isUnicode,
+    fold: (word) => (word.length > MAX_EMPTY_WORD_BYTES ? word : analyzer.fold(word)),
+    stem: (word) => word,
+  });
+  while (source.next() !== undefined) {
     const { written, start, end, isUnspaced, firstEnd } = source;
     scanner.countTerm();
     words.push({ text: written, start, end, isUnspaced, endsRun: isUnspaced && firstEnd === end });

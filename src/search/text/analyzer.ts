@@ -3,7 +3,15 @@
 import type { ByteString, IndexDefinition } from "../definition.ts";
 import { stemmerOf } from "./languages.ts";
 import { Stemmers, stemOf } from "./stems.ts";
-import { decode, encode, foldCase, isAscii, lowerWord, withoutAccents } from "./unicode.ts";
+import {
+  decode,
+  encode,
+  foldCase,
+  isAscii,
+  lowerWord,
+  MAX_FOLDED_BYTES,
+  withoutAccents,
+} from "./unicode.ts";
 import { type WordRules, WordScanner } from "./words.ts";
 
 /** The default list of RediSearch. */
@@ -19,6 +27,8 @@ const PLAIN_PAIR =
   /^(?:(?:[\xe4-\xe9\xeb\xec][\x80-\xbf]|\xe3[\x81\x83])[\x80-\xbf]|\xe3\x82[\x80-\x96\xa1-\xbf]){1,2}$/;
 /** A word of the most common small Latin and Cyrillic letters in UTF-8, which needs no decoding. */
 const PLAIN_LOWER = /^(?:[a-z\d]|\xc3[\xa0-\xbf]|\xd0[\xb0-\xbf]|\xd1[\x80-\x8f]){1,64}$/;
+/** Allows for a full-width letter and a soft hyphen in place of each byte of a stop word. */
+const MAX_WRITTEN_BYTES_PER_BYTE = 5;
 const DOTLESS_I = "\xc4\xb1";
 
 /** Returns an analyzer that can split and fold text. To stem, use the index's Analyzers. */
@@ -66,6 +76,7 @@ export class Analyzer implements WordRules {
   readonly #stemmer: string;
   /** True if the terms have the Turkish letter case, in which I is the capital of ı. */
   readonly #isTurkish: boolean;
+  #longestStopWord = 0;
 
   constructor(family: Analyzers, language = family.index.language ?? "english") {
     const { index } = family;
@@ -80,6 +91,14 @@ export class Analyzer implements WordRules {
       index.stopWords === undefined && isEnglish
         ? ENGLISH_STOP_WORDS
         : new Set(index.stopWords?.map((word) => this.fold(word)));
+    for (const { length } of this.stopWords)
+      this.#longestStopWord = Math.max(this.#longestStopWord, length);
+  }
+
+  /** Checks a word as it is written. Does not spend time on folding a word that is too long. */
+  isStopWord(word: ByteString): boolean {
+    const maxBytes = this.#longestStopWord * MAX_WRITTEN_BYTES_PER_BYTE;
+    return word.length <= maxBytes && this.stopWords.has(this.fold(word));
   }
 
   scan(text: ByteString): WordScanner {
@@ -112,8 +131,9 @@ export class Analyzer implements WordRules {
   }
 }
 
-/** Applies lowerWord() to UTF-8, or returns undefined if it is invalid. */
+/** Applies lowerWord() to UTF-8, or returns undefined if it is invalid or too long. */
 function lowerBytes(word: ByteString, isTurkish: boolean): ByteString | undefined {
+  if (word.length > MAX_FOLDED_BYTES) return undefined;
   if (PLAIN_LOWER.test(word)) return word;
   const text = decode(word);
   return text === undefined ? undefined : encode(lowerWord(text, isTurkish));

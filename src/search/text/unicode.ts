@@ -25,11 +25,14 @@ export const STABLE_RANGES =
   10570-1057a 1057c-1058a 1058c-10592 10594-10595 10c80-10cb2 118a0-118df 16e40-16e7f 1e900-1e94a
   2f800-2fa1d`);
 
-/** Runs are limited, because the time to normalize a run of marks grows with its square. */
+/** Runs are limited, so that matching a long word needs little memory. */
 const STABLE_RUNS = new RegExp(
   `[${STABLE_RANGES.map((range) => range.map((code) => `\\u{${code.toString(16)}}`).join("-")).join("")}]{1,1024}`,
   "gu",
 );
+/** The most consecutive marks in Unicode's Stream-Safe Text Format. No language needs more. */
+const MAX_MARKS = 30;
+const TOO_MANY_MARKS = new RegExp(`(?:^|\\P{M})\\p{M}{${MAX_MARKS + 1}}`, "u");
 /** Ligatures, full-width Latin and half-width katakana. */
 const VARIANT_FORMS = /[\ufb00-\ufb06\uff10-\uff9f]/g;
 /** The soft hyphen, the word joiner and variation selectors. */
@@ -50,6 +53,9 @@ const BASE_LETTERS: Readonly<Record<string, string>> = {
   þ: "th",
 };
 
+/** In a longer word or tag, only ASCII letters are folded, because folding cannot be interrupted. */
+export const MAX_FOLDED_BYTES = 16 * 1024;
+
 const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 const ENCODER = new TextEncoder();
 const NON_ASCII = /[\x80-\xff]/;
@@ -62,11 +68,18 @@ export const isAscii = (text: ByteString): boolean => !NON_ASCII.test(text);
  */
 export function foldCase(text: ByteString, composes = false): ByteString {
   if (isAscii(text)) return text.toLowerCase();
-  const decoded = decode(text);
-  if (decoded === undefined) return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+  const decoded = text.length > MAX_FOLDED_BYTES ? undefined : decode(text);
+  if (decoded === undefined) return lowerAscii(text);
   const lower = decoded.replace(STABLE_RUNS, composes ? composedLower : (run) => run.toLowerCase());
   // The Greek sigma has a second form at the end of a word, which a prefix would not match.
   return encode(lower.replaceAll("ς", "σ"));
+}
+
+function lowerAscii(text: ByteString): ByteString {
+  const bytes = fromLatin1(text);
+  for (let i = 0; i < bytes.length; i++)
+    if (bytes[i]! >= 0x41 && bytes[i]! <= 0x5a) bytes[i]! += 0x20;
+  return latin1(bytes);
 }
 
 /** Converts a word to lower case, and to one of the spellings that readers consider equal. */
@@ -75,7 +88,7 @@ export function lowerWord(word: string, isTurkish: boolean): string {
     .replace(INVISIBLE, "")
     .replace(VARIANT_FORMS, (form) => form.normalize("NFKC"))
     .replace(STABLE_RUNS, (run) =>
-      composedLower(isTurkish ? run.normalize().replaceAll("I", "ı") : run),
+      composedLower(isTurkish ? normalized(run).replaceAll("I", "ı") : run),
     )
     .replace(/[ßςё]|i\u0307/g, (letter) => SPELLINGS[letter]!);
 }
@@ -83,11 +96,16 @@ export function lowerWord(word: string, isTurkish: boolean): string {
 /** Removes the accents from a word in lower case. */
 export function withoutAccents(word: string): string {
   return word
-    .replace(STABLE_RUNS, (run) => run.normalize("NFD").replace(ACCENTS, "").normalize())
+    .replace(STABLE_RUNS, (run) => normalized(normalized(run, "NFD").replace(ACCENTS, "")))
     .replace(/[æðđħłøœþ]/g, (letter) => BASE_LETTERS[letter]!);
 }
 
-const composedLower = (run: string): string => run.toLowerCase().normalize();
+const composedLower = (run: string): string => normalized(run.toLowerCase());
+
+/** Normalizes text, unless it has too many consecutive marks: sorting them takes quadratic time. */
+function normalized(run: string, form = "NFC"): string {
+  return run.length > MAX_MARKS && TOO_MANY_MARKS.test(run) ? run : run.normalize(form);
+}
 
 /** Decodes UTF-8, or returns undefined if it is invalid. */
 export function decode(text: ByteString): string | undefined {

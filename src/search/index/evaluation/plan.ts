@@ -158,6 +158,7 @@ export class Planner {
     const fields = node.fields && textFields.map((field) => node.fields!.includes(field));
     const analyzer = this.#context.analyzers.of(node.language);
     const text = analyzer.fold(node.term.text);
+    if (this.#context.pace.isDue(node.term.text.length)) yield;
     const terms = yield* this.#expand(index.terms, { ...node.term, text });
     const isPattern = node.term.match !== "exact";
     const isStemmed = index.fields.some((field, i) => field.isStemmed && (fields?.[i] ?? true));
@@ -210,7 +211,7 @@ export class Planner {
         weight,
         estimate,
       });
-      if (this.#context.pace.isDue(OPERATION_UNITS)) yield;
+      if (this.#context.pace.isDue(OPERATION_UNITS + tag.text.length)) yield;
     }
     return union(children);
   }

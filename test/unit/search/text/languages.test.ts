@@ -227,6 +227,17 @@ describe("the analyzer", () => {
     }
   });
 
+  it("sorts up to 30 consecutive marks, and leaves more as they are written", () => {
+    const marks = (pairs: number) => "\u0301\u0316".repeat(pairs);
+    expect(termsOf(`X${marks(15)}`)).toEqual([`x${marks(15)}`.normalize()]);
+    expect(termsOf(`X${marks(16)}`)).toEqual([`x${marks(16)}`]);
+  });
+
+  it("folds only the ASCII letters of a word of more than 16 KiB", () => {
+    const word = "É".repeat(8192);
+    expect(termsOf(`${word} AZ${word}`)).toEqual([word.toLowerCase(), `az${word}`]);
+  });
+
   it("stems bytes that are not UTF-8 without an error", () => {
     const words = new Analyzers(index, new Stemmers(loadStemmers))
       .of("german")
