@@ -23,6 +23,12 @@ const SYNTAX = /[^\w\x80-\uffff]/g;
 const WORD_CHARACTER = /_|[^\p{P}\s]/u;
 /** A shorter prefix matches too many words. */
 const PREFIX = /^.{2}/su;
+/** Each beginning of a default stop word is itself a stop word, or begins one of these. */
+const STOP_WORDS = "are but for into such that their there these this was will with".split(" ");
+/** The scripts that have no spaces between words. */
+const UNSPACED = /[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}]/u;
+/** Longer input is not segmented, because each word of one character expands to many terms. */
+const MAX_SEGMENTED_LENGTH = 64;
 
 /**
  * Returns a clause that matches the documents with all words of the input. Punctuation separates
@@ -34,13 +40,47 @@ export function textQuery(input: string, { fields = [], prefix }: TextQueryOptio
     .slice(0, MAX_INPUT_LENGTH)
     .replace(/[\ud800-\udbff]$/, "")
     .split(SYNTAX);
+  const words = parts.filter(isWord);
+  if (words.length === 0) return NOTHING;
   const last = parts.at(-1)!;
+  const isIncomplete = prefix && PREFIX.test(last) && isWord(last);
+  const readings = [words];
+  if (input.length <= MAX_SEGMENTED_LENGTH) {
+    const segmented = words.flatMap(segmentsOf);
+    // The text as it was typed remains an alternative, which ranks its matches higher.
+    if (segmented.length > words.length) readings.push(segmented);
+  }
+  const alternatives = (isIncomplete ? readings.flatMap(completionsOf) : readings).map(
+    (all) => `(${all.join(" ")})`,
+  );
+  const clause = alternatives.length === 1 ? alternatives[0]! : `(${alternatives.join("|")})`;
+  return fields.length === 0 ? clause : `(@${fields.map(escaped).join("|")}:${clause})`;
+}
+
+const isWord = (text: string): boolean => WORD_CHARACTER.test(text);
+
+/** Splits unspaced text into words with the runtime's dictionary, if the runtime has one. */
+function segmentsOf(text: string): string[] {
+  if (!UNSPACED.test(text) || globalThis.Intl?.Segmenter === undefined) return [text];
+  const segments = new Intl.Segmenter("zh", { granularity: "word" }).segment(text);
+  return Array.from(segments, ({ segment }) => segment).filter(isWord);
+}
+
+/**
+ * Returns the alternatives for words whose last one may be incomplete. Each repeats the other words,
+ * because the server removes stop words, and `call (the|the*)` would need a word such as `theory`.
+ */
+function completionsOf(words: string[]): string[][] {
+  const last = words.at(-1)!;
+  // Unspaced text already matches as a prefix.
+  if (!PREFIX.test(last) || UNSPACED.test(last.at(-1)!)) return [words];
   // A prefix is not stemmed, so the complete word is an alternative.
-  if (prefix && PREFIX.test(last) && WORD_CHARACTER.test(last))
-    parts[parts.length - 1] = `(${last}|${last}*)`;
-  const words = parts.filter((part) => WORD_CHARACTER.test(part)).join(" ");
-  if (words === "") return NOTHING;
-  return fields.length === 0 ? `(${words})` : `(@${fields.map(escaped).join("|")}:(${words}))`;
+  const endings = [last, `${last}*`];
+  const lower = last.toLowerCase();
+  const stopWord = STOP_WORDS.find((word) => word.startsWith(lower));
+  // In an index that has this word, the prefix matches it anyway.
+  if (stopWord !== undefined && stopWord !== lower) endings.push(`"${stopWord}"`);
+  return endings.map((ending) => [...words.slice(0, -1), ending]);
 }
 
 /**

@@ -49,6 +49,31 @@ describe.each(DIALECTS)("in dialect %i", (dialect) => {
     for (const [query, keys] of cases) expect(await find(query, dialect), query).toBe(keys);
   });
 
+  it.each(["", "NOOFFSETS"])("textQuery() separates unspaced words %s", async (options) => {
+    const { find, put } = await withNotes(options);
+    await put("d", "title", "上海明天的天气很好", "owner", "me");
+    await put("e", "title", "使用Python开发的分布式数据库客户端", "owner", "me");
+    const cases = { 上海天气: "d", python客户端: "e", 東京天気: "c", 上海大学: "" };
+    for (const [input, keys] of Object.entries(cases)) {
+      expect(await find(textQuery(input), dialect), input).toBe(keys);
+      expect(await find(textQuery(input, { prefix: true, fields: ["title"] }), dialect)).toBe(keys);
+    }
+    expect(await find(textQuery("客户端pyt", { prefix: true }), dialect)).toBe("e");
+  });
+
+  it.each(["", "STOPWORDS 0", "STOPWORDS 2 the plumber"])(
+    "textQuery() finds a text while a stop word is typed %s",
+    async (options) => {
+      const { find, put } = await withNotes(options);
+      await put("d", "title", "call the plumber with Ada", "owner", "me");
+      const typed = (input: string) => find(textQuery(input, { prefix: true }), dialect);
+      for (const input of ["call the", "call the plumber", "call WIT", "call with ad"])
+        expect(await typed(input), input).toBe("d");
+      expect(await typed("call theo")).toBe("");
+      expect(await typed("shoes th")).toBe(options === "" ? "b" : "");
+    },
+  );
+
   it("tagQuery() finds a whole tag or its prefix", async () => {
     const { find } = await withNotes();
     for (const tag of ["a@example.org", " new york ", "C:\\dir"]) {
