@@ -88,7 +88,10 @@ export class TestClock implements Runtime {
   }
 
   now(): number {
-    return this.#file.isOver() ? this.#lastNow : this.#file.globals.Date.now();
+    if (this.#file.isOver()) return this.#lastNow;
+    // A spy on Date.now() returns undefined after jest.resetAllMocks(). The real time then applies.
+    const now = Number(this.#file.globals.Date.now?.());
+    return Number.isFinite(now) ? now : Math.floor(performance.timeOrigin + performance.now());
   }
 
   monotonic(): number {

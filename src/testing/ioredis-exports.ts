@@ -3,7 +3,7 @@
  * nodes. It has the exports of ioredis, so that it can replace that package in a test.
  */
 import type * as ioredis from "ioredis";
-import { nodesOfFile, requireClient } from "./nodes-of-file.ts";
+import { findFile, noClient, nodesOfFile, requireActual } from "./nodes-of-file.ts";
 import { type ClientClass, clusterClass, redisClass } from "./redis-class.ts";
 
 // The build takes these exports from `real`, because the test has replaced the package.
@@ -36,7 +36,9 @@ export interface TestConstructors {
   new (port: number, host: string, options: TestOptions): Redis;
 }
 
-const real = requireClient("ioredis", "built/index.js") as typeof ioredis;
+const real = requireActual(
+  findFile("ioredis/built/index.js") ?? noClient("ioredis"),
+) as typeof ioredis;
 const TestRedis = redisClass(real as unknown as ClientClass, nodesOfFile());
 
 /**
@@ -51,7 +53,7 @@ export const Redis = TestRedis as unknown as typeof ioredis.Redis & TestConstruc
 export type Redis = ioredis.Redis;
 
 /** A client of the in-memory node at the first startup address, which has all keys. */
-export const Cluster = clusterClass(TestRedis) as unknown as typeof ioredis.Cluster;
+export const Cluster = clusterClass(TestRedis, real.Cluster) as unknown as typeof ioredis.Cluster;
 export type Cluster = ioredis.Cluster;
 
 /** Deletes all keys at all addresses. Clients stay connected and subscribed. */

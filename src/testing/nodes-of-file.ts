@@ -27,23 +27,29 @@ export function nodesOfFile(): TestNodes {
 }
 
 /**
- * Loads the real client package `name`, even if the test has replaced it with this package. `file`
- * is its main file, which an alias for the package's name does not match. Throws RingletError
- * TESTING_NO_CLIENT.
+ * Returns the path of a package's file, as the module `from` would find it. An alias for the name
+ * of the package does not match a file in it.
  */
-export function requireClient(name: string, file: string): unknown {
-  const require = createRequire(import.meta.url);
-  const path = `${name}/${file}`;
+export function findFile(file: string, from = import.meta.url): string | undefined {
   try {
-    require.resolve(path);
-  } catch (cause) {
-    throw new RingletError(
-      "TESTING_NO_CLIENT",
-      `ringlet/testing runs the real ${name}, version 4 or later, and cannot find it: npm install --save-dev ${name}`,
-      { cause },
-    );
+    return createRequire(from).resolve(file);
+  } catch {
+    return undefined;
   }
+}
+
+/** Loads a file of a real client package, even if the test has replaced the package. */
+export function requireActual(path: string): unknown {
+  const require = createRequire(import.meta.url);
   return (jestOf(require)?.requireActual ?? require)(path);
+}
+
+/** Throws RingletError TESTING_NO_CLIENT for the package `name`. */
+export function noClient(name: string): never {
+  throw new RingletError(
+    "TESTING_NO_CLIENT",
+    `ringlet/testing runs the real ${name}, version 4 or later, and cannot find it: npm install --save-dev ${name}`,
+  );
 }
 
 interface Jest {

@@ -1,5 +1,12 @@
 /** Derives the classes of `ringlet/testing` from those of the installed ioredis. */
-import type { ClusterNode, ClusterOptions, NodeRole, Redis, RedisOptions } from "ioredis";
+import type {
+  ClusterNode,
+  ClusterOptions,
+  NodeRole,
+  Cluster as RealCluster,
+  Redis,
+  RedisOptions,
+} from "ioredis";
 import { RingletError } from "../base/errors.ts";
 import { commandsFor } from "./initial-data.ts";
 import type { TestNode } from "./test-node.ts";
@@ -17,10 +24,14 @@ interface Client extends Pick<Redis, "emit"> {
   _addedScriptHashesCleanInterval?: ReturnType<typeof setInterval>;
   connect(...args: unknown[]): unknown;
   sendCommand(...args: unknown[]): unknown;
+  pipeline(...args: unknown[]): object;
+  multi(...args: unknown[]): object;
   disconnect(reconnect?: boolean): void;
 }
 
 export type ClientClass = new (...args: unknown[]) => Client;
+
+const HASH_SLOTS = 16_384;
 
 const SETTLED = Promise.resolve();
 
@@ -30,7 +41,7 @@ const CONNECTION_CLOSED = "Connection is closed.";
 /** Returns a subclass of ioredis's Redis whose clients connect to `nodes`. */
 export function redisClass(Base: ClientClass, nodes: TestNodes): ClientClass {
   const nodeOf = ({ sentinels, name, ...address }: Options) =>
-    nodes.at(sentinels ? { path: `sentinel ${name}` } : address);
+    sentinels ? nodes.ofSentinel(name) : nodes.at(address);
   const forced = {
     Connector: class extends TestConnector {
       constructor(options: Options) {
@@ -85,10 +96,16 @@ export function redisClass(Base: ClientClass, nodes: TestNodes): ClientClass {
  * Returns a replacement for ioredis's Cluster, with one node that has all keys. The real class would
  * resolve host names, and ignores the option `Connector` for its subscriptions.
  */
-export function clusterClass(Redis: ClientClass): ClientClass {
+export function clusterClass(Redis: ClientClass, Real: typeof RealCluster): ClientClass {
+  const lazy = (options: object) => ({ ...options, lazyConnect: true });
   return class Cluster extends Redis {
-    readonly #startupNodes: readonly ClusterNode[];
+    readonly isCluster = true;
+    /** The addresses that serve each hash slot. */
+    readonly slots: string[][];
+    readonly startupNodes: readonly ClusterNode[];
     readonly #options: ClusterOptions;
+    /** A real Cluster that never connects. It checks, completes and merges the options. */
+    readonly #model: RealCluster;
     #members: Client[] | undefined;
 
     constructor(...args: unknown[]) {
@@ -98,17 +115,32 @@ export function clusterClass(Redis: ClientClass): ClientClass {
       }
       const { redisOptions, ...own } = options;
       const [first] = startupNodes;
-      const given = { ...redisOptions, ...own };
+      const model = new Real(startupNodes, lazy(options));
+      // In `redisOptions`, these two options do not apply to the Cluster itself.
+      const given = { ...redisOptions, lazyConnect: false, enableOfflineQueue: true, ...own };
       super(...(typeof first === "object" ? [{ ...given, ...first }] : [first, given]));
-      this.#startupNodes = startupNodes;
+      this.startupNodes = startupNodes;
       this.#options = options;
+      this.#model = model;
+      this.slots = new Array(HASH_SLOTS).fill([`${this.options.host}:${this.options.port}`]);
+      // Libraries such as BullMQ check the options, and expect those of a Cluster.
+      Object.assign(this.options, { ...model.options, ...this.options });
+      if (!("maxRetriesPerRequest" in own)) delete this.options.maxRetriesPerRequest;
+    }
+
+    override pipeline(...args: unknown[]): object {
+      return withoutRouting(super.pipeline(...args));
+    }
+
+    override multi(...args: unknown[]): object {
+      return withoutRouting(super.multi(...args));
     }
 
     /** The first startup node is the master, and the others are its replicas. */
     nodes(role: NodeRole = "all"): Client[] {
       const { host, port, username, password } = this.options;
       const options = { host, port, username, password, lazyConnect: true };
-      this.#members ??= this.#startupNodes.map(() => new Redis(options));
+      this.#members ??= this.startupNodes.map(() => new Redis(options));
       if (role === "all") return [...this.#members];
       if (role === "master") return this.#members.slice(0, 1);
       if (role === "slave") return this.#members.slice(1);
@@ -117,9 +149,11 @@ export function clusterClass(Redis: ClientClass): ClientClass {
     }
 
     duplicate(startupNodes: ClusterNode[] = [], override: ClusterOptions = {}): Client {
-      const { data: _data, ...redisOptions } = (this.#options.redisOptions ?? {}) as Options;
-      const options = { ...this.#options, redisOptions, ...override };
-      return new Cluster(startupNodes.length > 0 ? startupNodes : this.#startupNodes, options);
+      const merged = this.#model.duplicate([], lazy(override)).options;
+      const { data: _data, ...inherited } = (merged.redisOptions ?? {}) as Options;
+      const redisOptions = { ...inherited, ...override.redisOptions };
+      const options = { ...this.#options, ...override, redisOptions };
+      return new Cluster(startupNodes.length > 0 ? startupNodes : this.startupNodes, options);
     }
 
     /** There is only one master, so its slots never change. */
@@ -127,6 +161,11 @@ export function clusterClass(Redis: ClientClass): ClientClass {
       void SETTLED.then(() => callback?.(null));
     }
   };
+}
+
+/** Makes a pipeline of a Cluster use the one connection, instead of choosing one by hash slot. */
+function withoutRouting(pipeline: object): object {
+  return Object.assign(pipeline, { isCluster: false });
 }
 
 /** Adds options to the arguments of ioredis's constructor, which takes three in any order. */

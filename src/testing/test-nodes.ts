@@ -40,6 +40,11 @@ export class TestNodes {
     return node;
   }
 
+  /** Returns the node that Sentinel clients reach with a master name. */
+  ofSentinel(name: string | undefined): TestNode {
+    return this.at({ path: `sentinel ${name}` });
+  }
+
   /** Deletes the keys of all nodes. */
   reset(): void {
     for (const node of this.#nodes.values()) node.run("reset()", [["FLUSHALL"]]);
@@ -56,6 +61,11 @@ export class TestNodes {
     divert(require("node:net"), "createConnection");
     divert(require("node:tls"), "connect");
     return { [DIVERTED]: choose };
+  }
+
+  /** Returns the part of a client's socket options that came from diverted(), if any. */
+  diversionOf(this: void, socket: object | undefined): object | undefined {
+    return socket && DIVERTED in socket ? { [DIVERTED]: socket[DIVERTED] } : undefined;
   }
 }
 

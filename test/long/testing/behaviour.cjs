@@ -135,6 +135,30 @@ module.exports = ({ it, afterEach, timers, ioredis, nodeRedis }) => {
     assert.equal(await cluster.publish("news", "hello"), 1);
   });
 
+  it("gives a Cluster the options, pipelines and transactions of a real one", async () => {
+    const redisOptions = { enableOfflineQueue: false };
+    const cluster = new Cluster(["redis://a:7001"], { redisOptions });
+    const { isCluster, options } = cluster;
+    same([isCluster, options.scaleReads, options.redisOptions], [true, "master", redisOptions]);
+    assert.equal(options.maxRetriesPerRequest, undefined);
+    same(await cluster.pipeline().incr("n").exec(), [[null, 1]]);
+    same(await cluster.multi().incr("n").exec(), [[null, 2]]);
+  });
+
+  it("keeps time during and after a reset spy on Date.now()", async () => {
+    const redis = new Redis(7050);
+    await redis.set("k", "v", "EX", 3600);
+    const { now } = Date;
+    Date.now = () => undefined;
+    try {
+      assert.ok((await redis.ttl("k")) > 0);
+      assert.equal(await new Redis(7051).blpop("queue", 0.02), null);
+    } finally {
+      Date.now = now;
+    }
+    assert.equal(await redis.blpop("queue", 0.02), null);
+  });
+
   it("expires keys that were written before the timers became fake", async () => {
     const redis = new Redis(7001);
     await Promise.all(Array.from({ length: 1000 }, (_, i) => redis.setex(`k${i}`, 3600 + i, "v")));
@@ -218,6 +242,7 @@ module.exports = ({ it, afterEach, timers, ioredis, nodeRedis }) => {
     await cluster.connect();
     await cluster.set("k", "v");
     assert.equal(await cluster.get("k"), "v");
-    assert.throws(() => nodeRedis.createSentinel({}), /no Sentinels/);
   });
+
+  require("./connections.cjs")({ it, ioredis, nodeRedis });
 };

@@ -78,6 +78,6 @@ export async function testInJest({ jest, environment, ioredis }: JestCase, conte
   const args = [...jestArgs(context, jest), "--config", JSON.stringify(config)];
   const output = await runNode(FIXTURES, args);
   expect(output).toMatch(/Tests: +(\d+) passed, \1 total/);
-  expect(output).toMatch(/Test Suites: 3 passed/);
+  expect(output).toMatch(/Test Suites: 4 passed/);
   expect(output).not.toMatch(/console\.|Warning/);
 }
