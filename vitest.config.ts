@@ -23,6 +23,22 @@ const LONG_SERIAL = serialIn("test/long");
 /** Long tests that use only virtual time. CI runs them on the processor time that others leave. */
 const SIMULATED = ["test/long/sim-*.test.ts", "test/long/{*-histories,convergence}.test.ts"];
 
+/**
+ * The files of `npm test`, which must finish within five minutes on two cores, including the first
+ * build. Most of the other unit tests simulate whole clusters or fill large tables.
+ */
+const QUICK_UNIT = [
+  "test/unit/{base,cli,client,codec,commands,conf,link,members,raft,rdb,server}/**/*.test.ts",
+  "test/unit/ring/{quorum,rules}/*.test.ts",
+  "test/unit/{layers,package}.test.ts",
+];
+const QUICK_SYSTEM = [
+  "test/system/clients/ioredis.test.ts",
+  "test/system/clients/node-redis.test.ts",
+  "test/system/kill-and-restart.test.ts",
+];
+const QUICK_SERIAL = SYSTEM_SERIAL.filter((path) => QUICK_SYSTEM.includes(path));
+
 const COMMON = {
   setupFiles: ["test/setup.ts"],
   testTimeout: 120_000,
@@ -33,6 +49,11 @@ const COMMON = {
   server: { deps: { external: [/\/build\/mutants\//, /\/dist\//] } },
 };
 
+/** No module has state (a layer rule), so the unit tests of one worker can share their modules. */
+const unitProject = (name: string, include: string[], exclude: string[]) => ({
+  test: { ...COMMON, name, include, exclude, isolate: false },
+});
+
 /**
  * Returns two projects for tests that start processes. Failure detection and elections depend on
  * time, so the files that kill or pause processes run one at a time, after all others. The others
@@ -40,14 +61,14 @@ const COMMON = {
  */
 function projectsOf(
   name: string,
-  include: string,
+  include: string[],
   serialFiles: string[],
   { isolate = true, env = {}, exclude = [BREADTH] } = {},
 ) {
   const common = { ...COMMON, isolate, globalSetup: ["test/system/global-setup.ts"] };
   const shared = {
     name,
-    include: [include],
+    include,
     exclude: [...exclude, ...serialFiles],
     env: { ...env, RINGLET_TEST_ELECTION_MS: "750" },
   };
@@ -70,18 +91,14 @@ export default defineConfig({
     // Caches transformed modules between runs.
     experimental: { fsModuleCache: true, fsModuleCachePath: "build/vitest-cache" },
     projects: [
-      {
-        test: {
-          ...COMMON,
-          name: "unit",
-          include: ["test/unit/**/*.test.ts"],
-          exclude: [BREADTH],
-          // No module has state (a layer rule), so the files of one worker can share their modules.
-          isolate: false,
-        },
-      },
-      ...projectsOf("system", "test/system/**/*.test.ts", SYSTEM_SERIAL, { isolate: false }),
-      ...projectsOf("long", "test/long/**/*.test.ts", LONG_SERIAL, {
+      unitProject("unit-quick", QUICK_UNIT, [BREADTH]),
+      unitProject("unit", ["test/unit/**/*.test.ts"], [BREADTH, ...QUICK_UNIT]),
+      ...projectsOf("system-quick", QUICK_SYSTEM, QUICK_SERIAL, { isolate: false }),
+      ...projectsOf("system", ["test/system/**/*.test.ts"], SYSTEM_SERIAL, {
+        isolate: false,
+        exclude: [BREADTH, ...QUICK_SYSTEM],
+      }),
+      ...projectsOf("long", ["test/long/**/*.test.ts"], LONG_SERIAL, {
         exclude: [BREADTH, ...SIMULATED],
       }),
       {
@@ -95,7 +112,7 @@ export default defineConfig({
           hookTimeout: 3_600_000,
         },
       },
-      ...projectsOf("breadth", BREADTH, [...SYSTEM_SERIAL, ...LONG_SERIAL].filter(isBreadth), {
+      ...projectsOf("breadth", [BREADTH], [...SYSTEM_SERIAL, ...LONG_SERIAL].filter(isBreadth), {
         env: { RINGLET_BREADTH: "true" },
         exclude: [],
       }),

@@ -23,7 +23,7 @@ const lint = found("node_modules/@biomejs/biome/bin/biome", "check", "--error-on
 const tests = spawn(
   process.execPath,
   [
-    ...["node_modules/vitest/vitest.mjs", "run", "--project", "unit"],
+    ...["node_modules/vitest/vitest.mjs", "run", "--project", "unit*"],
     // Unit tests never wait for I/O, so extra workers would only load all modules again.
     ...["--maxWorkers", String(Math.max(2, availableParallelism()))],
     ...process.argv.slice(2),
