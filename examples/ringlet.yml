@@ -33,6 +33,7 @@ ringlet: # the pool name, which can be any word
   # Where the data is stored: 0 or redis, 1 or memcache, 2 or embedded (in this node). The default is
   # redis in a file with servers, and embedded otherwise. (D)
   data_store: embedded
+  # redis: true # (D) the form of data_store in early releases: true for Redis, false for memcached
 
   # The backend in proxy mode, as a single host:port:weight or /path:weight, optionally followed by a
   # space and a name. The weight is ignored. (D)

@@ -258,7 +258,9 @@ class ConfigurationBuilder {
     const values = this.#values;
     if (values.data_store === undefined && this.#document.entries.has("data_store"))
       return undefined;
-    const kind = values.data_store ?? (this.#namesStore() ? "redis" : "embedded");
+    const implied = values.redis === false ? "memcached" : "redis";
+    const kind = values.data_store ?? (this.#namesStore() ? implied : "embedded");
+    if (kind !== implied) this.#warnNoEffect("redis", `data_store selects ${kind}`);
     if (kind === "embedded") {
       for (const key of BACKEND_KEYS) {
         this.#warnNoEffect(key, "the node keeps the data itself (data_store: embedded)");
@@ -292,7 +294,7 @@ class ConfigurationBuilder {
    * Dynomite's defaults apply only to such files.
    */
   #namesStore(): boolean {
-    return ["data_store", ...BACKEND_KEYS].some((key) => this.#document.entries.has(key));
+    return ["data_store", "redis", ...BACKEND_KEYS].some((key) => this.#document.entries.has(key));
   }
 
   #checkMemcached(): void {

@@ -147,6 +147,8 @@ export const KEYS = {
 
   // The backend.
   data_store: { read: word(DATA_STORES) },
+  // Early releases of Dynomite have this key instead of data_store.
+  redis: { read: truth() },
   servers: { read: server() },
   datastore_connections: { read: count({ max: ONE_BYTE }) },
   redis_requirepass: { read: text() },

@@ -4,7 +4,9 @@
  * returned only if it has the new values and no other change.
  */
 
+import type { LogLevel } from "../base/logger.ts";
 import { ownValue } from "../base/own-value.ts";
+import { REDIS_LEVEL_OF } from "../base/settings/redis-log-levels.ts";
 import { confKeyOf, formatSetting, type Setting } from "../base/settings/setting.ts";
 import { SETTINGS, type SettingName, type SettingValues } from "../base/settings/setting-table.ts";
 import { settingOf } from "./keys.ts";
@@ -14,6 +16,7 @@ import { splitLine } from "./redis/words.ts";
 
 export interface Changes {
   readonly settings: Partial<SettingValues>;
+  readonly logLevel?: LogLevel | undefined;
   /** The lines of ACL LIST that replace the `user` lines, with one character per byte. */
   readonly users: readonly string[] | undefined;
 }
@@ -28,11 +31,18 @@ export function rewriteLines(
   read: ReadLines,
 ): string[] | undefined {
   const before = read(lines);
-  const names = Object.keys(changes.settings) as SettingName[];
+  const { logLevel } = changes;
+  const values = { ...changes.settings, ...(logLevel && { logLevel }) };
+  const names = Object.keys(values) as ValueName[];
   const edited = [...lines];
-  const formatted = (name: SettingName) => formatSetting(changes.settings[name]!);
-  const missingIn = ({ settings }: NodeConfiguration) =>
-    names.filter((name) => settings[name] !== changes.settings[name]);
+  const formatted = (name: ValueName) =>
+    name === "logLevel" && before.yaml === undefined
+      ? REDIS_LEVEL_OF[logLevel!]
+      : formatSetting(values[name]!);
+  const missingIn = (file: NodeConfiguration) =>
+    names.filter(
+      (name) => (name === "logLevel" ? file.logLevel : file.settings[name]) !== values[name],
+    );
   if (before.yaml === undefined) {
     if (changes.users !== undefined) setUsers(edited, changes.users);
     for (const name of names) setDirective(edited, name, formatted(name), "in place");
@@ -44,7 +54,7 @@ export function rewriteLines(
   const after = read(edited);
   const restOf = ({ entries }: NodeConfiguration) =>
     [...entries]
-      .filter(([key]) => key !== undefined && !names.includes(settingOf(key)!))
+      .filter(([key]) => key !== undefined && !names.includes(nameOf(key)!))
       .map(([key, { written }]) => `${key} ${written}`)
       .sort()
       .join("\n");
@@ -55,6 +65,13 @@ export function rewriteLines(
   return isRight ? edited : undefined;
 }
 
+type ValueName = SettingName | "logLevel";
+
+const nameOf = (key: string) => (key === "log_level" ? "logLevel" : settingOf(key));
+
+const rowOf = (name: ValueName): Partial<Setting> =>
+  name === "logLevel" ? { flag: "log-level", redisNames: ["loglevel"] } : SETTINGS[name];
+
 /** Appends a line. The last element is the empty text after the file's final line break. */
 function append(lines: string[], line: string): void {
   if (lines.at(-1) !== "") lines.push("");
@@ -63,14 +80,9 @@ function append(lines: string[], line: string): void {
 
 // ---- redis.conf
 
-function setDirective(
-  lines: string[],
-  name: SettingName,
-  text: string,
-  where: "in place" | "last",
-) {
+function setDirective(lines: string[], name: ValueName, text: string, where: "in place" | "last") {
   const own = [...lines.keys()].filter((index) => setsOnly(lines[index]!, name));
-  const { redisNames, flag }: Setting = SETTINGS[name];
+  const { redisNames, flag } = rowOf(name);
   const limitClass = ownValue(LIMIT_CLASSES, name);
   const line =
     limitClass === undefined
@@ -90,7 +102,7 @@ function wordsOf(line: string): readonly string[] {
 }
 
 /** Returns true if a line sets this setting and does nothing else. */
-function setsOnly(line: string, name: SettingName): boolean {
+function setsOnly(line: string, name: ValueName): boolean {
   const [written = "", ...values] = wordsOf(line);
   const directive = written.toLowerCase();
   if (directive === "loadmodule") return false;
@@ -138,9 +150,9 @@ function quoted(text: string, escaped: RegExp): string {
 
 // ---- YAML
 
-function setKey(lines: string[], { entries }: NodeConfiguration, name: SettingName, text: string) {
+function setKey(lines: string[], { entries }: NodeConfiguration, name: ValueName, text: string) {
   const value = /^[a-z\d][\w-]*$/i.test(text) && name !== "password" ? text : yamlString(text);
-  const own = [...entries].filter(([key]) => settingOf(key) === name);
+  const own = [...entries].filter(([key]) => nameOf(key) === name);
   for (const [key, { line }] of own) {
     const [, indent, comment = ""] = YAML_LINE.exec(lines[line - 1]!)!;
     lines[line - 1] = `${indent}${key}: ${value}${comment}`;
@@ -148,7 +160,7 @@ function setKey(lines: string[], { entries }: NodeConfiguration, name: SettingNa
   if (own.length > 0) return;
   const [first] = entries.values();
   const indent = first === undefined ? "" : /^\s*/.exec(lines[first.line - 1]!)![0];
-  append(lines, `${indent}${confKeyOf(SETTINGS[name])}: ${value}`);
+  append(lines, `${indent}${confKeyOf(rowOf(name))}: ${value}`);
 }
 
 /** Captures the indentation of a line, and the comment after its value. */

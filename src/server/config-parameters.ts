@@ -1,9 +1,8 @@
-// The parameters of CONFIG GET and CONFIG SET. A setting uses its Redis name, or its flag name if
-// Redis has no equivalent. Redis parameters that tools query but that Ringlet does not implement
-// are constants.
+// The parameters of CONFIG GET and CONFIG SET. A setting has its Redis names and its flag name.
+// Redis parameters that tools query but that Ringlet does not implement are constants.
 
 import { ownValue } from "../base/own-value.ts";
-import { formatSetting, parseBytes } from "../base/settings/setting.ts";
+import { formatSetting, parseBytes, type Setting } from "../base/settings/setting.ts";
 import {
   SETTINGS,
   type SettingName,
@@ -23,7 +22,12 @@ export interface Parameter {
   parse(text: string): Partial<SettingValues>;
   /** Returns a warning to log when the parameter is set to `text`, if any. */
   warning?(text: string): string | undefined;
+  /** Applies a valid value that is not stored in the settings. */
+  apply?(text: string): void;
 }
+
+/** The part of a parameter that CONFIG SET uses. */
+export type SettableParameter = Omit<Parameter, "read">;
 
 /** Thrown on an attempt to change a constant parameter. */
 export class FixedParameter extends Error {}
@@ -93,11 +97,11 @@ function parameters(): [string, Parameter][] {
   ]);
   rows.push(["appendonly", APPEND_ONLY], ["list-compress-depth", LIST_COMPRESSION]);
   for (const setting of settingNames) {
-    const facts = SETTINGS[setting];
+    const { flag, redisNames = flag === undefined ? [] : [flag] }: Setting = SETTINGS[setting];
     const parameter = WRITTEN_OTHERWISE[setting] ?? settingParameter(setting);
-    if ("redisNames" in facts) {
-      for (const name of facts.redisNames) rows.push([name, parameter]);
-    } else if ("flag" in facts) rows.push([facts.flag, parameter]);
+    for (const name of redisNames) rows.push([name, parameter]);
+    if (flag !== undefined && !redisNames.includes(flag))
+      rows.push([flag, settingParameter(setting)]);
   }
   return rows;
 }
@@ -199,5 +203,5 @@ const WRITTEN_OTHERWISE: Readonly<Partial<Record<SettingName, Parameter>>> = {
   latencyPercentiles: PERCENTILES,
 };
 
-/** All parameters by name, except `port`, which depends on the listener. */
+/** All parameters by name, except the port and the log level, which are not in the settings. */
 export const PARAMETERS: ReadonlyMap<string, Parameter> = new Map(parameters());

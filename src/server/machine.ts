@@ -1,6 +1,7 @@
 // The interface through which a member of `ringlet serve --members` reaches the other members of
 // its machine. A client of the shared port cannot choose its member, so all must behave alike.
 
+import type { LogLevel } from "../base/logger.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
 import type { RepairOutcome } from "../ring/anti-entropy/anti-entropy.ts";
 import type { WantedChange } from "../ring/membership/messages.ts";
@@ -24,6 +25,8 @@ export interface Machine {
   apply(changes: Partial<SettingValues>): void;
   /** Sends changes to the other members, and resolves when the running ones have applied them. */
   share(changes: Partial<SettingValues>): Promise<void>;
+  /** Sets the log level of all processes. They have applied it when a later share() resolves. */
+  shareLogLevel(level: LogLevel): void;
   /** Stores a plan on the other members, because its commit may arrive at any of them. */
   sharePlan(plan: Plan): Promise<void>;
   /** Repairs the ranges of the other members. A member that fails has an outcome that says so. */

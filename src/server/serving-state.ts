@@ -3,6 +3,7 @@
 // replica for other members.
 
 import type { HostPort } from "../base/host-port.ts";
+import type { SettableParameter } from "./config-parameters.ts";
 import type { Machine } from "./machine.ts";
 
 /**
@@ -33,6 +34,8 @@ export class ServingState {
   machine: Machine | undefined;
   /** The node's configuration file, if any. `rewrite` rejects with RingletError. */
   confFile: { readonly path: string; rewrite(): Promise<void> } | undefined;
+  /** Looks up a directive or flag that CONFIG SET cannot change, in runtimes that have them. */
+  startupParameter: ((name: string) => SettableParameter | undefined) | undefined;
   /** Implements REPLICAOF. Undefined if the node cannot be a replica. */
   replicaOf: ((address: HostPort | undefined) => Promise<void>) | undefined;
   #primary: Primary | undefined;

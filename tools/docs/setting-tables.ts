@@ -28,7 +28,7 @@ import { CLUSTER_FLAGS } from "../../src/conf/cluster-settings.ts";
 import { markdownTable } from "./table.ts";
 
 /** Flags that apply only to the CLI and have no createNode() option. */
-const OF_THE_COMMAND: readonly string[] = ["conf-file", "test-conf"];
+const OF_THE_COMMAND: readonly string[] = ["test-conf", "logfile"];
 
 /** The flags of `ringlet serve`, by topic. */
 const OF_SERVE: Readonly<Record<string, readonly Flag[]>> = {

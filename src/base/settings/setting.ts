@@ -74,7 +74,7 @@ export interface ChoiceSetting extends SettingMetadata {
 export type Setting = BytesSetting | IntegerSetting | TextSetting | BooleanSetting | ChoiceSetting;
 
 /** Returns the key of a setting in the configuration file, or undefined if it has none. */
-export function confKeyOf({ confKey, flag }: Setting): string | undefined {
+export function confKeyOf({ confKey, flag }: Partial<Setting>): string | undefined {
   return confKey ?? flag?.replaceAll("-", "_");
 }
 

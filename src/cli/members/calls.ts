@@ -81,7 +81,8 @@ export interface MemberCalls {
   close(): Promise<void>;
 }
 
-export interface SupervisorCalls extends Pick<Machine, "share" | "sharePlan" | "repairOthers"> {
+export interface SupervisorCalls
+  extends Pick<Machine, "share" | "shareLogLevel" | "sharePlan" | "repairOthers"> {
   placed(position: Position): void;
   ready(): void;
   /** Stops all members, for SHUTDOWN. */

@@ -31,7 +31,9 @@ export interface ChildParts {
   startOf(child: Child): MemberStart;
   drainTimeoutMs(): number;
   /** Returns the functions with which a member reaches the others. */
-  callsOf(child: Child): Pick<SupervisorCalls, "share" | "sharePlan" | "repairOthers" | "shutdown">;
+  callsOf(
+    child: Child,
+  ): Pick<SupervisorCalls, "share" | "shareLogLevel" | "sharePlan" | "repairOthers" | "shutdown">;
   /** Called after each change of the member's state. */
   changed(child: Child): void;
 }

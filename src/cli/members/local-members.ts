@@ -61,6 +61,7 @@ export class LocalMembers {
           drainTimeoutMs: () => settings.get("drainTimeoutMs"),
           callsOf: (from) => ({
             share: (changes) => this.#share(from, changes),
+            shareLogLevel: (level) => this.#setLogLevel(level),
             sharePlan: (planned) => this.#sharePlan(from, planned),
             repairOthers: () => this.#repairOthers(from),
             shutdown: () => parts.stop("SHUTDOWN"),
@@ -123,10 +124,8 @@ export class LocalMembers {
   /** Applies the changes of a reload to all members, and makes them reload their files. */
   reload(changes: Partial<SettingValues>, logLevel: LogLevel | undefined): void {
     void this.#share(undefined, changes);
-    for (const { channel } of this.#all) {
-      if (logLevel !== undefined) channel?.notify("setLogLevel", logLevel);
-      channel?.notify("reloadFiles");
-    }
+    if (logLevel !== undefined) this.#setLogLevel(logLevel);
+    for (const { channel } of this.#all) channel?.notify("reloadFiles");
   }
 
   /** Resolves to true if all members have stopped cleanly. */
@@ -135,6 +134,11 @@ export class LocalMembers {
     // No member closes before all have drained, because each serves the clients of the others.
     await Promise.all(this.#all.map((child) => child.drain()));
     return (await Promise.all(this.#all.map((child) => child.close()))).every(Boolean);
+  }
+
+  #setLogLevel(level: LogLevel): void {
+    this.#parts.log.setLevel(level);
+    for (const { channel } of this.#all) channel?.notify("setLogLevel", level);
   }
 
   #startOf({ index }: Child): MemberStart {

@@ -2,6 +2,7 @@
 
 import { Socket } from "node:net";
 import { Worker } from "node:worker_threads";
+import type { LogLevel } from "../../base/logger.ts";
 import type { Setting } from "../../base/settings/setting.ts";
 import { SettingError } from "../../base/settings/setting-error.ts";
 import {
@@ -122,6 +123,10 @@ class Member implements Machine {
 
   share(changes: Partial<SettingValues>): Promise<void> {
     return this.#supervisor.call("share", ofMachine(changes));
+  }
+
+  shareLogLevel(level: LogLevel): void {
+    this.#supervisor.notify("shareLogLevel", level);
   }
 
   sharePlan(plan: Plan): Promise<void> {

@@ -1,4 +1,4 @@
-// Formats the line that `ringlet serve` prints when it accepts clients.
+// Formats the lines that `ringlet serve` prints when it accepts clients.
 
 import { formatHostPort, reachableHost } from "../../base/host-port.ts";
 import { RINGLET_VERSION } from "../../base/version.ts";
@@ -37,8 +37,11 @@ export function readyLine(
   const tlsPort = ports[1] === undefined ? "" : `, TLS on port ${ports[1].port}`;
   const socket = unixSocket && ports.length > 0 ? `, Unix socket ${unixSocket.path}` : "";
   const logFile = options.logFile === undefined ? "" : `, log in ${options.logFile}`;
-  return `ringlet ${RINGLET_VERSION} ready on ${first}, ${store}${tlsPort}${socket}${memcached}${gossip}${web}${peers}${entropy}${stats}${logFile}. Try: ${attemptOf(node, options)}\n`;
+  return `ringlet ${RINGLET_VERSION} ready on ${first}, ${store}${tlsPort}${socket}${memcached}${gossip}${web}${peers}${entropy}${stats}${logFile}. Try: ${attemptOf(node, options)}\n${REDIS_READY}\n`;
 }
+
+/** Test launchers, such as Testcontainers, wait for these words of redis-server. */
+const REDIS_READY = "Ready to accept connections";
 
 /** Returns a shell command that reaches the node. */
 function attemptOf(node: Addresses, { listeners, settings, backend }: ServeOptions): string {

@@ -187,6 +187,7 @@ export async function start(
       },
       used,
       supervised,
+      true,
     );
   } catch (error) {
     throw cannotServe(error);

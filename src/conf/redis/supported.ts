@@ -1,7 +1,8 @@
 // The directives of redis.conf that Ringlet implements, and how their values are read.
 
-import { LOG_LEVELS, type LogLevel } from "../../base/logger.ts";
+import type { LogLevel } from "../../base/logger.ts";
 import { ownValue } from "../../base/own-value.ts";
+import { LEVEL_OF } from "../../base/settings/redis-log-levels.ts";
 import { parseBytes, type Setting, wantedBy } from "../../base/settings/setting.ts";
 import {
   SETTINGS,
@@ -94,15 +95,6 @@ function word<T>(values: readonly string[], meanings: Readonly<Record<string, T>
 function splitAll(values: readonly string[]): string[] {
   return values.flatMap((value) => value.split(/\s+/)).filter((value) => value !== "");
 }
-
-const LEVELS: Readonly<Record<string, LogLevel>> = {
-  debug: "debug",
-  verbose: "info",
-  notice: "info",
-  warning: "warn",
-  nothing: "silent",
-  ...Object.fromEntries(LOG_LEVELS.map((level) => [level, level])),
-};
 
 function settingRule(name: SettingName): DirectiveRule {
   return (values) => {
@@ -229,7 +221,7 @@ export const SUPPORTED: Readonly<Record<string, DirectiveRule>> = {
   unixsocketperm: (values) => ({
     unixsocketperm: parsePermissions(only(values)) ?? refuse(only(values), PERMISSIONS_WANTED),
   }),
-  loglevel: (values) => ({ logLevel: word(values, LEVELS) }),
+  loglevel: (values) => ({ logLevel: word(values, LEVEL_OF) }),
   logfile: (values) => ({ logfile: only(values) }),
   dir: (values) => ({ dir: only(values) || refuse("", "the path of a directory") }),
   dbfilename: (values) => ({ dbfilename: fileName(values) }),

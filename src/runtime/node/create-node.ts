@@ -11,6 +11,7 @@ import { ClientConnections } from "../../client/client-connections.ts";
 import type { CommandMethods } from "../../client/command-client.ts";
 import { FollowingClient } from "../../client/following-client.ts";
 import type { Codec } from "../../codec/codec.ts";
+import type { startupParameter } from "../../conf/startup-parameters.ts";
 import { ServedNode } from "../../doors/served-node.ts";
 import type { GroupChoice } from "../../group/definition.ts";
 import type { MachineHost } from "../../group/state/hosted.ts";
@@ -31,6 +32,7 @@ import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { LateGroups } from "./cluster/late-groups.ts";
 import type { TicketKeysFile } from "./files/ticket-keys.ts";
+import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
 import { withClientAddress } from "./net/client-address.ts";
 import { checkTlsPort, listenAt, listenOnPorts } from "./net/client-ports.ts";
 import { endOfTurn } from "./net/end-of-turn.ts";
@@ -45,6 +47,7 @@ import {
 } from "./node-options.ts";
 import { nodeRuntime } from "./node-runtime.ts";
 import { PROCESS_FACTS } from "./process-facts.ts";
+import { hasRedisOptions } from "./redis-options.ts";
 import type { TlsOptions } from "./tls/tls.ts";
 import { ignoreTrapRejections } from "./trap-rejections.ts";
 import { type NodeReadyOptions, readyMethod } from "./until-ready.ts";
@@ -161,15 +164,17 @@ export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | 
  * Starts a standalone node or cluster member. The public createNode() in create-any-node.ts
  * documents the errors. If startup fails, nothing is left running. `confFile` is the file that the
  * caller has read the options from, and `supervised` is set for a member of `--members`.
+ * `isCommand` is true for `ringlet serve`.
  */
 export async function createNode(
   options: CreateNodeOptions = {},
   confFile?: UsedConfFile,
   supervised?: Supervised,
+  isCommand = false,
 ): Promise<Node> {
   const given =
-    options?.confFile === undefined
-      ? { ...readNodeOptions(options), confFile }
+    options?.confFile === undefined && !hasRedisOptions(options)
+      ? { ...readNodeOptions(options), confFile, isCommand }
       : (await import("./files/conf-file-options.ts")).readWithConfFile(options);
   if (supervised === undefined && (given.settings.members || given.settings.memberPort)) {
     throw new SettingError(
@@ -286,8 +291,10 @@ async function startNode(given: NodeOptions, supervised?: Supervised): Promise<N
   let node: RingletNode | undefined;
   let strict: StrictKeyspace | undefined;
   let commands: CommandSet;
+  let findStartupParameter: typeof startupParameter | undefined;
   const loadAll = async () => {
-    const { nodeCommands, redisValues } = await import("./all-commands.ts");
+    const { nodeCommands, redisValues, startupParameter } = await import("./all-commands.ts");
+    findStartupParameter = startupParameter;
     node!.store.valueFormat = redisValues;
     return nodeCommands;
   };
@@ -341,11 +348,17 @@ async function startNode(given: NodeOptions, supervised?: Supervised): Promise<N
     loadEmbeddedWeb: async () =>
       (await import("../../doors/web/listen.ts")).embeddedWeb(served, codec),
   });
+  served.dispatcher.state.startupParameter = (name) => findStartupParameter?.(name);
   const { confFile } = given;
+  const firstLogLevel = log.level;
   served.dispatcher.state.confFile = confFile && {
     path: confFile.path,
     rewrite: async () =>
-      (await import("./files/rewrite-conf-file.ts")).rewriteConfFile(confFile, served.dispatcher),
+      (await import("./files/rewrite-conf-file.ts")).rewriteConfFile(
+        confFile,
+        served.dispatcher,
+        firstLogLevel,
+      ),
   };
   let replicas: Promise<ReplicaSwitch> | undefined;
   if (member === undefined && backend === undefined && strict === undefined) {
@@ -428,6 +441,7 @@ async function startNode(given: NodeOptions, supervised?: Supervised): Promise<N
     const stats = statsListen && (await http!.listenForOperators(served, statsListen, clientTls));
     await supervised?.attach(served, { redis, memcached, web });
     if (traps.failure !== undefined) throw traps.failure;
+    warnOfIneffectiveSettings(given, node.settings);
     client = new FollowingClient(served.clientParts(codec));
     traps.onTrap(() => void close().catch(() => {}));
     const isPlain = clientTls === undefined || ports[0]?.tls === false;

@@ -47,6 +47,7 @@ import type { SnapshotSink, SnapshotSource } from "../../snapshot/program-snapsh
 import type { Listener } from "../../transport/stream.ts";
 import type { IncompleteCluster } from "./cluster/complete-cluster.ts";
 import { type RedisFiles, redisFilesOption } from "./redis-files-option.ts";
+import { REDIS_READERS, type RedisOptions } from "./redis-options.ts";
 
 /** The host and port of a listener. */
 export type ListenAddress = HostPort;
@@ -63,7 +64,11 @@ const DEFAULT_PEER_LISTEN: ListenAddress = { host: "127.0.0.1", port: 8101 };
  * camel case: `maxmemoryPolicy` for `--maxmemory-policy`. Settings also accept their names in
  * SettingValues. An address is "host:port" or `{ host, port }`, and port 0 selects any free port.
  */
-export interface CreateNodeOptions extends SettingOptions, ListenerOptions, ClusterFlagOptions {
+export interface CreateNodeOptions
+  extends SettingOptions,
+    ListenerOptions,
+    ClusterFlagOptions,
+    RedisOptions {
   /**
    * The address for Redis clients, or for memcached clients if the backend is memcached. Default:
    * 127.0.0.1:8102. With `false`, the node opens no client port, and serves only this process.
@@ -141,6 +146,8 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly snapshotSink: SnapshotSink | undefined;
   readonly settings: Partial<SettingValues>;
   readonly confFile?: UsedConfFile | undefined;
+  /** True for `ringlet serve`. */
+  readonly isCommand?: boolean;
 }
 
 /** The configuration file that a node was started with. */
@@ -228,6 +235,13 @@ const READERS: OptionTable = {
     CLUSTER_FLAGS.map(({ name, option }) => [optionOf(name), CLUSTER_OPTIONS[option]]),
   ),
   ...SETTING_READERS,
+  ...REDIS_READERS,
+  logfile: (_, at) => {
+    throw new SettingError(
+      at,
+      "only `ringlet serve` writes a log file: pass a logger as the log option",
+    );
+  },
 };
 
 const NAMING = {

@@ -68,7 +68,7 @@ describe("a server with --members", () => {
 
     const ending = await machine.stop();
     expect(ending.code).toBe(0);
-    expect(ending.stdout.split("\n")).toHaveLength(2);
+    expect(ending.stdout.split("\n").slice(1)).toEqual(["Ready to accept connections", ""]);
     const log = logOf(ending);
     expect(new Set(log.map((line) => line.local_member))).toEqual(new Set([0, 1, undefined]));
     expect(log.at(-1)!.msg).toBe("Stopped.");
@@ -89,7 +89,8 @@ describe("a server with --members", () => {
         ),
       );
 
-    await client.config("SET", "maxmemory", "128mb", "requirepass", "new");
+    await client.config("SET", "maxmemory", "128mb", "requirepass", "new", "loglevel", "debug");
+    expect(await ofMembers("loglevel")).toEqual(["debug", "debug"]);
     expect(await ofMembers("maxmemory")).toEqual([`${2 ** 27}`, `${2 ** 27}`]);
     expect(await client.config("SET", "member-port", memberPortsOf(machine)[0]!)).toBe("OK");
     expect(await ofMembers("port")).toEqual([`${machine.port}`, `${machine.port}`]);

@@ -1,20 +1,30 @@
-/** Implements the `confFile` option of createNode(), for YAML files and redis.conf. */
+/** Implements the `confFile` option of createNode(), and the options of redis-server. */
+
 import { RingletError } from "../../../base/errors.ts";
+import { SILENT } from "../../../base/logger.ts";
 import { readOptions } from "../../../base/options/options.ts";
 import { addressOrFalse, text } from "../../../base/options/readers.ts";
 import { optionOf } from "../../../base/settings/flag.ts";
-import { confKeyOf } from "../../../base/settings/setting.ts";
+import { confKeyOf, formatSetting } from "../../../base/settings/setting.ts";
+import { SettingError } from "../../../base/settings/setting-error.ts";
 import { SETTING_OF } from "../../../base/settings/setting-options.ts";
 import { SETTINGS } from "../../../base/settings/setting-table.ts";
 import { advertisedHost } from "../../../conf/advertised-host.ts";
 import { LISTENER_READERS, peerHostOf } from "../../../conf/client-listeners.ts";
 import { CLUSTER_FLAGS } from "../../../conf/cluster-settings.ts";
 import type { Configuration } from "../../../conf/configuration.ts";
-import { describeErrors, logDiagnostic } from "../../../conf/diagnostic.ts";
+import {
+  COMMAND_LINE,
+  describeErrors,
+  formatDiagnostic,
+  logDiagnostic,
+} from "../../../conf/diagnostic.ts";
 import { disabledByAny } from "../../../conf/disabled-lists.ts";
 import { dnodeOf, securityOf } from "../../../conf/dynomite-links.ts";
 import { errorsOf, readNodeConfiguration } from "../../../conf/node-configuration.ts";
 import { type NodeOptions, readNodeOptions } from "../node-options.ts";
+import { REDIS_READERS } from "../redis-options.ts";
+import { warnVisibly } from "../visible-warning.ts";
 import { CONF_FILES } from "./conf-files.ts";
 import { readNamedFile } from "./named-file.ts";
 
@@ -26,21 +36,28 @@ type Options = Record<string, unknown>;
  */
 export function readWithConfFile(options: object): NodeOptions {
   const { confFile, ...given } = defined(options);
-  const path = text(confFile, "confFile");
+  const path = confFile === undefined ? "" : text(confFile, "confFile");
   const { listen, bind, port, tlsPort, unixsocket, unixsocketperm } = given;
   const listeners = readOptions(
     { listen: addressOrFalse, ...LISTENER_READERS },
     { listen, bind, port, tlsPort, unixsocket, unixsocketperm },
   );
-  const file = {
-    path,
-    text: readNamedFile(path, "BAD_CONF_FILE", `the configuration file ${path}`),
-  };
+  const file =
+    confFile === undefined
+      ? undefined
+      : {
+          path,
+          text: readNamedFile(path, "BAD_CONF_FILE", `the configuration file ${path}`),
+        };
   const conf = readNodeConfiguration(
-    { file, flags: [], listeners, given: keysOf(given) },
+    { file, flags: directivesOf(given), listeners, given: keysOf(given) },
     CONF_FILES,
   );
   const errors = errorsOf(conf);
+  const ofOption = errors.find((error) => error.file === COMMAND_LINE);
+  if (ofOption !== undefined) {
+    throw new SettingError(ofOption.key!, ofOption.message.replace(/^--\S+ /, ""));
+  }
   if (errors.length > 0) throw new RingletError("BAD_CONF_FILE", describeErrors(path, errors));
 
   const { yaml } = conf;
@@ -59,9 +76,16 @@ export function readWithConfFile(options: object): NodeOptions {
     ...conf.listeners,
     cluster: yaml === undefined ? given.cluster : clusterOf(yaml, given, listeners.bind),
   });
-  for (const warning of conf.diagnostics) logDiagnostic(read.log, path, warning);
+  for (const warning of conf.diagnostics) {
+    if (read.log !== SILENT) logDiagnostic(read.log, path, warning);
+    else warnVisibly(read.log, "CONF_FILE_WARNING", formatDiagnostic(path, warning));
+  }
   if (conf.logFile !== undefined) {
-    read.log.warn("logfile has no effect in an application: pass the log option instead");
+    warnVisibly(
+      read.log,
+      "SETTING_NO_EFFECT",
+      "logfile has no effect in an application: pass the log option instead",
+    );
   }
   const security = securityOf(yaml?.peers);
   const disabled =
@@ -69,9 +93,27 @@ export function readWithConfFile(options: object): NodeOptions {
   return {
     ...read,
     settings: { ...read.settings, ...disabled },
-    confFile: { path: CONF_FILES.resolve(path), overridden: keysOf(given) },
+    confFile: file && { path: CONF_FILES.resolve(path), overridden: keysOf(given) },
     cluster: read.cluster && { ...read.cluster, security },
   };
+}
+
+/** The options of redis-server that have another name in Ringlet. */
+const OWN_NAMES: ReadonlyMap<string, string> = new Map([
+  ["appendfsync", "fsync"],
+  ["loglevel", "logLevel"],
+]);
+
+/** Returns the options of redis-server as directives. Throws SettingError. */
+function directivesOf(given: Options): string[][] {
+  for (const [name, own] of OWN_NAMES) {
+    if (name in given && own in given) {
+      throw new SettingError(name, `duplicates ${own}: set only one of them`);
+    }
+  }
+  return Object.entries(REDIS_READERS)
+    .filter(([name]) => name in given)
+    .map(([name, read]) => [name, formatSetting(read(given[name], name))]);
 }
 
 /** Returns the properties that are not undefined, including inherited ones. */
@@ -89,7 +131,8 @@ function keysOf(given: Options): Set<string> {
   const cluster = defined(given.cluster);
   const nested = CLUSTER_FLAGS.filter(({ option }) => option in cluster).map(({ name }) => name);
   return new Set(
-    [...Object.keys(given), ...nested].map((name) => {
+    [...Object.keys(given), ...nested].map((written) => {
+      const name = OWN_NAMES.get(written) ?? written;
       const setting = SETTING_OF.get(name);
       const key = setting && confKeyOf(SETTINGS[setting]);
       return key ?? name.replace(/-|(?=[A-Z])/g, "_").toLowerCase();

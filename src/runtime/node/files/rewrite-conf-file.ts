@@ -1,6 +1,8 @@
 /** Implements CONFIG REWRITE for a redis.conf and for a YAML file. */
+
 import { readFileSync } from "node:fs";
 import { RingletError } from "../../../base/errors.ts";
+import { LOG_LEVELS, type LogLevel } from "../../../base/logger.ts";
 import { confKeyOf } from "../../../base/settings/setting.ts";
 import { SETTINGS, type SettingName } from "../../../base/settings/setting-table.ts";
 import { type NodeConfiguration, readNodeConfiguration } from "../../../conf/node-configuration.ts";
@@ -19,11 +21,13 @@ const LINE_BREAK = /\r\n|\r|\n/;
 
 /**
  * Writes the settings that were set at run time, and the users unless they have an ACL file. Rejects
- * with RingletError BAD_CONF_FILE, in which case the file is unchanged.
+ * with RingletError BAD_CONF_FILE, in which case the file is unchanged. `firstLogLevel` is the
+ * level with which the node started.
  */
 export async function rewriteConfFile(
   { path, overridden }: UsedConfFile,
   host: CommandHost,
+  firstLogLevel: LogLevel | undefined,
 ): Promise<void> {
   const { settings, log } = host;
   const refused = (why: string) =>
@@ -55,11 +59,17 @@ export async function rewriteConfFile(
     (name) => current(name) !== (before.settings[name] ?? settings.defaultOf(name)),
   );
   const users = isRedis ? changedUsers(host, before) : undefined;
-  if (differing.length > 0 || users !== undefined) {
+  const nextLevel = overridden.has("log_level") ? firstLogLevel : (before.logLevel ?? "info");
+  const logLevel = LOG_LEVELS.find((level) => level === log.level && level !== nextLevel);
+  const keysOf = (names: readonly SettingName[]) => [
+    ...names.map((name) => confKeyOf(SETTINGS[name])!),
+    ...(logLevel === undefined ? [] : ["log_level"]),
+  ];
+  if (keysOf(differing).length > 0 || users !== undefined) {
     const values = Object.fromEntries(differing.map((name) => [name, current(name)]));
-    const edited = rewriteLines(lines, { settings: values, users }, read);
+    const edited = rewriteLines(lines, { settings: values, users, logLevel }, read);
     if (edited === undefined) {
-      const keys = differing.map((name) => confKeyOf(SETTINGS[name])).join(", ");
+      const keys = keysOf(differing).join(", ");
       throw refused(`its layout or a value does not allow writing ${keys}; edit the file yourself`);
     }
     const source = sourceOfLines(read(edited).settings.aclUsers ?? "");
@@ -76,7 +86,7 @@ export async function rewriteConfFile(
       await usersOf(host).noteSaved(source?.read() ?? "");
     }
   }
-  for (const key of set.map((name) => confKeyOf(SETTINGS[name])!)) {
+  for (const key of keysOf(set)) {
     if (!overridden.has(key)) continue;
     const message =
       "A flag, variable or option overrides a setting of the configuration file. Remove it before the next start, to keep the value of CONFIG SET.";

@@ -2,6 +2,7 @@
 
 import { fixedParameter, PARAMETERS, type Parameter } from "../../config-parameters.ts";
 import type { CommandHost } from "../../session-command.ts";
+import { logLevelOf } from "./log-level.ts";
 
 export const CONFIG = {
   group: "server",
@@ -10,6 +11,7 @@ export const CONFIG = {
 
 /** Looks up a parameter by its lower-case name. */
 export function findParameter(host: CommandHost, name: string): Parameter | undefined {
+  if (name === "loglevel" || name === "log-level") return logLevelOf(host, name);
   const parameter = name === "port" ? portOf(host) : PARAMETERS.get(name);
   const { machine } = host.state;
   if (machine === undefined || parameter?.subject !== "maxMemoryBytes") return parameter;
@@ -18,7 +20,10 @@ export function findParameter(host: CommandHost, name: string): Parameter | unde
 
 /** Returns all parameters with their names. */
 export function allParameters(host: CommandHost): [string, Parameter][] {
-  return [...PARAMETERS.keys(), "port"].map((name) => [name, findParameter(host, name)!]);
+  return [...PARAMETERS.keys(), "loglevel", "port"].map((name) => [
+    name,
+    findParameter(host, name)!,
+  ]);
 }
 
 function portOf(host: CommandHost): Parameter {

@@ -6,7 +6,7 @@ import { SettingError } from "../../../base/settings/settings.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { CommandError, syntaxError } from "../../../store/command.ts";
 import { DEFAULT_USER } from "../../client-state.ts";
-import { FixedParameter, type Parameter } from "../../config-parameters.ts";
+import { FixedParameter, type SettableParameter } from "../../config-parameters.ts";
 import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "../../messages/event-classes.ts";
 import { type SessionCall, type SessionCommand, subcommand } from "../../session-command.ts";
 import { replyAfterChange } from "../../users/change-reply.ts";
@@ -47,6 +47,7 @@ export const set: SessionCommand = subcommand(
       machine === undefined ? host.settings.setAll(changes) : machine.apply(changes),
     );
     for (const [i, parameter] of parameters) {
+      parameter.apply?.(textAfter(call, i));
       const warning = parameter.warning?.(textAfter(call, i));
       if (warning !== undefined) host.log.warn(warning);
     }
@@ -82,11 +83,12 @@ const NOT_STORED =
   "ERR the setting is in effect, but this member could not write it to disk: see its log, and repeat the command when the disk works";
 
 /** Looks up the parameters, keyed by the index of the argument that names each. */
-function findAll({ host, args }: SessionCall): Map<number, Parameter> {
-  const found = new Map<number, Parameter>();
+function findAll({ host, args }: SessionCall): Map<number, SettableParameter> {
+  const found = new Map<number, SettableParameter>();
   const subjects = new Set<string>();
   for (let i = 2; i < args.length; i += 2) {
-    const parameter = findParameter(host, args.word(i));
+    const parameter =
+      findParameter(host, args.word(i)) ?? host.state.startupParameter?.(args.word(i));
     if (parameter === undefined) {
       throw new CommandError(
         `ERR Unknown option or number of arguments for CONFIG SET - '${args.text(i)}'`,

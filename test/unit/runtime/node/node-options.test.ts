@@ -172,7 +172,7 @@ describe("the error for invalid options", () => {
     [{ Port: 7000 }, "Port: unknown option: use port"],
     [{ pasword: "x" }, "pasword: unknown option: use password"],
     [{ dataDir: "./d" }, "dataDir: unknown option: use data"],
-    [{ dir: "./d" }, "dir: unknown option: use data"],
+    [{ logfile: "log" }, "logfile: only `ringlet serve` writes a log file"],
     [{ "maxmemory-policy": "x" }, "maxmemory-policy: unknown option: use maxmemoryPolicy"],
     [{ address: "a:1" }, "address: unknown option: use listen"],
     [{ connect: "ws://a:1" }, 'connect: unknown option: use role: "edge" together with connect'],
