@@ -65,6 +65,8 @@ export default Redis;
 
 // As in ioredis, the class is also the module that require() returns.
 for (const [name, value] of Object.entries({ ...real, default: Redis, Redis, Cluster, reset })) {
+  // ioredis 4 exports this static method, and its own would connect to a real server.
+  if (name === "createClient") continue;
   Object.defineProperty(Redis, name, {
     value,
     enumerable: true,
