@@ -96,7 +96,7 @@ export const USAGE = `npm run bench -- [flags]
   --commands <names>      measures only these commands in scaling, cliffs and members
   --baseline <folder>     a built checkout of release 0.2.0, whose SET is the unit of the goals of scaling
   --cranfield <folder>    the Cranfield collection, for text-search
-  --publish               updates the tables of docs/performance.md and docs/internals/benchmarks.md
+  --publish               updates the tables of docs/reference/performance.md and docs/internals/benchmarks.md
 The results are written to build/RESULTS.md.
 `;
 

@@ -1,4 +1,4 @@
-// Produces the table and chart that open docs/performance.md, which compare every mode with
+// Produces the table and chart that open docs/reference/performance.md, which compare every mode with
 // redis-server in one run.
 
 import { type BarGroup, barChart } from "./bar-chart.ts";

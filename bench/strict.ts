@@ -73,7 +73,7 @@ export async function strictBench(
   }
 }
 
-/** Builds the section of docs/performance.md, with one row per command. */
+/** Builds the section of docs/reference/performance.md, with one row per command. */
 function publishedOf(
   { pipelines, repetitions, flags }: BenchOptions,
   inMemory: BenchTable,

@@ -4,7 +4,7 @@
 #   docker run --env RINGLET_REQUIREPASS --env RINGLET_CLUSTER_SECRET --volume ringlet:/data \
 #     --network host ringlet serve --peers 10.0.0.1,10.0.0.2,10.0.0.3 --hash slot
 # Add --env RINGLET_MEMBERS=4 before the first start to use four cores and up to 16 GiB.
-# See docs/deployment.md.
+# See docs/operations/deployment.md.
 
 FROM node:24-bookworm-slim AS build
 WORKDIR /src

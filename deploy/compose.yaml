@@ -1,7 +1,7 @@
 # Three cluster members on one machine, for Redis clients on ports 8102, 8103 and 8104.
 # Set RINGLET_REQUIREPASS and RINGLET_CLUSTER_SECRET in the environment or in deploy/.env, then run:
 #   docker compose --file deploy/compose.yaml up --build --wait
-# See docs/deployment.md.
+# See docs/operations/deployment.md.
 name: ringlet
 
 x-member: &member

@@ -1,5 +1,5 @@
 # A cluster of three members. Before you apply this file, set the image, and create a Secret named
-# "ringlet" with the keys "password" and "cluster". See docs/deployment.md#kubernetes.
+# "ringlet" with the keys "password" and "cluster". See docs/operations/deployment.md#kubernetes.
 
 # Gives each pod a stable DNS name, such as ringlet-0.ringlet-peers.
 apiVersion: v1

@@ -1,5 +1,5 @@
 # Prometheus alert rules for Ringlet. List this file under rule_files in prometheus.yml.
-# RingletNodeDown assumes that the scrape job is named "ringlet". See docs/slow-commands.md.
+# RingletNodeDown assumes that the scrape job is named "ringlet". See docs/operations/slow-commands.md.
 groups:
   - name: ringlet-nodes
     rules:

@@ -1,6 +1,6 @@
 # An example configuration file that lists every key. A commented-out key shows its default value,
 # or an example if it has no default.
-# Most keys are also flags, with - instead of _. docs/settings.md describes them.
+# Most keys are also flags, with - instead of _. docs/reference/settings.md describes them.
 #
 #   npx ringlet serve --conf-file examples/ringlet.yml --test-conf    checks the file
 #   npx ringlet serve --conf-file examples/ringlet.yml                starts a node
@@ -90,7 +90,7 @@ ringlet: # the pool name, which can be any word
   # The dialect and the time limit (ms) of search queries that do not set their own.
   # search_default_dialect: 1
   # search_timeout: 10000
-  # The command logs and the latency statistics: see docs/slow-commands.md.
+  # The command logs and the latency statistics: see docs/operations/slow-commands.md.
   # slowlog_log_slower_than: 10000 # in microseconds
   # slowlog_max_len: 128
   # commandlog_request_larger_than: 1048576

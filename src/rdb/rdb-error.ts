@@ -9,7 +9,7 @@ import { RingletError } from "../base/errors.ts";
  * - RDB_UNKNOWN: a newer release of Redis or Valkey wrote the data.
  * - RDB_MODULE: the data belongs to a Redis module.
  *
- * The import and export commands add codes of their own, which docs/snapshots.md lists.
+ * The import and export commands add codes of their own, which docs/reference/snapshots.md lists.
  */
 export class RdbError extends RingletError {}
 

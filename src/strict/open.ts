@@ -222,7 +222,7 @@ function requireEmpty({ store }: RingletNode, databases: ReadonlySet<number>): v
     if (size === 0 || !databases.has(index)) continue;
     throw new RingletError(
       "STRICT_HAS_DATA",
-      `database ${index} has ${size} keys that were written without --strict, and they would become inaccessible; nothing was changed. Start the node without --strict, export them with \`ringlet snapshot export\`, and import the file into members with --strict and another --data, as docs/strict.md shows`,
+      `database ${index} has ${size} keys that were written without --strict, and they would become inaccessible; nothing was changed. Start the node without --strict, export them with \`ringlet snapshot export\`, and import the file into members with --strict and another --data, as docs/cluster/strict.md shows`,
     );
   }
 }

@@ -1,4 +1,4 @@
-// Runs and type-checks the code blocks of docs/adapters.md against the real packages.
+// Runs and type-checks the code blocks of docs/library/adapters.md against the real packages.
 import { readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,7 +8,8 @@ import { requirePackages, requireProgram } from "../system/programs.ts";
 import { until } from "../system/until.ts";
 
 const MODULES = fileURLToPath(new URL("../../node_modules/", import.meta.url));
-const blocks = (heading: string) => blocksOf("docs/adapters.md", heading).map(({ text }) => text);
+const blocks = (heading: string) =>
+  blocksOf("docs/library/adapters.md", heading).map(({ text }) => text);
 
 /** Returns a shell in a project with Ringlet, the given version of ioredis, and other packages. */
 function projectWith(context: TestContext, ioredis: number): PageShell {
@@ -40,7 +41,7 @@ it.for([5, 6])("the guide's examples type-check with ioredis %i", async (version
     ...blocks("ioredis"),
     ...blocks("@upstash/redis"),
     blocks("A remote node")[1]!,
-    blocksOf("docs/bullmq.md", "A queue on an embedded node")[0]!.text,
+    blocksOf("docs/features/bullmq.md", "A queue on an embedded node")[0]!.text,
     `import { Redis } from "ioredis";
     import { ioredisOptions } from "ringlet/adapters";
     import { createNode } from "ringlet/node";

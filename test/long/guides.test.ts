@@ -25,14 +25,14 @@ async function expectDocumentedOutput(shell: PageShell, example: string): Promis
   expect((await shell.program(example)).trimEnd().split("\n")).toEqual(lines);
 }
 
-it("docs/bullmq.md: a worker completes a job on an embedded node", async (context) => {
-  const [example] = blocksOf("docs/bullmq.md", "A queue on an embedded node");
+it("docs/features/bullmq.md: a worker completes a job on an embedded node", async (context) => {
+  const [example] = blocksOf("docs/features/bullmq.md", "A queue on an embedded node");
   await expectDocumentedOutput(projectWith(context, "packages"), example!.text);
 });
 
-it("docs/bullmq.md: BullMQ finds the leader through Sentinel, with a password", async (context) => {
+it("docs/features/bullmq.md: BullMQ finds the leader through Sentinel, with a password", async (context) => {
   const shell = projectWith(context, "packages");
-  const [start, example] = blocksOf("docs/bullmq.md", "A queue with automatic failover");
+  const [start, example] = blocksOf("docs/features/bullmq.md", "A queue with automatic failover");
   shell.set("RINGLET_REQUIREPASS", "secret");
   shell.set("REDIS_PASSWORD", "secret");
   // A busy machine must not cause an election, because BullMQ would print the reconnection.
@@ -47,9 +47,9 @@ it("docs/bullmq.md: BullMQ finds the leader through Sentinel, with a password", 
   await expectDocumentedOutput(shell, example!.text);
 });
 
-it("docs/sessions.md: sessions and rate limits are stored in the node", async (context) => {
+it("docs/features/sessions.md: sessions and rate limits are stored in the node", async (context) => {
   const shell = projectWith(context, "packages");
-  const block = (heading: string) => blocksOf("docs/sessions.md", heading)[0]!.text;
+  const block = (heading: string) => blocksOf("docs/features/sessions.md", heading)[0]!.text;
   const output = await shell.start(block("Sessions and rate limits"));
   await until(() => output().includes("ready on"), output);
 
@@ -75,17 +75,17 @@ it("docs/sessions.md: sessions and rate limits are stored in the node", async (c
   await expectDocumentedOutput(shell, block("Rate limits over HTTP with @upstash/ratelimit"));
 });
 
-it("docs/bundlers.md: esbuild bundles an application with an embedded node", async (context) => {
+it("docs/library/bundlers.md: esbuild bundles an application with an embedded node", async (context) => {
   const shell = projectWith(context, "bundlers");
-  const [application, session] = blocksOf("docs/bundlers.md", "Bundling for Node.js");
+  const [application, session] = blocksOf("docs/library/bundlers.md", "Bundling for Node.js");
   writeFileSync(join(shell.folder, "server.mjs"), application!.text);
   shell.set("PATH", `${join(shell.folder, "node_modules/.bin")}:${process.env.PATH}`);
   expect(await shell.session(session!.text)).toBe(session!.text);
 });
 
-it("docs/bundlers.md: a reloaded module reuses its node", async (context) => {
+it("docs/library/bundlers.md: a reloaded module reuses its node", async (context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
-  const [module] = blocksOf("docs/bundlers.md", "One node per process");
+  const [module] = blocksOf("docs/library/bundlers.md", "One node per process");
   writeFileSync(join(shell.folder, "node.mjs"), module!.text);
   const reload = `
     const first = (await import("./node.mjs?first")).node;
@@ -95,14 +95,14 @@ it("docs/bundlers.md: a reloaded module reuses its node", async (context) => {
   await expectDocumentedOutput(shell, reload.replace(/^ +/gm, ""));
 });
 
-it("docs/bundlers.md: the workers of node:cluster share the node of their primary", async (context) => {
-  const [example] = blocksOf("docs/bundlers.md", "Several processes");
+it("docs/library/bundlers.md: the workers of node:cluster share the node of their primary", async (context) => {
+  const [example] = blocksOf("docs/library/bundlers.md", "Several processes");
   expect(await projectWith(context, "packages").program(example!.text)).toBe("3\n");
 });
 
-it("docs/embedding.md: the command examples print the documented output", async (context) => {
+it("docs/library/embedding.md: the command examples print the documented output", async (context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
   for (const heading of ["Text and JSON", "Transactions"]) {
-    await expectDocumentedOutput(shell, blocksOf("docs/embedding.md", heading)[0]!.text);
+    await expectDocumentedOutput(shell, blocksOf("docs/library/embedding.md", heading)[0]!.text);
   }
 });

@@ -1,4 +1,4 @@
-// Runs the Next.js application of docs/bundlers.md, which has a BullMQ queue on an embedded node.
+// Runs the Next.js application of docs/library/bundlers.md, which has a BullMQ queue on an embedded node.
 import {
   appendFileSync,
   cpSync,
@@ -37,7 +37,7 @@ it("jobs survive a reload, a build and a restart", { timeout: 600_000 }, async (
       filter: (path) => !path.endsWith("/.bin"),
     });
   }
-  const files = blocksOf("docs/bundlers.md", "BullMQ in Next.js").map(({ text }) => text);
+  const files = blocksOf("docs/library/bundlers.md", "BullMQ in Next.js").map(({ text }) => text);
   for (const text of [...files, RESULT_ROUTE]) {
     const path = join(folder, /^\/\/ (\S+)/.exec(text)![1]!);
     mkdirSync(dirname(path), { recursive: true });

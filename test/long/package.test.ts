@@ -243,8 +243,8 @@ describe("the package", () => {
     });
   });
 
-  it("runs the example in docs/codec.md with the documented output", async () => {
-    const page = readFileSync(join(ROOT, "docs/codec.md"), "utf8");
+  it("runs the example in docs/library/codec.md with the documented output", async () => {
+    const page = readFileSync(join(ROOT, "docs/library/codec.md"), "utf8");
     const [, example] = /```js\n(import \{ loadCodec[\s\S]*?)```/.exec(page)!;
     writeFileSync(join(installed.folder, "example.mjs"), example!);
     const { stdout } = await run(process.execPath, ["example.mjs"], { cwd: installed.folder });
@@ -263,7 +263,7 @@ describe("the package", () => {
         'export const token: Token = codec.hashKey("murmur", "user:1");\n' +
         '// @ts-expect-error: there is no such hash\ncodec.hashKey("sha", "user:1");\n',
     );
-    const page = readFileSync(join(ROOT, "docs/collections.md"), "utf8");
+    const page = readFileSync(join(ROOT, "docs/library/collections.md"), "utf8");
     const [, guide] = /```ts\n(import \{ defineCell[\s\S]*?)```/.exec(page)!;
     writeFileSync(
       join(installed.folder, "guide.ts"),

@@ -1,10 +1,10 @@
-// Runs the commands of docs/backup.md against a standalone node, strict databases and a ring.
+// Runs the commands of docs/operations/backup.md against a standalone node, strict databases and a ring.
 import { expect, it } from "vitest";
 import { blocksOf, PageShell } from "./page-shell.ts";
 import { requireProgram } from "./programs.ts";
 import { until } from "./until.ts";
 
-const commandsOf = (heading: string) => blocksOf("docs/backup.md", heading)[0]!.text;
+const commandsOf = (heading: string) => blocksOf("docs/operations/backup.md", heading)[0]!.text;
 
 /**
  * Starts the nodes of a section and waits until they are ready. Returns a function that stops them.
@@ -26,7 +26,7 @@ it.for([
   ["Standalone node", 1, "Point-in-time exports"],
   ["Strict databases", 3, "Online backup with an RDB export"],
   ["Ring", 3, "Exporting a ring"],
-] as const)("docs/backup.md: %s", async ([mode, size, exportSection], context) => {
+] as const)("docs/operations/backup.md: %s", async ([mode, size, exportSection], context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
   const send = (command: string) => shell.run(`redis-cli -p ${7000 + size} ${command}`);
   const expectOriginalData = async () => {

@@ -56,7 +56,8 @@ it("publishing replaces a section on the page that has its markers, and omits th
   const docs = pathToFileURL(`${testDirectory()}/`);
   const page = new URL("internals/benchmarks.md", docs);
   mkdirSync(new URL("internals", docs));
-  writeFileSync(new URL("performance.md", docs), "# Performance\n");
+  mkdirSync(new URL("reference", docs));
+  writeFileSync(new URL("reference/performance.md", docs), "# Performance\n");
   writeFileSync(
     page,
     "before\n<!-- measured by npm run bench: hop -->\nstale\n<!-- hop: end -->\n",

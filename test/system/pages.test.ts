@@ -24,9 +24,9 @@ it("README.md: a node answers redis-cli", async (context) => {
 it.for([
   ["README.md", "Ringlet"],
   ["README.md", "Import only the codec"],
-  ["docs/codec.md", "The codec"],
-  ["docs/codec.md", "Parsing a stream"],
-  ["docs/gossip.md", "Gossip and failure detection"],
+  ["docs/library/codec.md", "The codec"],
+  ["docs/library/codec.md", "Parsing a stream"],
+  ["docs/cluster/gossip.md", "Gossip and failure detection"],
 ] as const)("%s: the program below '%s' prints its comments", async ([page, heading], context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
   const { text } = blocksOf(page, heading).find(({ language }) => language === "js")!;
@@ -36,7 +36,7 @@ it.for([
 
 it.for([
   ["README.md", "A cluster on one machine"],
-  ["docs/cluster.md", "Try it on one machine"],
+  ["docs/cluster/ring.md", "Try it on one machine"],
 ] as const)("%s: %s", async ([page, heading], context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
   shell.set("PORT", String(await shell.port(8102)));
@@ -45,9 +45,9 @@ it.for([
   expect(await shell.session(session!.text)).toBe(session!.text);
 });
 
-it("docs/cluster.md: three members that are set up by hand find each other", async (context) => {
+it("docs/cluster/ring.md: three members that are set up by hand find each other", async (context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
-  const [setUp, status] = blocksOf("docs/cluster.md", "Assigning racks and tokens yourself");
+  const [setUp, status] = blocksOf("docs/cluster/ring.md", "Assigning racks and tokens yourself");
   const log = await shell.start(setUp!.text);
   await shell.listens(7201);
   let printed = "";
@@ -62,9 +62,9 @@ it("docs/cluster.md: three members that are set up by hand find each other", asy
   expect(await shell.run("redis-cli -p 7003 GET greeting")).toBe('"hello"\n');
 });
 
-it("docs/snapshots.md: a snapshot copies the data of one node to another", async (context) => {
+it("docs/reference/snapshots.md: a snapshot copies the data of one node to another", async (context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
-  const [setUp, copy] = blocksOf("docs/snapshots.md", "Native snapshots");
+  const [setUp, copy] = blocksOf("docs/reference/snapshots.md", "Native snapshots");
   await shell.start(setUp!.text);
   for (const port of [7001, 7002, 8105, 8106]) await shell.listens(port);
   await shell.run("redis-cli -p 7001 SET greeting hello");
@@ -72,13 +72,13 @@ it("docs/snapshots.md: a snapshot copies the data of one node to another", async
   expect(await shell.run("redis-cli -p 7002 GET greeting")).toBe('"hello"\n');
 });
 
-it("docs/from-redis.md: data moves from redis-server and back", async (context) => {
+it("docs/interop/from-redis.md: data moves from redis-server and back", async (context) => {
   requireProgram(context, "redis-server");
   const shell = new PageShell(requireProgram(context, "redis-cli"));
   await shell.start(`redis-server --bind 127.0.0.1 --save "" --port ${await shell.port(6379)}`);
   await shell.start("npx ringlet serve --listen 127.0.0.1:8102");
   for (const port of [6379, 8102]) await shell.listens(port);
-  const blocks = (heading: string) => blocksOf("docs/from-redis.md", heading)[0]!.text;
+  const blocks = (heading: string) => blocksOf("docs/interop/from-redis.md", heading)[0]!.text;
   const at = (port: number, command: string) => shell.run(`redis-cli -p ${port} ${command}`);
   await at(6379, "RPUSH 'a list' a b");
   await at(6379, "SET deleted 1");
@@ -98,10 +98,10 @@ it("docs/from-redis.md: data moves from redis-server and back", async (context) 
   expect(await shell.run("head -c 5 back.rdb")).toBe("REDIS");
 });
 
-it("docs/web.md: commands run over HTTP and WebSockets, and from an edge node", async (context) => {
+it("docs/edge/web.md: commands run over HTTP and WebSockets, and from an edge node", async (context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
   requireProgram(context, "curl");
-  const [setUp, session] = blocksOf("docs/web.md", "HTTP");
+  const [setUp, session] = blocksOf("docs/edge/web.md", "HTTP");
   shell.set("RINGLET_LISTEN", "127.0.0.1:0");
   await shell.start(setUp!.text);
   await shell.listens(8104);
@@ -109,16 +109,16 @@ it("docs/web.md: commands run over HTTP and WebSockets, and from an edge node", 
   await shell.run("echo silent > .curlrc");
   expect(await shell.session(session!.text)).toBe(session!.text);
 
-  const [client] = blocksOf("docs/web.md", "WebSockets");
+  const [client] = blocksOf("docs/edge/web.md", "WebSockets");
   expect(await shell.program(client!.text, "", "await client.close();")).toBe("2\n");
-  const [edge] = blocksOf("docs/web.md", "Edge nodes");
+  const [edge] = blocksOf("docs/edge/web.md", "Edge nodes");
   const printed = await shell.program(edge!.text, "", "await greetings.ready; await node.close();");
   expect(printed).toContain("online");
 });
 
-it("docs/map.md: the map example prints the documented result", async (context) => {
+it("docs/cluster/map.md: the map example prints the documented result", async (context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));
-  const [map] = blocksOf("docs/map.md", "The cluster-wide map");
+  const [map] = blocksOf("docs/cluster/map.md", "The cluster-wide map");
   const node = `import { createNode } from "ringlet/node";
     const node = await createNode({ listen: { host: "127.0.0.1", port: 0 } });`;
   const read = 'console.log(node.map.get("build"), node.map.get("leader")); await node.close();';

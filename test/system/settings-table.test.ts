@@ -112,7 +112,9 @@ describe("every setting", () => {
 
 describe("createNode()", () => {
   it("validates every option in the manual", async () => {
-    const rows = [...readFileSync("docs/settings.md", "utf8").matchAll(/^\| `.*?` \| `(\w+)`/gm)];
+    const rows = [
+      ...readFileSync("docs/reference/settings.md", "utf8").matchAll(/^\| `.*?` \| `(\w+)`/gm),
+    ];
     expect(rows.length).toBeGreaterThan(ROWS.length);
     for (const [, name] of rows) {
       await expect(createNode({ listen: false, [name!]: Symbol() })).rejects.toMatchObject({

@@ -3,7 +3,7 @@
 import { messageOf, RingletError } from "../../base/errors.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 
-/** An error that stops a migration or a replica. docs/snapshots.md lists the codes. */
+/** An error that stops a migration or a replica. docs/reference/snapshots.md lists the codes. */
 export class MigrationError extends RingletError {}
 
 /** The source cannot be reached, or has refused a command. Trying again may help. */

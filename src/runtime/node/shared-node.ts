@@ -65,7 +65,7 @@ async function start(options: CreateNodeOptions): Promise<Node> {
   }
   if ((await import("node:cluster")).default.isWorker) {
     process.emitWarning(
-      "sharedNode() was called in a node:cluster worker, so this worker has its own node and data. To share the data, start the node in the primary process and connect to its URL: see docs/bundlers.md.",
+      "sharedNode() was called in a node:cluster worker, so this worker has its own node and data. To share the data, start the node in the primary process and connect to its URL: see docs/library/bundlers.md.",
       { code: "RINGLET_CLUSTER_WORKER" },
     );
   }

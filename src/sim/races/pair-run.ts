@@ -177,7 +177,7 @@ class PairRun {
       if (serial.has(found)) return;
     }
     // A ring stores a tombstone for a DEL of a missing key, so that DEL aborts a transaction that
-    // watches the key, as docs/commands.md states. The outcome is then that of the DEL alone.
+    // watches the key, as docs/reference/commands.md states. The outcome is then that of the DEL alone.
     const del = indexOfDeleteUnderWatch(race);
     if (del !== undefined && firsts.includes(del)) {
       serial.add(await this.#serially(race, del, true));

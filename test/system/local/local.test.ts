@@ -153,7 +153,7 @@ it("the examples of the guide print the output in their comments", async (contex
   const upstash = fileURLToPath(new URL("../../../node_modules/@upstash", import.meta.url));
   symlinkSync(upstash, join(shell.folder, "node_modules/@upstash"));
   for (const heading of ["Getting started", "API", "Export and import"]) {
-    const { text } = blocksOf("docs/local.md", heading)[0]!;
+    const { text } = blocksOf("docs/edge/local.md", heading)[0]!;
     const lines = [...text.matchAll(/^console\.log.*; \/\/ (.*)$/gm)].map(([, line]) => line);
     expect((await shell.program(text)).trimEnd().split("\n")).toEqual(lines);
   }

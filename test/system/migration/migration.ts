@@ -71,7 +71,7 @@ const NOT_REPLICATED = /^XDELEX.*DELREF/;
 
 /**
  * Commands that make hash fields expire during a test. A target can differ from Valkey if such a
- * field is written again, as docs/snapshots.md describes.
+ * field is written again, as docs/reference/snapshots.md describes.
  */
 const SHORT_LIVED_FIELDS = /^H.*\$t/;
 

@@ -124,7 +124,10 @@ describe("HIGHLIGHT", () => {
   });
 
   it("is displayed safely by the function in the docs", async () => {
-    const page = readFileSync(new URL("../../../../docs/search-text.md", import.meta.url), "utf8");
+    const page = readFileSync(
+      new URL("../../../../docs/features/search-text.md", import.meta.url),
+      "utf8",
+    );
     const toHtml = new Function(`${/^function toHtml.*?^}/ms.exec(page)![0]}; return toHtml`)();
     const render = await withText("<b>x</b> <mark> 'fox' & <img src=\"x\">");
     const marker = crypto.randomUUID();
