@@ -32,6 +32,8 @@ export class SimDisk {
   #changes: NameChange[] = [];
   /** The capacity of the disk, in bytes. It can be changed during a run. */
   maxBytes = Number.POSITIVE_INFINITY;
+  /** Additional duration of each sync, in ms. It can be changed during a run. */
+  delayMs = 0;
   /** The number of the current power cycle. */
   #power = 1;
   /**
@@ -54,7 +56,8 @@ export class SimDisk {
       if (isAlive()) make();
     };
     const synced = async (what: string, make: () => void): Promise<void> => {
-      await new Promise<void>((done) => runtime.after(this.#random.between(0, SYNC_MS), done));
+      const ms = this.delayMs + this.#random.between(0, SYNC_MS);
+      await new Promise<void>((done) => runtime.after(ms, done));
       change(what, make);
       if (!isAlive()) await NEVER;
     };

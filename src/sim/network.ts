@@ -8,6 +8,7 @@ import type { ByteStream, Listener } from "../transport/stream.ts";
 import type { PeerAddress, Transport } from "../transport/transport.ts";
 import { Connection, type ConnectionNetwork, type Side } from "./network/connection.ts";
 import type { PathModel } from "./network/pipe.ts";
+import type { SharedLink } from "./network/shared-link.ts";
 import type { SimProcess } from "./process.ts";
 import type { Random } from "./random.ts";
 import type { World } from "./world.ts";
@@ -48,6 +49,9 @@ export class Network implements ConnectionNetwork {
   readonly #connections = new Set<Connection>();
   /** The blocked directions, as "from>to", with the number of active blocks for each. */
   readonly #blocked = new Map<string, number>();
+  /** The additional latency in ms and the shared link of each direction, keyed by "from>to". */
+  readonly #delays = new Map<string, number>();
+  readonly #links = new Map<string, SharedLink>();
   readonly #down = new Set<string>();
   readonly #refusing = new Set<string>();
   #nextPort = FIRST_FREE_PORT;
@@ -103,6 +107,17 @@ export class Network implements ConnectionNetwork {
     for (const connection of this.between(from, to)) connection.wake();
   }
 
+  /** Adds `byMs` to the latency from one host to another. A negative value takes it back. */
+  delay(from: string, to: string, byMs: number): void {
+    const direction = `${from}>${to}`;
+    this.#delays.set(direction, (this.#delays.get(direction) ?? 0) + byMs);
+  }
+
+  /** Sends all traffic from one host to another through `link`. */
+  route(from: string, to: string, link: SharedLink): void {
+    this.#links.set(`${from}>${to}`, link);
+  }
+
   /** Sets whether a host refuses new connections. */
   setRefusing(host: string, refusing: boolean): void {
     if (refusing) this.#refusing.add(host);
@@ -145,7 +160,11 @@ export class Network implements ConnectionNetwork {
   }
 
   path(from: string, to: string): PathModel {
-    return this.#options.path(from, to);
+    const path = this.#options.path(from, to);
+    if (this.#delays.size === 0 && this.#links.size === 0) return path;
+    const direction = `${from}>${to}`;
+    const latencyMs = path.latencyMs + (this.#delays.get(direction) ?? 0);
+    return { ...path, latencyMs, link: this.#links.get(direction) };
   }
 
   schedule(delayMs: number, what: string, task: () => void, owner?: SimProcess): Timer {

@@ -235,7 +235,8 @@ export class SimNode {
     const transport = sabotage?.transport?.(wired) ?? wired;
     const links = facts.webSockets === true ? overWebSockets(transport) : transport;
     const disk = this.disk?.lend(process, () => process.isAlive);
-    const persistence = this.#records && new DiskInTime(this.#records, process);
+    const persistence =
+      this.#records && new DiskInTime(this.#records, process, () => this.disk!.delayMs);
     const start = async () => {
       const node = new RingletNode({
         runtime: process,

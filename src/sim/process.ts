@@ -11,7 +11,7 @@ import { mix, type Random } from "./random.ts";
 export interface ProcessWorld {
   /** Simulated time since the start, in fractional ms. */
   readonly nowMs: number;
-  schedule(delayMs: number, what: string, task: () => void, owner: SimProcess): Timer;
+  schedule(delayMs: number, what: string, task: () => void, owner?: SimProcess): Timer;
   /** Requeues the events that were held while a process was paused. */
   release(held: readonly HeldEvent[]): void;
 }
@@ -111,6 +111,28 @@ export class SimProcess implements Runtime {
     const held = this.#held;
     this.#held = [];
     if (this.#alive) this.#world.release(held);
+  }
+
+  /**
+   * Lets the process run for only `share` of each period, as a processor quota does. Returns a
+   * function that lifts the limit.
+   */
+  throttle(share: number, periodMs = 100): () => void {
+    let timer: Timer;
+    const stop = () => {
+      if (!this.#alive) return;
+      this.pause();
+      timer = this.#world.schedule(periodMs * (1 - share), "quota renewed", run);
+    };
+    const run = () => {
+      this.resume();
+      timer = this.#world.schedule(periodMs * share, "quota used", stop);
+    };
+    run();
+    return () => {
+      timer.cancel();
+      this.resume();
+    };
   }
 
   /** Stores an event that became due while the process was paused. */

@@ -13,11 +13,14 @@ const DISK_MS = [0.1, 5] as const;
 export class DiskInTime implements Persistence {
   readonly #held: MemoryPersistence;
   readonly #process: SimProcess;
+  readonly #delayMs: () => number;
   #freeAt = 0;
 
-  constructor(held: MemoryPersistence, process: SimProcess) {
+  /** `delayMs` returns the additional duration of an operation. */
+  constructor(held: MemoryPersistence, process: SimProcess, delayMs = () => 0) {
     this.#held = held;
     this.#process = process;
+    this.#delayMs = delayMs;
   }
 
   get(key: Uint8Array): Promise<Uint8Array | undefined> {
@@ -49,6 +52,7 @@ export class DiskInTime implements Persistence {
     const [least, most] = DISK_MS;
     const draw = this.#process.randomBytes(1)[0]! / 255;
     this.#freeAt = Math.max(now, this.#freeAt) + least + draw * draw * draw * (most - least);
+    this.#freeAt += this.#delayMs();
     return new Promise((resolve) => this.#process.after(this.#freeAt - now, resolve));
   }
 }

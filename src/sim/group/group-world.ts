@@ -171,7 +171,7 @@ export class GroupWorld {
 
   carry(from: GroupNode, to: string, group: string, packet: Uint8Array): void {
     const receiver = this.nodes.find(({ name }) => name === to);
-    if (receiver === undefined || !this.isLinked(from, receiver)) return;
+    if (receiver === undefined || !this.isLinked(from, receiver) || receiver.isSendOnly) return;
     if (this.#random.chance(this.#loss)) {
       // A real link loses data only when it closes.
       from.linkChanged(receiver, false);
@@ -181,8 +181,9 @@ export class GroupWorld {
     }
     const bytes = packet.slice();
     const link = from.linkTo(receiver);
+    const latencyMs = this.#random.between(0.1, 2) + from.networkDelayMs + receiver.networkDelayMs;
     // Packets on a link arrive in order.
-    link.busyUntil = Math.max(link.busyUntil, this.world.nowMs + this.#random.between(0.1, 2));
+    link.busyUntil = Math.max(link.busyUntil, this.world.nowMs + latencyMs);
     const arrives = link.busyUntil - this.world.nowMs;
     const { process, life } = receiver;
     this.world.schedule(
@@ -239,6 +240,12 @@ export class GroupNode implements GroupLinks {
   #group: Group | undefined;
   /** Number of times that the node has started. */
   life = 0;
+  /** Additional latency of each packet to or from this node, in ms. */
+  networkDelayMs = 0;
+  /** Additional duration of each disk operation, in ms. */
+  diskDelayMs = 0;
+  /** True if packets to this node are lost, while its links stay up. */
+  isSendOnly = false;
   /** Resolves when the current process stops. */
   gone: Promise<void> = Promise.resolve();
 
@@ -297,7 +304,9 @@ export class GroupNode implements GroupLinks {
       who: who === undefined ? whoNow(new GroupDefinition(), places, settings) : () => who,
       log: logOf?.(this.name) ?? SILENT,
       settings,
-      persistence: durable ? new DiskInTime(this.#disk, process) : undefined,
+      persistence: durable
+        ? new DiskInTime(this.#disk, process, () => this.diskDelayMs)
+        : undefined,
     };
     this.#group = host === undefined ? new Group(parts) : undefined;
     const hosted = this.#group ?? host!(parts);

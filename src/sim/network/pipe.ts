@@ -7,6 +7,7 @@
  */
 import type { Timer } from "../../base/runtime.ts";
 import type { Random } from "../random.ts";
+import type { SharedLink } from "./shared-link.ts";
 
 /** The model of one direction between two hosts. Times are in ms. */
 export interface PathModel {
@@ -25,6 +26,8 @@ export interface PathModel {
   readonly windowBytes: number;
   /** Probability that a segment is split at a random byte even though the window has space. */
   readonly cutChance: number;
+  /** The link that this direction shares with others, if any. */
+  readonly link?: SharedLink | undefined;
 }
 
 /** The environment of a pipe: the network, the sender and the receiver. */
@@ -208,8 +211,9 @@ export class Pipe {
     const { nowMs, random, path } = this.#around;
     let latency = path.latencyMs + random.exponential(path.jitterMs);
     if (random.chance(path.tailChance)) latency += random.exponential(path.tailMs);
+    const sentMs = path.link?.enqueue(nowMs, bytes.length) ?? nowMs;
     const arrivalMs =
-      Math.max(this.#lastArrivalMs, nowMs + latency) + bytes.length / path.bandwidth;
+      Math.max(this.#lastArrivalMs, sentMs + latency) + bytes.length / path.bandwidth;
     this.#lastArrivalMs = arrivalMs;
     this.#segments.push({ arrivalMs, kind, bytes });
     if (this.#segments.length === 1) this.wake(arrivalMs - nowMs);
@@ -271,6 +275,8 @@ export class Pipe {
 
   #deliver(bytes: Uint8Array): void {
     this.#travellingBytes -= bytes.length;
+    const { link } = this.#around.path;
+    if (link !== undefined) link.bytes += bytes.length;
     this.#around.received(bytes);
     // The bytes were valid only during received(). Overwrite them to expose any later use.
     bytes.fill(POISON);
