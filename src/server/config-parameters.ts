@@ -19,7 +19,7 @@ export interface Parameter {
   readonly subject: string;
   read(settings: Settings): string;
   /** Returns the settings that the value `text` changes. Throws SettingError or FixedParameter. */
-  parse(text: string): Partial<SettingValues>;
+  parse(text: string, settings: Settings): Partial<SettingValues>;
   /** Returns a warning to log when the parameter is set to `text`, if any. */
   warning?(text: string): string | undefined;
   /** Applies a valid value that is not stored in the settings. */
@@ -38,7 +38,7 @@ export function fixedParameter(name: string, value: string, why: string): Parame
     subject: name,
     read: () => value,
     parse: (text) => {
-      if (text !== value) throw new FixedParameter(why);
+      if (text.toLowerCase() !== value) throw new FixedParameter(why);
       return {};
     },
   };
@@ -118,9 +118,9 @@ function settingParameter(setting: SettingName): Parameter {
 const APPEND_ONLY: Parameter = {
   subject: "appendonly",
   read: (settings) => (settings.get("dataFolder") === "" ? "no" : "yes"),
-  parse: (text) => {
-    if (text !== "no") throw new FixedParameter(DATA_FLAG);
-    return { dataFolder: "" };
+  parse: (text, settings) => {
+    if (text.toLowerCase() !== APPEND_ONLY.read(settings)) throw new FixedParameter(DATA_FLAG);
+    return {};
   },
 };
 

@@ -24,6 +24,12 @@ function write(name: string, text: string, dir = testDirectory()): string {
 const textOf = (path: string) => readFileSync(path, "latin1");
 const PASSWORD = "* a\"b\\x41 #c\nport 1\r'é\u2028: {$&}";
 
+it("CONFIG SET appendonly accepts the value that is in effect, and explains any other", async () => {
+  const { send } = connect(await startOne({ data: testDirectory() }));
+  expect(await send("CONFIG SET appendonly YES")).toBe("OK");
+  expect(await send("CONFIG SET appendonly no")).toMatch(/configured at startup with --data/);
+});
+
 describe("CONFIG REWRITE", () => {
   it("edits only the changed lines of a redis.conf, and follows a symbolic link", async () => {
     const dir = testDirectory();

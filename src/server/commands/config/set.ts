@@ -30,7 +30,7 @@ export const set: SessionCommand = subcommand(
     for (const [i, parameter] of parameters) {
       changes = {
         ...changes,
-        ...explained(args.text(i), () => parameter.parse(textAfter(call, i))),
+        ...explained(args.text(i), () => parameter.parse(textAfter(call, i), host.settings)),
       };
     }
     const { keyspaceEvents = "" } = changes;
