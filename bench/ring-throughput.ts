@@ -149,7 +149,7 @@ function publishedRow(level: string, load: CellLoad, comparison: Comparison | un
 }
 
 function publishedOf(rows: readonly string[][], { flags, repetitions }: BenchOptions): Published {
-  const method = `The ring has three members in three racks, and all clients connect to one member. The redis-server has no replicas. The [first table](#performance) has the other results for 3-byte values. After each row, the benchmark checks that the replicas are equal. Medians of ${repetitions} runs.`;
+  const method = `The ring has three members in three racks, and all clients connect to one member. The redis-server has no replicas. The [overview](../reference/performance.md) has the other results for 3-byte values. After each row, the benchmark checks that the replicas are equal. Medians of ${repetitions} runs.`;
   const table = plainTable(PUBLISHED_COLUMNS, rows);
   return { name: "ring", text: `${measuredBy("ring", flags)}${method}\n\n${table}` };
 }

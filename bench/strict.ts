@@ -73,7 +73,7 @@ export async function strictBench(
   }
 }
 
-/** Builds the section of docs/reference/performance.md, with one row per command. */
+/** Builds the section of docs/internals/benchmarks.md, with one row per command. */
 function publishedOf(
   { pipelines, repetitions, flags }: BenchOptions,
   inMemory: BenchTable,
@@ -87,7 +87,7 @@ function publishedOf(
       const line = lines.get(name) ?? [name];
       const isRepeated = isInOverview(name, pipelines[(line.length - 1) / 2]!);
       const cells = isRepeated
-        ? ["[first table](#performance)", ""]
+        ? ["[overview](../reference/performance.md)", ""]
         : [`${ofRedis} / ${strict}`, ratios];
       lines.set(name, [...line, ...cells]);
     }

@@ -184,7 +184,7 @@ export async function typesBench(
   };
 }
 
-/** Builds the section of docs/reference/performance.md. */
+/** Builds the section of docs/internals/benchmarks.md. */
 function publishedOf(
   peer: string,
   { flags, pipelines, repetitions }: BenchOptions,

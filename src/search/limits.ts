@@ -1,4 +1,4 @@
-// The limits of indexes and queries. docs/features/search.md lists them.
+// The limits of indexes and queries. docs/reference/search.md lists them.
 
 /** The maximum total length of the names, paths, prefixes and stop words of an index. */
 export const MAX_DEFINITION_BYTES = 256 * 1024;

@@ -26,6 +26,8 @@ it.for([
   ["README.md", "Import only the codec"],
   ["docs/library/codec.md", "The codec"],
   ["docs/library/codec.md", "Parsing a stream"],
+  ["docs/library/capabilities.md", "Capabilities"],
+  ["docs/library/collections.md", "Replicated collections"],
   ["docs/cluster/gossip.md", "Gossip and failure detection"],
 ] as const)("%s: the program below '%s' prints its comments", async ([page, heading], context) => {
   const shell = new PageShell(requireProgram(context, "redis-cli"));

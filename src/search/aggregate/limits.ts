@@ -1,4 +1,4 @@
-// The limits of aggregations. docs/features/search.md lists them.
+// The limits of aggregations. docs/reference/search.md lists them.
 
 /** The maximum number of operands, operators and parentheses in an expression. */
 export const MAX_EXPRESSION_TOKENS = 4096;
