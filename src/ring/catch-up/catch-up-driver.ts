@@ -234,6 +234,11 @@ export class CatchingUp {
     this.#catchUp.mayLackOf(writer, state === undefined ? sinceStart : this.#upTo(state), [holder]);
   }
 
+  /** Returns true if a copy from a member is in progress or due. */
+  isCopyingFrom({ index }: Member): boolean {
+    return this.#catchUp.awaitsCopyFrom(index);
+  }
+
   /** Starts all scheduled copies, and returns true until those from a member are complete. */
   awaitsCopyFrom({ index }: Member): boolean {
     this.#beginDeferred();
