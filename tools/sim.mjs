@@ -13,7 +13,7 @@ import { nodeLinkCrypto } from "../dist/runtime/node/cluster/link-crypto.js";
 import { loadCodec } from "../dist/runtime/node/codec.js";
 import { eventLoopTurns } from "../dist/runtime/node/turns.js";
 import { loadKernel, loadTypes } from "../dist/runtime/node/wasm/kernel.js";
-import { nodeScripts } from "../dist/runtime/node/wasm/lua.js";
+import { loadLua, nodeScripts } from "../dist/runtime/node/wasm/lua.js";
 import {
   describeRun,
   drawShortPlan,
@@ -23,6 +23,7 @@ import {
   runPairs,
   runSimulation,
   SABOTAGES,
+  SCENARIOS,
   Sometimes,
   shrinkFaults,
   TYPED_SITUATIONS,
@@ -64,6 +65,9 @@ const HELP = `npm run sim -- [options]
   --types           use short runs of the workload on all types
   --role NAME       like --types, but only with keys of this role; can be repeated:
                     ${Object.keys(ROLES).join(", ")}
+  --degraded        use runs with slow members and faults of datacenters, and check progress and traffic
+  --scenario NAME   like --degraded, but only with this scenario; can be repeated:
+                    ${Object.keys(SCENARIOS).join(", ")}
   --pairs           race pairs of writes on a healthy ring, and compare with a standalone node
   --command NAME    like --pairs, but only with this command; can be repeated
   --linearizable    check the histories of a healthy ring. The seed selects 3 or 6 members and the level
@@ -89,6 +93,8 @@ const { values } = parseArgs({
     short: { type: "boolean", default: false },
     types: { type: "boolean", default: false },
     role: { type: "string", multiple: true },
+    degraded: { type: "boolean", default: false },
+    scenario: { type: "string", multiple: true },
     pairs: { type: "boolean", default: false },
     command: { type: "string", multiple: true },
     linearizable: { type: "boolean", default: false },
@@ -107,14 +113,16 @@ if (values.help) {
   console.log(HELP);
   process.exit(0);
 }
-for (const role of values.role ?? []) {
-  if (role in ROLES) continue;
-  console.error(`sim: unknown role ${role}\n${HELP}`);
+for (const [flag, known] of Object.entries({ role: ROLES, scenario: SCENARIOS })) {
+  const unknown = values[flag]?.find((name) => !Object.hasOwn(known, name));
+  if (unknown === undefined) continue;
+  console.error(`sim: unknown ${flag} ${unknown}\n${HELP}`);
   process.exit(2);
 }
 
 const expected = values.types ? TYPED_SITUATIONS : EXPECTED_SITUATIONS;
 const isRacing = values.pairs || values.linearizable || values.command !== undefined;
+const isDegraded = values.degraded || values.scenario !== undefined;
 const ringFormat = values["ring-format"] && Number(values["ring-format"]);
 const kernels = [];
 const platform = {
@@ -123,6 +131,7 @@ const platform = {
   codec: loadCodec(),
   crypto: nodeLinkCrypto,
   scripts: nodeScripts,
+  strict: { makeKernel: loadTypes, lua: loadLua },
 };
 const settle = eventLoopTurns();
 const rejections = [];
@@ -190,7 +199,7 @@ function* starts() {
   for (let i = 0; i < count; i++) {
     const seed = i === 0 ? values.seed : String(Number(values.seed) + i);
     yield plainRun(seed);
-    if (count === 1 || isFocused || isRacing || ringFormat) continue;
+    if (count === 1 || isFocused || isRacing || isDegraded || ringFormat) continue;
     if (i % CHANGES_EVERY === 0) {
       yield { seed, focus: { changes: true }, again: `--seed ${seed} --runs 1 --changes` };
     }
@@ -222,6 +231,7 @@ async function run({ seed, plan: saved, focus }, faults) {
   if (values.sabotage !== undefined) options.sabotage = sabotage(values.sabotage);
   if (values.focus !== undefined) options.focus = sabotage(values.focus).focus;
   if (values.types || values.role) options.focus = { roles: values.role ?? [] };
+  if (isDegraded) options.focus = { scenarios: values.scenario ?? [] };
   if (values.changes) options.focus = { ...options.focus, changes: true };
   if (ringFormat) options.focus = { ...(options.focus ?? options.sabotage?.focus), ringFormat };
   if (values.duration !== undefined) options.durationMs = Number(values.duration);
@@ -295,10 +305,11 @@ function printCommand(start) {
     (name) => values[name] !== undefined,
   );
   const others = options.map((name) => ` --${name} ${JSON.stringify(values[name])}`).join("");
-  const flags = ["changes", "short", "types", "pairs", "linearizable"]
+  const flags = ["changes", "short", "types", "degraded", "pairs", "linearizable"]
     .filter((name) => values[name])
     .map((name) => ` --${name}`);
   flags.push(...(values.role ?? []).map((role) => ` --role ${role}`));
+  flags.push(...(values.scenario ?? []).map((name) => ` --scenario ${name}`));
   flags.push(...(values.command ?? []).map((name) => ` --command ${JSON.stringify(name)}`));
   console.log(
     `to reproduce: npm run sim -- ${start.again}${others}${flags.join("")}   (commit ${commit()})`,

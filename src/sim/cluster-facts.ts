@@ -26,6 +26,8 @@ export interface SimPlatform {
   readonly crypto: LinkCrypto;
   /** Creates the scripting engine of a node. Without it, clients send no scripts. */
   readonly scripts?: MakeScripts | undefined;
+  /** Required for plans with strict databases. */
+  readonly strict?: Pick<OpeningParts, "makeKernel" | "lua"> | undefined;
 }
 
 /**

@@ -30,6 +30,8 @@ export interface ClientPlan {
  * after a later version generates a different plan from the same seed.
  */
 export interface RunPlan {
+  /** The scenario of a run with a degraded cluster, which also checks progress and traffic. */
+  readonly scenario?: string;
   readonly places: readonly NodePlace[];
   readonly cluster: Pick<ClusterOptions, "hash" | "hashTag" | "distribution" | "secret">;
   readonly settings: Partial<SettingValues>;
@@ -86,6 +88,8 @@ export interface Focus {
    * every role.
    */
   readonly roles?: readonly Role[];
+  /** Selects these scenarios of degraded-plan.ts. An empty list allows every scenario. */
+  readonly scenarios?: readonly string[];
   /** The number of racks in each datacenter. */
   readonly shape?: Readonly<Record<string, number>>;
   /** If true, each rack has two nodes that split its keys. */

@@ -14,7 +14,7 @@ export function describeRun(report: RunReport): string {
   const { problems, faults, plan, operations } = report;
   const answered = operations.filter(({ outcome }) => outcome === "ok").length;
   return [
-    `seed ${report.seed}: ${problems.length} problems, hash ${report.hash}, ${report.events} events, ${(report.virtualMs / 1000).toFixed(1)} s, ${answered} of ${operations.length} requests answered`,
+    `seed ${report.seed}${plan.scenario ? ` (${plan.scenario})` : ""}: ${problems.length} problems, hash ${report.hash}, ${report.events} events, ${(report.virtualMs / 1000).toFixed(1)} s, ${answered} of ${operations.length} requests answered`,
     `nodes: ${plan.places.map(({ host, datacenter, rack }) => `${host} ${datacenter}/${rack}`).join(", ")}`,
     `settings: ${JSON.stringify(plan.settings)} ${JSON.stringify({ ...plan.cluster, secret: undefined })}${plan.webSockets === true ? ", over WebSockets" : ""}`,
     ...problems.slice(0, MOST_PROBLEMS).map(({ checker, text }) => `  ${checker}: ${short(text)}`),

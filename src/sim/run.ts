@@ -7,6 +7,7 @@ import { fromLatin1 } from "../base/latin1.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import { beatOf } from "../link/beat.ts";
 import { RING_COUNTER } from "../store/kernel/kernel-ring.ts";
+import { openStrict } from "../strict/open.ts";
 import type { Transport } from "../transport/transport.ts";
 import { askNode } from "./audit.ts";
 import { checkDeadlines } from "./checkers/deadlines.ts";
@@ -22,8 +23,17 @@ import { checkReplyOrder } from "./checkers/reply-order.ts";
 import { stepsOf } from "./checkers/types/steps.ts";
 import { SimClient } from "./client/client.ts";
 import { isError, type Reply } from "./client/replies.ts";
-import { type NodePlace, SimCluster, type SimPlatform, targetAt } from "./cluster.ts";
+import {
+  type ClusterFacts,
+  type NodePlace,
+  SimCluster,
+  type SimPlatform,
+  targetAt,
+} from "./cluster.ts";
+import { drawDegradedPlan } from "./degraded-plan.ts";
+import { checkDegraded } from "./degraded-run.ts";
 import { MemberChanges } from "./faults/changes.ts";
+import { linkAllDatacenters } from "./faults/degrade.ts";
 import type { Fault } from "./faults/fault.ts";
 import { FaultInjector } from "./faults/injector.ts";
 import { countErrors, countFlushes, History, isAboutData, type Operation } from "./history.ts";
@@ -77,6 +87,8 @@ export interface RunReport {
 /** Time allowed for the cluster to start, and to recover and converge after healing, in ms. */
 const COME_UP_MS = 30_000;
 const HEAL_MS = 60_000;
+/** Time for the first election and the switch of formats, before latency is measured, in ms. */
+const WARM_UP_MS = 4000;
 /** Polling interval for those conditions, in ms. */
 const LOOK_MS = 250;
 /**
@@ -105,8 +117,14 @@ export async function runSimulation(options: RunOptions): Promise<RunReport> {
 function planOf(options: RunOptions): RunPlan {
   const { plan, seed, focus, platform } = options;
   if (plan !== undefined) return plan;
+  if (focus?.scenarios !== undefined) return drawDegradedPlan(seed, focus);
   if (focus?.roles === undefined) return drawPlan(seed, options);
   return drawTypedPlan(seed, focus, platform.scripts !== undefined);
+}
+
+function strictServices({ strict }: SimPlatform): NonNullable<ClusterFacts["services"]> {
+  if (strict === undefined) throw new Error("a plan with strict databases needs platform.strict");
+  return (node, disk) => ({ strict: openStrict({ node, disk, ...strict }) });
 }
 
 class Run {
@@ -147,6 +165,7 @@ class Run {
       ringFormat,
       sabotage,
       areChanging,
+      ...(settings.strictDatabases && { services: strictServices(platform) }),
     };
     this.#cluster = new SimCluster(this.#world, this.#network, platform, facts);
     this.#cluster.beforeEnd = (node) => countSituations(node, this.#world.sometimes);
@@ -170,9 +189,12 @@ class Run {
       this.#report("liveness", `the cluster did not come up in ${2 * COME_UP_MS} ms`);
       return this.#finish(undefined);
     }
+    const isDegraded = this.#plan.scenario !== undefined;
+    if (isDegraded) await world.advance(WARM_UP_MS);
+    const links = isDegraded ? linkAllDatacenters(cluster) : [];
     this.#clients = this.#plan.clients.map((_, index) => this.#client(index));
     const { mayLoseMajority, durationMs } = this.#plan;
-    const injector = new FaultInjector(cluster, this.#clients, { mayLoseMajority });
+    const injector = new FaultInjector(cluster, this.#clients, { mayLoseMajority, links });
     const beginMs = world.nowMs;
     injector.begin(this.#faults);
     const changes = new MemberChanges(cluster, this.#plan.changes ?? []);
@@ -220,6 +242,12 @@ class Run {
       const skewMs = skewOf(this.#plan, this.#faults);
       if (isWhole)
         this.#problems.push(...(await auditTypes(cluster, this.#auditor(), steps, skewMs)));
+    }
+    if (isDegraded) {
+      const plan = { ...this.#plan, faults: this.#faults };
+      const bytes = links.reduce((sum, link) => sum + link.bytes, 0);
+      const measured = { beginMs, endMs: world.nowMs, bytes };
+      this.#problems.push(...checkDegraded(this.#history.operations, plan, measured));
     }
     const final = isWhole && differences.length === 0 ? await this.#audit() : undefined;
     return this.#finish(final, injector);

@@ -12,6 +12,7 @@ export { checkPipelines } from "./checkers/pipelines.ts";
 export type { Problem } from "./checkers/problem.ts";
 export type { ClusterFacts, NodePlace, NodeSabotage, SimPlatform } from "./cluster.ts";
 export { places, SimCluster, SimNode } from "./cluster.ts";
+export { SCENARIOS } from "./degraded-plan.ts";
 export type { Fault } from "./faults/fault.ts";
 export { describeFault } from "./faults/fault.ts";
 export { type GroupRunOptions, type GroupRunReport, runGroup } from "./group/group-run.ts";

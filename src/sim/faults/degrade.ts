@@ -4,11 +4,39 @@
  */
 import type { SimCluster, SimNode } from "../cluster.ts";
 import { SharedLink } from "../network/shared-link.ts";
+import type { Degradation } from "./fault.ts";
 
 /** Ends a fault. It must be called at most once. */
 export type Undo = () => void;
 
 type Direction = readonly [from: string, to: string];
+
+/** Injects a fault of a plan. `links` are the links between the datacenters. */
+export function degrade(
+  cluster: SimCluster,
+  links: readonly SharedLink[],
+  fault: Degradation,
+): Undo {
+  switch (fault.kind) {
+    case "slow-network":
+      return slowNetwork(cluster, cluster.node(fault.node), fault.byMs);
+    case "slow-processor":
+      return slowProcessor(cluster.node(fault.node), fault.share, fault.periodMs);
+    case "slow-disk":
+      return slowDisk(cluster.node(fault.node), fault.byMs);
+    case "send-only":
+      return sendOnly(cluster, cluster.node(fault.node));
+    case "clock-shift":
+      return jumpClocks(cluster, fault.datacenter, fault.byMs);
+    case "datacenter-cut":
+      return cutDatacenter(cluster, fault.datacenter);
+    case "narrow-link":
+      for (const link of links) link.bytesPerSecond = fault.bytesPerSecond;
+      return () => {
+        for (const link of links) link.bytesPerSecond = Number.POSITIVE_INFINITY;
+      };
+  }
+}
 
 /** Delays the traffic between a member and all other members by `ms` each way. */
 export function slowNetwork(cluster: SimCluster, node: SimNode, ms: number): Undo {
@@ -64,6 +92,14 @@ export function linkDatacenters(cluster: SimCluster, from: string, to: string): 
     cluster.network.route(...direction, link);
   }
   return link;
+}
+
+/** Calls linkDatacenters() for both directions between all datacenters. */
+export function linkAllDatacenters(cluster: SimCluster): SharedLink[] {
+  const names = [...new Set(cluster.nodes.map(({ place }) => place.datacenter))];
+  return names.flatMap((from) =>
+    names.filter((to) => to !== from).map((to) => linkDatacenters(cluster, from, to)),
+  );
 }
 
 function block({ network }: SimCluster, blocked: readonly Direction[]): Undo {

@@ -88,7 +88,19 @@ export interface RefuseFault extends PassingFault {
   readonly node: string;
 }
 
+/** Leaves every member running, but impairs a member or a datacenter. See degrade.ts. */
+export type Degradation = PassingFault &
+  Readonly<
+    | { kind: "slow-network" | "slow-disk"; node: string; byMs: number }
+    | { kind: "slow-processor"; node: string; share: number; periodMs: number }
+    | { kind: "send-only"; node: string }
+    | { kind: "clock-shift"; datacenter: string; byMs: number }
+    | { kind: "datacenter-cut"; datacenter: string }
+    | { kind: "narrow-link"; bytesPerSecond: number }
+  >;
+
 export type Fault =
+  | Degradation
   | CutFault
   | ClientCutFault
   | StallFault
@@ -100,7 +112,8 @@ export type Fault =
   | ClockCorrectFault
   | RefuseFault;
 
-export type FaultKind = Fault["kind"];
+/** The kinds of faults that draw.ts mixes at random. */
+export type FaultKind = Exclude<Fault, Degradation>["kind"];
 
 /** Formats a fault as one line of text. */
 export function describeFault(fault: Fault): string {

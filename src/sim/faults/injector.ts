@@ -2,7 +2,9 @@
 import type { SimClient } from "../client/client.ts";
 import type { SimCluster, SimNode } from "../cluster.ts";
 import type { Connection } from "../network/connection.ts";
+import type { SharedLink } from "../network/shared-link.ts";
 import type { Random } from "../random.ts";
+import { degrade } from "./degrade.ts";
 import type { CrashFault, Fault } from "./fault.ts";
 
 /** A fault that was not injected because it would have lost data that the run must preserve. */
@@ -22,6 +24,7 @@ export class FaultInjector {
   readonly #clients: readonly SimClient[];
   readonly #undo = new Set<() => void>();
   readonly #mayLoseMajority: boolean;
+  readonly #links: readonly SharedLink[];
   readonly #random: Random;
   readonly skipped: SkippedFault[] = [];
   /** The times at which a datacenter lost the data of a majority of its replicas. */
@@ -30,17 +33,18 @@ export class FaultInjector {
 
   /**
    * If `mayLoseMajority` is true, a node may crash even while other nodes in its datacenter have
-   * not recovered their data.
+   * not recovered their data. `links` are the links between datacenters that a fault can narrow.
    */
   constructor(
     cluster: SimCluster,
     clients: readonly SimClient[],
-    options: { readonly mayLoseMajority: boolean },
+    options: { readonly mayLoseMajority: boolean; readonly links?: readonly SharedLink[] },
   ) {
     this.#cluster = cluster;
     this.#clients = clients;
     this.#random = cluster.world.random.fork("changes of disks");
     this.#mayLoseMajority = options.mayLoseMajority;
+    this.#links = options.links ?? [];
   }
 
   /** Schedules the faults, relative to the current time. */
@@ -117,6 +121,8 @@ export class FaultInjector {
         network.setRefusing(fault.node, true);
         this.#after(fault.forMs, () => network.setRefusing(fault.node, false));
         break;
+      default:
+        this.#after(fault.forMs, degrade(this.#cluster, this.#links, fault));
     }
     hit(`fault: ${fault.kind}`);
   }
@@ -243,14 +249,7 @@ function touchedNodes(fault: Fault, nodes: readonly SimNode[]): ReadonlySet<stri
       return new Set([fault.from, fault.to]);
     case "partition":
       return new Set(fault.blocked.flat());
-    case "client-cut":
-      return new Set(nodes.map((node) => node.host));
-    case "pause":
-    case "crash":
-    case "clock-jump":
-    case "clock-drift":
-    case "clock-correct":
-    case "refuse":
-      return new Set([fault.node]);
+    default:
+      return new Set("node" in fault ? [fault.node] : nodes.map((node) => node.host));
   }
 }

@@ -2,7 +2,8 @@
 
 import { nodeLinkCrypto } from "../../../src/runtime/node/cluster/link-crypto.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
-import { nodeScripts } from "../../../src/runtime/node/wasm/lua.ts";
+import { loadTypes } from "../../../src/runtime/node/wasm/kernel.ts";
+import { loadLua, nodeScripts } from "../../../src/runtime/node/wasm/lua.ts";
 import type { SimPlatform } from "../../../src/sim/cluster.ts";
 import type { KernelExports } from "../../../src/store/kernel/kernel.ts";
 import { openKernel } from "../store/store-under-test.ts";
@@ -18,5 +19,6 @@ export function platformUnderTest(): SimPlatform {
     codec: loadCodec(),
     crypto: nodeLinkCrypto,
     scripts: nodeScripts,
+    strict: { makeKernel: loadTypes, lua: loadLua },
   };
 }
