@@ -80,6 +80,8 @@ export interface MemberOwner {
   append(batch: Uint8Array, from: NodeId): void;
   /** See ReceivedParts.written. */
   written?(entry: WrittenEntry): void;
+  /** Called after a hello from another node. */
+  greeted?(node: string): void;
   /** See ReceivedParts.isOutdated. If omitted, no node is outdated. */
   isOutdated?(node: string): boolean;
   /**
@@ -174,7 +176,10 @@ export class OwnMember {
       append: (batch, from) => owner.append(batch, from),
       written: (entry) => owner.written?.(entry),
       isOutdated: (node) => owner.isOutdated?.(node) === true,
-      begin: () => this.#beginOrFail(),
+      greeted: (node) => {
+        owner.greeted?.(node);
+        this.#beginOrFail();
+      },
     });
   }
 

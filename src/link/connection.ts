@@ -12,6 +12,8 @@ import { afterTurns } from "./timeout-factor.ts";
 /** The reason that a connection ended before it became a session. */
 export type ConnectionFailure =
   | Exclude<HandshakeEnd, { kind: "proven" }>
+  /** The peer sent no advertisement in time. It may only be slow. */
+  | { readonly kind: "silent" }
   /** The handshake took longer than handshakeTimeoutMs. */
   | { readonly kind: "timeout" }
   /** The stream was closed or failed. */
@@ -60,7 +62,7 @@ export class Connection implements StreamHandler {
     this.stream = stream;
     this.#timers = [
       afterTurns(runtime, timeoutFactor * limits.advertisementTimeoutMs, () => {
-        if (!handshake.hasAdvertisement) this.#end({ kind: "dnode" });
+        if (!handshake.hasAdvertisement) this.#end({ kind: "silent" });
       }),
       afterTurns(runtime, timeoutFactor * limits.handshakeTimeoutMs, () =>
         this.#fail({ kind: "timeout" }),
@@ -128,7 +130,7 @@ export class Connection implements StreamHandler {
 
   #end(end: Exclude<ConnectionFailure, { kind: "timeout" | "lost" }>): void {
     if (this.#isDone) return;
-    if (end.kind === "dnode") this.#dnode = this.#options.dnode?.(this);
+    if (end.kind === "dnode" || end.kind === "silent") this.#dnode = this.#options.dnode?.(this);
     if (this.#dnode === undefined) {
       this.#fail(end);
       return;

@@ -13,13 +13,8 @@ export interface FailureWords {
   readonly message: string;
 }
 
-export type LinkFailure =
-  | ConnectionFailure
-  /** A dialled peer sent nothing at all, not even a reply to a dnode PING. */
-  | { readonly kind: "silent" };
-
 /** Increments the counters for a failure. */
-export function countFailure(counters: LinkCounters, failure: LinkFailure): void {
+export function countFailure(counters: LinkCounters, failure: ConnectionFailure): void {
   switch (failure.kind) {
     case "refusing":
       countOne(counters.refusals, failure.refusal.code);
@@ -52,7 +47,7 @@ export function countFailure(counters: LinkCounters, failure: LinkFailure): void
  * connections that only checked whether the port is open.
  */
 export function describeFailure(
-  failure: LinkFailure,
+  failure: ConnectionFailure,
   at: string,
   isDialled: boolean,
 ): FailureWords | undefined {
@@ -83,7 +78,7 @@ export function describeFailure(
     case "silent":
       return words(
         "SILENT",
-        `Closed the connection with ${at} (SILENT): the other side accepted it and sent nothing. The process there is paused, overloaded, or not a node.`,
+        `Closed the connection with ${at} (SILENT): the other side ${isDialled ? "accepted" : "opened"} it and sent nothing. The process there is paused, overloaded, or not a node.`,
       );
     case "broken":
       return words(failure.reason, `Closed the connection with ${at}: ${failure.reason}.`);

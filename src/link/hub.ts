@@ -405,8 +405,7 @@ export class LinkHub {
     const host = hostOf(remoteAddress);
     if (dialled !== undefined) {
       dialled.isDialling = false;
-      // A peer that has sent nothing yet looks like a dnode peer, but may only be slow.
-      if (failure.kind === "timeout" || failure.kind === "dnode") {
+      if (failure.kind === "timeout" || failure.kind === "silent") {
         dialled.timeoutFactor = longerTimeoutFactor(dialled.timeoutFactor);
       }
       this.#failed(dialled, describeFailure(failure, remoteAddress, true));

@@ -172,6 +172,7 @@ export class StrictMember {
           if (raft !== undefined && this.#append(raft, batch)) raft.hurry(from);
         },
         written: (entry) => this.#scripts.heard(entry),
+        greeted: (node) => this.#versions.greetedBy(node),
         isOutdated: (node) => this.#versions.isOutdated(node),
         beginEmpty: (after) => {
           this.#emptyAfter = after;

@@ -363,8 +363,8 @@ test("the handshake fails with a peer that is not a node or stays silent", async
   const silent = await plainServer((socket) => socket.resume());
   const two = new Linked(0, { limits });
   two.dial(1, silent.address);
-  await until("retries", () => (two.hub.counters.handshakeFailures.PEER_VERSION_1 ?? 0) > 2);
-  expect(two.warnings).toEqual([expect.stringContaining("(PEER_VERSION_1)")]);
+  await until("retries", () => (two.hub.counters.handshakeFailures.SILENT ?? 0) > 2);
+  expect(two.warnings).toEqual([expect.stringContaining("(SILENT)")]);
 
   const listening = await new Linked(1, { limits }).listen();
   const stranger = dialPlain(listening.address.port, HOST);

@@ -44,7 +44,7 @@ export interface ReceivedParts {
    */
   isOutdated(node: string): boolean;
   /** Called after a hello from another node, which may allow the group to start. */
-  begin(): void;
+  greeted(node: string): void;
   touch(): void;
 }
 
@@ -98,11 +98,11 @@ export class Received {
   }
 
   #hello(from: string, hello: Extract<Packet, { type: "hello" }>): void {
-    const { begin, foreign, founding, log } = this.#parts;
+    const { greeted, foreign, founding, log } = this.#parts;
     if (founding.heard(from, hello)) {
       // Messages that were sent since the previous link went down are lost too.
       this.#lostTo(hello.id);
-      begin();
+      greeted(from);
       return;
     }
     log.error(foreign(from));

@@ -113,8 +113,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
   /** Requests delayed by the rate limit, in order. */
   #held: Held[] = [];
   #release: Timer | undefined;
-  /** True if the peer has sent any data. */
-  #isHeard = false;
+  #heard: Heard = "nothing";
   #bulk: BulkRequests | undefined;
   #sendsRouted = false;
   #isProven = false;
@@ -132,8 +131,8 @@ export class DialledConnection implements StreamHandler, DnodeSession {
     return this.#isOpen;
   }
 
-  get isHeard(): boolean {
-    return this.#isHeard;
+  get heard(): Heard {
+    return this.#heard;
   }
 
   get remoteAddress(): string {
@@ -272,7 +271,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
 
   received(bytes: Uint8Array): void {
     if (!this.#isOpen || bytes.length === 0) return;
-    this.#isHeard = true;
+    this.#heard = "data";
     for (const event of this.#outbound.received(bytes)) {
       switch (event.kind) {
         case "answer":
@@ -284,6 +283,7 @@ export class DialledConnection implements StreamHandler, DnodeSession {
           );
           break;
         case "opening":
+          this.#heard = "opening";
           if (!this.#isProven)
             this.close("the peer speaks version 2, but its opening arrived late");
           break;
@@ -333,3 +333,6 @@ export class DialledConnection implements StreamHandler, DnodeSession {
 
 const lost = (why: string): RingletError =>
   new RingletError("LINK_LOST", `${why}; whether the request was run is unknown`);
+
+/** What a peer has sent so far. An opening comes from a slow peer that speaks version 2. */
+export type Heard = "nothing" | "opening" | "data";

@@ -7,7 +7,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { LinkLimits } from "../limits.ts";
 import type { DnodeCounters } from "./counters.ts";
-import { DialledConnection, type DnodeSession } from "./dialled-connection.ts";
+import { DialledConnection, type DnodeSession, type Heard } from "./dialled-connection.ts";
 import type { DnodeCodec } from "./frame-reader.ts";
 import { DNODE_LIMITS } from "./limits.ts";
 import { MessageRate } from "./message-rate.ts";
@@ -39,8 +39,8 @@ export interface DialledConnectionsOptions {
 
 /** The reason that a connection ended. */
 export type DialledEnd =
-  /** The peer never replied like a Dynomite node. `isHeard` is true if it sent any data. */
-  | { readonly kind: "unproven"; readonly isHeard: boolean }
+  /** The peer never replied like a Dynomite node. */
+  | { readonly kind: "unproven"; readonly heard: Heard }
   /** The peer is a Dynomite node, but was refused. `message` is the log message for operators. */
   | { readonly kind: "refused"; readonly reason: string; readonly message: string }
   /** The connection was established and later closed. */
@@ -111,8 +111,7 @@ export class DialledConnections {
       closed(one, reason) {
         if (isInUse) peers.closed(one, reason);
         by.ended(
-          refused ??
-            (isInUse ? { kind: "lost", reason } : { kind: "unproven", isHeard: one.isHeard }),
+          refused ?? (isInUse ? { kind: "lost", reason } : { kind: "unproven", heard: one.heard }),
         );
       },
     });

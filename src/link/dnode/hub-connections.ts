@@ -1,10 +1,12 @@
 /** Adds dnode support to a LinkHub: serves and dials peers that speak only framing version 1. */
+
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import type { LinkCounters } from "../counters.ts";
 import { countFailure, describeFailure, type FailureWords, hostOf } from "../failure.ts";
 import type { KnownPeer } from "../known-peers.ts";
 import type { LinkLimits } from "../limits.ts";
 import type { RepeatedLog } from "../repeated-log.ts";
+import { longerTimeoutFactor } from "../timeout-factor.ts";
 import {
   DialledConnections,
   type DialledConnectionsOptions,
@@ -98,7 +100,9 @@ export class HubConnections {
       this.#hub.dialLater(peer);
       return;
     }
-    const kind = end.kind === "unproven" && !end.isHeard ? "silent" : "dnode";
+    const heard = end.kind === "unproven" ? end.heard : "data";
+    const kind = ({ nothing: "silent", opening: "timeout", data: "dnode" } as const)[heard];
+    if (kind === "timeout") peer.timeoutFactor = longerTimeoutFactor(peer.timeoutFactor);
     countFailure(this.#hub.counters, { kind });
     const words = describeFailure({ kind }, remoteAddress, true);
     this.#hub.failed(peer, end.kind === "refused" ? end : words);

@@ -17,7 +17,7 @@ type Parts = Pick<
 
 /** The interval at which a linked member that has announced nothing is asked again, in ms. */
 const ASK_MS = 1000;
-/** How long a linked member may stay silent before it counts as an older release, in ms. */
+/** How long after its greeting a member without a version counts as an older release, in ms. */
 const SILENT_MS = 3000;
 
 export class LogVersions {
@@ -26,6 +26,8 @@ export class LogVersions {
   readonly #own: number;
   /** The version that each member has announced since its link opened. */
   readonly #announced = new Map<string, number>();
+  /** The members that have greeted this node since their link opened. */
+  readonly #greeted = new Set<string>();
   /** When each member was first seen to be older than this node, in ms. */
   readonly #olderSince = new Map<string, number>();
   /** The last log message about each member. */
@@ -57,10 +59,16 @@ export class LogVersions {
       if (isUp) return this.#announce(peer, true);
       // The member may come back as another release.
       this.#announced.delete(peer);
+      this.#greeted.delete(peer);
       this.#olderSince.delete(peer);
       this.#logged.delete(peer);
     });
     for (const peer of links.up) this.#announce(peer, true);
+  }
+
+  /** Records a member's greeting. A release that announces its version has done so before. */
+  greetedBy(member: string): void {
+    this.#greeted.add(member);
   }
 
   /** The newest version that all members are known to support, unless one of them postpones. */
@@ -94,7 +102,11 @@ export class LogVersions {
     }
     for (const peer of links.up) {
       if (this.#versionOf(peer) >= this.#own) continue;
-      if (!this.#announced.has(peer)) this.#announce(peer, true);
+      if (!this.#announced.has(peer)) {
+        this.#announce(peer, true);
+        // A member that has sent nothing at all is slow or still starting.
+        if (!this.#greeted.has(peer)) continue;
+      }
       const since = this.#olderSince.get(peer) ?? now;
       this.#olderSince.set(peer, since);
       if (now - since >= SILENT_MS) this.#report(peer);

@@ -312,7 +312,7 @@ test("connections beyond maxPendingHandshakes are closed immediately", async () 
   expect(hub.counters.acceptsRefused).toBe(2);
   await world.advance(6000);
   expect(strangers.every(({ isClosed }) => isClosed)).toBe(true);
-  expect(hub.counters.handshakeFailures).toEqual({ PEER_VERSION_1: 3 });
+  expect(hub.counters.handshakeFailures).toEqual({ SILENT: 3 });
 });
 
 test("a stalled handshake times out", async () => {

@@ -186,7 +186,7 @@ test("a peer that claims this node's own identity is refused", async () => {
   });
 });
 
-test("a peer that never advertises is treated as version 1, with a single warning", async () => {
+test("a peer that never advertises is reported as silent, with a single warning", async () => {
   const { world, network, nodes } = await startNodes([{}]);
   const one = nodes[0]!;
   const silent = network.transport("old");
@@ -195,10 +195,10 @@ test("a peer that never advertises is treated as version 1, with a single warnin
   await world.advance(60_000);
   // The last dial may still be under way.
   const { dials } = one.hub.counters;
-  while (one.hub.counters.handshakeFailures.PEER_VERSION_1! < dials) await world.advance(1);
-  expect(one.hub.counters.handshakeFailures.PEER_VERSION_1).toBeGreaterThan(5);
-  expect(one.warnings).toEqual([expect.stringContaining("(PEER_VERSION_1)")]);
-  expect(one.hub.counters.dials).toBe(one.hub.counters.handshakeFailures.PEER_VERSION_1!);
+  while (one.hub.counters.handshakeFailures.SILENT! < dials) await world.advance(1);
+  expect(one.hub.counters.handshakeFailures.SILENT).toBeGreaterThan(5);
+  expect(one.warnings).toEqual([expect.stringContaining("(SILENT)")]);
+  expect(one.hub.counters.dials).toBe(one.hub.counters.handshakeFailures.SILENT!);
 });
 
 test("a Redis client on the peer port is disconnected without affecting other sessions", async () => {

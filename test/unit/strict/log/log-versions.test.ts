@@ -74,6 +74,15 @@ it("a member that comes back as an older release is named, and its writes are re
   expect(await cluster.run(leader, "GET", "k")).toBe("$-1");
 });
 
+it("a linked member that is too slow to answer is not taken for an older release", async () => {
+  const cluster = await Cluster.start({ durable: true });
+  const slow = cluster.followers[0]!;
+  restart(slow);
+  slow.node.process!.pause();
+  await cluster.advance(8000);
+  expect(cluster.leader.logged).toEqual([]);
+});
+
 it("a version that this release does not know is refused with the reason", () => {
   const entry = encodeVersion(1, { index: 0, digest: 0 }, LATEST_LOG_VERSION + 1);
   expect(() => decodeEntry(entry)).toThrow(/use log version \d+, .* upgrade this member/);
