@@ -2,6 +2,12 @@
 
 /** Number of recent pings from which the fastest is chosen. */
 const WINDOW = 8;
+/** A link is congested if its pings take this much longer than its fastest ping ever, in ms. */
+const CONGESTED_MS = 200;
+/** A ping that contradicts the estimate by more than this shows a step of the peer's clock. In ms. */
+const STEP_MS = 500;
+/** The allowance for rounding, and for the drift of the clocks during congestion, in ms. */
+const DRIFT_MS = 50;
 
 /**
  * Records the peer's wall clock relative to this node's monotonic clock. If this node's wall clock
@@ -10,14 +16,16 @@ const WINDOW = 8;
 export class RoundTrip {
   /** One sample per ping. `aheadMs` is the peer's wall clock minus this node's monotonic clock. */
   readonly #samples: { readonly rttMs: number; readonly aheadMs: number }[] = [];
-  readonly #helloAheadMs: number;
+  /** The estimate of the peer's wall clock minus this node's monotonic clock. */
+  #aheadMs: number;
+  #fastestMs = Number.POSITIVE_INFINITY;
 
   /**
    * `helloWallMs` is the peer's wall clock according to its hello, at the local monotonic time
    * `monotonicMs`.
    */
   constructor(helloWallMs: number, monotonicMs: number) {
-    this.#helloAheadMs = helloWallMs - monotonicMs;
+    this.#aheadMs = helloWallMs - monotonicMs;
   }
 
   get rttMs(): number | undefined {
@@ -26,7 +34,7 @@ export class RoundTrip {
 
   /** Returns the peer's wall clock minus this node's wall clock, given the current local times. */
   clockOffsetMs(wallMs: number, monotonicMs: number): number {
-    return (this.#best()?.aheadMs ?? this.#helloAheadMs) + monotonicMs - wallMs;
+    return this.#aheadMs + monotonicMs - wallMs;
   }
 
   /**
@@ -34,8 +42,18 @@ export class RoundTrip {
    * monotonic time of arrival.
    */
   add(rttMs: number, peerWallMs: number, monotonicMs: number): void {
-    this.#samples.push({ rttMs, aheadMs: peerWallMs + rttMs / 2 - monotonicMs });
+    const aheadMs = peerWallMs + rttMs / 2 - monotonicMs;
+    const errorMs = (rttMs + (this.rttMs ?? 0)) / 2;
+    if (Math.abs(aheadMs - this.#aheadMs) > errorMs + STEP_MS) this.#samples.length = 0;
+    this.#samples.push({ rttMs, aheadMs });
     if (this.#samples.length > WINDOW) this.#samples.shift();
+    this.#fastestMs = Math.min(this.#fastestMs, rttMs);
+    // A queue usually delays only one direction, which shifts a sample by half of the delay. The
+    // estimate from before the congestion is therefore better, unless the sample rules it out.
+    const best = this.#best()!;
+    const isCongested = best.rttMs > this.#fastestMs + CONGESTED_MS;
+    const isPossible = Math.abs(best.aheadMs - this.#aheadMs) <= best.rttMs / 2 + DRIFT_MS;
+    if (!isCongested || !isPossible) this.#aheadMs = best.aheadMs;
   }
 
   /**

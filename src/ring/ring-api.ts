@@ -257,6 +257,8 @@ export interface RingPort {
   runIdOf(member: Member): string | undefined;
   /** Returns how far the wall clock of a connected member is at least ahead of this node's, in ms. */
   clockOffsetOf?(member: Member): number | undefined;
+  /** See GuardedClock.correctionMs. */
+  readonly clock?: { readonly correctionMs: number };
   /**
    * Identifies a member's data and the order in which it scans that data. The result changes after
    * a data loss or a restart, and is "" if the member has not reported it.

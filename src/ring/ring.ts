@@ -27,6 +27,7 @@ import type { Gossip } from "./dynomite/gossip.ts";
 import type { Heartbeats } from "./dynomite/heartbeats.ts";
 import type { Hints } from "./hints/hints.ts";
 import type { TopologyKeeper } from "./membership/keeper.ts";
+import type { GuardedClock } from "./peers/guarded-clock.ts";
 import type { MemberCapabilities } from "./peers/member-capabilities.ts";
 import type { MemberLinks } from "./peers/member-links.ts";
 import { MemberStates } from "./peers/member-states.ts";
@@ -398,7 +399,12 @@ export class Ring implements RingDriver {
   }
 
   clockOffsetOf(member: Member): number | undefined {
-    return this.#states.clockOffsetOf(member);
+    const offsetMs = this.#states.clockOffsetOf(member);
+    return offsetMs === undefined ? undefined : offsetMs - this.clock.correctionMs;
+  }
+
+  get clock(): GuardedClock {
+    return this.#parts.clock;
   }
 
   /** The ring format and the state of the switch. Undefined if the data is stored in backends. */

@@ -31,6 +31,7 @@ import type { NodeSabotage } from "./cluster.ts";
 import { drawBlackouts, drawLapses, drawRivals, drawSilences } from "./faults/draw.ts";
 import type { Focus } from "./plan.ts";
 import type { Role } from "./workload/typed-keys.ts";
+import { keepOwnClock } from "./wrong-clocks.ts";
 
 /** A deliberately broken rule, with a scenario that exposes it quickly. */
 export interface Sabotage extends NodeSabotage {
@@ -143,6 +144,7 @@ export const SABOTAGES = {
   /** Acknowledges a write that the replica rejected as stale. */
   "stale taken for an acknowledgement": {
     kernel: acknowledgeStale,
+    ring: keepOwnClock,
     focus: {
       ...BUSY,
       ...BLIND_WRITES,
@@ -229,7 +231,10 @@ export const SABOTAGES = {
    * acknowledged writes.
    */
   "flush by its own clock": {
-    ring: askNobody,
+    ring(ring) {
+      keepOwnClock(ring);
+      askNobody(ring);
+    },
     focus: {
       ...BUSY,
       faults: [],

@@ -50,8 +50,16 @@ export class ExecuteServer {
     this.#forwarding = parts.forwarding;
     this.#remembered = parts.remembered;
     context.port.onRequest(REQUEST_KIND.execute, ({ link, body, deadline }) =>
-      this.#serve(link, decodeExecute(body), deadline),
+      this.#serve(link, this.#inOwnTime(decodeExecute(body)), deadline),
     );
+  }
+
+  /** Converts a request's time limit, which refers to this node's uncorrected wall clock. */
+  #inOwnTime(request: ExecuteRequest): ExecuteRequest {
+    const { options } = request;
+    const correctionMs = this.#context.port.clock?.correctionMs ?? 0;
+    if (correctionMs === 0 || options.startBy === undefined) return request;
+    return { ...request, options: { ...options, startBy: options.startBy + correctionMs } };
   }
 
   /**

@@ -17,6 +17,7 @@ export class GuardedClock {
   #base = 0;
   /** The last reading of the wall clock, or NaN if that reading was not trusted. */
   #believed = Number.NaN;
+  #correctionMs = 0;
 
   /**
    * `wall` returns ms since the Unix epoch, and `monotonic` returns ms that never decrease. A step
@@ -34,6 +35,19 @@ export class GuardedClock {
    * that it would show if it had not jumped.
    */
   now(): number {
+    return this.#read() + this.#correctionMs;
+  }
+
+  /** What now() adds to the wall clock to agree with the majority of the members, in ms. */
+  get correctionMs(): number {
+    return this.#correctionMs;
+  }
+
+  correctBy(ms: number): void {
+    this.#correctionMs = Math.round(ms);
+  }
+
+  #read(): number {
     const wall = this.#wall();
     // Fast path: this is called for many clients within one millisecond.
     if (wall === this.#believed) return wall;

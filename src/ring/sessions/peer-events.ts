@@ -21,6 +21,7 @@ import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
 import { EndedEpochs } from "../catch-up/ended-epochs.ts";
 import type { Hints } from "../hints/hints.ts";
 import { writeTables } from "../kernel-setup.ts";
+import { hasDistantClock } from "../peers/clock-watch.ts";
 import type { FormatSwitch } from "../peers/format-switch.ts";
 import type { GuardedClock } from "../peers/guarded-clock.ts";
 import type { MemberLinks } from "../peers/member-links.ts";
@@ -338,7 +339,8 @@ export class PeerEvents implements LinkEvents {
     // from this node does not ask for older stamps. A single wrong clock must not move the others,
     // but a stamp that half of the members have seen is accepted as the cluster's time.
     const isDoubtful = store.kernel.isTooFarAhead(state.stamp) !== 0;
-    store.kernel.observeStamp(isDoubtful ? commonStamp(peers) : state.stamp);
+    const mostMs = this.#parts.settings.get("maxStampAheadMs");
+    store.kernel.observeStamp(isDoubtful ? commonStamp(peers, mostMs) : state.stamp);
     raiseFloors(store, state.floors);
     if (typeof ring.antiEntropy !== "string") ring.antiEntropy.hear(state.graves);
     this.setFlags(peer);
@@ -353,9 +355,12 @@ export class PeerEvents implements LinkEvents {
  * Returns the newest stamp that half of all members, and at least two, have seen, according to the
  * connected peers. Returns 0n if too few are connected. Requiring more than half would make two
  * halves of a cluster reject each other for as long as the clocks of one half were ahead.
+ * Peers whose clocks are still wrong by more than `mostMs` do not count.
  */
-function commonStamp({ open, all }: Peers): bigint {
-  const told = open.flatMap(({ state }) => state?.stamp ?? []);
+function commonStamp({ open, all }: Peers, mostMs: number): bigint {
+  const told = open.flatMap(({ session, state }) =>
+    session !== undefined && hasDistantClock(session, mostMs) ? [] : (state?.stamp ?? []),
+  );
   told.sort((a, b) => (a < b ? 1 : a > b ? -1 : 0));
   return told[Math.max(2, Math.ceil((all.length + 1) / 2)) - 1] ?? 0n;
 }

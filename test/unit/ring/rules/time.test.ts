@@ -1,6 +1,8 @@
 // Tests the correctness rules for clocks, expiry and deletions, on complete nodes in a simulated
 // network.
 import { describe, expect, it } from "vitest";
+import { places } from "../../../../src/sim/places.ts";
+import { keepOwnClock } from "../../../../src/sim/wrong-clocks.ts";
 import { RuleRing } from "./ring-under-rule.ts";
 
 /** The stamp of what replicaState() tells of a record: clock value and node. */
@@ -36,7 +38,7 @@ describe("Clocks", () => {
   });
 
   it("a node that has lost its data learns the newest stamp from a majority before it coordinates", async () => {
-    const ring = RuleRing.begin();
+    const ring = RuleRing.begin({ sabotage: { ring: keepOwnClock } });
     ring.node(0).jumpClock(8000);
     await ring.isWhole();
     expect(await ring.ask(0, "SET", "k", "ahead")).toBe("OK");
@@ -64,7 +66,70 @@ describe("Clocks", () => {
   });
 });
 
+describe("Wrong clocks in one of two datacenters", () => {
+  it.each([
+    [3, 30_000],
+    [1, -30_000],
+  ])("with %i members each, a jump of %i ms stops only that datacenter", async (size, byMs) => {
+    const ring = await RuleRing.whole({ places: places({ dc1: size, dc2: size }) });
+    const wrong = ring.cluster.nodes.slice(size);
+    await ring.world.advance(500);
+    for (const node of wrong) node.jumpClock(byMs);
+    await ring.world.advance(10_000);
+    expect(await ring.ask(0, "SET", "k", "v")).toBe("OK");
+    expect(await ring.ask(size, "SET", "k", "w")).toMatch(/the clock of this node has jumped/);
+    for (const node of wrong) node.correctClock();
+    await ring.isWhole();
+    expect(await ring.ask(size, "GET", "k")).toBe("v");
+  });
+
+  it("a member that goes down does not decide the tie", async () => {
+    const ring = await RuleRing.whole({ places: places({ dc1: 3, dc2: 3 }) });
+    await ring.world.advance(500);
+    for (const index of [3, 4, 5]) ring.node(index).jumpClock(30_000);
+    ring.node(2).crash("process");
+    await ring.world.advance(3000);
+    expect(await ring.ask(0, "SET", "k", "v")).toBe("OK");
+    expect(await ring.ask(3, "SET", "k", "w")).toMatch(/the clock of this node has jumped/);
+  });
+
+  it("stamps from the future are refused until the clocks are corrected", async () => {
+    const ring = await RuleRing.whole({ places: places({ dc1: 2, dc2: 2 }) });
+    for (const index of [2, 3]) ring.node(index).driftClock(4);
+    await ring.world.advance(10_000);
+    for (const index of [2, 3]) ring.node(index).driftClock(1);
+    await ring.world.advance(2000);
+    expect(await ring.ask(2, "SET", "k", "from the future")).toBe("OK");
+    await ring.world.advance(5000);
+    expect(ring.held("k").slice(0, 2)).toEqual([undefined, undefined]);
+    expect(await ring.ask(0, "SET", "other", "v")).toBe("OK");
+    for (const index of [2, 3]) ring.node(index).correctClock();
+    expect(await ring.agreed("k")).toBeDefined();
+  });
+});
+
 describe("Time to live", () => {
+  it.each([
+    [0, 5000],
+    [0, -5000],
+    [2, 5000],
+  ])("is the same everywhere if the clock of member %i is off by %i ms", async (wrong, byMs) => {
+    const ring = RuleRing.begin();
+    ring.node(wrong).jumpClock(byMs);
+    await ring.isWhole();
+    await ring.world.advance(500);
+    expect(ring.log(wrong)).toContain("so the node uses their time");
+    for (const writer of [0, 1, 2]) {
+      expect(await ring.ask(writer, "SET", "k", "v", "PX", "2000")).toBe("OK");
+      await ring.world.advance(1800);
+      expect(await ring.askEach("GET", "k")).toEqual(["v", "v", "v"]);
+      await ring.world.advance(300);
+      expect(await ring.askEach("GET", "k")).toEqual([null, null, null]);
+    }
+    ring.node(wrong).correctClock();
+    await ring.until(() => ring.node(wrong).served!.node.ring!.clock.correctionMs === 0);
+  });
+
   it("is converted to an absolute time once, so a key expires simultaneously even on a late replica", async () => {
     const ring = await RuleRing.whole();
     const rejoin = ring.isolate(2);

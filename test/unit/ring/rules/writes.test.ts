@@ -1,5 +1,6 @@
 // Tests what is replicated and which write wins, on complete nodes in a simulated network.
 import { describe, expect, it } from "vitest";
+import { keepOwnClock } from "../../../../src/sim/wrong-clocks.ts";
 import type { ByteStream } from "../../../../src/transport/stream.ts";
 import type { Transport } from "../../../../src/transport/transport.ts";
 import { breadth } from "../../../breadth.ts";
@@ -197,7 +198,7 @@ describe("Granularity of counters", () => {
 
 describe("Last write wins", () => {
   it("an acknowledged quorum write wins over any write acknowledged before it began, despite clock skew", async () => {
-    const ring = RuleRing.begin();
+    const ring = RuleRing.begin({ sabotage: { ring: keepOwnClock } });
     ring.node(0).jumpClock(8000);
     await ring.isWhole();
     for (let round = 0; round < 5; round++) {
