@@ -6,6 +6,7 @@ import { Redis as Upstash } from "@upstash/redis";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { ioredisOptions, upstashRequester } from "../../../src/adapters/adapters.ts";
+import { textQuery } from "../../../src/adapters/query.ts";
 import { sessionCommands } from "../../../src/server/session-commands.ts";
 import { blocksOf, PageShell } from "../page-shell.ts";
 import { requireProgram } from "../programs.ts";
@@ -156,5 +157,28 @@ it("the examples of the guide print the output in their comments", async (contex
     const { text } = blocksOf("docs/edge/local.md", heading)[0]!;
     const lines = [...text.matchAll(/^console\.log.*; \/\/ (.*)$/gm)].map(([, line]) => line);
     expect((await shell.program(text)).trimEnd().split("\n")).toEqual(lines);
+  }
+});
+
+it("the React page of the guide finds a note whose text has stop words", async () => {
+  const page = blocksOf("docs/edge/live-queries.md", "A React page").at(-1)!.text;
+  const queryFor = new Function(
+    "search",
+    "textQuery",
+    `return ${/const query = (.*);/.exec(page)![1]}`,
+  );
+  const { db, run } = await opened();
+  await db.execute(JSON.parse(/\["FT\.CREATE".*\]/.exec(page)![0]));
+  await run("HSET", "note:1", "text", "call the plumber");
+  await run("HSET", "note:2", "text", "water the plants");
+  for (const typed of ["call the", "call the plu", "call the plumber"]) {
+    const reply = await db.execute<Map<string, Map<string, string>[]>>(
+      ["FT.SEARCH", "notes", queryFor(typed, textQuery), "NOCONTENT"],
+      { as: "text" },
+    );
+    expect(
+      reply.get("results")!.map((result) => result.get("id")),
+      typed,
+    ).toEqual(["note:1"]);
   }
 });
