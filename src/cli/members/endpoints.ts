@@ -34,7 +34,7 @@ export function endpointsOf(source: EndpointSource): HttpHandler {
     const relayed = { url, method, headers: [...request.headers], body, client };
     const { pathname, searchParams } = new URL(url);
     if (READ_METHODS.includes(method)) {
-      const isProbe = ["/healthz", "/readyz", "/readyz/ordered"].includes(pathname);
+      const isProbe = ["/healthz", "/readyz", "/readyz/ring", "/readyz/ordered"].includes(pathname);
       if (isProbe && source.isStopping()) return text(503, "draining\n");
       if (pathname === "/healthz") return text(200, "ok\n");
       if (isProbe) return readiness(source, relayed);

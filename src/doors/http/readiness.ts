@@ -7,9 +7,23 @@ import { text } from "./responses.ts";
 
 /** Responds with 200, or with 503 and the reason. */
 export async function reportReadiness(source: StatsSource): Promise<Response> {
-  const reason = await whyNotReady(source);
+  return responseFor(source, await whyNotReady(source));
+}
+
+/**
+ * Readiness of the ring databases alone. They keep working in a datacenter that is cut off from the
+ * majority of the Raft groups.
+ */
+export async function reportRingReadiness(source: StatsSource): Promise<Response> {
+  if (source.settings.get("strictDatabases") === "all") {
+    return text(503, "no ring databases: all databases are strict, so use /readyz\n");
+  }
+  return responseFor(source, (await whyNotReady(source, true)) ?? whyRingIsNotReady(source));
+}
+
+function responseFor({ ring }: StatsSource, reason: string | undefined): Response {
   if (reason !== undefined) return text(503, `${reason}\n`);
-  const trouble = source.ring?.trouble;
+  const trouble = ring?.trouble;
   return text(200, trouble === undefined ? "ready\n" : `ready\n${refusing(trouble)}\n`);
 }
 
@@ -51,7 +65,10 @@ function whyNotReadyLocally({ isDraining, ring, backend, state }: StatsSource): 
 /** Prefix of the refusal of a node that has not yet reached a majority of its datacenter. */
 const STARTS = "LOADING ";
 
-function whyNotReadyInCluster(source: StatsSource): string | undefined {
+const whyNotReadyInCluster = (source: StatsSource): string | undefined =>
+  whyRingIsNotReady(source) ?? whyRaftIsNotReady(source);
+
+function whyRingIsNotReady(source: StatsSource): string | undefined {
   const { ring, settings } = source;
   if (ring?.refusal !== undefined) return ring.refusal;
   if (source.access?.isPending) return `users: ${USERS_PENDING}`;
@@ -70,6 +87,10 @@ function whyNotReadyInCluster(source: StatsSource): string | undefined {
   if (ring?.isCutOff === true && levels.some((level) => level !== "dc_one")) {
     return "cut off: the node cannot reach a quorum for any range, so requests at its consistency levels fail";
   }
+  return undefined;
+}
+
+function whyRaftIsNotReady(source: StatsSource): string | undefined {
   if (source.strict?.isReady === false) {
     return `strict databases: ${source.strict.unavailableReason ?? "the node is copying their state"}`;
   }

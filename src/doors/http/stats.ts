@@ -16,7 +16,7 @@ import {
   type StatsSource,
   withRing,
 } from "./page.ts";
-import { reportOrderedReadiness, reportReadiness } from "./readiness.ts";
+import { reportOrderedReadiness, reportReadiness, reportRingReadiness } from "./readiness.ts";
 import { json, respond, text } from "./responses.ts";
 
 export type { HttpClient };
@@ -78,6 +78,12 @@ const PAGES: readonly Page[] = [
     methods: READ_METHODS,
     about: "Readiness probe: 200, or 503 with the reason",
     answer: reportReadiness,
+  },
+  {
+    path: "/readyz/ring",
+    methods: READ_METHODS,
+    about: "Readiness probe for the ring databases alone, which ignores strict databases",
+    answer: reportRingReadiness,
   },
   {
     path: "/readyz/ordered",

@@ -135,7 +135,7 @@ describe("any other request", () => {
     const answer = await door()("/metric");
     expect(answer.status).toBe(404);
     expect(await answer.text()).toBe(
-      "No endpoint at /metric. The index at / describes the endpoints: /healthz, /readyz, /readyz/ordered, /metrics, /info, /ring, /growth, /map, /map/{key}, /ping, /cluster_describe, /get_consistency, /set_consistency/{read|write}/{level}, /state/get_state, /state/{normal|standby|writes_only|resuming}, /peer/{up|down|reset}/{address|all}, /get_timeout_factor, /set_timeout_factor/{1-10}, /loglevelup, /logleveldown, /setloglevel/{0-11}, /read_repairs/{enable|disable}, /historeset, /console/{name}, /help.\n",
+      "No endpoint at /metric. The index at / describes the endpoints: /healthz, /readyz, /readyz/ring, /readyz/ordered, /metrics, /info, /ring, /growth, /map, /map/{key}, /ping, /cluster_describe, /get_consistency, /set_consistency/{read|write}/{level}, /state/get_state, /state/{normal|standby|writes_only|resuming}, /peer/{up|down|reset}/{address|all}, /get_timeout_factor, /set_timeout_factor/{1-10}, /loglevelup, /logleveldown, /setloglevel/{0-11}, /read_repairs/{enable|disable}, /historeset, /console/{name}, /help.\n",
     );
   });
 
