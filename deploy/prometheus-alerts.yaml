@@ -82,6 +82,20 @@ groups:
           severity: critical
         annotations:
           summary: "Requests at {{ $labels.instance }} fail for lack of a quorum, or time out."
+      - alert: RingletDatacenterLagging
+        expr: ringlet_ring_datacenter_lag_seconds > 30
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Replication between {{ $labels.instance }} and the datacenter {{ $labels.remote_datacenter }} lags by more than 30 seconds. See ringlet status."
+      - alert: RingletDatacenterLinkTooSlow
+        expr: avg_over_time(ringlet_ring_datacenter_link_too_slow[5m]) > 0.5
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The link between {{ $labels.instance }} and the datacenter {{ $labels.remote_datacenter }} is slower than the write rate. Add bandwidth, or write less."
       - alert: RingletHintsDropped
         expr: increase(ringlet_ring_hints_dropped_total[10m]) > 0
         labels:

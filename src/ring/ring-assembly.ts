@@ -42,6 +42,7 @@ import { HostRequests } from "./quorum/host-requests.ts";
 import { Outboxes } from "./quorum/outboxes.ts";
 import { QuorumRequests } from "./quorum/quorum-requests.ts";
 import { ReplyGates } from "./quorum/reply-gate.ts";
+import { LagMeter } from "./report/datacenter-lag.ts";
 import { REQUEST_KIND, type RingPort } from "./ring-api.ts";
 import type { RingParts } from "./ring-parts.ts";
 import { PeerEvents } from "./sessions/peer-events.ts";
@@ -179,7 +180,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     announce: () => status.sayToAll(),
   });
   if (parts.server === undefined) store.switchRingFormat = () => format.require();
+  const lag = new LagMeter({ ...parts, ring, peers, hints, heldBack, catchingUp });
   const status: Status = new Status({
+    lag,
     format,
     ring,
     runtime,
@@ -410,7 +413,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     quorums,
     frames,
     status,
-
+    lag,
     format,
     clockWatch,
     readiness,

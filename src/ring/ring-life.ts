@@ -68,6 +68,7 @@ export class RingLife {
     this.#timers.push(
       runtime.every(STATUS_INTERVAL_MS, () => {
         this.remember();
+        if (!this.#isFounding) this.#own.lag.sample();
         status.sayToAll();
       }),
       runtime.after(OTHER_DATACENTERS_MS, () => catchingUp.stopWaiting()),

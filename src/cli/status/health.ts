@@ -7,6 +7,7 @@ import type { MemberDescription, RingDescription } from "../../ring/report/view.
 import type { StandaloneReport } from "../connect/node-report.ts";
 import type { Colour, Paint } from "../output/colours.ts";
 import { wrap } from "../output/wrap.ts";
+import { isLagging, lagClause } from "./datacenters.ts";
 import { percent } from "./member-cells.ts";
 
 const COLOURS = {
@@ -111,8 +112,12 @@ function shardsOutage({ all }: DescribedShards) {
 function degraded(ring: RingDescription): Health | undefined {
   const { members, strict, writeRefusal, servingState = "normal" } = ring;
   const refusing = members.filter(({ refuses }) => refuses !== undefined).length;
+  const lags = largeLags(ring);
   const absent = absences(ring);
   const others = [
+    ...(absent.length > 0 || lags.some(({ state }) => state !== "catching-up")
+      ? lags.map(lagClause)
+      : []),
     refusing > 0 && `${share(refusing, members.length, "backend")} refusing commands`,
     writeRefusal !== "" && "this member is not accepting writes",
     servingState !== "normal" && "an operator has restricted this member to writes",
@@ -130,7 +135,12 @@ function degraded(ring: RingDescription): Health | undefined {
   return ["Degraded", `${listed(absent)}${but}`];
 }
 
-function catchingUp({ members, strict }: RingDescription): Health | undefined {
+const largeLags = ({ datacenters = [] }: RingDescription) => datacenters.filter(isLagging);
+
+function catchingUp(ring: RingDescription): Health | undefined {
+  const { members, strict } = ring;
+  const lags = largeLags(ring).map(lagClause);
+  if (lags.length > 0) return ["Catching up", listed([allUp(members.length, ""), ...lags])];
   const behind = new Set([
     ...members.filter(({ state }) => state !== "up").map(({ address }) => address),
     ...(strict?.members ?? [])

@@ -13,11 +13,13 @@ const STATES: Readonly<Record<string, Colour>> = {
   suspect: "yellow",
   down: "red",
   dead: "red",
+  "too-slow": "red",
+  unreachable: "red",
 };
 
 export function painted(paint: Paint): TableOptions {
   const paintCell = (head: string, cell: string) => {
-    const colour = head === "STATE" || head === "HEALTH" ? STATES[cell] : undefined;
+    const colour = ["STATE", "HEALTH", "REPLICATION"].includes(head) ? STATES[cell] : undefined;
     return colour === undefined ? cell : paint(colour, cell);
   };
   return { paint, paintCell };

@@ -9,6 +9,7 @@ import type { MemberReport, NodeReport } from "../connect/node-report.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";
+import { LAG_LEGEND, lagNotes, lagText, membersUp } from "./datacenters.ts";
 import { clusterHealth, hasRingDatabases, healthText, isSilent } from "./health.ts";
 import { nameOf, painted, percent } from "./member-cells.ts";
 import { changeNote, memberNote, shardOf } from "./notes.ts";
@@ -52,6 +53,7 @@ export function statusText(
     `\n${wrap(head)}`,
     ring.change === undefined ? "" : `\n${wrap(changeNote(ring.change, now))}\n`,
     problemsText(ring, paint),
+    datacentersText(ring, paint),
     `\n${table}`,
     notes && `\n${notes}`,
   ];
@@ -75,6 +77,21 @@ export function statusText(
 function noteOn(member: MemberDescription, now: number): string {
   const note = memberNote(member, now);
   return note && `${wrap(`${member.address}: ${note}`, "  ")}\n`;
+}
+
+/** Returns the table of the lag to each other datacenter, and advice if a lag is large. */
+function datacentersText(ring: RingDescription, paint: Paint): string {
+  const { datacenters } = ring;
+  if (datacenters === undefined) return "";
+  const rows = datacenters.map((lag) => [
+    lag.datacenter,
+    lag.state,
+    lagText(lag),
+    membersUp(ring, lag),
+  ]);
+  const columns = ["OTHER DATACENTER", "REPLICATION", "LAG", "MEMBERS UP"];
+  const notes = lagNotes(datacenters).map((note) => `\n${wrap(note, "  ")}\n`);
+  return `\n${textTable(columns, rows, painted(paint))}${notes.join("")}`;
 }
 
 /** Returns the table of every member's share of the keys, and its addresses for clients. */
@@ -240,10 +257,11 @@ function coordination(ring: RingDescription): string {
 }
 
 /** Explains the less obvious columns and states that appear in the tables. */
-function legend({ members }: RingDescription): string {
+function legend({ members, datacenters }: RingDescription): string {
   const has = (state: MemberDescription["state"]) =>
     members.some((member) => member.state === state);
   const columns = [
+    ...(datacenters === undefined ? [] : [`LAG: ${LAG_LEGEND}`]),
     "LIFE: what the member last reported: joining, active, leaving or left.",
     ...(members.length > 1
       ? ["PHI: how overdue the member's next message is. Below 1 is normal."]

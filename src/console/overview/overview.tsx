@@ -5,6 +5,7 @@ import type { Overview } from "../../doors/http/console/overview.ts";
 import { formatBytes, formatCount } from "../format.ts";
 import { Card, Statistics } from "../parts.tsx";
 import { Charts } from "./charts.tsx";
+import { Datacenters } from "./datacenters.tsx";
 import { Growth } from "./growth.tsx";
 import { Members, memoryText } from "./members.tsx";
 import { MembershipChange, Repairs } from "./progress.tsx";
@@ -17,6 +18,7 @@ export function OverviewView({ overview, isStale }: { overview: Overview; isStal
   return (
     <div class={isStale ? "stack stale" : "stack"}>
       {ring?.change && <MembershipChange change={ring.change} now={now} />}
+      {ring?.datacenters && <Datacenters ring={ring} />}
       {ring === undefined ? (
         <Standalone overview={overview} />
       ) : (

@@ -3,6 +3,7 @@
 import type { MetricRegistry, Sample } from "../../base/metrics.ts";
 import { FRAME, FRAME_FIRST_OF } from "../../link/frame.ts";
 import type { CrossTagCommands } from "../../ring/growth/cross-tag-commands.ts";
+import type { DatacenterLag } from "../../ring/peers/lag-report.ts";
 import { MEMBER_STATES, type MemberView, type RingView } from "../../ring/report/view.ts";
 import type { RingCounter } from "../../store/kernel/kernel-ring.ts";
 import { addLinkMetrics } from "./link-metrics.ts";
@@ -13,6 +14,7 @@ export function addRingMetrics(metrics: MetricRegistry, ring: RingView): void {
   addState(metrics, ring);
   addMembers(metrics, ring);
   addHints(metrics, ring);
+  addDatacenters(metrics, ring);
   addFormat(metrics, ring);
   addRequests(metrics, ring);
   addFrames(metrics, ring);
@@ -91,6 +93,27 @@ function addFormat(metrics: MetricRegistry, { format }: RingView): void {
     type: "gauge",
     help: "Members that prevent the switch to the newest ring format.",
     read: () => format.blockers.length,
+  });
+}
+
+function addDatacenters(metrics: MetricRegistry, ring: RingView): void {
+  const perDatacenter = (read: (lag: DatacenterLag) => number): Sample[] =>
+    (ring.datacenterLags ?? []).map((lag) => ({
+      labels: { remote_datacenter: lag.datacenter },
+      value: read(lag),
+    }));
+  metrics.add({
+    name: "ringlet_ring_datacenter_lag_seconds",
+    type: "gauge",
+    unit: "seconds",
+    help: "Age of the oldest write to or from another datacenter that is not known to have arrived.",
+    read: () => perDatacenter(({ lagSeconds }) => lagSeconds),
+  });
+  metrics.add({
+    name: "ringlet_ring_datacenter_link_too_slow",
+    type: "gauge",
+    help: "Whether the link to another datacenter is slower than the write rate: 1 or 0.",
+    read: () => perDatacenter(({ state }) => (state === "too-slow" ? 1 : 0)),
   });
 }
 

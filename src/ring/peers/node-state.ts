@@ -10,6 +10,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { FloorFrame } from "../../link/frame.ts";
 import { floorsFromJson, floorsToJson } from "../stamps/floors.ts";
 import { readStamp } from "../stamps/stamp-text.ts";
+import { type DatacenterLag, readLags } from "./lag-report.ts";
 
 /** The state that a node reports about itself. */
 export interface NodeState {
@@ -77,6 +78,8 @@ export interface NodeState {
   readonly lacksLua: boolean;
   /** The version of the ACL users that the node holds. Undefined if it has none. */
   readonly users?: number | undefined;
+  /** The lags that the node has measured. Undefined with one datacenter, and in older releases. */
+  readonly lags?: readonly DatacenterLag[] | undefined;
 }
 
 /**
@@ -131,6 +134,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     postponesFormat,
     lacksLua,
     users,
+    lags,
   } = json as Record<string, unknown>;
   if (typeof epoch !== "string" || epoch.length > MAX_EPOCH_LENGTH) return undefined;
   if (typeof runId !== "string" || runId.length > MAX_EPOCH_LENGTH) return undefined;
@@ -165,6 +169,7 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     postponesFormat: postponesFormat === true,
     lacksLua: lacksLua === true,
     users: Number.isSafeInteger(users) ? (users as number) : undefined,
+    lags: readLags(lags),
   };
 }
 

@@ -16,6 +16,7 @@ import type { TombstoneReport } from "../anti-entropy/retention.ts";
 import type { Gossip } from "../dynomite/gossip.ts";
 import type { HintCounts, HintsView } from "../hints/hints-view.ts";
 import type { ChangeUnderWay } from "../membership/keeper-parts.ts";
+import type { DatacenterLag } from "../peers/lag-report.ts";
 import type { MemberCounts, MemberKnowledge } from "../peers/member-links.ts";
 import type { Placement } from "../placement/placement.ts";
 import { sharesOfRanges } from "../placement/ranges.ts";
@@ -62,6 +63,7 @@ export interface ReportedRing {
   /** The health of members that send heartbeats but have no session with this node. */
   readonly heartbeats: { find(member: Member): Finding | undefined };
   readonly hints: HintsView;
+  readonly datacenterLags?: readonly DatacenterLag[];
   /** The reason why catch-up is disabled. Undefined if it is enabled. */
   readonly catchUpOff: string | undefined;
   /** The anti-entropy statistics, or a string that explains why repair is disabled. */
@@ -173,6 +175,10 @@ export class RingReport implements RingView {
 
   get memberCounts(): MemberCounts {
     return this.#ring.members.counts;
+  }
+
+  get datacenterLags(): readonly DatacenterLag[] {
+    return this.#ring.datacenterLags ?? [];
   }
 
   get hintCounts(): HintCounts {

@@ -17,6 +17,7 @@ import type { RingCounter } from "../../store/kernel/kernel-ring.ts";
 import type { TombstoneReport } from "../anti-entropy/retention.ts";
 import type { HintCounts, WaitingHints } from "../hints/hints-view.ts";
 import type { ChangeUnderWay } from "../membership/keeper-parts.ts";
+import type { DatacenterLag } from "../peers/lag-report.ts";
 import type { MemberCounts, MemberKnowledge } from "../peers/member-links.ts";
 import { type Placement, shareOfKeys, sharesOf } from "../placement/placement.ts";
 import type { Member } from "../placement/topology.ts";
@@ -162,6 +163,8 @@ export interface RingView {
   readonly memberCounts: MemberCounts;
   /** Hinted handoff counters. */
   readonly hintCounts: HintCounts;
+  /** The replication lag to each other datacenter. */
+  readonly datacenterLags?: readonly DatacenterLag[];
   latencies(): readonly LatencyView[];
   /** Returns the repair statistics, or a string that explains why repair is disabled. */
   repairs(): RepairView | string;
@@ -196,6 +199,8 @@ export interface RingDescription {
   /** The index of the reporting node. */
   readonly self: number;
   readonly members: readonly MemberDescription[];
+  /** The replication lag to each other datacenter. Omitted if there is none. */
+  readonly datacenters?: readonly DatacenterLag[] | undefined;
   /** The membership change in progress. Omitted if there is none. */
   readonly change?: ChangeUnderWay | undefined;
   /** The reason why anti-entropy repair is disabled. Empty if repair is enabled. */
@@ -305,7 +310,7 @@ export function describeRing(view: RingView): RingDescription {
   const { topology } = view.placement;
   const shares = sharesOf(view.placement);
   const repairs = view.repairs();
-  const { tombstones } = view;
+  const { tombstones, datacenterLags = [] } = view;
   const members = view.members();
   const isOff = typeof repairs === "string";
   const paused = isOff ? [] : (repairs.pausedWith ?? []);
@@ -369,6 +374,7 @@ export function describeRing(view: RingView): RingDescription {
         hintsFull: hints?.isFull ?? null,
       }),
     ),
+    ...(datacenterLags.length > 0 && { datacenters: datacenterLags }),
     ...(view.change && { change: view.change }),
     ...(view.format && { format: describeFormat(view.format) }),
     ...(tombstones !== undefined &&

@@ -32,6 +32,7 @@ export interface StatusParts {
   readonly outboxes: Outboxes;
   readonly catchingUp: Pick<CatchingUp, "startedWith" | "isForgetful">;
   readonly settings: Settings;
+  readonly lag: { readonly own: NodeState["lags"] };
   readonly format: Pick<FormatSwitch, "current" | "isPostponed">;
   /** Returns the value of NodeState.trouble. */
   trouble(): NodeState["trouble"];
@@ -157,6 +158,7 @@ export class Status {
       postponesFormat: this.#parts.format.isPostponed,
       lacksLua: store.scripts === undefined,
       users: this.users,
+      lags: ring.topology.datacenters.length > 1 ? this.#parts.lag.own : undefined,
     };
   }
 }

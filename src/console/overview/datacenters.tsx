@@ -1,0 +1,41 @@
+// The replication lag to each other datacenter.
+
+import {
+  isLagging,
+  LAG_LEGEND,
+  lagNotes,
+  lagText,
+  membersUp,
+} from "../../cli/status/datacenters.ts";
+import type { DatacenterLag } from "../../ring/peers/lag-report.ts";
+import type { RingDescription } from "../../ring/report/view.ts";
+import { Card, Table } from "../parts.tsx";
+
+export function Datacenters({ ring }: { ring: RingDescription }) {
+  const { datacenters = [] } = ring;
+  return (
+    <Card title="Other datacenters">
+      <Table head={["Datacenter", "Replication", "Lag", "Members up"]}>
+        {datacenters.map((lag) => (
+          <tr class="member" key={lag.datacenter}>
+            <th scope="row">{lag.datacenter}</th>
+            <td data-label="Replication">
+              <span class={`state ${toneOf(lag)}`}>{lag.state.replace("-", " ")}</span>
+            </td>
+            <td data-label="Lag">{lagText(lag)}</td>
+            <td data-label="Members up">{membersUp(ring, lag)}</td>
+          </tr>
+        ))}
+      </Table>
+      {lagNotes(datacenters).map((note) => (
+        <p key={note}>{note}</p>
+      ))}
+      <p class="muted">The lag is {LAG_LEGEND}</p>
+    </Card>
+  );
+}
+
+function toneOf(lag: DatacenterLag): string {
+  if (lag.state === "unreachable" || lag.state === "too-slow") return "bad";
+  return lag.state === "live" && !isLagging(lag) ? "good" : "warning";
+}

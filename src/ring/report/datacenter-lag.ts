@@ -1,0 +1,226 @@
+/**
+ * Measures the replication lag between this node's datacenter and each other one.
+ *
+ * A write that has not arrived is in a link, is stored for later as a hint or a missed stamp, or
+ * has to be copied by its receiver. Each member measures these three for itself, and sends the
+ * result in its STATUS frames. The lag of two datacenters is the largest that any of their members
+ * reports. Members exchange only durations of monotonic clocks, so wall clocks have no effect.
+ */
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import type { Settings } from "../../base/settings/settings.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
+import { oldestOf } from "../catch-up/oldest.ts";
+import type { Hints } from "../hints/hints.ts";
+import {
+  type DatacenterLag,
+  LAG_STATES,
+  LARGE_LAG_SECONDS,
+  SLOW_LINK_REMEDY,
+} from "../peers/lag-report.ts";
+import type { Peer, Peers } from "../peers/peers.ts";
+import type { Member } from "../placement/member.ts";
+import type { HeldBack } from "../quorum/backpressure.ts";
+import type { RingPort } from "../ring-api.ts";
+import { StampTimes } from "./stamp-times.ts";
+
+export interface LagMeterParts {
+  readonly ring: Pick<RingPort, "topology" | "sets">;
+  readonly runtime: Pick<Runtime, "monotonic">;
+  readonly store: Pick<EmbeddedStore, "newestStamp">;
+  readonly settings: Settings;
+  readonly log: Logger;
+  readonly peers: Peers;
+  readonly hints: Pick<Hints, "oldestOf" | "waiting">;
+  readonly heldBack: Pick<HeldBack, "oldestMissed">;
+  readonly catchingUp: Pick<CatchingUp, "isBusy">;
+}
+
+/** The number of consecutive samples in which a backlog must grow before a link is too slow. */
+const TREND_SAMPLES = 20;
+/** After a cut, how long the members that have not reconnected yet still count, in ms. */
+const REUNION_MS = 10_000;
+
+/** What waits to be sent to a datacenter. */
+interface Backlog {
+  readonly hintBytes: number;
+  /** How long data takes through the slowest link. This includes buffers outside of the process. */
+  readonly linkMs: number;
+  /** True if writes could be neither sent nor stored as hints. */
+  readonly overflows: boolean;
+}
+
+/** What this node remembers about another datacenter. Times are in ms of Runtime.monotonic(). */
+interface Track {
+  /** All writes before this time had arrived, according to the previous sample. */
+  syncedAt: number;
+  /** The value of `syncedAt` when a cut or a copy began. Neither shows partial progress. */
+  stalledAt: number | undefined;
+  unreachableAt: number;
+  /** The latest samples since the datacenter became reachable. */
+  backlogs: Backlog[];
+  isTooSlow: boolean;
+}
+
+export class LagMeter {
+  /** This node's own measurements, which it sends to its peers. */
+  own: readonly DatacenterLag[] = [];
+  /** The lag to each other datacenter, according to all connected members of both. */
+  all: readonly DatacenterLag[] = [];
+  readonly #parts: LagMeterParts;
+  readonly #times = new StampTimes();
+  #tracks = new Map<string, Track>();
+  /** When this node last had no writes stored for a peer. */
+  readonly #clearAt = new WeakMap<Peer, number>();
+
+  constructor(parts: LagMeterParts) {
+    this.#parts = parts;
+  }
+
+  /** Updates the measurements. Called once per second. */
+  sample(): void {
+    const { ring, runtime, store, peers } = this.#parts;
+    const now = runtime.monotonic();
+    // Dynomite nodes report nothing from which a lag could be derived.
+    const remote = peers.all.filter(
+      ({ member, isDynomite }) =>
+        member.datacenter !== ring.topology.self.datacenter && !isDynomite,
+    );
+    if (remote.length > 0) this.#times.mark(now, store.newestStamp);
+    const names = [...new Set(remote.map(({ member }) => member.datacenter))].sort();
+    this.#tracks = new Map(names.map((name) => [name, this.#tracks.get(name) ?? newTrack(now)]));
+    this.own = names.map((name) => {
+      const members = remote.filter(({ member }) => member.datacenter === name);
+      return this.#measure(name, members, now);
+    });
+    this.all = this.own.map((own) => this.#withReports(own));
+    for (const { datacenter, lagSeconds } of this.all) {
+      this.#tracks.get(datacenter)!.syncedAt = now - lagSeconds * 1000;
+    }
+  }
+
+  #measure(datacenter: string, members: readonly Peer[], now: number): DatacenterLag {
+    const track = this.#tracks.get(datacenter)!;
+    const connected = members.filter(isConnected);
+    const isReachable = this.#isReachable(datacenter);
+    if (!isReachable) track.unreachableAt = now;
+    const isReuniting = connected.length < members.length && now - track.unreachableAt < REUNION_MS;
+    const isStalled = !isReachable || isReuniting || this.#isCopying(connected, track);
+    track.stalledAt = isStalled ? (track.stalledAt ?? track.syncedAt) : undefined;
+
+    // A single member that is down causes no lag, because the other replicas receive the writes.
+    const waitingSince = Math.min(
+      track.stalledAt ?? Infinity,
+      ...connected.map((peer) => this.#storedSince(peer, now)),
+    );
+    const backlog = this.#backlogOf(connected, now);
+    const lagSeconds = Math.max(now - waitingSince, backlog.linkMs) / 1000;
+    track.backlogs = isReachable ? [...track.backlogs, backlog].slice(-TREND_SAMPLES) : [];
+    const isTooSlow = lagSeconds >= LARGE_LAG_SECONDS && isGrowing(track.backlogs);
+    if (isTooSlow && !track.isTooSlow) {
+      this.#parts.log.warn(
+        `The link to another datacenter is slower than the write rate, so its lag grows. ${SLOW_LINK_REMEDY}.`,
+        { datacenter },
+      );
+    }
+    track.isTooSlow = isTooSlow;
+
+    if (!isReachable) return { datacenter, lagSeconds, state: "unreachable" };
+    if (isTooSlow) return { datacenter, lagSeconds, state: "too-slow" };
+    return { datacenter, lagSeconds, state: waitingSince === Infinity ? "live" : "catching-up" };
+  }
+
+  /** Combines this node's measurement with those of the other members of both datacenters. */
+  #withReports(own: DatacenterLag): DatacenterLag {
+    const { ring, peers } = this.#parts;
+    const here = ring.topology.self.datacenter;
+    let { datacenter, lagSeconds, state } = own;
+    for (const peer of peers.open.filter(isConnected)) {
+      const isLocal = peer.member.datacenter === here;
+      if (!isLocal && peer.member.datacenter !== datacenter) continue;
+      const other = isLocal ? datacenter : here;
+      const report = peer.state?.lags?.find((one) => one.datacenter === other);
+      if (report === undefined) continue;
+      lagSeconds = Math.max(lagSeconds, report.lagSeconds);
+      if (LAG_STATES.indexOf(report.state) > LAG_STATES.indexOf(state)) state = report.state;
+    }
+    return { datacenter, lagSeconds: Math.round(lagSeconds * 1000) / 1000, state };
+  }
+
+  /** Returns true if every range has a connected replica in a datacenter. */
+  #isReachable(datacenter: string): boolean {
+    const { ring, peers } = this.#parts;
+    const isReached = ({ index }: Member) => {
+      const peer = peers.of(index);
+      return peer !== undefined && (isConnected(peer) || peer.dnode !== undefined);
+    };
+    return ring.sets.every(({ remote }) =>
+      remote.every(
+        (replicas) => replicas[0]?.datacenter !== datacenter || replicas.some(isReached),
+      ),
+    );
+  }
+
+  /** Returns true while this node waits for writes of a datacenter whose age no sender reports. */
+  #isCopying(connected: readonly Peer[], { stalledAt }: Track): boolean {
+    const { catchingUp } = this.#parts;
+    // The writes that a neighbour has fetched are copied from that neighbour.
+    if (stalledAt !== undefined && catchingUp.isBusy) return true;
+    return connected.some(({ state }) => {
+      const isOlderRelease = state?.lags === undefined;
+      return catchingUp.isBusy || (isOlderRelease && state?.missed !== undefined);
+    });
+  }
+
+  /** Returns the time of the oldest write that is stored for a peer, or Infinity. */
+  #storedSince(peer: Peer, now: number): number {
+    const { hints, heldBack } = this.#parts;
+    const { index, datacenter } = peer.member;
+    const oldest = oldestOf(hints.oldestOf(index), heldBack.oldestMissed(index));
+    if (oldest === undefined) {
+      this.#clearAt.set(peer, now - this.#linkMs(peer, now));
+      return Infinity;
+    }
+    if (!this.#clearAt.has(peer)) this.#clearAt.set(peer, this.#tracks.get(datacenter)!.syncedAt);
+    return Math.max(this.#clearAt.get(peer)!, this.#times.before(oldest));
+  }
+
+  #backlogOf(connected: readonly Peer[], now: number): Backlog {
+    const { hints, heldBack } = this.#parts;
+    const links = connected.map(({ member }) => member.index);
+    return {
+      hintBytes: links.reduce((sum, link) => sum + hints.waiting(link).bytes, 0),
+      linkMs: Math.max(0, ...connected.map((peer) => this.#linkMs(peer, now))),
+      overflows: links.some((link) => heldBack.oldestMissed(link) !== undefined),
+    };
+  }
+
+  /** Returns the current round-trip time. Pings and their replies queue up with the writes. */
+  #linkMs({ session }: Peer, now: number): number {
+    const { rttMs = 0, reachedAt } = session!;
+    return Math.max(rttMs, now - reachedAt - this.#parts.settings.get("pingIntervalMs"));
+  }
+}
+
+/** Returns true once a peer has answered a ping in its current session. */
+const isConnected = ({ session }: Peer): boolean => Number.isFinite(session?.reachedAt);
+
+const newTrack = (now: number): Track => ({
+  syncedAt: now,
+  stalledAt: undefined,
+  unreachableAt: -Infinity,
+  backlogs: [],
+  isTooSlow: false,
+});
+
+/** Compares the two halves of the samples, because hints leave in bursts. */
+function isGrowing(backlogs: readonly Backlog[]): boolean {
+  if (backlogs.length < TREND_SAMPLES) return false;
+  if (backlogs.every(({ overflows }) => overflows)) return true;
+  const half = TREND_SAMPLES / 2;
+  const leastOf = (field: "hintBytes" | "linkMs", from: number) =>
+    Math.min(...backlogs.slice(from, from + half).map((backlog) => backlog[field]));
+  if (leastOf("hintBytes", 0) > 0) return leastOf("hintBytes", half) > leastOf("hintBytes", 0);
+  return leastOf("linkMs", half) > Math.max(leastOf("linkMs", 0), LARGE_LAG_SECONDS * 1000);
+}
