@@ -127,13 +127,13 @@ it("other-engines.md names only source and test files that exist", () => {
   expect(files.filter((file) => !existsSync(pathOf(file)))).toEqual([]);
 });
 
-it("monitoring.md mentions every HTTP endpoint", async () => {
+it("http-endpoints.md mentions every HTTP endpoint", async () => {
   const help = await statsHandler({} as StatsSource)(new Request("http://localhost/help"), {
     isLocal: true,
     remoteAddress: "127.0.0.1:1",
   });
   const paths = (await help.text()).trim().split("\n");
-  const page = read("docs/operations/monitoring.md");
+  const page = read("docs/reference/http-endpoints.md");
   expect(paths.length).toBeGreaterThan(10);
   // A part in braces is a placeholder whose values the page lists.
   expect(paths.filter((path) => !page.includes(path.replace(/\{.*/, "")))).toEqual([]);
