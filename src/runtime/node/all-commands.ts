@@ -8,7 +8,6 @@ import { makeSearch } from "../../server/search-commands.ts";
 import { nodeScripts } from "./wasm/lua.ts";
 import { loadSearchModule, loadStemmers } from "./wasm/search.ts";
 
-export { startupParameter } from "../../conf/startup-parameters.ts";
 export { redisValues } from "../../rdb/redis-values.ts";
 
 export const nodeCommands: CommandSet = {

@@ -293,7 +293,11 @@ async function startNode(given: NodeOptions, supervised?: Supervised): Promise<N
   let commands: CommandSet;
   let findStartupParameter: typeof startupParameter | undefined;
   const loadAll = async () => {
-    const { nodeCommands, redisValues, startupParameter } = await import("./all-commands.ts");
+    // The CLI needs the directives before the commands, so they must not share a chunk.
+    const [{ nodeCommands, redisValues }, { startupParameter }] = await Promise.all([
+      import("./all-commands.ts"),
+      import("../../conf/startup-parameters.ts"),
+    ]);
     findStartupParameter = startupParameter;
     node!.store.valueFormat = redisValues;
     return nodeCommands;
