@@ -28,6 +28,7 @@ import type { Heartbeats } from "./dynomite/heartbeats.ts";
 import type { Hints } from "./hints/hints.ts";
 import type { TopologyKeeper } from "./membership/keeper.ts";
 import type { GuardedClock } from "./peers/guarded-clock.ts";
+import type { DatacenterLag } from "./peers/lag-report.ts";
 import type { MemberCapabilities } from "./peers/member-capabilities.ts";
 import type { MemberLinks } from "./peers/member-links.ts";
 import { MemberStates } from "./peers/member-states.ts";
@@ -435,6 +436,10 @@ export class Ring implements RingDriver {
   /** The number of records copied from other members, and the number of pages served to them. */
   get copiedRecords(): number {
     return this.#own.catchingUp.copiedRecords;
+  }
+
+  get datacenterLags(): readonly DatacenterLag[] {
+    return this.#own.lag.all;
   }
 
   get servedPages(): number {
