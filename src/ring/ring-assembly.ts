@@ -48,6 +48,7 @@ import type { RingParts } from "./ring-parts.ts";
 import { PeerEvents } from "./sessions/peer-events.ts";
 import { Readiness } from "./sessions/readiness.ts";
 import { Status } from "./sessions/status.ts";
+import { pageWindows } from "./transfer/page-windows.ts";
 import { type RetryHandler, Turns } from "./turns.ts";
 
 /** The ring, as its parts see it. */
@@ -89,7 +90,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   const refused = (stamp: bigint): void => catchingUp.noteRefusedStamp(stamp);
   const touch = (): void => turns.touch();
   const replies = new ReplyGates(store);
+  const windowOf = pageWindows(runtime, peers, topology.self, () => settings.get("copyPageBytes"));
   const catchingUp = new CatchingUp({
+    windowOf,
     ring,
     runtime,
     store,
@@ -115,6 +118,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       requests.request(session, REQUEST_KIND.missed, encodeMissed(since), PATIENT_MS),
   });
   const hints = new Hints({
+    windowOf,
     runtime,
     store,
     settings,
@@ -293,6 +297,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   writeTables(store, placement, peers);
   hasTables = true;
   const repairs = new Repairs({
+    windowOf,
     ring,
     runtime,
     store,
@@ -352,6 +357,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     install: (document, before) => installation.install(document, before),
   });
   const copies: MovingCopies = new MovingCopies({
+    windowOf,
     ring,
     runtime,
     store,
@@ -372,6 +378,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     leavesApart: async (member) =>
       typeof antiEntropy === "string" ? undefined : antiEntropy.leavesApart(member),
     hasVersion: (member, version) => keeper.hasVersion(member, version),
+    hasCopied: (member, version) => keeper.messenger.others.isReady(member, version),
     done: () => {
       if (topology.moving !== undefined) topology.moving.answers = true;
       installation.writeTables();

@@ -22,6 +22,7 @@ import type { Range } from "../placement/ranges.ts";
 import type { Member } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import { readStamp } from "../stamps/stamp-text.ts";
+import type { WindowOf } from "../transfer/page-windows.ts";
 import { answerCompare, Comparison, type RangeOutcome } from "./comparison.ts";
 import { leavesApart } from "./leaves-apart.ts";
 import { beginsComparison } from "./messages.ts";
@@ -35,6 +36,7 @@ export interface AntiEntropyParts {
   readonly settings: Settings;
   readonly log: Logger;
   readonly peers: Peers;
+  readonly windowOf: WindowOf;
   /** The ranges that this node replicates. */
   readonly ranges: readonly Range[];
   readonly records: TableRecords;
@@ -103,6 +105,8 @@ const SLICE_REST_MS = 50;
  * provides.
  */
 const MAX_PASSES = 4;
+/** The maximum number of batches in progress with one member. Each walks through the table. */
+const MAX_BATCHES = 32;
 
 export class AntiEntropy {
   readonly #parts: AntiEntropyParts;
@@ -123,6 +127,8 @@ export class AntiEntropy {
    * When each peer is compared next, in ms of Runtime.monotonic(), and the session this applies to.
    */
   readonly #due = new Map<number, { session: Peer["session"]; at: number }>();
+  /** When the bytes exchanged with each peer are within the rate limit, in the same unit. */
+  readonly #pacedUntil = new Map<number, number>();
   /** When comparisons may start again, in ms of Runtime.monotonic(). */
   #restsUntil = 0;
   #stopped = false;
@@ -303,12 +309,19 @@ export class AntiEntropy {
     await this.#caughtUp();
     const records = this.#records;
     const startedAt = store.now;
+    const link = this.#parts.windowOf(member.index);
     const comparison = new Comparison({
       records,
       settledBefore: stampOf(startedAt - settings.get("repairSettleMs")),
-      ask: (request) => this.#ask(member, request),
+      ask: (request, answerBytes) => this.#ask(member, request, answerBytes),
+      pageBytes: () => link.pageBytes,
+      parallel: () => {
+        const pages = link.bytesFor(settings.get("repairBytesPerSecond")) / link.pageBytes;
+        // A batch has a page in flight for about half of its time.
+        return Math.min(MAX_BATCHES, Math.max(1, Math.floor(2 * pages)));
+      },
       reconcile: (database, key) =>
-        reconciler.reconcile(member, database, key, (bytes) => this.#pace(bytes)),
+        reconciler.reconcile(member, database, key, (bytes) => this.#pace(member, bytes)),
     });
     const result = { member, ranges: 0, repairedHere: 0, repairedThere: 0, failure: undefined };
     this.counters.rounds++;
@@ -350,20 +363,27 @@ export class AntiEntropy {
     this.#restsUntil = Math.max(this.#restsUntil, now + COUNTING_REST * (now - startedAt));
   }
 
-  async #ask(member: Member, request: Uint8Array): Promise<Uint8Array> {
-    const { ring } = this.#parts;
+  /** A request without `answerBytes` is small and may take long, so it bypasses the window. */
+  async #ask(member: Member, request: Uint8Array, answerBytes?: number): Promise<Uint8Array> {
+    const { ring, windowOf } = this.#parts;
     if (this.#stopped) throw new RingletError("CLOSED", "the node is closing");
-    const answer = await ring.request(member, REQUEST_KIND.compare, request, PATIENT_MS);
-    await this.#pace(request.length + answer.length);
+    const send = () => ring.request(member, REQUEST_KIND.compare, request, PATIENT_MS);
+    const sizeOf = ({ length }: Uint8Array) => request.length + length;
+    const answer = await (answerBytes === undefined
+      ? send()
+      : windowOf(member.index).send(request.length + answerBytes, send, sizeOf));
+    await this.#pace(member, sizeOf(answer));
     return answer;
   }
 
   /** Counts the bytes of a request and its answer, and waits as `repairBytesPerSecond` requires. */
-  async #pace(bytes: number): Promise<void> {
+  async #pace({ index }: Member, bytes: number): Promise<void> {
     const { runtime, settings } = this.#parts;
     this.counters.bytes += bytes;
-    // Small requests are rare enough to need no delay.
-    const waitMs = (bytes / settings.get("repairBytesPerSecond")) * 1000;
+    const now = runtime.monotonic();
+    const aheadMs = Math.max(0, (this.#pacedUntil.get(index) ?? now) - now);
+    const waitMs = aheadMs + (bytes / settings.get("repairBytesPerSecond")) * 1000;
+    this.#pacedUntil.set(index, now + waitMs);
     if (waitMs >= 1) await new Promise<void>((resolve) => runtime.after(waitMs, resolve));
   }
 

@@ -7,7 +7,8 @@
  * 3. They exchange those records, including tombstones, and merge them. Large collections are
  *    reconciled element by element instead (reconciliation.ts).
  *
- * Equal ranges need only the first step. If many leaves differ, they are processed in batches.
+ * Equal ranges need only the first step. If many leaves differ, they are processed in batches,
+ * several at a time on a long link.
  */
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
@@ -39,8 +40,15 @@ import { type Difference, type Element, Sketch, SYMBOL_BYTES, wordsOf } from "./
 
 export interface ComparisonParts {
   readonly records: ReplicaRecords;
-  /** Sends a request to the other replica and returns the answer. */
-  ask(request: Uint8Array): Promise<Uint8Array>;
+  /**
+   * Sends a request to the other replica and returns the answer. `answerBytes` is the expected size
+   * of the answer to a request of step 2 or 3.
+   */
+  ask(request: Uint8Array, answerBytes?: number): Promise<Uint8Array>;
+  /** Returns how many batches may be in progress now. The default is 1. */
+  readonly parallel?: () => number;
+  /** Returns the size that a page should not exceed now. */
+  readonly pageBytes?: () => number;
   /** Required by run(). */
   readonly reconcile?: Reconcile;
   /** The number of bits that select a leaf. By default, as many as this replica uses. */
@@ -164,25 +172,43 @@ export class Comparison {
     // The estimated number of symbols per leaf. It follows the last batch, and grows after a
     // failure.
     let perLeaf = 4;
-    while (waiting.length > 0) {
+    let hasEstimate = false;
+    const repairBatch = async () => {
       const size = Math.max(1, Math.min(MAX_BATCH, Math.floor(MAX_SYMBOLS / perLeaf)));
-      const leaves = leafSet(this.#bits, waiting.slice(0, size));
+      const batch = waiting.splice(0, size);
+      const leaves = leafSet(this.#bits, batch);
+      const estimate = perLeaf;
       const symbols = Math.min(MAX_SYMBOLS, LEAST_SYMBOLS + Math.ceil(perLeaf * leaves.size));
       const own = await this.#parts.records.list(range.number, leaves);
       const difference = await this.#differingEntries(range, leaves, own, symbols);
       if (difference === undefined && (leaves.size > 1 || symbols < MAX_SYMBOLS)) {
-        perLeaf *= 4;
-        continue;
+        perLeaf = Math.max(perLeaf, 4 * estimate);
+        waiting.unshift(...batch);
+        return;
       }
-      waiting.splice(0, size);
       if (difference !== undefined) {
         const found = difference.onlyHere.length + difference.onlyThere.length;
         perLeaf = Math.max(2, (2 * found) / leaves.size);
       }
+      hasEstimate = true;
       const outcome = await this.#exchange(range, leaves, difference);
       total.wasEqual &&= outcome.wasEqual;
       total.repairedHere += outcome.repairedHere;
       total.repairedThere += outcome.repairedThere;
+    };
+    const running = new Set<Promise<void>>();
+    try {
+      while (waiting.length > 0 || running.size > 0) {
+        // The first batch runs alone, because the others need its estimate.
+        const parallel = hasEstimate ? (this.#parts.parallel?.() ?? 1) : 1;
+        while (waiting.length > 0 && running.size < parallel) {
+          const batch: Promise<void> = repairBatch().then(() => void running.delete(batch));
+          running.add(batch);
+        }
+        await Promise.race(running);
+      }
+    } finally {
+      await Promise.allSettled(running);
     }
     return { range, ...total };
   }
@@ -221,7 +247,10 @@ export class Comparison {
     own: Int32Array,
     symbols: number,
   ): Promise<Difference | undefined> {
-    const answer = await this.#ask({ kind: "entries", bits: leaves.bits, name, leaves, symbols });
+    const answer = await this.#ask(
+      { kind: "entries", bits: leaves.bits, name, leaves, symbols },
+      symbols * SYMBOL_BYTES,
+    );
     if (answer.length !== symbols * SYMBOL_BYTES) throw badAnswer();
     return sketchOfEntries(own, symbols).difference(answer);
   }
@@ -244,16 +273,24 @@ export class Comparison {
     let here: Place | undefined = lacking?.length === 0 ? undefined : BEGINNING;
     let there: Place | undefined = wanted?.length === 0 ? undefined : BEGINNING;
     while (here !== undefined || there !== undefined) {
-      const page = here === undefined ? NO_PAGE : await records.read(leaves, lacking, here);
+      const limit = this.#parts.pageBytes?.();
+      // Each request repeats the wanted elements, so a page must be much larger than they are.
+      const maxBytes = limit && Math.max(limit, 4 * (wanted?.byteLength ?? 0));
+      const page =
+        here === undefined ? NO_PAGE : await records.read(leaves, lacking, here, maxBytes);
       const answer = decodeRecordsAnswer(
-        await this.#ask({
-          kind: "records",
-          name,
-          leaves,
-          elements: wanted,
-          from: there,
-          frames: page.frames,
-        }),
+        await this.#ask(
+          {
+            kind: "records",
+            name,
+            leaves,
+            elements: wanted,
+            from: there,
+            frames: page.frames,
+            maxBytes,
+          },
+          there === undefined ? 0 : maxBytes,
+        ),
       );
       const applied = records.apply(answer.frames);
       for (const news of [applied, answer.applied]) if (news.oldest < oldest) oldest = news.oldest;
@@ -289,8 +326,8 @@ export class Comparison {
     await this.#ask({ kind: "proven", agoMs, names: ranges.map(({ name }) => name) });
   }
 
-  #ask(request: CompareRequest): Promise<Uint8Array> {
-    return this.#parts.ask(encodeCompare(request));
+  #ask(request: CompareRequest, answerBytes?: number): Promise<Uint8Array> {
+    return this.#parts.ask(encodeCompare(request), answerBytes);
   }
 }
 
@@ -378,9 +415,9 @@ async function answerRecords(
   records: ReplicaRecords,
   request: RecordsRequest,
 ): Promise<Uint8Array> {
-  const { from, leaves, elements, frames } = request;
+  const { from, leaves, elements, frames, maxBytes } = request;
   // Reading comes first, so that the answer does not repeat what the request has brought.
-  const page = from === undefined ? NO_PAGE : await records.read(leaves, elements, from);
+  const page = from === undefined ? NO_PAGE : await records.read(leaves, elements, from, maxBytes);
   const applied = records.apply(frames);
   return encodeRecordsAnswer({ ...page, applied });
 }

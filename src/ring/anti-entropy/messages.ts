@@ -10,7 +10,8 @@
  *   answer    a sketch of the leaves
  *   ENTRIES   0 u8 3   1 u8 bits   2 u16 0   4 u32 name   8 u32 symbols   12 leaves (leaf-set.ts)
  *   answer    a sketch of the elements of the entries in those leaves
- *   RECORDS   0 u8 4   1 u8 bits   2 u8 next database (16: no records wanted)   3 u8 0   4 u32 name
+ *   RECORDS   0 u8 4   1 u8 bits   2 u8 next database (16: no records wanted)
+ *             3 u8 maximum size of the page in KiB (0: any; older releases ignore it)   4 u32 name
  *             8 u32 cursor   12 u32 number of wanted elements (2^32 - 1: all)
  *             16 leaves, the elements (u64, ascending), frames to apply
  *   answer    0 u8 next database (16: complete)   1 u8[3] 0   4 u32 cursor   8 u32 records changed
@@ -73,6 +74,8 @@ export interface RecordsRequest {
   readonly leaves: LeafSet;
   /** The elements of the wanted records, ascending. Undefined for all records in the leaves. */
   readonly elements: BigUint64Array | undefined;
+  /** Lowers the approximate size of the page in the answer. */
+  readonly maxBytes?: number | undefined;
   /** The frames of records that the answering member lacks. */
   readonly frames: Uint8Array;
 }
@@ -85,6 +88,7 @@ export interface RecordsAnswer {
   readonly frames: Uint8Array;
 }
 
+const KIB = 1024;
 const SUMS = 1;
 const LEAVES = 2;
 const ENTRIES = 3;
@@ -133,10 +137,11 @@ export function encodeCompare(request: CompareRequest): Uint8Array {
       return concat([head(ENTRIES, bits, name, symbols), encodeLeaves(leaves)]);
     }
     case "records": {
-      const { from, leaves, elements, frames, name } = request;
+      const { from, leaves, elements, frames, name, maxBytes = 0 } = request;
       const first = new Uint8Array(16);
       first.set(head(RECORDS, leaves.bits, name, from?.cursor ?? 0));
       first[2] = from?.database ?? NO_DATABASE;
+      first[3] = maxBytes > 0xff * KIB ? 0 : Math.ceil(maxBytes / KIB);
       new DataView(first.buffer).setUint32(12, elements?.length ?? ALL_ELEMENTS, true);
       return concat([first, encodeLeaves(leaves), bytesOf(elements), frames]);
     }
@@ -206,6 +211,7 @@ function readRecords(
     from: database === NO_DATABASE ? undefined : { database, cursor },
     leaves: read.leaves,
     elements: isAll ? undefined : new BigUint64Array(bytes.slice(read.end, end).buffer),
+    maxBytes: bytes[3]! * KIB || undefined,
     frames: bytes.subarray(end),
   };
 }

@@ -73,9 +73,15 @@ export interface ReplicaRecords {
   list(range: number, leaves: LeafSet): Promise<Int32Array>;
   /**
    * Returns a page of the records and tombstones in some leaves, as WRITE frames. `elements`
-   * selects records, and must be ascending. If it is undefined, all are returned.
+   * selects records, and must be ascending. If it is undefined, all are returned. `maxBytes` lowers
+   * the approximate size of the page.
    */
-  read(leaves: LeafSet, elements: BigUint64Array | undefined, from: Place): Promise<RecordsPage>;
+  read(
+    leaves: LeafSet,
+    elements: BigUint64Array | undefined,
+    from: Place,
+    maxBytes?: number,
+  ): Promise<RecordsPage>;
   /**
    * Merges frames and reports what was new. Throws RingletError if there is no memory, or if a
    * frame is malformed.

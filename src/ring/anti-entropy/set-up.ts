@@ -7,6 +7,7 @@ import { type Range, rangesOf } from "../placement/ranges.ts";
 import type { Member } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import type { RingParts } from "../ring-parts.ts";
+import type { WindowOf } from "../transfer/page-windows.ts";
 import { AntiEntropy, comparesRanges } from "./anti-entropy.ts";
 import { Reconciler } from "./reconciler.ts";
 import { Retention, type RetentionParts, type TombstoneReport } from "./retention.ts";
@@ -18,6 +19,7 @@ export interface RepairsParts
   readonly ring: RingPort & { holds(key: Uint8Array): boolean };
   readonly placement: Placement;
   readonly peers: Peers;
+  readonly windowOf: WindowOf;
   readonly pages: RecordPages;
   /** True if the node stores its data in a backend. */
   readonly isServers: boolean;

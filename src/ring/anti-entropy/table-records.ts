@@ -241,9 +241,10 @@ export class TableRecords implements ReplicaRecords {
     leaves: LeafSet,
     elements: BigUint64Array | undefined,
     from: Place,
+    maxBytes = Number.POSITIVE_INFINITY,
   ): Promise<RecordsPage> {
     const parts: Uint8Array[] = [];
-    const pageBytes = this.#parts.pageBytes();
+    const pageBytes = Math.min(maxBytes, this.#parts.pageBytes());
     let place = from;
     let bytes = 0;
     while (place.database < DATABASES && bytes < pageBytes) {

@@ -13,6 +13,7 @@ import type { Peer, Peers } from "../peers/peers.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
+import type { WindowOf } from "../transfer/page-windows.ts";
 import { CatchUp, type Loss } from "./catch-up.ts";
 import { Copies, type RecordPages } from "./copies.ts";
 import { EmbeddedPages } from "./embedded-pages.ts";
@@ -26,6 +27,7 @@ export interface CatchingUpParts {
   readonly settings: Settings;
   readonly log: Logger;
   readonly peers: Peers;
+  readonly windowOf: WindowOf;
   /** The records of the backend. If undefined, those of the embedded store are used. */
   readonly pages: RecordPages | undefined;
   /** True if copying is impossible, so this node serves the data that it has. */
@@ -123,6 +125,8 @@ export class CatchingUp {
     this.#copies = new Copies({
       ring,
       log,
+      runtime: parts.runtime,
+      windowOf: parts.windowOf,
       pages: this.pages,
       catchUp: this.#catchUp,
       timeoutMs: PATIENT_MS,

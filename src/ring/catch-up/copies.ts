@@ -10,17 +10,24 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
+import type { Runtime } from "../../base/runtime.ts";
 import { decodeWrite, FRAME } from "../../link/frame.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { Applied } from "../../store/replication/apply.ts";
 import { takersOf } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
+import type { WindowOf } from "../transfer/page-windows.ts";
 import type { CatchUp, Copy } from "./catch-up.ts";
+import { PAGE_FORMAT } from "./page-format.ts";
+import { fetchPages, PageStreams } from "./page-streams.ts";
 
 /** The source and destination of copied records: the embedded store, or a backend. */
 export interface RecordPages {
-  /** Returns a page for the member `link`. The length of `body` has been checked. */
-  serve(link: number, body: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  /**
+   * Returns a page for the member `link`. The length of `body` has been checked. `maxBytes` lowers
+   * the approximate size of the page.
+   */
+  serve(link: number, body: Uint8Array, maxBytes?: number): Uint8Array | Promise<Uint8Array>;
   /**
    * Merges frames in order and returns the result of each. Throws or rejects if there is no memory.
    */
@@ -39,6 +46,8 @@ export interface RecordPages {
 
 export interface CopiesParts {
   readonly ring: RingPort;
+  readonly runtime: Pick<Runtime, "after">;
+  readonly windowOf: WindowOf;
   readonly pages: RecordPages;
   readonly catchUp: CatchUp;
   readonly log: Logger;
@@ -52,11 +61,8 @@ export interface CopiesParts {
   changed(): void;
 }
 
-/**
- * The sizes of a request and of a page's header. A request for moving ranges may be followed by a
- * set of leaves.
- */
-export const PAGE_FORMAT = { request: 24, header: 8 } as const;
+/** The rate for which pages are requested in advance. One member cannot apply them faster. */
+const BYTES_PER_SECOND = 1024 ** 3;
 
 export class Copies {
   readonly #parts: CopiesParts;
@@ -67,7 +73,8 @@ export class Copies {
 
   constructor(parts: CopiesParts) {
     this.#parts = parts;
-    parts.ring.onRequest(REQUEST_KIND.copy, ({ link, body }) => this.#serve(link, body));
+    const streams = new PageStreams(parts.runtime, (...request) => this.#serve(...request));
+    parts.ring.onRequest(REQUEST_KIND.copy, ({ link, body }) => streams.answer(link, body));
   }
 
   /** Starts the copies that are due. */
@@ -102,28 +109,31 @@ export class Copies {
   }
 
   async #copy({ from, since, until, by }: Copy): Promise<void> {
-    const { ring, pages, timeoutMs } = this.#parts;
+    const { ring, pages, timeoutMs, windowOf } = this.#parts;
     const isLocal = from.datacenter === ring.topology.self.datacenter;
     const body = new Uint8Array(PAGE_FORMAT.request);
     const data = new DataView(body.buffer);
     data.setBigUint64(8, since, true);
     data.setBigUint64(16, until, true);
-    for (;;) {
-      data.setUint16(2, by === undefined ? 0 : by + 1, true);
-      const page = await ring.request(from, REQUEST_KIND.copy, body, timeoutMs);
-      if (this.#stopped) throw new RingletError("CLOSED", "the node is closing");
-      if (page.length < PAGE_FORMAT.header) {
-        throw new RingletError("BAD_PAGE", "a page of a range copy is truncated");
-      }
-      if (isLocal && pages.applyRow !== undefined) {
-        this.records += pages.applyRow(page.subarray(PAGE_FORMAT.header));
-      } else {
-        const oldest = await this.#apply(page);
-        if (oldest !== undefined && !isLocal) this.#parts.brought(oldest);
-      }
-      if (page[0]! >= DATABASES) return;
-      body.set(page.subarray(0, PAGE_FORMAT.header));
-    }
+    data.setUint16(2, by === undefined ? 0 : by + 1, true);
+    await fetchPages(windowOf(from.index), {
+      first: body,
+      request: (request) => ring.request(from, REQUEST_KIND.copy, request, timeoutMs),
+      bytesPerSecond: () => BYTES_PER_SECOND,
+      apply: async (page) => {
+        this.#requireRunning();
+        if (isLocal && pages.applyRow !== undefined) {
+          this.records += pages.applyRow(page.subarray(PAGE_FORMAT.header));
+        } else {
+          const oldest = await this.#apply(page);
+          if (oldest !== undefined && !isLocal) this.#parts.brought(oldest);
+        }
+      },
+    });
+  }
+
+  #requireRunning(): void {
+    if (this.#stopped) throw new RingletError("CLOSED", "the node is closing");
   }
 
   /** Applies the frames of a page, and returns the oldest stamp that was new. */
@@ -151,14 +161,15 @@ export class Copies {
     return takersOf(ring.replicasOf(decodeWrite(frame).key)).includes(ring.topology.self);
   }
 
-  #serve(link: number, body: Uint8Array): Uint8Array | Promise<Uint8Array> {
+  #serve(link: number, body: Uint8Array, maxBytes?: number): Uint8Array | Promise<Uint8Array> {
+    this.#requireRunning();
     const isWhole =
       body.length === PAGE_FORMAT.request || (body.length > PAGE_FORMAT.request && body[1] === 1);
     if (!isWhole || body[0]! >= DATABASES) {
       throw new RingletError("BAD_REQUEST", "a request for a range copy is malformed");
     }
     this.pagesServed++;
-    return this.#parts.pages.serve(link, body);
+    return this.#parts.pages.serve(link, body, maxBytes);
   }
 }
 

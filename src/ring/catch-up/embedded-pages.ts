@@ -2,19 +2,22 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
-import { decodeFloor, FRAME, FRAME_BYTES } from "../../link/frame.ts";
+import { decodeFloor, decodeWrite, FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { ANY_LINK, RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import { type Applied, applyFrame } from "../../store/replication/apply.ts";
 import { RecordFeed } from "../../store/replication/record-feed.ts";
 import { type PagePlace, TablePages } from "../../store/replication/table-pages.ts";
 import type { LeafSet } from "../placement/leaf-set.ts";
+import type { Member, ReplicaSet } from "../placement/topology.ts";
+import { takersOf } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
-import { PAGE_FORMAT, type RecordPages } from "./copies.ts";
+import { framesOf, type RecordPages } from "./copies.ts";
 import { leavesIn, PAGE_FLAG } from "./moving-request.ts";
+import { PAGE_FORMAT } from "./page-format.ts";
 
 export interface EmbeddedPagesParts {
-  readonly ring: Pick<RingPort, "topology">;
+  readonly ring: Pick<RingPort, "topology" | "sets" | "replicasOf">;
   readonly store: EmbeddedStore;
   /** Returns the approximate size of a page. */
   readonly pageBytes: () => number;
@@ -114,27 +117,28 @@ export class EmbeddedPages implements RecordPages {
     if (outcome === "refused") this.#parts.refused(decodeFloor(frame).stamp);
   }
 
-  serve(link: number, body: Uint8Array): Uint8Array {
+  serve(link: number, body: Uint8Array, maxBytes = Number.POSITIVE_INFINITY): Uint8Array {
     const { store } = this.#parts;
     const leaves = leavesIn(body);
-    if (leaves === undefined) return this.#page(link, body);
+    if (leaves === undefined) return this.#page(link, body, maxBytes);
     this.#choose(leaves);
     try {
-      return this.#page(link, body);
+      return this.#page(link, body, maxBytes);
     } finally {
       store.kernel.copyChoose(0, 0, 0, 0);
     }
   }
 
-  #page(link: number, body: Uint8Array): Uint8Array {
+  #page(link: number, body: Uint8Array, maxBytes: number): Uint8Array {
     const { topology } = this.#parts.ring;
     const data = new DataView(body.buffer, body.byteOffset, body.length);
     const isMoving = body[1] === 1;
-    const pageBytes = this.#parts.pageBytes();
-    // Small pages keep the latency of clients low.
-    const isBusy = isMoving && this.#isUsed();
-    const by = data.getUint16(2, true);
+    const pageBytes = Math.min(maxBytes, this.#parts.pageBytes());
     const asker = topology.memberAt(link);
+    const isLocal = asker?.datacenter === topology.self.datacenter;
+    // Small pages keep the latency of clients low.
+    const isBusy = isMoving && isLocal && this.#isUsed();
+    const by = data.getUint16(2, true);
     const name = `${link} ${isMoving}`;
     const requestAt = ({ database, cursor }: PagePlace) =>
       `${database} ${cursor} ${by} ${body.subarray(PAGE_FORMAT.header, PAGE_FORMAT.request).join()}`;
@@ -149,7 +153,7 @@ export class EmbeddedPages implements RecordPages {
         by: by === 0 ? undefined : by - 1,
         isMoving,
         isForReplica: true,
-        link: asker?.datacenter === topology.self.datacenter ? link : ANY_LINK,
+        link: isLocal ? link : ANY_LINK,
         pageBytes: isBusy ? Math.min(pageBytes, BUSY_PAGE_BYTES) : pageBytes,
       },
     );
@@ -162,7 +166,27 @@ export class EmbeddedPages implements RecordPages {
     const header = new Uint8Array(PAGE_FORMAT.header);
     header.set([next.database, isBusy ? PAGE_FLAG.busy : 0]);
     new DataView(header.buffer).setUint32(4, cursor, true);
-    return concat([header, ...parts]);
+    return concat([
+      header,
+      ...(isLocal || asker === undefined ? parts : this.#heldBy(asker, parts)),
+    ]);
+  }
+
+  /**
+   * Leaves out the records that a member of another datacenter does not replicate. The kernel does
+   * this only for members of this datacenter.
+   */
+  #heldBy(member: Member, parts: readonly Uint8Array[]): readonly Uint8Array[] {
+    const { ring } = this.#parts;
+    const isIn = (members: readonly Member[]) => members.includes(member);
+    const holds = ({ remote, beside = [] }: ReplicaSet) => remote.some(isIn) || beside.some(isIn);
+    if (ring.sets.every((set) => holds(set) || !takersOf(set).includes(ring.topology.self)))
+      return parts;
+    return parts
+      .flatMap((part) => framesOf(part, 0))
+      .filter(
+        (frame) => frame[4] !== FRAME.write || holds(ring.replicasOf(decodeWrite(frame).key)),
+      );
   }
 
   /** Returns true if this node has handled client traffic since the last call. */

@@ -10,23 +10,15 @@ import { concat } from "../../codec/concat.ts";
 import { LATEST_STAMP } from "../../store/kernel/kernel-ring.ts";
 import { decodeLeaves, encodeLeaves, type LeafSet } from "../placement/leaf-set.ts";
 import { MAX_LEAF_BITS } from "../placement/ranges.ts";
-import { PAGE_FORMAT } from "./copies.ts";
+import { PAGE_FORMAT } from "./page-format.ts";
 
 /** `busy` means that clients are using the cluster. */
 export const PAGE_FLAG = { busy: 1 } as const;
 
-/**
- * Returns the request for the page after `page`, or for the first page if that is undefined. If
- * `leaves` is undefined, all leaves are wanted.
- */
-export function movingRequest(
-  page: Uint8Array | undefined,
-  isLocal: boolean,
-  leaves: LeafSet | undefined,
-): Uint8Array {
+/** Returns the request for the first page. If `leaves` is undefined, all leaves are wanted. */
+export function movingRequest(leaves: LeafSet | undefined): Uint8Array {
   const body = new Uint8Array(PAGE_FORMAT.request);
-  if (page !== undefined) body.set(page.subarray(0, PAGE_FORMAT.header));
-  body.set([isLocal ? 1 : 0, 0, 0], 1);
+  body[1] = 1;
   new DataView(body.buffer).setBigUint64(16, LATEST_STAMP, true);
   return leaves === undefined
     ? body

@@ -1,17 +1,22 @@
 /**
- * Delivers hints to their members, one batch at a time per member. The next batch is sent when the
- * previous one is acknowledged. Delivery is limited to the configured rate, and slows down further
- * while client requests are waiting for other members.
+ * Delivers hints to their members in batches, through each member's window. A batch is deleted when
+ * it is acknowledged. Delivery is limited to the configured rate. To a nearby member, it slows down
+ * further while client requests are waiting for other members.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
-import type { HintStore } from "./hint-store.ts";
+import { frameHead } from "../../link/frame.ts";
+import type { WindowOf } from "../transfer/page-windows.ts";
+import { runTransfer } from "../transfer/transfer.ts";
+import type { Page } from "./hint-owner.ts";
+import type { HintBatch, HintStore } from "./hint-store.ts";
 
 export interface HintDeliveryParts {
   readonly runtime: Pick<Runtime, "monotonic" | "after">;
   readonly log: Logger;
   readonly hints: HintStore;
+  readonly windowOf: WindowOf;
   /** Returns true if a member can accept hints now. */
   isFree(link: number): boolean;
   /** Returns true if client requests are waiting for other members. */
@@ -31,13 +36,16 @@ export interface HintDeliveryParts {
 const BATCH_BYTES = 256 * 1024;
 /** While the node is busy, the pause after a batch is this multiple of the batch's duration. */
 const BUSY_REST = 3;
-/**
- * How far delivery may run ahead of the rate limit before it pauses, in ms. Timers are not more
- * precise than this.
- */
-const RATE_SLACK_MS = 5;
 /** The delay before a failed delivery is retried, in ms. */
 const RETRY_MS = 1000;
+
+/** The frames of one request. On a narrow link, a batch takes several requests. */
+interface Piece {
+  readonly parts: readonly Uint8Array[];
+  readonly bytes: number;
+  /** The batch of which this is the last piece. */
+  readonly completes?: HintBatch;
+}
 
 export class HintDelivery {
   readonly #parts: HintDeliveryParts;
@@ -74,29 +82,57 @@ export class HintDelivery {
 
   async #run(link: number): Promise<void> {
     const { runtime, hints, isFree, isBusy, send, bytesPerSecond } = this.#parts;
+    const pageWindow = this.#parts.windowOf(link);
+    const inFlight = new Set<Page>();
+    let unsent: Piece[] = [];
     let count = 0;
-    let aheadMs = 0;
-    let before = runtime.monotonic();
-    while (!this.#stopped && isFree(link)) {
-      const batch = await hints.next(link, BATCH_BYTES);
-      if (batch === undefined) {
-        this.#parts.delivered(link, count);
-        return;
+    let sentAt = 0;
+    await runTransfer<Piece>(pageWindow, {
+      bytesPerSecond,
+      next: async (maxBytes) => {
+        if (this.#stopped || !isFree(link)) return undefined;
+        if (unsent.length === 0) {
+          const bytes = pageWindow.isNear ? BATCH_BYTES : Math.min(maxBytes, BATCH_BYTES);
+          const batch = await hints.next(link, bytes, inFlight);
+          if (batch === undefined) return undefined;
+          for (const page of batch.pages) inFlight.add(page);
+          unsent = piecesOf(batch, bytes);
+        }
+        const piece = unsent.shift()!;
+        sentAt = runtime.monotonic();
+        return { bytes: piece.bytes, send: () => send(link, piece.parts).then(() => piece) };
+      },
+      sizeOf: ({ bytes }) => bytes,
+      take: ({ completes: batch }) => {
+        if (batch !== undefined) {
+          hints.deliver(batch);
+          for (const page of batch.pages) inFlight.delete(page);
+          count += batch.hints;
+        }
+        return true;
+      },
+      restMs: () =>
+        pageWindow.isNear && isBusy() ? BUSY_REST * (runtime.monotonic() - sentAt) : 0,
+    });
+    if (!hints.isWaiting(link)) this.#parts.delivered(link, count);
+  }
+}
+
+/** Splits a batch between frames into pieces of about `maxBytes`. */
+function piecesOf(batch: HintBatch, maxBytes: number): Piece[] {
+  if (batch.bytes <= maxBytes)
+    return [{ parts: batch.parts, bytes: batch.bytes, completes: batch }];
+  const pieces: Piece[] = [];
+  for (const part of batch.parts) {
+    for (let start = 0, end = 0; start < part.length; start = end) {
+      while (end < part.length && end - start < maxBytes) {
+        // Pages of older releases have no checksum. The receiver rejects a damaged frame.
+        end += frameHead(part, end).length || part.length;
       }
-      const began = runtime.monotonic();
-      await send(link, batch.parts);
-      hints.deliver(batch);
-      count += batch.hints;
-      const now = runtime.monotonic();
-      aheadMs = Math.max(0, aheadMs - (now - before)) + (1000 * batch.bytes) / bytesPerSecond();
-      before = now;
-      const rest = isBusy() ? BUSY_REST * (now - began) : 0;
-      const pause = Math.max(rest, aheadMs > RATE_SLACK_MS ? aheadMs : 0);
-      if (pause > 0) await this.#rest(pause);
+      const frames = part.subarray(start, end);
+      pieces.push({ parts: [frames], bytes: frames.length });
     }
   }
-
-  #rest(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#parts.runtime.after(ms, resolve));
-  }
+  const last = pieces.pop()!;
+  return [...pieces, { ...last, completes: batch }];
 }

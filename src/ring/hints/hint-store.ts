@@ -216,15 +216,21 @@ export class HintStore {
 
   /**
    * Returns the next batch for a member, or undefined if it has no hints. A batch holds about
-   * `bytes` bytes from a single range. Rejects with DISK_FAILED.
+   * `bytes` bytes from a single range. The pages in `inFlight` are skipped. Rejects with DISK_FAILED.
    */
-  async next(link: number, bytes: number): Promise<HintBatch | undefined> {
+  async next(
+    link: number,
+    bytes: number,
+    inFlight?: ReadonlySet<Page>,
+  ): Promise<HintBatch | undefined> {
     const owner = this.#owners[link]!;
-    const range = [...owner.ranges.values()].find(({ pages }) => pages.length !== 0);
+    const isUnsent = (page: Page) => !inFlight?.has(page);
+    const range = [...owner.ranges.values()].find(({ pages }) => pages.some(isUnsent));
     if (range === undefined) return undefined;
     const pages: Page[] = [];
     let taken = 0;
     for (const page of range.pages) {
+      if (!isUnsent(page)) continue;
       if (pages.length !== 0 && taken + page.bytes > bytes) break;
       // Close the page, so that new hints go into another page.
       if (page.open !== undefined) this.#save(link, range, page, true);
@@ -244,7 +250,7 @@ export class HintStore {
     const lost = pages.filter(({ number }) => !sound.has(number));
     if (lost.length > 0) {
       this.#lose(link, range, lost);
-      return this.next(link, bytes);
+      return this.next(link, bytes, inFlight);
     }
     const parts = pages.map(({ number }) => sound.get(number)!);
     return {

@@ -17,6 +17,7 @@ import type { Peer, Peers } from "../peers/peers.ts";
 import { memberName, placeName } from "../placement/member.ts";
 import type { Placement } from "../placement/placement.ts";
 import { indexesIn } from "../placement/topology.ts";
+import type { WindowOf } from "../transfer/page-windows.ts";
 import { HintDelivery } from "./hint-delivery.ts";
 import { HintStore } from "./hint-store.ts";
 import type { HintCounts, HintsView, WaitingHints } from "./hints-view.ts";
@@ -28,6 +29,7 @@ export interface HintsParts {
   readonly log: Logger;
   readonly placement: Placement;
   readonly peers: Peers;
+  readonly windowOf: WindowOf;
   readonly persistence: Persistence;
   /** True if this node stores the records itself, and false in proxy mode. */
   readonly isEmbedded: boolean;
@@ -76,6 +78,7 @@ export class Hints implements HintsView {
       runtime,
       log,
       hints: this.#hints,
+      windowOf: parts.windowOf,
       isFree: (link) => peers.of(link)?.session !== undefined && parts.takesAll(link),
       isBusy: () => store.kernel.ringCounter(RING_COUNTER.pendingSlots) > 0,
       bytesPerSecond: () => settings.get("hintBytesPerSecond"),

@@ -4,23 +4,28 @@
  * Writes made before all members began to write to the next owners are held by a majority of the
  * current replicas. Each range is therefore copied from a majority of its replicas, after those
  * replicas have stopped accepting members that do not write to the next owners.
+ *
+ * A new datacenter has no replicas. Its first rack copies from the other datacenters, and its other
+ * racks then copy from the first rack, so that the data crosses the long link once.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { decodeWrite, FRAME } from "../../link/frame.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
-import { DATABASES } from "../../store/kernel/kernel.ts";
 import { RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import { PATIENT_MS } from "../catch-up/catch-up-driver.ts";
-import { framesOf, PAGE_FORMAT, type RecordPages } from "../catch-up/copies.ts";
+import { framesOf, type RecordPages } from "../catch-up/copies.ts";
 import { movingRequest, PAGE_FLAG } from "../catch-up/moving-request.ts";
+import { PAGE_FORMAT } from "../catch-up/page-format.ts";
+import { fetchPages } from "../catch-up/page-streams.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { LeafSet } from "../placement/leaf-set.ts";
 import { memberName } from "../placement/member.ts";
 import { besideOf, type Member, type ReplicaSet, type Topology } from "../placement/topology.ts";
-import { isMajority, majority } from "../quorum/levels.ts";
+import { isMajority } from "../quorum/levels.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
+import type { WindowOf } from "../transfer/page-windows.ts";
 
 export interface MovingCopiesParts {
   readonly ring: Pick<RingPort, "sets" | "request"> & {
@@ -31,6 +36,7 @@ export interface MovingCopiesParts {
   readonly store: EmbeddedStore;
   readonly log: Logger;
   readonly peers: Peers;
+  readonly windowOf: WindowOf;
   readonly pages: RecordPages;
   /** The rate limit for incoming data. */
   readonly bytesPerSecond: () => number;
@@ -41,6 +47,8 @@ export interface MovingCopiesParts {
   leavesApart(member: Member): Promise<LeafSet | undefined>;
   /** Returns true if a member has reported this topology version or a later version. */
   hasVersion(member: Member, version: number): boolean;
+  /** Returns true if a member has reported that its copies for this version are complete. */
+  hasCopied(member: Member, version: number): boolean;
   /** Called when everything has been copied. */
   done(): void;
   /**
@@ -53,11 +61,6 @@ export interface MovingCopiesParts {
 const RETRY_MS = 200;
 /** The minimum interval between calls of noRoom(), in milliseconds. */
 const NO_ROOM_MS = 5000;
-/**
- * The next page is prefetched only if the current page takes at most this many milliseconds at the
- * rate limit.
- */
-const AHEAD_MS = 4;
 /**
  * The pause left for clients, as a multiple of the time that a page took on this node. The sender
  * spent about the same time on the page.
@@ -97,15 +100,8 @@ export class MovingCopies {
    */
   get leftMs(): number | undefined {
     if (this.#version === 0 || this.isDone) return undefined;
-    // A second source in the same datacenter adds little new data.
-    const needed = this.#moving.some(({ local }) => local.length > 0)
-      ? 1
-      : Math.max(
-          ...this.#moving.flatMap((set) =>
-            this.#sourcesOf(set).map(({ length }) => majority(length)),
-          ),
-        );
-    const share = Math.min(1, (this.#copied.size + this.#part) / needed);
+    // A second source adds little new data.
+    const share = Math.min(1, this.#copied.size + this.#part);
     const elapsedMs = this.#parts.runtime.monotonic() - this.#startedAt;
     if (share < LEAST_SHARE) return undefined;
     return Math.ceil((elapsedMs * (1 - share)) / share / 1000) * 1000;
@@ -132,13 +128,7 @@ export class MovingCopies {
     if (store.refusal !== undefined) this.#lacksRoom(store.refusal);
     if (this.#version === 0 || this.#running !== undefined || this.isDone) return;
     if (runtime.monotonic() < this.#retryAt) return;
-    const lacking = this.#moving.filter((set) => !this.#has(set));
-    const sources = lacking.flatMap((set) => this.#sourcesOf(set).flat());
-    // Start with the source that has the most ranges, so that the others add little new data.
-    const shareOf = (member: Member) => sources.filter((other) => other === member).length;
-    const from = [...new Set(sources)]
-      .sort((one, other) => shareOf(other) - shareOf(one))
-      .find((member) => this.#canServe(member));
+    const from = this.#nextSource();
     if (from === undefined) return;
     this.#running = from;
     const version = this.#version;
@@ -167,6 +157,43 @@ export class MovingCopies {
     );
   }
 
+  #nextSource(): Member | undefined {
+    const { peers, hasCopied } = this.#parts;
+    const lacking = this.#moving.filter((set) => !this.#has(set));
+    const sources = lacking.flatMap((set) => {
+      const relay = this.#relayOf(set);
+      if (relay === undefined || !peers.isUp(relay)) return this.#sourcesOf(set).flat();
+      return hasCopied(relay, this.#version) ? [relay] : [];
+    });
+    // Start with the source that has the most ranges, so that the others add little new data.
+    const shareOf = (member: Member) => sources.filter((other) => other === member).length;
+    // Complete one rack of another datacenter first, because the ranges of its members do not overlap.
+    const [first] = this.#copied;
+    const rankOf = (member: Member) =>
+      Number(
+        !this.#isLocal(member) &&
+          member.datacenter === first?.datacenter &&
+          member.rack === first.rack,
+      );
+    return [...new Set(sources)]
+      .sort((one, other) => rankOf(other) - rankOf(one) || shareOf(other) - shareOf(one))
+      .find((member) => this.#canServe(member));
+  }
+
+  #isLocal({ datacenter }: Member): boolean {
+    return datacenter === this.#parts.ring.topology.self.datacenter;
+  }
+
+  /**
+   * Returns the member that fetches a range for this new datacenter. Returns undefined if that is
+   * this node, or if the datacenter has replicas.
+   */
+  #relayOf(set: ReplicaSet): Member | undefined {
+    if (set.local.length > 0) return undefined;
+    const relay = besideOf(set).reduce((one, other) => (other.rack < one.rack ? other : one));
+    return relay === this.#parts.ring.topology.self ? undefined : relay;
+  }
+
   #lacksRoom(reason: string): void {
     const now = this.#parts.runtime.monotonic();
     if (this.#version === 0 || this.#moving.length === 0) return;
@@ -190,6 +217,8 @@ export class MovingCopies {
   #taken: readonly ReplicaSet[] = [];
 
   #has(set: ReplicaSet): boolean {
+    const relay = this.#relayOf(set);
+    if (relay !== undefined && this.#copied.has(relay)) return true;
     return this.#sourcesOf(set).every((replicas) =>
       isMajority(replicas.filter((member) => this.#copied.has(member)).length, replicas.length),
     );
@@ -200,8 +229,11 @@ export class MovingCopies {
    * replica.
    */
   #hasOnceOf(member: Member): boolean {
-    const sets = this.#moving.filter(({ local }) => local.includes(member));
-    return sets.every(({ local }) => local.some((other) => this.#copied.has(other)));
+    const ranges = this.#moving
+      .map((set) => this.#sourcesOf(set).flat())
+      .filter((sources) => sources.includes(member));
+    const isCopied = (source: Member) => this.#copied.has(source);
+    return ranges.length > 0 && ranges.every((sources) => sources.some(isCopied));
   }
 
   /**
@@ -230,46 +262,31 @@ export class MovingCopies {
   }
 
   async #copy(from: Member, version: number): Promise<void> {
-    const { ring, runtime, store, peers } = this.#parts;
-    const isLocal = from.datacenter === ring.topology.self.datacenter;
+    const { ring, store, peers, windowOf, bytesPerSecond } = this.#parts;
     const epoch = peers.of(from.index)?.state?.epoch;
     // Replicas are mostly equal, so fetch only the differing leaves from a second source.
-    const leaves =
-      isLocal && this.#hasOnceOf(from) ? await this.#parts.leavesApart(from) : undefined;
-    const ask = (before?: Uint8Array) => {
-      const body = movingRequest(before, isLocal, leaves);
-      const page = ring.request(from, REQUEST_KIND.copy, body, PATIENT_MS);
-      // The request may fail while the previous page is still being applied.
-      page.catch(() => {});
-      return page;
-    };
-    let dueAt = runtime.monotonic();
-    for (let next: Promise<Uint8Array> | undefined = ask(); next !== undefined; ) {
-      const page: Uint8Array = await next;
-      if (version !== this.#version) throw new RingletError("MOVED", "the topology has changed");
-      if (page.length < PAGE_FORMAT.header) {
-        throw new RingletError("BAD_PAGE", "a page of a range copy is truncated");
-      }
-      const isLast = page[0]! >= DATABASES;
-      const isBusy =
-        page[1] === PAGE_FLAG.busy || store.kernel.ringCounter(RING_COUNTER.pendingSlots) > 0;
-      const takesMs = (page.length * 1000) / this.#parts.bytesPerSecond();
-      const began = runtime.monotonic();
-      dueAt = Math.max(dueAt, began - takesMs) + takesMs;
+    const leaves = this.#hasOnceOf(from) ? await this.#parts.leavesApart(from) : undefined;
+    const isBusy = (page: Uint8Array) =>
+      page[1] === PAGE_FLAG.busy || store.kernel.ringCounter(RING_COUNTER.pendingSlots) > 0;
+    await fetchPages(windowOf(from.index), {
+      first: movingRequest(leaves),
+      request: (body) => ring.request(from, REQUEST_KIND.copy, body, PATIENT_MS),
+      bytesPerSecond,
       // If no clients are waiting, the source reads the next page while this page is applied.
-      next = isLast || isBusy || takesMs > AHEAD_MS ? undefined : ask(page);
-      this.records += await this.#apply(page, isLocal);
-      if (isLast) break;
-      // Estimate the progress from the hash. Most data is in database 0, and pages are in hash
-      // order.
-      this.#part =
-        page[0] === 0 ? new DataView(page.buffer, page.byteOffset).getUint32(4, true) / 2 ** 32 : 1;
+      prefetches: (page) => !isBusy(page),
       // Waiting clients have priority: both sides pause for as long as they have worked.
-      const now = runtime.monotonic();
-      const pauseMs = Math.max(isBusy ? REST * (now - began) : 0, dueAt - now);
-      if (pauseMs > 0) await new Promise<void>((resolve) => runtime.after(pauseMs, resolve));
-      next ??= ask(page);
-    }
+      restMs: (page, tookMs) => (isBusy(page) ? REST * tookMs : 0),
+      apply: async (page) => {
+        if (version !== this.#version) throw new RingletError("MOVED", "the topology has changed");
+        this.records += await this.#apply(page, this.#isLocal(from));
+        // Estimate the progress from the hash. Most data is in database 0, and pages are in hash
+        // order.
+        this.#part =
+          page[0] === 0
+            ? new DataView(page.buffer, page.byteOffset).getUint32(4, true) / 2 ** 32
+            : 1;
+      },
+    });
     const after = peers.of(from.index)?.state;
     if (after?.epoch !== epoch || after?.fenced !== false) {
       throw new RingletError("LINK_LOST", "the member has lost its data meanwhile");
@@ -278,7 +295,7 @@ export class MovingCopies {
 
   /**
    * Applies a page and returns the number of records for this node. A source in another datacenter
-   * sends all its records, so they are filtered here.
+   * sends all its records if it runs an older release, so they are filtered here.
    */
   async #apply(page: Uint8Array, isLocal: boolean): Promise<number> {
     const { pages, ring } = this.#parts;

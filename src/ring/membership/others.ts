@@ -31,6 +31,12 @@ export class Others {
     return (this.toldBy(member)?.version ?? -1) >= version;
   }
 
+  /** Returns true if a member has completed its work for the step with this version. */
+  isReady(member: Member, version: number): boolean {
+    const told = this.toldBy(member);
+    return told?.isReady === true && told.version === version;
+  }
+
   /** Returns true if any connected member may still be using a version older than `version`. */
   mayLag(version: number): boolean {
     const { peers, ring } = this.#parts;

@@ -37,7 +37,9 @@ export const QUORUM = { readConsistency: "dc_quorum", writeConsistency: "dc_quor
 
 export class SimulatedRing {
   readonly world = new World({ seed: "ring", settle });
-  readonly network = new Network(this.world, { path: () => CALM_PATH });
+  /** The model of the network between any two hosts. */
+  path = CALM_PATH;
+  readonly network = new Network(this.world, { path: () => this.path });
   readonly cluster: SimCluster;
   readonly #clients = this.network.transport(this.world.process("clients"), "10.9.9.9");
 

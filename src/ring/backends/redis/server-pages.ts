@@ -10,7 +10,8 @@ import { DATABASES } from "../../../store/kernel/kernel.ts";
 import type { Applied } from "../../../store/replication/apply.ts";
 import { effectFrame } from "../../../store/replication/effect.ts";
 import { before, OLDEST, stampFrom } from "../../../store/replication/stamp.ts";
-import { PAGE_FORMAT, type RecordPages } from "../../catch-up/copies.ts";
+import type { RecordPages } from "../../catch-up/copies.ts";
+import { PAGE_FORMAT } from "../../catch-up/page-format.ts";
 import type { RingPort } from "../../ring-api.ts";
 
 export interface ServerPagesParts {
@@ -44,10 +45,14 @@ export class ServerPages implements RecordPages {
     return outcomes;
   }
 
-  async serve(link: number, body: Uint8Array): Promise<Uint8Array> {
+  async serve(
+    link: number,
+    body: Uint8Array,
+    maxBytes = Number.POSITIVE_INFINITY,
+  ): Promise<Uint8Array> {
     const data = new DataView(body.buffer, body.byteOffset, body.length);
     const since = data.getBigUint64(8, true);
-    const pageBytes = this.#parts.pageBytes();
+    const pageBytes = Math.min(maxBytes, this.#parts.pageBytes());
     let database = body[0]!;
     let cursor = data.getUint32(4, true);
     const frames: Uint8Array[] = [];

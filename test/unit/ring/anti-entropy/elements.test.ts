@@ -4,7 +4,7 @@ import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import { answerCompare, Comparison } from "../../../../src/ring/anti-entropy/comparison.ts";
 import { encodeKeyMessage, STEP } from "../../../../src/ring/anti-entropy/key-messages.ts";
 import { NEVER } from "../../../../src/ring/anti-entropy/replica-records.ts";
-import { PAGE_FORMAT } from "../../../../src/ring/catch-up/copies.ts";
+import { PAGE_FORMAT } from "../../../../src/ring/catch-up/page-format.ts";
 import { breadth } from "../../../breadth.ts";
 import { START_MS } from "../../store/store-under-test.ts";
 import { SETTLE_MS, Side, write } from "./side.ts";

@@ -2,6 +2,7 @@
  * Tests what a node copies when a peer returns, depending on the hints that the peer reports for
  * it.
  */
+
 import { expect, test } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
@@ -12,6 +13,7 @@ import { DATABASES } from "../../../../src/store/kernel/kernel.ts";
 import { LATEST_STAMP } from "../../../../src/store/kernel/kernel-ring.ts";
 import { settle } from "../../server/node-under-test.ts";
 import { FakeCluster } from "../fake-cluster.ts";
+import { nearWindow } from "../transfer/near-window.ts";
 
 /** Stamps by seconds. */
 const at = (seconds: number): bigint => BigInt(seconds * 1000) << 16n;
@@ -35,6 +37,7 @@ function open() {
     store,
     peers,
     runtime: cluster.runtime,
+    windowOf: () => nearWindow(cluster.runtime),
     log: SILENT,
     settings: new Settings({}),
 

@@ -1,6 +1,6 @@
 /**
- * Tests hint delivery: one batch at a time, within the rate limit, at lower priority than clients,
- * and with retries.
+ * Tests hint delivery to a nearby member: one batch at a time, within the rate limit, at lower
+ * priority than clients, and with retries.
  */
 import { describe, expect, test } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
@@ -11,6 +11,7 @@ import { HINT_PAGE_BYTES, HintStore } from "../../../../src/ring/hints/hint-stor
 import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
 import type { Change } from "../../../../src/store/persistence.ts";
 import { settle, TestRuntime } from "../../server/node-under-test.ts";
+import { nearWindow } from "../transfer/near-window.ts";
 
 const ALL = 1e9;
 
@@ -41,6 +42,7 @@ function open(persistence = new MemoryPersistence()) {
     runtime,
     hints,
     log: SILENT,
+    windowOf: () => nearWindow(runtime),
     isFree: () => state.isFree,
     isBusy: () => state.isBusy,
     bytesPerSecond: () => state.bytesPerSecond,

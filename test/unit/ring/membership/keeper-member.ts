@@ -1,4 +1,5 @@
 /** One member of a large simulated cluster. See keepers.ts. */
+
 import { RingletError } from "../../../../src/base/errors.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
 import { concat } from "../../../../src/codec/concat.ts";
@@ -19,6 +20,7 @@ import { indexesIn, type Member, takersOf } from "../../../../src/ring/placement
 import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";
 import { openStore } from "../../store/store-under-test.ts";
+import { nearWindow } from "../transfer/near-window.ts";
 import type { Keepers } from "./keepers.ts";
 
 /** A message from one member to another. */
@@ -85,6 +87,8 @@ export class KeeperMember {
           this.#request(to, kind, body),
       }),
       pages: this.#pages,
+      windowOf: () => nearWindow(runtime),
+      hasCopied: (member, version) => this.keeper.messenger.others.isReady(member, version),
       bytesPerSecond: () => 100_000_000,
       leavesApart: async () => undefined,
       hasVersion: (member, version) => this.keeper.hasVersion(member, version),
