@@ -9,8 +9,8 @@ import type { Problem } from "./problem.ts";
 const CHECKER = "traffic";
 /** The allowance for the header and the acknowledgements of one write. */
 const FRAMING_BYTES = 150;
-/** The allowance for heartbeats, gossip and digests from one member to another. */
-const IDLE_BYTES_PER_SECOND = 400;
+/** The allowance for heartbeats, gossip and digests per pair of members. They use about 800. */
+const IDLE_BYTES_PER_SECOND = 1200;
 const CROSSINGS = { live: 1.1, missed: 2 };
 /** Writes this close to an outage count as missed: they are in flight, or links are still down. */
 const MARGIN_MS = 1000;
