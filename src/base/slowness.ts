@@ -14,6 +14,8 @@ const BRIEF_LAG_MS = 500;
 /** The stable period after which a member is no longer slow, in ms. It doubles with each relapse. */
 export const STABLE_MS = 15_000;
 const MAX_STABLE_MS = 600_000;
+/** The fraction of the stable period that applies if the members that are not slow are too few. */
+const SHORT_PERIOD = 1 / 4;
 /** A lag that moves to another member this soon after a verdict is caused by the work. In ms. */
 const FOLLOWS_WORK_MS = 3000;
 
@@ -48,6 +50,7 @@ class History {
     this.laggedMs = Math.min(Math.max(laggedMs, 0), SLOW_AFTER_MS);
     this.calmMs = this.laggedMs < BRIEF_LAG_MS ? this.calmMs + passedMs : 0;
     if (this.calmMs >= STABLE_MS) this.excusedMs = 0;
+    // This also ends a verdict that has lasted only because all members have become slower.
     if (this.calmMs >= MAX_STABLE_MS) this.periodMs = 0;
   }
 }
@@ -92,6 +95,9 @@ export class Slowness<Id> {
         laggedMs < SLOW_AFTER_MS - BRIEF_LAG_MS / 2,
     )?.history.verdict;
     const isOverloaded = observed.some(({ history }) => history.excusedMs > 0);
+    // If members are slow in turn, those that have recovered are needed for a majority.
+    const lacksMajority = observed.filter(({ history }) => !history.verdict).length < needed;
+    const share = lacksMajority ? SHORT_PERIOD : 1;
     for (const { history, delayMs } of observed) {
       const { verdict } = history;
       if (verdict !== undefined) {
@@ -100,7 +106,7 @@ export class Slowness<Id> {
         const isReady = delayMs <= verdict.limitMs && !isOverloaded;
         const stableMs = verdict.stableMs + (isReady ? passedMs : -passedMs);
         verdict.stableMs = Math.min(Math.max(stableMs, 0), history.calmMs);
-        if (verdict.stableMs >= history.periodMs) history.verdict = undefined;
+        if (verdict.stableMs >= share * history.periodMs) history.verdict = undefined;
       } else if (history.calmMs === 0 && relieved !== undefined) {
         history.excusedMs = lagLimitMs(relieved.delayMs);
       } else if (history.laggedMs === SLOW_AFTER_MS && delayMs > history.excusedMs) {

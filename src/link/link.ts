@@ -55,6 +55,13 @@ export interface LinkSession {
   readonly isPeerBusy: boolean;
   /** Sends a ping, so that a live peer sends data within one round trip. */
   ping(): void;
+  /**
+   * How long the peer takes to answer now, in ms: the latest round-trip time, or the wait for the
+   * next one if that is longer. Undefined while the peer runs a long script or reading is paused.
+   */
+  readonly delayMs: number | undefined;
+  /** Sends a ping to update `delayMs`, unless one is outstanding. */
+  measure(): void;
   /** Everything sent before this Runtime.monotonic() time has reached the peer. */
   readonly reachedAt: number;
   /**

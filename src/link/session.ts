@@ -56,6 +56,9 @@ export class OpenLinkSession implements LinkSession {
   #chunksIn = 0;
   /** Number of unanswered pings. */
   #pingsOut = 0;
+  /** The latest round-trip time, and the time of the first ping since it was measured. */
+  #latestRttMs = 0;
+  #pingedAt: number | undefined;
   /** The time at which the most recently answered ping was sent. */
   #reachedAt = Number.NEGATIVE_INFINITY;
   /** The time until which the peer has announced to be silent. Any further data resets it. */
@@ -100,6 +103,12 @@ export class OpenLinkSession implements LinkSession {
   }
   get lagMs(): number {
     return Math.max(0, this.#pingsOut - 1) * this.#beat.perPing * this.#beat.ms;
+  }
+  get delayMs(): number | undefined {
+    const now = this.#options.runtime.monotonic();
+    const isKeptAlive = this.#busyUntil !== 0 && now < this.#busyUntil + this.#beat.ms;
+    if (isKeptAlive || this.#isPaused) return undefined;
+    return Math.max(this.#latestRttMs, now - (this.#pingedAt ?? now));
   }
   get chunksIn(): number {
     return this.#chunksIn;
@@ -189,9 +198,11 @@ export class OpenLinkSession implements LinkSession {
           return;
         }
         const rttMs = monotonicMs - Number(opaque) / 1000;
+        this.#pingedAt = undefined;
         // Ignore a timestamp that this session cannot have sent.
         if (rttMs >= 0 && Number(opaque) / 1000 >= this.openedAt - 1) {
           this.#pingsOut = Math.max(0, this.#pingsOut - 1);
+          this.#latestRttMs = rttMs;
           this.#reachedAt = Math.max(this.#reachedAt, Number(opaque) / 1000 - 1);
           this.#roundTrip.add(rttMs, wallMs, monotonicMs);
         }
@@ -254,10 +265,15 @@ export class OpenLinkSession implements LinkSession {
     if (++this.#beats % this.#beat.perPing === 0) this.ping();
   }
 
+  measure(): void {
+    if (this.#pingsOut === 0) this.ping();
+  }
+
   ping(): void {
     const { runtime } = this.#options;
     const opaque = BigInt(Math.round(runtime.monotonic() * 1000));
     this.#pingsOut++;
+    this.#pingedAt ??= runtime.monotonic();
     this.send(pingFrame(CONTROL.ping, { wallMs: runtime.now(), opaque }));
   }
 

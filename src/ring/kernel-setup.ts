@@ -50,7 +50,12 @@ function setKernelLimits({ kernel }: EmbeddedStore, settings: Settings): void {
  */
 export function writeTables(store: EmbeddedStore, placement: Placement, peers: Peers): void {
   const { kernel, memory } = store;
-  const tables = writeRingTables(placement, (member) => peers.isUp(member), store.ordersWrites);
+  const tables = writeRingTables(
+    placement,
+    (member) => peers.isUp(member),
+    store.ordersWrites,
+    peers.slow,
+  );
   const address = kernel.ringReserve(tables.length) >>> 0;
   if (address === 0) throw store.outOfMemory();
   memory.bytes.set(tables, address);

@@ -186,7 +186,23 @@ export interface MemberResponsiveness {
   watch(member: Member, abandon: () => void): () => void;
 }
 
+/** The details behind RingPort.isSlow(). See peers/slow-members.ts. */
+export interface SlowMembersView {
+  /** How often executors have moved away from a slow member or back to it. */
+  readonly handovers: number;
+  /** Returns true if another member is slow, and has not begun to answer in time again. */
+  isLagging(member: Member): boolean;
+  /** Calls `listener` when a member has become slow, or is no longer slow. */
+  onChange(listener: () => void): void;
+}
+
 export interface RingPort {
+  /**
+   * Returns true if a majority of its datacenter finds a member slow, which may be this node. Such
+   * a member comes last as an executor and for reads, but still counts towards quorums.
+   */
+  isSlow?(member: Member): boolean;
+  readonly slowMembers?: SlowMembersView | undefined;
   /** Absent if the port has no links that could become silent. */
   readonly responsiveness?: MemberResponsiveness | undefined;
   /**

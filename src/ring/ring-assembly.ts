@@ -33,6 +33,7 @@ import { MemberCapabilities } from "./peers/member-capabilities.ts";
 import { MemberLinks } from "./peers/member-links.ts";
 import { Peers } from "./peers/peers.ts";
 import { Responsiveness } from "./peers/responsiveness.ts";
+import { SlowMembers } from "./peers/slow-members.ts";
 import { memberName } from "./placement/member.ts";
 import { type Placement, sharesOf } from "./placement/placement.ts";
 import type { Member } from "./placement/topology.ts";
@@ -87,6 +88,14 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   const { topology } = placement;
   const peers = new Peers(topology, ring.startedAt);
   const responsiveness = new Responsiveness({ runtime, settings, peers });
+  const slowMembers: SlowMembers = new SlowMembers({
+    ring,
+    runtime,
+    log,
+    peers,
+    responsiveness,
+    announce: () => status.sayToAll(),
+  });
   const refused = (stamp: bigint): void => catchingUp.noteRefusedStamp(stamp);
   const touch = (): void => turns.touch();
   const replies = new ReplyGates(store);
@@ -186,6 +195,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   if (parts.server === undefined) store.switchRingFormat = () => format.require();
   const lag = new LagMeter({ ...parts, ring, peers, hints, heldBack, catchingUp });
   const status: Status = new Status({
+    slowMembers,
     lag,
     format,
     ring,
@@ -232,6 +242,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     format,
     requests,
     responsiveness,
+    slowMembers,
     touch,
     keptBy: parts.keptBy,
     members: () => members,
@@ -412,6 +423,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   return {
     peers,
     responsiveness,
+    slowMembers,
     replies,
     catchingUp,
     heldBack,

@@ -87,6 +87,7 @@ export class RingLife {
     despiteTrap(() => repairs.stop());
     despiteTrap(() => turns.flush());
     hints.stop();
+    this.#own.slowMembers.stop();
     try {
       await members.close();
     } finally {
@@ -116,6 +117,7 @@ export class RingLife {
     heldBack.tell(peers.sessions);
     members.tick();
     this.#own.responsiveness.tick();
+    this.#own.slowMembers.tick();
     heartbeats.tick();
     keeper.tick();
     this.#own.format.consider();

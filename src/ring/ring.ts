@@ -38,7 +38,7 @@ import type { Placement } from "./placement/placement.ts";
 import { type Member, type ReplicaSet, type Topology, takersOf } from "./placement/topology.ts";
 import type { ReplyGates } from "./quorum/reply-gate.ts";
 import { waitMs } from "./quorum/speculative-retry.ts";
-import type { FormatView, MemberResponsiveness } from "./ring-api.ts";
+import type { FormatView, MemberResponsiveness, SlowMembersView } from "./ring-api.ts";
 import {
   type QuorumOptions,
   type QuorumOutcome,
@@ -365,7 +365,16 @@ export class Ring implements RingDriver {
     return this.#own.responsiveness;
   }
 
+  isSlow(member: Member): boolean {
+    return this.#own.peers.slow.has(member);
+  }
+
+  get slowMembers(): SlowMembersView {
+    return this.#own.slowMembers;
+  }
+
   keepAlive(busyMs: number): void {
+    this.#own.slowMembers.scriptRuns(busyMs);
     this.hub.keepAlive(busyMs);
   }
 

@@ -172,6 +172,7 @@ export class RingKeyspace extends LocalKeyspace {
     this.waiters = new Waiters({ ring, store, runtime, executorOf: (key) => this.executorOf(key) });
     this.#served = new ServedKeys(store);
     ring.keeper?.onChange(() => this.waiters.rearrange());
+    ring.slowMembers?.onChange(() => this.waiters.rearrange());
     ring.onRetry = (retry) => this.#runAgain(retry);
     ring.onPeerCommand = (args, isForwarded) => this.commands.runForPeer(args, isForwarded);
     parts.clients.onAdd(({ session }) => {

@@ -168,13 +168,15 @@ function healthy({ members, strict, change, shards }: RingDescription): Health {
   return ["Healthy", listed(clauses.filter(Boolean))];
 }
 
-/** Returns a clause about the members that are down, and one about those that do not respond. */
+/** Returns one clause each about the members that are down, do not respond, or are slow. */
 function absences({ members }: RingDescription): string[] {
   const down = members.filter(({ state }) => state === "down").length;
   const silent = members.filter((member) => member.state !== "down" && isSilent(member)).length;
+  const slow = members.filter((member) => member.slow && !isSilent(member)).length;
   return [
     ...(down > 0 ? [`${share(down, members.length, "member")} down`] : []),
     ...(silent > 0 ? [`${share(silent, members.length, "member")} not responding`] : []),
+    ...(slow > 0 ? [`${share(slow, members.length, "member")} slow`] : []),
   ];
 }
 

@@ -27,6 +27,9 @@ const STEP_TEXTS = {
   settling: "finishing",
 } as const;
 
+const SLOW =
+  "slow: it has recently answered much later than the others, so other replicas are preferred. Check its network, processor and disk";
+
 /**
  * Explains why a member is unhealthy and which hints are queued for it. Returns "" if there is
  * nothing to report.
@@ -37,6 +40,7 @@ export function memberNote(member: MemberDescription, now: number): string {
   const writes = `${count(hints ?? 0, "write")} queued for it on this node, the oldest for ${age(now - (hintsSince ?? now))}`;
   const parts = [
     ...reasons,
+    ...(member.slow ? [SLOW] : []),
     ...(hints ? [writes] : []),
     ...(hintsFull === true
       ? [

@@ -16,6 +16,7 @@ export function stateOf(member: MemberDescription): ShownState {
     return { text: "not responding", tone: health === "dead" ? "bad" : "warning" };
   if (refuses !== undefined) return { text: "backend error", tone: "bad" };
   if (state !== "up") return { text: state.replace("-", " "), tone: "warning" };
+  if (member.slow) return { text: "slow", tone: "warning" };
   return life === null || life === "active"
     ? { text: "up", tone: "good" }
     : { text: life, tone: "warning" };

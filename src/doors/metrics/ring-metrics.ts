@@ -177,6 +177,18 @@ function addMembers(metrics: MetricRegistry, ring: RingView): void {
     help: "Whether there is a session with a peer, or a connection to a Dynomite node: 1 or 0.",
     read: () => perPeer(ring, ({ state }) => (state === "down" ? 0 : 1)),
   });
+  metrics.add({
+    name: "ringlet_ring_slow_members",
+    type: "gauge",
+    help: "Members that answer much later than the others of their datacenter. Includes this node.",
+    read: () => ring.members().filter(({ isSlow }) => isSlow).length,
+  });
+  metrics.add({
+    name: "ringlet_ring_executor_handovers",
+    type: "counter",
+    help: "Times that executors of this datacenter have moved away from a slow member or back to it.",
+    read: () => ring.handovers ?? 0,
+  });
   for (const [name, unit, help, of] of [
     [
       "rtt_seconds",

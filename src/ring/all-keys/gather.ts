@@ -11,6 +11,7 @@ import { runNow } from "../../store/slices/steps.ts";
 import type { KeyFilter } from "../commands/client-command.ts";
 import type { RequestOptions } from "../commands/execute-request.ts";
 import type { RingContext } from "../commands/ring-context.ts";
+import { hasSuccessor } from "../placement/executors.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
 import { mayBeRead } from "../quorum/quorum.ts";
@@ -226,10 +227,13 @@ export class Gather {
 
   /**
    * Returns true if a member serves reads. If the member is this node, its backend must also be up.
+   * Another member that is slow is left out if other replicas can report all of its keys.
    */
   #tells(member: Member): boolean {
     const { port } = this.#context;
-    return port.isReadable(member) && port.isUp(member);
+    if (!port.isReadable(member) || !port.isUp(member)) return false;
+    if (member === port.topology.self || !port.isSlow?.(member)) return true;
+    return port.sets.some((set) => set.local.includes(member) && !hasSuccessor(port, set, member));
   }
 
   /**

@@ -12,7 +12,7 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { precedes } from "../placement/executors.ts";
+import { hasSuccessor, precedes } from "../placement/executors.ts";
 import type { Member } from "../placement/member.ts";
 import type { Placement } from "../placement/placement.ts";
 import { type ReplicaSet, takersOf } from "../placement/topology.ts";
@@ -90,6 +90,9 @@ export interface ClaimsParts {
  */
 const FIRST_LINKS_MS = 5000;
 
+/** How long a slow holder gets to finish its writes before its claim is taken, in ms. */
+const SLOW_HOLDER_MS = 1000;
+
 /** Returned by an attempt in Claims.run() that wrote nothing and must be repeated. */
 export const TRY_AGAIN = Symbol("try again");
 
@@ -165,12 +168,15 @@ export class Claims implements ExecutorClaims {
   ): Promise<T> {
     const { ring, runtime, store } = this.#parts;
     const { self } = ring.topology;
+    const wasSlow = ring.isSlow?.(self);
     for (;;) {
       const { sets } = ring;
       const groups = groupsOfKeys(store, keys);
       const set = sets[groups[0]!]!;
       if (!set.local.includes(self)) throw notHere("the target node is not a replica of the keys");
       if (this.hasResigned(self)) throw notHere("the target node is shutting down");
+      // The sender reaches the next executor sooner than this node could relay the write.
+      if (!wasSlow && hasSuccessor(ring, set, self)) throw notHere("the target node is slow");
       const held = this.#held.get(set);
       if (
         held &&
@@ -317,7 +323,8 @@ export class Claims implements ExecutorClaims {
 
   /**
    * Asks every reachable replica for the claim. Resolves when all have answered, or when a quorum
-   * has answered and the others are suspected or slow.
+   * has answered and the others are suspected or late. A slow member is awaited only if it holds
+   * the claim.
    */
   #askReplicas(set: ReplicaSet, key: Uint8Array, deadline: number): Promise<readonly Answer[]> {
     const { ring, runtime, waitMs } = this.#parts;
@@ -326,17 +333,21 @@ export class Claims implements ExecutorClaims {
     );
     const question = this.#isFull ? QUESTION.claimIfFree : QUESTION.claim;
     const answers: Answer[] = [];
+    const { holder } = this.promises.of(groupsOfKeys(this.#parts.store, key)[0]!);
+    const isAwaited = (member: Member) =>
+      !ring.isDoubted(member) && (member.index === holder || !ring.isSlow?.(member));
+    const awaitsSlow = [...waiting].some((member) => isAwaited(member) && ring.isSlow?.(member));
+    const slowMs = awaitsSlow ? Math.min(SLOW_HOLDER_MS, (deadline - runtime.monotonic()) / 4) : 0;
     return new Promise((resolve) => {
       let isLate = false;
       const decide = () => {
         const hasQuorum = replicasAmong(set, answers) >= majority(set.local.length);
-        const waits =
-          !hasQuorum || (!isLate && [...waiting].some((member) => !ring.isDoubted(member)));
+        const waits = !hasQuorum || (!isLate && [...waiting].some(isAwaited));
         if (waiting.size > 0 && waits) return;
         timer.cancel();
         resolve([...answers]);
       };
-      const timer = runtime.after(waitMs(), () => {
+      const timer = runtime.after(Math.max(waitMs(), slowMs), () => {
         isLate = true;
         decide();
       });

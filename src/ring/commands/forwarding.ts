@@ -5,7 +5,7 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldReader } from "../../base/fields.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Timer } from "../../base/runtime.ts";
-import { executorOrder } from "../placement/executors.ts";
+import { executorOrder, hasSuccessor } from "../placement/executors.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { neededReplicas } from "../quorum/levels.ts";
@@ -47,6 +47,16 @@ export interface ReadOptions {
   /** Runs the read on this node. If set, this node takes its turn among the replicas. */
   readonly here?: (() => Promise<Uint8Array>) | undefined;
 }
+
+/** The member that a write is sent to. */
+interface Target {
+  readonly executor: Member;
+  /** The replicas of the keys. Omitted for a relayed write. */
+  readonly set?: ReplicaSet;
+}
+
+/** Returns true if no other member can take over, so that a write waits until its deadline. */
+const isSole = ({ set }: Target): boolean => set?.local.length === 1;
 
 /** The interval at which a lost link is checked, in ms. */
 const LINK_PAUSE_MS = 50;
@@ -201,7 +211,10 @@ export class Forwarding {
         if (executor === port.topology.self) return await this.hereOrRelay(request, deadline, here);
         const held = port.responsiveness?.hold(executor, deadline);
         if (held !== undefined) {
+          const run = port.runIdOf(executor);
           await held;
+          if (isSole({ executor, set }) && run !== undefined)
+            await this.#linkBack({ executor, set }, run, deadline);
           if (runtime.monotonic() >= deadline) throw this.#nobodyAnswers(request, set, says);
           // The executor may have failed or resigned in the meantime.
           continue;
@@ -209,7 +222,7 @@ export class Forwarding {
         // The client's earlier writes must have reached the executor before this one runs.
         const answered = own.answered?.(executor, keys);
         if (answered !== undefined) await answered;
-        return await this.#send(executor, this.#askingForStamp(request, set), deadline);
+        return await this.#send({ executor, set }, this.#askingForStamp(request, set), deadline);
       } catch (error) {
         if (!WAS_NOT_RUN.has(codeOf(error))) throw error;
         says ??= saidByServer(error as Error);
@@ -242,7 +255,7 @@ export class Forwarding {
         await responsiveness?.hold(held.via, deadline);
         if (this.#context.runtime.monotonic() >= deadline) throw held;
         if (claims?.hasResigned(held.via)) throw notHere("the executor is shutting down");
-        return await this.#send(held.via, { ...request, options }, deadline);
+        return await this.#send({ executor: held.via }, { ...request, options }, deadline);
       } catch (error) {
         // The holder may have given up its claim in the meantime.
         if (!WAS_NOT_RUN.has(codeOf(error))) throw error;
@@ -254,14 +267,17 @@ export class Forwarding {
   /**
    * Returns the member that this node chooses as the executor of a set: the first replica in the
    * order that serves reads and whose backend accepts commands. If there is none, returns the first
-   * that might. Returns undefined if all reachable replicas are silent or in `refused`.
+   * that might. Returns undefined if all reachable replicas are silent or in `refused`. A sole
+   * replica is returned even if it is silent.
    */
   executorOf({ local }: ReplicaSet, refused?: ReadonlySet<Member>): Member | undefined {
     const { port } = this.#context;
     const order = port.claims?.isOn ? executorOrder(local, port) : local;
     const left = order.filter(
       (member) =>
-        !refused?.has(member) && mayBeRead(port, member) && !port.responsiveness?.isSilent(member),
+        !refused?.has(member) &&
+        mayBeRead(port, member) &&
+        (local.length === 1 || !port.responsiveness?.isSilent(member)),
     );
     const readable = left.filter((member) => port.isReadable(member));
     const isFit = (member: Member) =>
@@ -288,21 +304,23 @@ export class Forwarding {
    * or it could replace the client's next write. It therefore has a time limit, and is sent again if
    * the executor was merely busy, for example with a slow script.
    */
-  async #send(executor: Member, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
-    const { runtime, store, requestTimeoutMs } = this.#context;
+  async #send(to: Target, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
+    const { port, runtime, store, requestTimeoutMs } = this.#context;
     const { level, startBy } = request.options;
-    if (level === "DC_ONE" || !store.ordersWrites)
-      return this.#deliver(executor, request, deadline);
+    if (level === "DC_ONE" || !store.ordersWrites) return this.#deliver(to, request, deadline);
     // A relayed write keeps the limit of the client's member.
     if (startBy !== undefined) {
-      return this.#sendWithin(startBy - runtime.now(), executor, request, deadline);
+      return this.#sendWithin(startBy - runtime.now(), to, request, deadline);
     }
     let until = deadline;
-    let limitMs = START_WITHIN_MS;
+    const wasSlow = port.isSlow?.(to.executor);
+    // The short limit speeds up a failover, but a slow link would use it up.
+    const isPatient = wasSlow || port.isSlow?.(port.topology.self);
+    let limitMs = isPatient ? Number.POSITIVE_INFINITY : START_WITHIN_MS;
     for (let scripts = 0; ; ) {
       const withinMs = Math.min(limitMs, until - runtime.monotonic());
       try {
-        return await this.#sendWithin(withinMs, executor, request, until);
+        return await this.#sendWithin(withinMs, to, request, until);
       } catch (error) {
         if (codeOf(error) === "AFTER_SLOW_SCRIPT" && ++scripts <= MAX_SLOW_SCRIPTS) {
           // With only the rest of the timeout, the next slow script would leave the outcome unknown.
@@ -311,27 +329,29 @@ export class Forwarding {
         }
         if (codeOf(error) !== "TOO_LATE" || runtime.monotonic() >= until) throw error;
       }
+      if (!wasSlow && to.set && hasSuccessor(port, to.set, to.executor))
+        throw notHere("the executor is slow");
       if (limitMs !== START_WITHIN_MS) break;
       limitMs = Number.POSITIVE_INFINITY;
     }
     // The deadline has not passed, so the executor's clock has jumped since it was last measured.
-    return this.#deliver(executor, request, until);
+    return this.#deliver(to, request, until);
   }
 
   /** Sends a write that must start within `withinMs`. Throws OUTCOME_UNKNOWN only after that time. */
   async #sendWithin(
     withinMs: number,
-    executor: Member,
+    to: Target,
     request: UnnamedWrite,
     deadline: number,
   ): Promise<Uint8Array> {
     const { port, runtime } = this.#context;
     const endsAt = runtime.monotonic() + withinMs;
-    const executorNow = runtime.now() + (port.clockOffsetOf?.(executor) ?? 0);
+    const executorNow = runtime.now() + (port.clockOffsetOf?.(to.executor) ?? 0);
     const startBy = Math.floor(executorNow + withinMs) - ROUNDING_MS;
     try {
       const options = { ...request.options, startBy };
-      return await this.#deliver(executor, { ...request, options }, deadline);
+      return await this.#deliver(to, { ...request, options }, deadline);
     } catch (error) {
       const leftMs = endsAt - runtime.monotonic();
       if (codeOf(error) === "OUTCOME_UNKNOWN" && leftMs > 0) await this.#pause(leftMs);
@@ -346,9 +366,11 @@ export class Forwarding {
   }
 
   /** Sends a write once. If the link is lost, sends it again to the same process. */
-  async #deliver(executor: Member, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
+  async #deliver(to: Target, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
     const { port, runtime, store, requestTimeoutMs } = this.#context;
-    if (port.responsiveness?.isSilent(executor)) throw notHere("the executor does not respond");
+    const { executor } = to;
+    if (!isSole(to) && port.responsiveness?.isSilent(executor))
+      throw notHere("the executor does not respond");
     let id: RequestId = {
       counter: ++this.#writes,
       epoch: port.runId,
@@ -359,7 +381,7 @@ export class Forwarding {
       const left = Math.max(deadline - runtime.monotonic(), 0);
       const body = encodeExecute({ ...request, id });
       try {
-        const response = await this.#requestUnlessSilent(executor, body, left);
+        const response = await this.#requestUnlessSilent(to, body, left);
         if (!request.options.wantsStamp) return response;
         store.kernel.hostObserve(new FieldReader(response).u64());
         return response.subarray(STAMP_BYTES);
@@ -377,38 +399,41 @@ export class Forwarding {
         if (code !== "LINK_LOST" && !mayHaveArrived) throw error;
       }
       id = { ...id, isRetry: true };
-      await this.#linkBack(executor, id.executorEpoch, deadline);
+      if (!(await this.#linkBack(to, id.executorEpoch, deadline))) {
+        throw outcomeUnknown(`the connection to the executor, ${memberName(executor)}, was lost`);
+      }
     }
   }
 
-  /** Sends an encoded write. Rejects with OUTCOME_UNKNOWN if the executor becomes silent. */
-  #requestUnlessSilent(executor: Member, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+  /** Sends an encoded write. Rejects with OUTCOME_UNKNOWN if a replaceable executor becomes silent. */
+  #requestUnlessSilent(to: Target, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const { port } = this.#context;
     const { responsiveness } = port;
+    const { executor } = to;
     const response = port.request(executor, REQUEST_KIND.execute, body, timeoutMs);
     if (responsiveness === undefined) return response;
     return new Promise((resolve, reject) => {
-      const unwatch = responsiveness.watch(executor, () =>
-        reject(outcomeUnknown(`the executor, ${memberName(executor)}, has stopped responding`)),
-      );
+      const unwatch = responsiveness.watch(executor, () => {
+        if (isSole(to)) return;
+        reject(outcomeUnknown(`the executor, ${memberName(executor)}, has stopped responding`));
+      });
       response.then(resolve, reject).then(unwatch);
     });
   }
 
   /**
-   * Resolves when the link to the same process of a member is back. Throws OUTCOME_UNKNOWN if that
-   * does not happen within RECONNECT_MS or by the deadline.
+   * Resolves to true when the link to the same process of a member is back. Resolves to false if
+   * that does not happen by the deadline, or within RECONNECT_MS if another replica can take over.
    */
-  async #linkBack(member: Member, run: string, deadline: number): Promise<void> {
+  async #linkBack(to: Target, run: string, deadline: number): Promise<boolean> {
     const { port, runtime } = this.#context;
     // Count the pauses and not the time, so that a pause of this process does not use up the wait.
     for (let waitedMs = 0; ; waitedMs += LINK_PAUSE_MS) {
-      const now = port.runIdOf(member);
-      if (now === run) return;
-      const isLate = waitedMs >= RECONNECT_MS || runtime.monotonic() + LINK_PAUSE_MS > deadline;
-      if (now !== undefined || isLate) {
-        throw outcomeUnknown(`the connection to the executor, ${memberName(member)}, was lost`);
-      }
+      const now = port.runIdOf(to.executor);
+      if (now === run) return true;
+      const isLate =
+        (waitedMs >= RECONNECT_MS && !isSole(to)) || runtime.monotonic() + LINK_PAUSE_MS > deadline;
+      if (now !== undefined || isLate) return false;
       await this.#pause(LINK_PAUSE_MS);
     }
   }
@@ -423,9 +448,10 @@ export class Forwarding {
     const { self } = port.topology;
     const byExecutor = port.claims?.isOn === true;
     const distance = (member: Member): number =>
-      (port.isReadable(member) ? 0 : 8) +
-      (port.isDoubted(member) ? 4 : 0) +
-      (port.troubleOf?.(member) === undefined ? 0 : 2) +
+      (port.isReadable(member) ? 0 : 16) +
+      (port.isDoubted(member) ? 8 : 0) +
+      (port.troubleOf?.(member) === undefined ? 0 : 4) +
+      (!byExecutor && port.isSlow?.(member) ? 2 : 0) +
       (byExecutor || member.rack === self.rack ? 0 : 1);
     return (byExecutor ? executorOrder(local, port) : local)
       .filter((member) => member !== self || (withSelf && mayBeRead(port, self)))

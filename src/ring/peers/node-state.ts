@@ -78,6 +78,10 @@ export interface NodeState {
   readonly lacksLua: boolean;
   /** The version of the ACL users that the node holds. Undefined if it has none. */
   readonly users?: number | undefined;
+  /** The indexes of the members that the node finds slow. Undefined up to release 0.3.0. */
+  readonly slow?: readonly number[] | undefined;
+  /** True if the node spends so much time in scripts that it answers late. */
+  readonly isBusy?: boolean | undefined;
   /** The lags that the node has measured. Undefined with one datacenter, and in older releases. */
   readonly lags?: readonly DatacenterLag[] | undefined;
 }
@@ -134,6 +138,8 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     postponesFormat,
     lacksLua,
     users,
+    slow,
+    isBusy,
     lags,
   } = json as Record<string, unknown>;
   if (typeof epoch !== "string" || epoch.length > MAX_EPOCH_LENGTH) return undefined;
@@ -169,6 +175,8 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     postponesFormat: postponesFormat === true,
     lacksLua: lacksLua === true,
     users: Number.isSafeInteger(users) ? (users as number) : undefined,
+    slow: isListOf(slow, "number") ? (slow as number[]) : undefined,
+    isBusy: isBusy === true || undefined,
     lags: readLags(lags),
   };
 }

@@ -60,6 +60,9 @@ export class Peers {
     }
   }
 
+  /** The slow members, which may include this node. See slow-members.ts. */
+  slow: ReadonlySet<Member> = new Set();
+
   /** Incremented whenever a session opens or closes. */
   turn = 0;
 

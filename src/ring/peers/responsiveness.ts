@@ -6,7 +6,9 @@
  * - responsive: data has arrived recently, and writes are sent at once.
  * - quiet: a write or a ping is overdue. Further writes are held back until any data arrives.
  * - silent: nothing has arrived for `limitMs`. The writes in flight are abandoned, and the next
- *   replica becomes the executor.
+ *   replica becomes the executor. If there is no other replica, writes wait until their deadline.
+ *
+ * A member that answers, but late, is the subject of slow-members.ts.
  */
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -24,7 +26,7 @@ const OVERDUE_MS = 20;
 /** A member that has sent nothing for this long is pinged before it is sent a write. In ms. */
 const IDLE_MS = 250;
 /** One tick counts as at most this much silence, because this process may have been paused. In ms. */
-const MAX_TICK_MS = 200;
+export const MAX_TICK_MS = 200;
 
 interface MemberState {
   silentMs: number;
@@ -33,6 +35,8 @@ interface MemberState {
   /** The Runtime.monotonic() time of the first write since data last arrived. */
   askedAt: number | undefined;
   isPinged: boolean;
+  /** True if data has arrived late after a write, since the last takeWasLate(). */
+  wasLate: boolean;
   /** The callbacks of the writes that are held back, and of the writes in flight. */
   readonly held: Set<() => void>;
   readonly inFlight: Set<() => void>;
@@ -78,11 +82,11 @@ export class Responsiveness implements MemberResponsiveness {
     const { runtime, peers } = this.#parts;
     const state = this.#states.get(member.index);
     const { session, heardAt = 0 } = peers.of(member.index) ?? {};
-    if (state === undefined || session === undefined || this.isSilent(member)) return undefined;
+    if (state === undefined || session === undefined) return undefined;
     const now = runtime.monotonic();
     const roundTripsMs = 2 * (session.rttMs ?? 0);
     const isOverdue = now - (state.askedAt ?? now) > OVERDUE_MS + roundTripsMs;
-    if (!isOverdue && now - heardAt <= IDLE_MS) return undefined;
+    if (!isOverdue && !this.isSilent(member) && now - heardAt <= IDLE_MS) return undefined;
     return new Promise((resolve) => {
       const release = (): void => {
         timer.cancel();
@@ -105,12 +109,26 @@ export class Responsiveness implements MemberResponsiveness {
     return () => state.inFlight.delete(abandon);
   }
 
+  /** Returns true if a write has waited unusually long for a member since the last call. */
+  takeWasLate({ index }: Member): boolean {
+    const state = this.#states.get(index);
+    if (state === undefined) return false;
+    const { wasLate } = state;
+    state.wasLate = false;
+    return wasLate || this.#isLate(state);
+  }
+
+  #isLate({ askedAt }: MemberState): boolean {
+    return askedAt !== undefined && this.#parts.runtime.monotonic() - askedAt > OVERDUE_MS;
+  }
+
   /** Records that data has arrived on a link. */
   heard(link: number): void {
     const state = this.#states.get(link);
     if (state === undefined) return;
     state.silentMs = 0;
     state.wasHeard = true;
+    state.wasLate ||= this.#isLate(state);
     state.askedAt = undefined;
     state.isPinged = false;
     if (state.held.size > 0) callAll(state.held);
@@ -137,6 +155,7 @@ const newState = (): MemberState => ({
   wasHeard: true,
   askedAt: undefined,
   isPinged: false,
+  wasLate: false,
   held: new Set(),
   inFlight: new Set(),
 });

@@ -9,16 +9,20 @@ import type { ReplicaSet } from "./topology.ts";
 export interface Abilities {
   /** Returns true for a member without Lua, such as a Durable Object with `scripts: false`. */
   lacksLua?(member: Member): boolean;
+  /** Returns true for a member that a majority of its datacenter finds slow. */
+  isSlow?(member: Member): boolean;
   /** True from ring format 4 on. Members of earlier releases know only byIndexSum(). */
   readonly spreadsExecutors?: boolean;
 }
 
 /**
  * Returns the replicas of one datacenter in the order in which they become the executor. Members
- * without Lua come last, because the executor also runs the scripts on its keys.
+ * without Lua come last, because the executor also runs the scripts on its keys. Slow members
+ * come just before them.
  */
 export function executorOrder(replicas: readonly Member[], known: Abilities = {}): Member[] {
-  const rank = (member: Member) => (known.lacksLua?.(member) ? 1 : 0);
+  const rank = (member: Member) =>
+    (known.lacksLua?.(member) ? 2 : 0) + (known.isSlow?.(member) ? 1 : 0);
   const order = known.spreadsExecutors ? overRacks(replicas) : byIndexSum(replicas);
   return order.sort((a, b) => rank(a) - rank(b));
 }
@@ -55,6 +59,16 @@ export function precedes(
     member !== other &&
     executorOrder(local, known).find((one) => one === member || one === other) === member
   );
+}
+
+/** Returns true if a member is slow, and a replica that serves reads comes before it. */
+export function hasSuccessor(
+  known: Abilities & { isReadable(member: Member): boolean },
+  { local }: ReplicaSet,
+  member: Member,
+): boolean {
+  if (!known.isSlow?.(member)) return false;
+  return (executorOrder(local, known).find((one) => known.isReadable(one)) ?? member) !== member;
 }
 
 /**

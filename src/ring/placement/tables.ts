@@ -40,6 +40,7 @@ export function writeRingTables(
   placement: Placement,
   isUp: (member: Member) => boolean,
   spreadsExecutors = false,
+  slow: ReadonlySet<Member> = new Set(),
 ): Uint8Array {
   const { topology, intervals, sets } = placement;
   const setsAt = HEADER_BYTES + intervals.length * INTERVAL_BYTES;
@@ -63,7 +64,11 @@ export function writeRingTables(
     view.setBigUint64(at, end >> 64n, true);
     view.setBigUint64(at + 8, BigInt.asUintN(64, end), true);
     view.setUint32(at + 16, set, true);
-    const executor = executorOrder(sets[set]!.local, { spreadsExecutors })[0]?.index ?? 0;
+    const { local } = sets[set]!;
+    // Other members read from the executor. A replica derives stream IDs from it, and two replicas
+    // must never both find themselves here.
+    const isSlow = (member: Member) => slow.has(member) && !local.includes(topology.self);
+    const executor = executorOrder(local, { spreadsExecutors, isSlow })[0]?.index ?? 0;
     view.setUint32(at + 20, groups[set]! * 2 ** GROUP_SHIFT + executor, true);
     at += INTERVAL_BYTES;
   }

@@ -53,6 +53,8 @@ export interface ReportedRing {
   readonly peers: readonly ReportedPeer[];
   /** See RingPort.troubleOf(). */
   troubleOf?(member: Member): string | undefined;
+  isSlow?(member: Member): boolean;
+  readonly slowMembers?: { readonly handovers: number };
   /** The state of this node's backend while it rejects commands. */
   readonly serverTrouble?: ServerTrouble | undefined;
   readonly linkCounters: LinkCounters;
@@ -169,6 +171,10 @@ export class RingReport implements RingView {
     return this.#ring.copiedRecords;
   }
 
+  get handovers(): number | undefined {
+    return this.#ring.slowMembers?.handovers;
+  }
+
   get servedPages(): number {
     return this.#ring.servedPages;
   }
@@ -243,6 +249,7 @@ export class RingReport implements RingView {
       ...this.#ring.members.of(self),
       member: self,
       state,
+      isSlow: this.#ring.isSlow?.(self),
       since: startedAt,
       ...this.#refusalOf(self, catchUpOff),
       epoch,
@@ -277,6 +284,7 @@ export class RingReport implements RingView {
     return {
       ...known,
       state: state?.fenced === true ? "fenced" : "up",
+      isSlow: this.#ring.isSlow?.(member),
       since,
       ...this.#refusalOf(member),
       epoch: state?.epoch,

@@ -41,6 +41,8 @@ export type MemberState = (typeof MEMBER_STATES)[number];
 export interface MemberView extends MemberKnowledge {
   readonly member: Member;
   readonly state: MemberState;
+  /** True if a majority of its datacenter finds the member slow. */
+  readonly isSlow?: boolean | undefined;
   /** When the member came up or went down, in ms since the Unix epoch. */
   readonly since: number;
   /** The reason why the member is down or its backend rejects commands, if known. */
@@ -160,6 +162,8 @@ export interface RingView {
    */
   readonly copiedRecords: number;
   readonly servedPages: number;
+  /** How often executors have moved away from a slow member or back to it. */
+  readonly handovers?: number | undefined;
   readonly memberCounts: MemberCounts;
   /** Hinted handoff counters. */
   readonly hintCounts: HintCounts;
@@ -269,6 +273,8 @@ export interface MemberDescription {
   readonly reason: string | null;
   /** The error with which the member's backend rejects commands. Omitted if there is no error. */
   readonly refuses?: string | undefined;
+  /** True if a majority of its datacenter finds the member slow. Omitted otherwise. */
+  readonly slow?: boolean;
   readonly epoch: string | null;
   /** The lifecycle state that the member reports. */
   readonly life: MemberLifeState | null;
@@ -337,6 +343,7 @@ export function describeRing(view: RingView): RingDescription {
         state,
         since,
         reason,
+        isSlow,
         refuses,
         epoch,
         life,
@@ -356,6 +363,7 @@ export function describeRing(view: RingView): RingDescription {
         since,
         reason: reason ?? null,
         refuses,
+        ...(isSlow && { slow: true }),
         epoch: epoch ?? null,
         life: life ?? null,
         health: finding?.health ?? null,

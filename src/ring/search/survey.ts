@@ -14,7 +14,8 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
-import type { Member } from "../placement/topology.ts";
+import type { Member, ReplicaSet } from "../placement/topology.ts";
+import { isMajority } from "../quorum/levels.ts";
 import { waitMs } from "../quorum/speculative-retry.ts";
 import type { ReplicatedRecords } from "../records/replicated-records.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
@@ -59,7 +60,7 @@ export class Survey {
     this.#catalog = catalog;
     parts.ring.onRequest(REQUEST_KIND.searchSurvey, () =>
       encodeReport(
-        this.#ownReport((member) => this.#isResponsive(member)),
+        this.#ownReport((member) => this.#isResponsive(member) || this.#isLagging(member)),
         parts.runtime.monotonic(),
       ),
     );
@@ -87,15 +88,24 @@ export class Survey {
         wake();
       });
     }
+    const hasQuorum = ({ local }: ReplicaSet) =>
+      isMajority(
+        local.filter(({ index }) =>
+          index === self.index ? !ring.isFenced : reports.get(index)?.canSearch,
+        ).length,
+        local.length,
+      );
+    const isAwaited = (member: Member) =>
+      this.#isResponsive(member) && !(this.#isLagging(member) && ring.sets.every(hasQuorum));
     while (pending.size > 0 && runtime.monotonic() < deadline) {
-      if (![...pending].some((member) => this.#isResponsive(member)) && isEnough(responded)) break;
+      if (![...pending].some(isAwaited) && isEnough(responded)) break;
       const timer = runtime.after(waitMs(settings) / CHECKS_PER_WAIT, () => wake());
       await new Promise<void>((resolve) => {
         wake = resolve;
       });
       timer.cancel();
     }
-    const own = this.#ownReport(({ index }) => responded.has(index));
+    const own = this.#ownReport((member) => responded.has(member.index) || this.#isLagging(member));
     return new Map(reports).set(self.index, own);
   }
 
@@ -133,6 +143,12 @@ export class Survey {
     return probe === undefined
       ? !ring.isDoubted(member)
       : runtime.monotonic() - probe.sentAt < waitMs(settings);
+  }
+
+  /** A slow member is not awaited if there is a quorum without it, but counts as reached. */
+  #isLagging(member: Member): boolean {
+    const { ring } = this.#parts;
+    return ring.slowMembers?.isLagging(member) === true && !ring.isDoubted(member);
   }
 
   #ownReport(isReached: (member: Member) => boolean): MemberReport {

@@ -38,6 +38,7 @@ import {
 import { PeerDriver } from "../peers/peer-driver.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
 import type { Responsiveness } from "../peers/responsiveness.ts";
+import type { SlowMembers } from "../peers/slow-members.ts";
 import { memberName } from "../placement/member.ts";
 import type { Placement } from "../placement/placement.ts";
 import type { Topology } from "../placement/topology.ts";
@@ -74,6 +75,7 @@ export interface PeerEventsParts {
   readonly format: FormatSwitch;
   readonly requests: LinkRequests;
   readonly responsiveness: Responsiveness;
+  readonly slowMembers: SlowMembers;
   readonly frames: HostFrames;
   /** Where this node stores its data. */
   readonly keptBy: StorageKind;
@@ -118,6 +120,10 @@ export class PeerEvents implements LinkEvents {
     const { ring, runtime, store } = parts;
     this.#parts = parts;
     this.#epochs = new EndedEpochs({ runtime, store, ring });
+    parts.slowMembers.onChange(() => {
+      for (const peer of parts.peers.open) this.setFlags(peer);
+      writeTables(store, ring.placement, parts.peers);
+    });
     this.#driver = new PeerDriver(parts.store, {
       begin: () => {
         parts.store.setNow(parts.clock.now());
@@ -286,7 +292,8 @@ export class PeerEvents implements LinkEvents {
   setFlags({ member, session, state }: Peer): void {
     if (session === undefined) return;
     const fenced = state?.fenced === true ? LINK_FLAG.fenced : 0;
-    const doubted = this.#parts.members().isDoubted(member) ? LINK_FLAG.doubted : 0;
+    const { members, peers } = this.#parts;
+    const doubted = members().isDoubted(member) || peers.slow.has(member) ? LINK_FLAG.doubted : 0;
     this.#parts.store.kernel.linkSetFlags(member.index, LINK_FLAG.up | fenced | doubted);
   }
 
@@ -330,6 +337,7 @@ export class PeerEvents implements LinkEvents {
     const before = peer.state;
     peer.state = state;
     this.#parts.format.heard(peer);
+    if (state.slow?.join() !== before?.slow?.join()) this.#parts.slowMembers.countVotes();
     ring.onPeerState?.();
     if (this.#epochs.heard(peer, state)) {
       status.sayToAll();

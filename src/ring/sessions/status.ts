@@ -14,6 +14,7 @@ import type { Hints } from "../hints/hints.ts";
 import type { FormatSwitch } from "../peers/format-switch.ts";
 import { type NodeState, stateFromJson, stateToJson } from "../peers/node-state.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
+import type { SlowMembers } from "../peers/slow-members.ts";
 import type { HeldBack } from "../quorum/backpressure.ts";
 import type { Outboxes } from "../quorum/outboxes.ts";
 import type { RingPort } from "../ring-api.ts";
@@ -27,6 +28,7 @@ export interface StatusParts {
   >;
   readonly store: EmbeddedStore;
   readonly peers: Peers;
+  readonly slowMembers: Pick<SlowMembers, "votes" | "isBusy">;
   readonly heldBack: HeldBack;
   readonly hints: Hints;
   readonly outboxes: Outboxes;
@@ -158,6 +160,8 @@ export class Status {
       postponesFormat: this.#parts.format.isPostponed,
       lacksLua: store.scripts === undefined,
       users: this.users,
+      slow: this.#parts.slowMembers.votes,
+      isBusy: this.#parts.slowMembers.isBusy || undefined,
       lags: ring.topology.datacenters.length > 1 ? this.#parts.lag.own : undefined,
     };
   }

@@ -309,6 +309,10 @@ describe("the first sentence of ringlet status", () => {
     [copying, third({ role: "returns" })],
     [copying, third({ lacks: 500, lagSeconds: 30 })],
     ["Degraded: 1 of 3 members is not responding.", members({}, { health: "suspect" })],
+    [
+      "Degraded: 1 of 3 members is slow, but every key still has a quorum.",
+      members({}, { slow: true }),
+    ],
     ["Degraded: this member is not accepting writes.", { writeRefusal: "MISCONF" }],
     ["Degraded: 1 of 3 backends is refusing commands.", members({ refuses: "OOM" })],
     [

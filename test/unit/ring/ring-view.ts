@@ -55,6 +55,7 @@ export class RingViewUnderTest implements RingView {
   };
   copiedRecords = 0;
   servedPages = 0;
+  handovers = 0;
   hintCounts: HintCounts = {
     kept: 0,
     delivered: 0,

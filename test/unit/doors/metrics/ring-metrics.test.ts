@@ -129,6 +129,7 @@ describe("the ring's state", () => {
       ring.isFenced = true;
       ring.copiedRecords = 11;
       ring.servedPages = 12;
+      ring.handovers = 2;
       ring.hintCounts = {
         kept: 13,
         delivered: 14,
@@ -142,6 +143,7 @@ describe("the ring's state", () => {
       "ringlet_ring_members state=fenced": 1,
       ringlet_ring_copied_records_total: 11,
       ringlet_ring_served_pages_total: 12,
+      ringlet_ring_executor_handovers_total: 2,
       ringlet_ring_hints_kept_total: 13,
       ringlet_ring_hints_delivered_total: 14,
       "ringlet_ring_hints_dropped_total reason=full": 15,

@@ -1,0 +1,180 @@
+/**
+ * Finds the slow members of a ring, which come last as executors and for reads. Each member judges
+ * the others of its datacenter by its pings (base/slowness.ts), and sends the result as its vote in
+ * STATUS frames. A member is slow while a majority of its datacenter votes so. All members count
+ * the same votes, including the slow one, so they choose the same executors.
+ */
+import type { Logger } from "../../base/logger.ts";
+import type { Runtime, Timer } from "../../base/runtime.ts";
+import { lagLimitMs, Slowness } from "../../base/slowness.ts";
+import { executorOrder } from "../placement/executors.ts";
+import { type Member, memberName } from "../placement/member.ts";
+import { majority } from "../quorum/levels.ts";
+import type { RingPort, SlowMembersView } from "../ring-api.ts";
+import type { Peer, Peers } from "./peers.ts";
+import { MAX_TICK_MS, type Responsiveness } from "./responsiveness.ts";
+
+/** Only this much of one silence counts as lag, so a single pause makes no member slow. In ms. */
+const MAX_SILENCE_MS = 1000;
+/** Extra pings shift within the tick, so that they do not keep step with a processor quota. In ms. */
+const PHASE_STEP_MS = 37;
+const PHASES_MS = 90;
+/** A node is busy if scripts have run for a quarter of a window of this length. In ms. */
+const BUSY_WINDOW_MS = 500;
+/** A longer step of a script means that the process was not running. In ms. */
+const MAX_SCRIPT_STEP_MS = 20;
+
+export interface SlowMembersParts {
+  readonly ring: RingPort;
+  readonly runtime: Pick<Runtime, "after" | "monotonic">;
+  readonly log: Logger;
+  readonly peers: Peers;
+  readonly responsiveness: Pick<Responsiveness, "takeWasLate">;
+  /** Sends this node's state to all members. */
+  announce(): void;
+}
+
+export class SlowMembers implements SlowMembersView {
+  /** The values of NodeState.slow and NodeState.isBusy. */
+  votes: readonly number[] = [];
+  isBusy = false;
+  handovers = 0;
+  readonly #parts: SlowMembersParts;
+  readonly #slowness = new Slowness<number>();
+  /** The process that each member was judged in, by member index. */
+  readonly #runIds = new Map<number, string | undefined>();
+  readonly #listeners: (() => void)[] = [];
+  readonly #scripts = { windowMs: 0, ranMs: 0, leftMs: 0 };
+  #tickedAt: number;
+  #phaseMs = 0;
+  #pingTimer: Timer | undefined;
+
+  constructor(parts: SlowMembersParts) {
+    this.#parts = parts;
+    this.#tickedAt = parts.runtime.monotonic();
+  }
+
+  isLagging(member: Member): boolean {
+    const { peers } = this.#parts;
+    return (
+      peers.slow.has(member) && (peers.of(member.index)?.session?.delayMs ?? 0) > lagLimitMs(0)
+    );
+  }
+
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** Records the progress of a script on this node, which may run for another `leftMs`. */
+  scriptRuns(leftMs: number): void {
+    const stepMs = this.#scripts.leftMs - leftMs;
+    if (stepMs > 0 && stepMs <= MAX_SCRIPT_STEP_MS) this.#scripts.ranMs += stepMs;
+    this.#scripts.leftMs = leftMs;
+  }
+
+  /** Judges the members of this datacenter. Must be called about ten times per second. */
+  tick(): void {
+    const { ring, runtime, peers, announce } = this.#parts;
+    const now = runtime.monotonic();
+    const passedMs = Math.min(now - this.#tickedAt, MAX_TICK_MS);
+    this.#tickedAt = now;
+    const { datacenter } = ring.topology.self;
+    const local = peers.all.filter(({ member }) => member.datacenter === datacenter);
+    this.#slowness.observe(this.#delaysOf(local, now), majority(local.length + 1) - 1, passedMs);
+    this.#pingSoon(local);
+    const votes = local.map(({ member }) => member.index).filter((i) => this.#slowness.isSlow(i));
+    const isBusy = this.#isBusyAfter(passedMs);
+    if (votes.join() !== this.votes.join() || isBusy !== this.isBusy) {
+      this.votes = votes;
+      this.isBusy = isBusy;
+      announce();
+    }
+    this.countVotes();
+  }
+
+  stop(): void {
+    this.#pingTimer?.cancel();
+  }
+
+  /** Updates Peers.slow. The last vote of a disconnected member counts, as it does for the others. */
+  countVotes(): void {
+    const { ring, peers } = this.#parts;
+    const { members, self } = ring.topology;
+    const votesOf = (member: Member) => {
+      const state = peers.of(member.index)?.state;
+      if (member === self) return this.votes;
+      return state === undefined ? [] : state.slow;
+    };
+    const named = new Set(members.flatMap((member) => votesOf(member) ?? []));
+    const slow = members.filter(({ index, datacenter }) => {
+      if (!named.has(index)) return false;
+      const all = members.filter((voter) => voter.datacenter === datacenter).map(votesOf);
+      // A member of an earlier release does not vote, and would keep choosing the slow executor.
+      if (all.includes(undefined)) return false;
+      return all.filter((votes) => votes!.includes(index)).length >= majority(all.length);
+    });
+    if (slow.length !== peers.slow.size || slow.some((member) => !peers.slow.has(member)))
+      this.#change(new Set(slow));
+  }
+
+  #change(slow: ReadonlySet<Member>): void {
+    const { ring, peers, log } = this.#parts;
+    const executors = () => ring.sets.map(({ local }) => executorOrder(local, ring)[0]?.index);
+    const before = { slow: peers.slow, executors: executors() };
+    peers.slow = slow;
+    if (ring.claims?.isOn && executors().join() !== before.executors.join()) this.handovers++;
+    for (const member of ring.topology.members) {
+      if (slow.has(member) === before.slow.has(member)) continue;
+      const who = member === ring.topology.self ? "This node" : "A member";
+      const fields = { node: memberName(member) };
+      if (slow.has(member)) {
+        log.warn(
+          `${who} is slow: it answers much later than the others of its datacenter. Other replicas of its keys, if any, take over its work. Check its network, processor and disk.`,
+          fields,
+        );
+      } else log.info(`${who} is no longer slow.`, fields);
+    }
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** Returns the delays of the members that can be judged now, by member index. */
+  #delaysOf(local: readonly Peer[], now: number): Map<number, number> {
+    const delays = new Map<number, number>();
+    for (const { member, session, state, heardAt = now } of local) {
+      if (this.#runIds.get(member.index) !== state?.runId) this.#slowness.forget(member.index);
+      this.#runIds.set(member.index, state?.runId);
+      const delayMs = session?.delayMs;
+      if (delayMs === undefined || state?.isBusy || state?.fenced) continue;
+      if (Math.min(now - heardAt, delayMs) <= MAX_SILENCE_MS) delays.set(member.index, delayMs);
+    }
+    return delays;
+  }
+
+  /** Pings the members that may be slow, and before a verdict all others for comparison. */
+  #pingSoon(local: readonly Peer[]): void {
+    const { runtime, responsiveness } = this.#parts;
+    const pingsAll = local.some(
+      ({ member, session }) => session !== undefined && this.#slowness.isSuspected(member.index),
+    );
+    const pinged = local.filter(
+      ({ member }) =>
+        responsiveness.takeWasLate(member) || pingsAll || this.#slowness.isSlow(member.index),
+    );
+    if (pinged.length === 0 || this.#pingTimer !== undefined) return;
+    this.#phaseMs = (this.#phaseMs + PHASE_STEP_MS) % PHASES_MS;
+    this.#pingTimer = runtime.after(this.#phaseMs, () => {
+      this.#pingTimer = undefined;
+      for (const { session } of pinged) session?.measure();
+    });
+  }
+
+  #isBusyAfter(passedMs: number): boolean {
+    const scripts = this.#scripts;
+    scripts.windowMs += passedMs;
+    if (scripts.windowMs < BUSY_WINDOW_MS) return this.isBusy;
+    const isBusy = scripts.ranMs > scripts.windowMs / 4;
+    scripts.windowMs = 0;
+    scripts.ranMs = 0;
+    return isBusy;
+  }
+}
