@@ -121,6 +121,7 @@ export class Group {
         joined: (raft) => this.#joined(raft),
         append: (batch) => this.#raft?.propose([batch]),
         beginEmpty: (after) => this.#applied.beginEmpty(after),
+        isOccupied: () => !this.#hasCaughtUp,
         ticks: () => {
           this.#requests.expire(this.#now);
           this.#transfer.tick();
@@ -296,6 +297,7 @@ export class Group {
         raft,
         runtime,
         store: this.#store,
+        diskDelay: this.own.delays.disk,
         send: (message) => {
           if (message.type === "snapshot") this.#transfer.counts.offers++;
           this.own.sendMessage(message);

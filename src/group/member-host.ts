@@ -8,12 +8,14 @@ import type { Entry, Snapshot } from "../raft/entry.ts";
 import type { Message } from "../raft/message.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Ready, ReadyRead } from "../raft/ready.ts";
+import type { DiskDelay } from "./slowness/disk-delay.ts";
 import type { GroupStore } from "./storage/group-store.ts";
 
 export interface MemberHostParts {
   readonly raft: Raft;
   /** Undefined if the group is in memory only. */
   readonly store: GroupStore | undefined;
+  readonly diskDelay: DiskDelay;
   readonly runtime: Pick<Runtime, "endOfTurn">;
   send(message: Message): void;
   /** Returns the parts of a snapshot that this node has received. */
@@ -79,7 +81,7 @@ export class MemberHost {
   }
 
   #doWhatIsReady(): void {
-    const { raft, store } = this.#parts;
+    const { raft, store, diskDelay } = this.#parts;
     while (!this.#isWriting && !this.#isClosed) {
       const ready = raft.ready();
       if (ready === undefined) return;
@@ -88,8 +90,10 @@ export class MemberHost {
       // other members.
       if (store !== undefined && ready.persist?.isOptional === false) {
         this.#isWriting = true;
+        diskDelay.begin();
         this.#persist(store, ready).then(
           () => {
+            diskDelay.end();
             this.#isWriting = false;
             if (this.#isClosed) return;
             this.#finish(ready);

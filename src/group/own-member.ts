@@ -26,6 +26,9 @@ import { Standstill } from "./membership/standstill.ts";
 import { type Present, successorOf } from "./membership/voters.ts";
 import type { WhoNow } from "./membership/who.ts";
 import type { GroupSettings } from "./own-settings.ts";
+import { DELAY_CHANNEL } from "./slowness/report.ts";
+import { SlowLeader } from "./slowness/slow-leader.ts";
+import { VoterDelays } from "./slowness/voter-delays.ts";
 import type { WrittenEntry } from "./state/written-entry.ts";
 import type { GroupStatus } from "./status/status.ts";
 import type { PersistedGroup } from "./storage/group-store.ts";
@@ -36,6 +39,8 @@ export interface OwnMemberParts {
   readonly name: string;
   /** The name under which the group's packets are sent over the links. */
   readonly linkName: string;
+  /** The prefix of the group's other channels. Defaults to `linkName`. */
+  readonly fullName?: string | undefined;
   readonly links: GroupLinks;
   readonly runtime: Runtime;
   readonly log: Logger;
@@ -88,6 +93,8 @@ export interface MemberOwner {
    * Called when every member has lost the log, so the group restarts empty after the index `after`.
    */
   beginEmpty(after: LogIndex): void;
+  /** See VoterDelaysParts.isOccupied. */
+  isOccupied(): boolean;
   /** Called at the start of each tick. */
   ticks(): void;
   /** Called after the Raft member has processed a tick. */
@@ -106,6 +113,8 @@ export interface MemberOwner {
 const MAX_CACHED_NAMES = 256;
 
 export class OwnMember {
+  readonly delays: VoterDelays;
+  readonly #slowLeader: SlowLeader;
   readonly #parts: OwnMemberParts;
   readonly #owner: MemberOwner;
   readonly #founding: Founding;
@@ -164,6 +173,14 @@ export class OwnMember {
       touch,
       present: () => founding.present,
     });
+    const channel = delayChannelOf(parts);
+    this.delays = new VoterDelays({
+      links,
+      channel,
+      runtime,
+      isOccupied: () => owner.isOccupied(),
+    });
+    this.#slowLeader = new SlowLeader(parts, this.delays);
     this.#received = new Received({
       log,
       founding,
@@ -195,7 +212,11 @@ export class OwnMember {
       if (!this.#isClosed) this.#owner.guard(() => this.#received.packet(from, packet));
     };
     links.onPacket(linkName, take, memory !== undefined);
+    links.onPacket(delayChannelOf(this.#parts), (from, packet) =>
+      this.delays.received(from, packet),
+    );
     links.onLink((peer, isUp) => {
+      if (!isUp) this.delays.lost(peer);
       if (!this.#isClosed) this.#received.linkChanged(peer, isUp);
     });
     for (const peer of links.up) this.#founding.greet(peer, true);
@@ -251,6 +272,11 @@ export class OwnMember {
   /** The reason why the group is unavailable, with advice. Undefined if there is a leader. */
   get unavailableReason(): string | undefined {
     return this.#standstill.unavailableReason;
+  }
+
+  /** True if this node is much slower than the other voters, or has not been stable since. */
+  get isSlow(): boolean {
+    return this.delays.isSlow(this.#parts.links.self);
   }
 
   /** The reason why this node has left the group after an error. Undefined if it has not. */
@@ -407,6 +433,7 @@ export class OwnMember {
       this.#owner.beginEmpty(newLog.after);
       raft.startNewLog(newLog);
     }
+    this.delays.tick(raft.configuration.voters);
     this.#manageMembers(raft);
     this.#owner.ticked(raft);
     this.#owner.touch();
@@ -417,12 +444,17 @@ export class OwnMember {
     const present = this.present.map((id): Present => ({ id, matches: raft.matchOf(id) }));
     const { committed } = raft.log;
     const who = this.#parts.who();
-    const successor = successorOf(raft.configuration, present, committed, who);
+    const successor =
+      successorOf(raft.configuration, present, committed, who) ??
+      this.#slowLeader.successor(raft, present);
     const membership = membershipFor(raft.configuration, present, committed, who);
     if (successor !== undefined) raft.transfer(successor);
     else if (membership !== undefined) raft.change(membership);
   }
 }
+
+const delayChannelOf = ({ linkName, fullName = linkName }: OwnMemberParts): string =>
+  fullName + DELAY_CHANNEL;
 
 function limitsOf(settings: GroupSettings): Partial<RaftLimits> {
   const heartbeatMs = settings.get("groupHeartbeatMs");

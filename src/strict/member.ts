@@ -177,6 +177,11 @@ export class StrictMember {
         beginEmpty: (after) => {
           this.#emptyAfter = after;
         },
+        isOccupied: () =>
+          this.#isHeldUp ||
+          this.#stream.isTaking ||
+          !this.hasState ||
+          this.#checks?.isWrong === true,
         ticks: () => this.#ticks(),
         ticked: (raft) => {
           this.#writer.tick(raft);
@@ -310,6 +315,13 @@ export class StrictMember {
   /** Whether this member is between two slices of the log that it has loaded from disk. */
   get #isReplaying(): boolean {
     return this.#host?.isResting === true && this.#parts.machine.index < this.#persistedUntil;
+  }
+
+  /** Whether clients are waiting for a long entry or a replay. */
+  get #isHeldUp(): boolean {
+    return (
+      this.#scriptEntries.longEntry !== undefined || this.#slices.isPaused || this.#isReplaying
+    );
   }
 
   /** The age of the last applied entry, in ms. */
@@ -497,6 +509,7 @@ export class StrictMember {
       machine,
       runtime,
       store,
+      diskDelay: this.own.delays.disk,
       limits: this.#limits,
       scheduler: this.#requests.scheduler,
       send: (message) => {
@@ -535,8 +548,8 @@ export class StrictMember {
     const { outageReason } = this;
     const { machine } = this.#parts;
     const { longEntry } = this.#scriptEntries;
-    const isHeldUp = longEntry !== undefined || this.#slices.isPaused || this.#isReplaying;
-    if (isHeldUp && this.#leader.id !== undefined) this.#pausedMs += this.#now() - this.#tickedAt;
+    if (this.#isHeldUp && this.#leader.id !== undefined)
+      this.#pausedMs += this.#now() - this.#tickedAt;
     this.#tickedAt = this.#now();
     const now = this.#requestClock.monotonic();
     const refusal = this.busy;

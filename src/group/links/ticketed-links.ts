@@ -125,8 +125,15 @@ export class TicketedLinks implements GroupLinks {
     this.#parts.links.flush();
   }
 
-  onPacket(_: string, listener: (from: string, packet: Uint8Array) => void): void {
-    this.#onPacket = listener;
+  onPacket(channel: string, listener: (from: string, packet: Uint8Array) => void): void {
+    const { links, group } = this.#parts;
+    if (channel === group) {
+      this.#onPacket = listener;
+      return;
+    }
+    links.onPacket(channel, (from, packet) => {
+      if (this.#isIn(from)) listener(from, packet);
+    });
   }
 
   onUnknown(): void {}

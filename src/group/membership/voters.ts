@@ -128,17 +128,27 @@ export function withVotersThatStay(
  * is none now.
  */
 export function successorOf(
-  { voters }: Configuration,
+  configuration: Configuration,
   present: readonly Present[],
   last: LogIndex,
   who: GroupMembership,
 ): NodeId | undefined {
-  const [leader, ...others] = present;
+  const [leader] = present;
   if (!who.followsMembers || leader === undefined || !isGoing(leader.id, who)) return undefined;
-  const canLead = (one: Present) =>
-    voters.includes(one.id) && !isGoing(one.id, who) && isNear(one, last);
-  return others.find(canLead)?.id;
+  return possibleLeaders(configuration, present, last, who)[0];
 }
 
-const datacenterOf = (node: string): string => node.slice(0, node.indexOf("/"));
+/** Returns the other voters that have caught up and stay in the cluster. */
+export function possibleLeaders(
+  { voters }: Configuration,
+  [, ...others]: readonly Present[],
+  last: LogIndex,
+  who: GroupMembership,
+): readonly NodeId[] {
+  const canLead = (one: Present) =>
+    voters.includes(one.id) && !isGoing(one.id, who) && isNear(one, last);
+  return others.filter(canLead).map(({ id }) => id);
+}
+
+export const datacenterOf = (node: string): string => node.slice(0, node.indexOf("/"));
 const rackOf = (node: string): string => node.slice(0, node.lastIndexOf("/"));

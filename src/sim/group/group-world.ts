@@ -16,6 +16,7 @@ import {
   onlyWith,
   whoNow,
 } from "../../group/membership/who.ts";
+import { DELAY_CHANNEL } from "../../group/slowness/report.ts";
 import type { MachineKind } from "../../group/state/machine.ts";
 import { MemoryPersistence } from "../../store/memory-persistence.ts";
 import type { SimProcess } from "../process.ts";
@@ -26,6 +27,8 @@ import { DiskInTime } from "./disk-in-time.ts";
 export interface GroupWorldOptions {
   readonly seed: string;
   readonly nodes: number;
+  /** The names of the nodes, which can place them in datacenters. */
+  readonly names?: readonly string[];
   readonly kinds: readonly MachineKind[];
   /** Number of nodes that start as voters. Defaults to all nodes. */
   readonly voters?: number;
@@ -56,6 +59,8 @@ export interface HostedInWorld {
 export class GroupWorld {
   readonly world: World;
   readonly nodes: readonly GroupNode[];
+  /** Returns the extra time that a packet takes between two nodes, in ms. */
+  delayOf: (from: GroupNode, to: GroupNode) => number = () => 0;
   readonly #random: Random;
   readonly #loss: number;
   /** The pairs of nodes that are partitioned from each other. */
@@ -69,7 +74,10 @@ export class GroupWorld {
     this.#loss = loss;
     const all = nodes + (spares ?? 0);
     const nameOf = (index: number) => (spares === undefined ? `n${index}` : placeOf(index));
-    const names = Array.from({ length: all }, (_, index) => nameOf(index));
+    const names = Array.from(
+      { length: all },
+      (_, index) => options.names?.[index] ?? nameOf(index),
+    );
     const members = names.slice(0, nodes);
     const fixed = { ...onlyWith(members), founders: members.slice(0, voters) };
     this.#members = members;
@@ -172,7 +180,10 @@ export class GroupWorld {
   carry(from: GroupNode, to: string, group: string, packet: Uint8Array): void {
     const receiver = this.nodes.find(({ name }) => name === to);
     if (receiver === undefined || !this.isLinked(from, receiver) || receiver.isSendOnly) return;
-    if (this.#random.chance(this.#loss)) {
+    // Delay reports draw no random numbers and hold up no packets, so that the history of a seed
+    // does not depend on how often they are sent.
+    const isReport = group.includes(DELAY_CHANNEL);
+    if (!isReport && this.#random.chance(this.#loss)) {
       // A real link loses data only when it closes.
       from.linkChanged(receiver, false);
       receiver.linkChanged(from, false);
@@ -181,10 +192,12 @@ export class GroupWorld {
     }
     const bytes = packet.slice();
     const link = from.linkTo(receiver);
-    const latencyMs = this.#random.between(0.1, 2) + from.networkDelayMs + receiver.networkDelayMs;
+    const delayMs = from.networkDelayMs + receiver.networkDelayMs + this.delayOf(from, receiver);
+    const latencyMs = (isReport ? 1 : this.#random.between(0.1, 2)) + delayMs;
     // Packets on a link arrive in order.
-    link.busyUntil = Math.max(link.busyUntil, this.world.nowMs + latencyMs);
-    const arrives = link.busyUntil - this.world.nowMs;
+    const arrivesAt = Math.max(link.busyUntil, this.world.nowMs + latencyMs);
+    if (!isReport) link.busyUntil = arrivesAt;
+    const arrives = arrivesAt - this.world.nowMs;
     const { process, life } = receiver;
     this.world.schedule(
       arrives,

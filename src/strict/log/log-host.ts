@@ -6,6 +6,7 @@
 import { inNextTurn } from "../../base/next-turn.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { LogCounters } from "../../engine/group-view.ts";
+import type { DiskDelay } from "../../group/slowness/disk-delay.ts";
 import { type Entry, type Snapshot, sizeOf } from "../../raft/entry.ts";
 import type { DurableMark } from "../../raft/log.ts";
 import type { Message } from "../../raft/message.ts";
@@ -25,6 +26,7 @@ export interface LogHostParts {
   readonly machine: StrictMachine;
   /** Undefined if nothing is persisted. */
   readonly store: StrictStore | undefined;
+  readonly diskDelay: DiskDelay;
   readonly runtime: Pick<Runtime, "after" | "endOfTurn" | "monotonic" | "nextTurn">;
   readonly limits: LogLimits;
   readonly scheduler: BatchScheduler;
@@ -288,13 +290,15 @@ export class LogHost {
    * Group commit: syncs repeatedly, and each sync covers all writes made during the previous sync.
    */
   async #syncRounds(store: StrictStore): Promise<void> {
-    const { raft, send, guard, failed } = this.#parts;
+    const { raft, send, guard, failed, diskDelay } = this.#parts;
     this.#isSyncing = true;
     try {
       while (this.#waiting.length !== 0 && !this.#isClosed) {
         const round = this.#waiting;
         this.#waiting = [];
+        diskDelay.begin();
         await store.sync();
+        diskDelay.end();
         if (this.#isClosed) return;
         guard(() => {
           for (const { replies, mark, term } of round) {

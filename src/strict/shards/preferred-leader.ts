@@ -1,7 +1,7 @@
 /**
  * Spreads the leaders of the shards over the racks. Shard n prefers its voter in rack n modulo the
  * number of racks. That member asks for the leadership itself, because only it knows that it has
- * applied the log and can serve clients at once.
+ * applied the log and can serve clients at once. A slow member does not ask until it is stable.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
@@ -47,7 +47,7 @@ export class PreferredLeader {
     if (this.#isBusy || now < this.#dueAt || !member.isReady) return;
     this.#readyAt ??= now;
     this.#dueAt = now + CHECK_MS;
-    if (this.#isPreferred()) void this.#takeOver();
+    if (this.#isPreferred() && !member.own.isSlow) void this.#takeOver();
   }
 
   /** The delay grows with the member's uptime, because elections are frequent while members start. */

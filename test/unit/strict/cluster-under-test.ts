@@ -47,6 +47,7 @@ export class Seat {
   options: { maxLogVersion?: number; acceptsLoss?: boolean; postpones?: () => boolean } = {};
   /** How much longer storing a snapshot from another member takes, from the next start on. */
   snapshotDelayMs = 0;
+  store: StrictStore | undefined;
   /** Warnings and errors. */
   readonly logged: string[] = [];
   node!: GroupNode;
@@ -97,6 +98,7 @@ export class Seat {
         await replace(persist, state);
       };
     }
+    this.store = store;
     this.member = new StrictMember({
       ...parts,
       ...version,
