@@ -6,6 +6,7 @@ import { expect, it, vi } from "vitest";
 import { defineCell } from "../../../src/collections/cell.ts";
 import { collectionMachines } from "../../../src/collections/machines.ts";
 import { decodePacket } from "../../../src/group/links/packets.ts";
+import { DELAY_CHANNEL } from "../../../src/group/slowness/report.ts";
 import { GroupWorld } from "../../../src/sim/group/group-world.ts";
 import { breadth } from "../../breadth.ts";
 import { done, machinesOf } from "../group/counting-group.ts";
@@ -32,8 +33,10 @@ async function costOf(cells: number) {
   await group.world.advance(QUIET_MS);
   const sent: Record<string, number> = {};
   let bytes = 0;
-  for (const [, , , packet] of carry.mock.calls) {
-    const read = decodePacket(packet);
+  for (const [, , channel, packet] of carry.mock.calls) {
+    const read = channel.endsWith(DELAY_CHANNEL)
+      ? ({ type: "delay" } as const)
+      : decodePacket(packet);
     const type = read.type === "raft" ? read.message.type : read.type;
     sent[type] = (sent[type] ?? 0) + 1;
     bytes += packet.length;
@@ -47,10 +50,12 @@ it("hundreds of cells share one election and one heartbeat stream", async () => 
   for (const cells of [1, breadth(200, 1000)]) {
     const { sent, bytes, term } = await costOf(cells);
     expect(term, `elections with ${cells}`).toBe(1);
-    expect(Object.keys(sent).sort()).toEqual(["alive", "heartbeat"]);
+    expect(Object.keys(sent).sort()).toEqual(["alive", "delay", "heartbeat"]);
     const { heartbeat = 0, alive = 0 } = sent;
     expect(heartbeat, `heartbeats with ${cells}`).toBeLessThanOrEqual(most);
     expect(alive).toBeLessThanOrEqual(most);
+    // Each voter reports its delay to both others, with every third heartbeat.
+    expect(sent.delay).toBeLessThanOrEqual(6 * Math.ceil(QUIET_MS / 150));
     // They say nothing of what is in the group.
     expect(bytes / (heartbeat + alive)).toBeLessThan(100);
   }
