@@ -4,10 +4,11 @@ import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
 import { decodeFloor, decodeWrite, FRAME, FRAME_BYTES } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
 import { ANY_LINK, RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
 import { type Applied, applyFrame } from "../../store/replication/apply.ts";
 import { RecordFeed } from "../../store/replication/record-feed.ts";
-import { type PagePlace, TablePages } from "../../store/replication/table-pages.ts";
+import { type PagePlace, type TablePage, TablePages } from "../../store/replication/table-pages.ts";
 import type { LeafSet } from "../placement/leaf-set.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { takersOf } from "../placement/topology.ts";
@@ -27,6 +28,8 @@ export interface EmbeddedPagesParts {
 
 /** The size of a page of moving ranges while clients are active. It takes half a millisecond. */
 const BUSY_PAGE_BYTES = 64 * 1024;
+/** The number of pages that may be read to fill half of a page for another datacenter. */
+const MAX_READS = 4;
 /** The counters that change when clients use this node, directly or through another member. */
 const TRAFFIC = [
   RING_COUNTER.acksSent,
@@ -133,7 +136,8 @@ export class EmbeddedPages implements RecordPages {
     const { topology } = this.#parts.ring;
     const data = new DataView(body.buffer, body.byteOffset, body.length);
     const isMoving = body[1] === 1;
-    const pageBytes = Math.min(maxBytes, this.#parts.pageBytes());
+    // A page ends with the step that reaches its size, and each step may be nearly as large.
+    const pageBytes = Math.min(Math.ceil(maxBytes / 2), this.#parts.pageBytes());
     const asker = topology.memberAt(link);
     const isLocal = asker?.datacenter === topology.self.datacenter;
     // Small pages keep the latency of clients low.
@@ -145,9 +149,8 @@ export class EmbeddedPages implements RecordPages {
     const asked = { database: body[0]!, cursor: data.getUint32(4, true) };
     const open = this.#open.get(name);
     this.#open.delete(name);
-    const { parts, next } = this.#pages.read(
-      open?.request === requestAt(asked) ? open.place : asked,
-      {
+    const read = (place: PagePlace) =>
+      this.#pages.read(place, {
         since: data.getBigUint64(8, true),
         until: data.getBigUint64(16, true),
         by: by === 0 ? undefined : by - 1,
@@ -155,8 +158,10 @@ export class EmbeddedPages implements RecordPages {
         isForReplica: true,
         link: isLocal ? link : ANY_LINK,
         pageBytes: isBusy ? Math.min(pageBytes, BUSY_PAGE_BYTES) : pageBytes,
-      },
-    );
+      });
+    const from = open?.request === requestAt(asked) ? open.place : asked;
+    const { parts, next } =
+      isLocal || asker === undefined ? read(from) : this.#readFor(asker, from, read);
     let { cursor } = next;
     if (next.within !== undefined) {
       // A lower cursor only repeats records if the place is lost, and no other copy will ask for it.
@@ -166,27 +171,33 @@ export class EmbeddedPages implements RecordPages {
     const header = new Uint8Array(PAGE_FORMAT.header);
     header.set([next.database, isBusy ? PAGE_FLAG.busy : 0]);
     new DataView(header.buffer).setUint32(4, cursor, true);
-    return concat([
-      header,
-      ...(isLocal || asker === undefined ? parts : this.#heldBy(asker, parts)),
-    ]);
+    return concat([header, ...parts]);
   }
 
   /**
-   * Leaves out the records that a member of another datacenter does not replicate. The kernel does
-   * this only for members of this datacenter.
+   * Reads a page without the records that a member of another datacenter does not replicate. The
+   * kernel leaves them out only for members of this datacenter.
    */
-  #heldBy(member: Member, parts: readonly Uint8Array[]): readonly Uint8Array[] {
+  #readFor(member: Member, from: PagePlace, read: (place: PagePlace) => TablePage): TablePage {
     const { ring } = this.#parts;
     const isIn = (members: readonly Member[]) => members.includes(member);
     const holds = ({ remote, beside = [] }: ReplicaSet) => remote.some(isIn) || beside.some(isIn);
-    if (ring.sets.every((set) => holds(set) || !takersOf(set).includes(ring.topology.self)))
-      return parts;
-    return parts
-      .flatMap((part) => framesOf(part, 0))
-      .filter(
-        (frame) => frame[4] !== FRAME.write || holds(ring.replicasOf(decodeWrite(frame).key)),
-      );
+    if (ring.sets.every((set) => holds(set) || !takersOf(set).includes(ring.topology.self))) {
+      return read(from);
+    }
+    const parts: Uint8Array[] = [];
+    let next = from;
+    for (let reads = 0; reads < MAX_READS && next.database < DATABASES; reads++) {
+      const page = read(next);
+      const frames = page.parts.flatMap((part) => framesOf(part, 0));
+      for (const frame of frames) {
+        if (frame[4] !== FRAME.write || holds(ring.replicasOf(decodeWrite(frame).key)))
+          parts.push(frame);
+      }
+      next = page.next;
+      if (2 * parts.length >= frames.length) break;
+    }
+    return { parts, next };
   }
 
   /** Returns true if this node has handled client traffic since the last call. */

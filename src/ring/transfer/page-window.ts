@@ -38,6 +38,13 @@ const MAX_GROWTH = 16;
  */
 const OVERSHOOT = 1.25;
 const UNDERSHOOT = 0.85;
+/**
+ * A page with this share of its expected size counts as full, because it took that space in the
+ * window. Otherwise, a transfer of partly filled pages could never enlarge its window.
+ */
+const LEAST_FILL = 0.25;
+/** The growth of a window below its initial size with each timely page, even an empty page. */
+const RECOVERY_BYTES = KIB;
 /** How long a measured round-trip time, and the size of an unused window, stay valid, in ms. */
 const VALID_MS = 10_000;
 
@@ -112,7 +119,8 @@ export class PageWindow {
     const [sentAt, arrivedBefore] = [this.runtime.monotonic(), this.#arrived];
     try {
       const result = await request();
-      this.#arrived += sizeOf(result);
+      const size = sizeOf(result);
+      this.#arrived += Math.max(size, Math.min(bytes, size / LEAST_FILL));
       this.#adapt(sentAt, this.#arrived - arrivedBefore);
       return result;
     } finally {
@@ -160,7 +168,9 @@ export class PageWindow {
       this.#shrunkAt = now;
       return;
     }
-    const steady = (idleMs + OVERSHOOT * toleratedMs) / tookMs;
+    if (this.#bytes < FIRST_BYTES) this.#bytes += RECOVERY_BYTES;
+    // Each round trip covers half of the remaining distance, so that the window rarely shrinks.
+    const steady = (1 + (idleMs + OVERSHOOT * toleratedMs) / tookMs) / 2;
     // The first pages leave in bursts, so their delay shows how much more the link can carry.
     const initial = toleratedMs / this.#longestQueueMs;
     const growth = Math.min(MAX_GROWTH, Math.max(steady, initial));

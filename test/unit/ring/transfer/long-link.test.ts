@@ -1,0 +1,119 @@
+// Tests range moves, hints and repair between real nodes that share a long link, in virtual time.
+import { expect, test } from "vitest";
+import { type NodePlace, PEER_PORT, places, type SimNode } from "../../../../src/sim/cluster.ts";
+import { SharedLink } from "../../../../src/sim/network/shared-link.ts";
+import { QUORUM, SIX, SimulatedRing, THREE } from "../simulated-ring.ts";
+
+const VALUE = "x".repeat(4000);
+
+/** Connects dc1 to the hosts `far`, and returns the direction that leaves dc1. */
+function connect(
+  ring: SimulatedRing,
+  far: readonly NodePlace[],
+  delayMs: number,
+  bytesPerSecond: number,
+): SharedLink {
+  ring.path = { ...ring.path, windowBytes: bytesPerSecond };
+  const [out, back] = [0, 1].map(() => Object.assign(new SharedLink(), { bytesPerSecond }));
+  for (const near of ring.nodes.filter(({ place }) => place.datacenter === "dc1")) {
+    for (const { host } of far) {
+      ring.network.route(near.host, host, out!);
+      ring.network.route(host, near.host, back!);
+      ring.network.delay(near.host, host, delayMs);
+      ring.network.delay(host, near.host, delayMs);
+    }
+  }
+  return out!;
+}
+
+async function write(ring: SimulatedRing, count: number, prefix = "k"): Promise<void> {
+  const client = await ring.connect(ring.nodes[0]!);
+  client.sendWords(...Array.from({ length: count }, (_, i) => ["SET", `${prefix}${i}`, VALUE]));
+  await ring.until(() => client.replies.length === count);
+  expect(client.replies).toEqual(Array(count).fill("OK"));
+  client.close();
+}
+
+const keysOn = (nodes: readonly SimNode[]) =>
+  nodes.reduce((sum, { served }) => sum + (served?.node.store.databases[0]?.size ?? 0), 0);
+
+/** Adds a datacenter to a ring with `keys` keys. Returns the traffic, and the time of the copy. */
+async function fill(
+  shape: readonly NodePlace[],
+  racks: readonly string[],
+  keys: number,
+  delayMs: number,
+) {
+  const ring = await SimulatedRing.start(shape, QUORUM);
+  await write(ring, keys);
+  await ring.settle(20_000);
+  const far = racks.map((rack, i) => ({
+    host: `10.1.0.${i + 1}`,
+    datacenter: "dc2",
+    rack,
+    tokens: "",
+  }));
+  const link = connect(ring, far, delayMs, 5e6);
+  const adds = far.map(({ host, datacenter, rack }) => ({
+    address: { host, port: PEER_PORT },
+    datacenter,
+    rack,
+  }));
+  void ring.nodes[0]!.served!.node.ring!.keeper.memberRequests.change({ adds, removes: [] });
+  await ring.until(() => ring.cluster.document?.change !== undefined);
+  const added = far.map((place) => ring.cluster.join(place));
+  await ring.until(() => ring.cluster.document?.change?.step === "copying");
+  const began = ring.world.nowMs;
+  await ring.until(() => ring.cluster.document?.change?.step !== "copying");
+  const ms = ring.world.nowMs - began;
+  expect(keysOn(added)).toBe(keys * new Set(racks).size);
+  await ring.until(() => ring.cluster.document?.change === undefined);
+  await ring.settle(2000);
+  return { ms, crossings: link.bytes / (keys * VALUE.length) };
+}
+
+test("a new datacenter fills at nearly the rate without delay", async () => {
+  const [near, far] = [await fill(THREE, ["a"], 4000, 0), await fill(THREE, ["a"], 4000, 60)];
+  expect(near.ms / far.ms).toBeGreaterThan(0.7);
+  expect(far.crossings).toBeLessThan(1.2);
+});
+
+test("the data crosses the link once for a new datacenter with several racks and members", async () => {
+  const { crossings } = await fill(SIX, ["b", "a", "a", "a", "c"], 2000, 60);
+  expect(crossings).toBeLessThan(1.3);
+});
+
+test.each([
+  ["as hints", {}],
+  ["without hints", { hintBytes: 0 }],
+])("writes that were missed during a cut arrive %s in few round trips", async (_, settings) => {
+  const shape = places({ dc1: 1, dc2: 1 });
+  const ring = await SimulatedRing.start(shape, settings);
+  const far = ring.nodes.slice(1);
+  connect(ring, shape.slice(1), 150, 5e7);
+  ring.partition("block", ...far);
+  await ring.settle(12_000);
+  await write(ring, 4000);
+  ring.partition("unblock", ...far);
+  await ring.until(() => keysOn(far) > 0);
+  const began = ring.world.nowMs;
+  await ring.until(() => keysOn(far) === 4000);
+  // The data fills more than 60 pages.
+  expect((ring.world.nowMs - began) / 300).toBeLessThan(25);
+});
+
+test("a link that is slower than the writes delays no client, bounds its queues, and catches up", async () => {
+  const shape = places({ dc1: 2, dc2: 1 });
+  const limits = { hintBytes: 2 ** 19, maxLinkQueueBytes: 2 ** 20 };
+  const ring = await SimulatedRing.start(shape, { ...QUORUM, ...limits });
+  connect(ring, shape.slice(2), 60, 200_000);
+  for (let turn = 0; turn < 20; turn++) {
+    const began = ring.world.nowMs;
+    await write(ring, 50, `${turn}:`);
+    expect(ring.world.nowMs - began).toBeLessThan(60);
+    // A session closes if its queue exceeds the limit.
+    expect(await ring.world.until(() => !ring.cluster.isWhole, 250)).toBe(false);
+  }
+  expect(ring.cluster.log.map(({ message }) => message).join()).toContain("hint limit");
+  await ring.until(() => keysOn(ring.nodes) === 3 * 1000);
+});
