@@ -23,6 +23,7 @@ export const RING_ORDER: FolderOrder = {
     "stamps",
     "peers",
     "quorum",
+    "transfer",
     "hints",
     "catch-up",
     "ring-parts.ts",
