@@ -41,7 +41,7 @@ export const CLUSTER_FLAGS = [
     option: "peers",
     value: "host[:port][@zone],…",
     description:
-      "All members of the cluster, including this node. Give every member the same list. Ringlet derives the racks and tokens, and defaults to quorum reads and writes and to the hash tag {}. A node that is new in the list joins the running cluster.",
+      "All members of the cluster, including this node. Give every member the same list. For several datacenters, write each entry as host@datacenter/zone, or as host@datacenter/ without zones. Ringlet derives the racks and tokens, and defaults to quorum reads and writes and to the hash tag {}. A node that is new in the list joins the running cluster.",
     default: "none (standalone)",
     repeats: true,
   },
@@ -49,7 +49,8 @@ export const CLUSTER_FLAGS = [
     name: "replicas",
     option: "replicas",
     value: "number",
-    description: "Number of copies of each key in a cluster that is started with --peers.",
+    description:
+      "Number of copies of each key in each datacenter of a cluster that is started with --peers.",
     default: "3, or the number of peers if that is lower",
   },
   {

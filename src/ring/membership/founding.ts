@@ -4,6 +4,7 @@
  * belongs to a cluster. A majority would not be enough, because the missing nodes may be the
  * stopped members of an existing cluster.
  */
+import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
 import {
   type ClusterOptions,
@@ -35,26 +36,36 @@ export type Verdict =
 const DEFAULT_HASH_TAG = "{}";
 
 /**
- * Returns version 0 of the topology for a list. `self` is this node's entry. Throws the same errors
- * as buildTopology().
+ * Returns version 0 of the topology for a list. `self` is this node's entry. Throws RingletError
+ * BAD_PEERS, and the same errors as buildTopology().
  */
 export function foundingTopology(
   options: ClusterOptions,
   list: PeerList,
   self: HostPort,
 ): PersistedTopology {
-  const { datacenter = DEFAULT_DATACENTER, hashTag = DEFAULT_HASH_TAG } = options;
+  const { datacenter: given, hashTag = DEFAULT_HASH_TAG } = options;
   // Validate the names first, because they become part of the seeds.
   const { hash = DEFAULT_HASH } = buildTopology({ ...options, tokens: "0" });
   const placed = layOut(list, hash);
-  const { rack, token } = findAt(placed, self)!;
+  const { rack, token, datacenter: listed } = findAt(placed, self)!;
+  if (listed !== undefined && given !== undefined && listed !== given.toLowerCase()) {
+    throw new RingletError(
+      "BAD_PEERS",
+      `--peers puts this node into datacenter ${listed}, and --datacenter into ${given}: remove --datacenter, or correct --peers on all members`,
+    );
+  }
+  const datacenter = listed ?? given ?? DEFAULT_DATACENTER;
   const topology = buildTopology({
     ...options,
     hashTag,
+    datacenter,
     rack,
     tokens: token,
     advertise: self,
-    seeds: placed.map((peer) => `${nameOf(peer)}:${peer.rack}:${datacenter}:${peer.token}`),
+    seeds: placed.map(
+      (peer) => `${nameOf(peer)}:${peer.rack}:${peer.datacenter ?? datacenter}:${peer.token}`,
+    ),
   });
   // Lists of equal length have the same racks and tokens, so the addresses identify the cluster.
   const origin = digestOf([[topology.digest], topology.members.map(nameOf)]);
@@ -66,7 +77,9 @@ export function foundingTopology(
 function numbered(topology: Topology): Topology {
   const members = topology.members.map((member) => {
     const { index, datacenter, rack } = member;
-    const first = topology.members.find((one) => one.rack === rack)!;
+    const first = topology.members.find(
+      (one) => one.datacenter === datacenter && one.rack === rack,
+    )!;
     return { ...member, place: `${datacenter}/${rack}/${index - first.index}` };
   });
   return { ...topology, members };
@@ -143,6 +156,8 @@ function verdictOnCluster(own: TopologyDocument, members: readonly RunningNode[]
 
 /** Describes how the options of two nodes that both want to found a cluster differ. */
 function differenceOf(own: TopologyDocument, theirs: TopologyDocument, other: string): string {
+  const isOneDatacenter = [own, theirs].every((one) => racksPerDatacenter(one).length === 1);
+  const moved = placeDifference("datacenter", own, theirs);
   const aspects: Record<string, (document: TopologyDocument) => string> = {
     ...(hostsOf(own) === hostsOf(theirs) &&
       [own, theirs].some(({ members }) => members[1]?.place.endsWith("/1")) && {
@@ -151,17 +166,47 @@ function differenceOf(own: TopologyDocument, theirs: TopologyDocument, other: st
       }),
     "--peers": ({ members }) => members.map(nameOf).sort().join(","),
     "--cluster-name": ({ cluster }) => cluster,
-    "--datacenter": ({ members }) => members[0]!.datacenter,
+    ...(isOneDatacenter && { "--datacenter": ({ members }) => members[0]!.datacenter }),
     "--hash": ({ hash }) => hash,
     "--hash-tag": ({ hashTag }) => hashTag || "none",
-    "--replicas": ({ members }) => String(new Set(members.map(({ rack }) => rack)).size),
+    ...(moved === undefined && {
+      "--replicas": (document) => [...new Set(racksPerDatacenter(document))].join(" and "),
+    }),
   };
   const found = Object.entries(aspects).find(([, of]) => of(own) !== of(theirs));
+  const example = moved ?? placeDifference("rack", own, theirs);
+  const advice =
+    found?.[0] === "--datacenter"
+      ? ". For several datacenters, write host@datacenter/zone in --peers instead"
+      : "";
   const difference =
     found === undefined
-      ? `the zones in --peers differ between this node and ${other}`
+      ? `the ${moved ? "datacenters" : "zones"} in --peers differ between this node and ${other}${example ? `: ${example}` : ""}`
       : `${found[0]} differs between the members: this node has ${found[1](own)}, and ${other} has ${found[1](theirs)}`;
-  return `${difference}. No cluster was formed. Start all members with the same ${found?.[0] ?? "--peers"}`;
+  return `${difference}. No cluster was formed. Start all members with the same ${found?.[0] ?? "--peers"}${advice}`;
+}
+
+/** Names the first member whose datacenter or rack differs between two topologies. */
+function placeDifference(
+  what: "datacenter" | "rack",
+  own: TopologyDocument,
+  theirs: TopologyDocument,
+): string | undefined {
+  for (const member of own.members) {
+    const there = findAt(theirs.members, member.address)?.[what];
+    if (there === undefined || there === member[what]) continue;
+    return `${nameOf(member)} is in ${what} ${member[what]} here, and in ${there} there`;
+  }
+  return undefined;
+}
+
+/** Returns the number of replicas in each datacenter. */
+export function racksPerDatacenter({ members }: TopologyDocument): number[] {
+  const racks = new Map<string, Set<string>>();
+  for (const { datacenter, rack } of members) {
+    racks.set(datacenter, (racks.get(datacenter) ?? new Set<string>()).add(rack));
+  }
+  return [...racks.values()].map(({ size }) => size);
 }
 
 const hostsOf = ({ members }: TopologyDocument): string =>

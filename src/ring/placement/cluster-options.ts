@@ -41,7 +41,8 @@ export interface ClusterOptions {
    */
   readonly join?: readonly string[];
   /**
-   * All members, including this node, each as `host[:port][@zone]`. The racks and tokens are
+   * All members, including this node, each as `host[:port][@zone]` or, with several datacenters,
+   * as `host[:port]@datacenter/[zone]`. The racks and tokens are
    * derived from this list, so `tokens` must be empty.
    */
   readonly peers?: readonly string[];

@@ -36,7 +36,8 @@ export interface GivenCluster
    */
   readonly join?: string | readonly string[] | undefined;
   /**
-   * All members, including this node, each as `host[:port][@zone]`: an array or a comma-separated
+   * All members, including this node, each as `host[:port][@zone]` or, with several datacenters,
+   * as `host[:port]@datacenter/[zone]`: an array or a comma-separated
    * string. Give every member the same list.
    */
   readonly peers?: string | readonly string[] | undefined;

@@ -2,9 +2,18 @@
  * Derives racks and tokens from a list of peers. Members of different releases must derive the
  * same layout from the same list, so these rules must not change.
  */
+import { RingletError } from "../../base/errors.ts";
+import type { HostPort } from "../../base/host-port.ts";
 import type { HashName } from "../../codec/hash.ts";
 import type { Member } from "./member.ts";
-import { findAt, type ListedPeer, nameOf, type PeerList } from "./peer-list.ts";
+import {
+  datacentersOf,
+  findAt,
+  type ListedPeer,
+  nameOf,
+  namesOf,
+  type PeerList,
+} from "./peer-list.ts";
 import { lastPosition } from "./position.ts";
 
 /** A peer with its position in the ring. */
@@ -18,7 +27,8 @@ type Racks = ReadonlyMap<string, readonly ListedPeer[]>;
 /** Assigns each peer a rack, and a token that gives it an equal share of the rack's keys. */
 export function layOut(list: PeerList, hash: HashName): PlacedPeer[] {
   const positions = lastPosition(hash) + 1n;
-  return [...racksOf(list)].flatMap(([rack, peers]) =>
+  const racks = [...datacentersOf(list).values()].flatMap((part) => [...racksOf(part)]);
+  return racks.flatMap(([rack, peers]) =>
     peers.map((peer, i) => {
       const border = (nth: number) => (positions * BigInt(nth)) / BigInt(peers.length);
       // A token ends a range. With `--members`, each member gets one range of slots, in order.
@@ -30,10 +40,24 @@ export function layOut(list: PeerList, hash: HashName): PlacedPeer[] {
 
 /** Describes the weaknesses that the zones of a list cause in its layout. */
 export function* layoutWarnings(listed: PeerList): Iterable<string> {
-  const list = listed.machines ?? listed;
+  const parts = datacentersOf(listed.machines ?? listed);
+  for (const [name, part] of parts) {
+    for (const warning of zoneWarnings(part)) {
+      yield name === undefined ? warning : `Datacenter ${name}: ${warning}`;
+    }
+    if (
+      parts.size > 1 &&
+      part.replicas < Math.max(...[...parts.values()].map((one) => one.replicas))
+    ) {
+      yield `Datacenter ${name} has fewer replicas than another, because --peers lists only ${namesOf(part.peers)} in it. If that is not intended, check the names of the datacenters.`;
+    }
+  }
+}
+
+function* zoneWarnings(list: PeerList): Iterable<string> {
   const zones = zonesOf(list).size;
   if (zones > 1 && zones < list.replicas) {
-    yield `--peers names ${zones} zones for ${list.replicas} replicas, so a zone holds several replicas of each key, and its failure can stop the cluster. Use ${list.replicas} zones.`;
+    yield `--peers names ${zones} zones for ${list.replicas} replicas, so a zone holds several replicas of each key, and its failure can stop the cluster. Use ${list.replicas} zones. If the zones are distant regions, write host@datacenter/ instead.`;
   }
   const racks = [...racksOf(list)];
   const sizes = racks.map(([, peers]) => peers.length);
@@ -41,6 +65,51 @@ export function* layoutWarnings(listed: PeerList): Iterable<string> {
     const counts = racks.map(([rack, peers]) => `${rack}: ${peers.length}`).join(", ");
     yield `The zones of --peers make racks of different sizes (${counts}). Each rack holds all keys, so the members of the small racks need more memory. Give the zones equal numbers of members.`;
   }
+}
+
+/**
+ * Chooses the datacenter and rack of a peer that joins a running cluster. The cluster chooses what
+ * is omitted. Throws RingletError PEERS_DIFFER.
+ */
+export function placeToJoin(
+  list: PeerList,
+  self: ListedPeer,
+  members: readonly Pick<Member, "address" | "datacenter" | "rack">[],
+): { readonly datacenter?: string; readonly rack?: string } {
+  if (self.datacenter === undefined) {
+    const rack = rackToJoin(list, self, members);
+    return rack === undefined ? {} : { rack };
+  }
+  // A member that has lost its data directory returns to its place.
+  if (findAt(members, self.address) !== undefined) return {};
+  const part = datacentersOf(list).get(self.datacenter)!;
+  const [misplaced] = misplacedIn(part, members);
+  if (misplaced !== undefined) {
+    throw new RingletError(
+      "PEERS_DIFFER",
+      `${misplaced}. This node has not joined. Use the cluster's names of the datacenters in --peers`,
+    );
+  }
+  const local = members.filter(({ datacenter }) => datacenter.toLowerCase() === self.datacenter);
+  const racks = [...racksOf(part)];
+  const plannedFor = (address: HostPort) => racks.find(([, peers]) => findAt(peers, address))?.[0];
+  // A new datacenter gets the layout of the list, in whatever order its members join.
+  const isAsPlanned = local.every(({ address, rack }) => rack === plannedFor(address));
+  const rack = isAsPlanned ? plannedFor(self.address) : rackToJoin(part, self, local);
+  return { datacenter: local[0]?.datacenter ?? self.datacenter, ...(rack && { rack }) };
+}
+
+/** Describes each member that a list puts into another datacenter than the cluster does. */
+export function misplacedIn(
+  { peers }: PeerList,
+  members: readonly Pick<Member, "address" | "datacenter">[],
+): string[] {
+  return members.flatMap((member) => {
+    const listed = findAt(peers, member.address)?.datacenter;
+    return listed === undefined || listed === member.datacenter.toLowerCase()
+      ? []
+      : `--peers puts ${nameOf(member)} into datacenter ${listed}, but it is a member of ${member.datacenter}`;
+  });
 }
 
 /**

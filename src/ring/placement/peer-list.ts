@@ -1,4 +1,7 @@
-/** Parses the list of `--peers`, in which each entry has the form `host[:port][@zone]`. */
+/**
+ * Parses the list of `--peers`. An entry is `host[:port][@zone]` or
+ * `host[:port]@datacenter/[zone]`.
+ */
 import { RingletError } from "../../base/errors.ts";
 import {
   addressKey,
@@ -10,9 +13,11 @@ import {
 import { type ClusterOptions, DEFAULT_PEER_PORT, type MachineOptions } from "./cluster-options.ts";
 import { shown } from "./seed.ts";
 
-/** One entry of the list. The host and the zone are in lower case. */
+/** One entry of the list. The host, the datacenter and the zone are in lower case. */
 export interface ListedPeer {
   readonly address: HostPort;
+  /** Set for all entries of a list, or for none. */
+  readonly datacenter: string | undefined;
   readonly zone: string | undefined;
   /** With `--members`, the entry of the machine that runs this member. */
   readonly machine?: ListedPeer;
@@ -21,7 +26,7 @@ export interface ListedPeer {
 /** A validated list. The peers are sorted, so that the order of the entries has no effect. */
 export interface PeerList {
   readonly peers: readonly ListedPeer[];
-  /** The number of racks, each of which holds one replica of every key. */
+  /** The racks per datacenter, each with one replica of every key. See datacentersOf(). */
   readonly replicas: number;
   /** With `--members`, the list as it was written. `peers` then has the members of each machine. */
   readonly machines?: PeerList;
@@ -70,20 +75,49 @@ export function readPeerList(options: ClusterOptions): PeerList {
       `--peers has a duplicate entry for ${nameOf(twice)}: list each member once. Members on the same host need different ports, as in 127.0.0.1:7101,127.0.0.1:7102`,
     );
   }
+  const unplaced = peers.filter(({ datacenter }) => datacenter === undefined);
+  if (unplaced.length > 0 && unplaced.length < peers.length) {
+    throw badPeers(
+      `--peers gives no datacenter for ${namesOf(unplaced)}: write host@datacenter/zone or host@datacenter/ for all members, or for none`,
+    );
+  }
+  const list = { peers, replicas: options.replicas ?? Math.min(DEFAULT_REPLICAS, peers.length) };
+  for (const [name, part] of datacentersOf(list)) checkDatacenter(name, part, options);
+  return options.machine === undefined ? list : withMembers(list, options.machine);
+}
+
+/**
+ * Splits a list by datacenter. The only name is undefined if the list names no datacenters. A
+ * datacenter has at most one replica per machine.
+ */
+export function datacentersOf(list: PeerList): ReadonlyMap<string | undefined, PeerList> {
+  const partOf = (whole: PeerList, name: string | undefined): PeerList => {
+    const peers = whole.peers.filter(({ datacenter }) => datacenter === name);
+    const machines = whole.machines && partOf(whole.machines, name);
+    const replicas = machines?.replicas ?? Math.min(whole.replicas, peers.length);
+    return { peers, replicas, ...(machines && { machines }) };
+  };
+  const names = new Set(list.peers.map(({ datacenter }) => datacenter));
+  return new Map([...names].map((name) => [name, partOf(list, name)]));
+}
+
+function checkDatacenter(
+  name: string | undefined,
+  { peers }: PeerList,
+  { replicas = 1 }: ClusterOptions,
+): void {
+  const [prefix, where] = name === undefined ? ["", ""] : [`${name}/`, ` in datacenter ${name}`];
   const withoutZone = peers.filter(({ zone }) => zone === undefined);
   if (withoutZone.length > 0 && withoutZone.length < peers.length) {
     throw badPeers(
-      `--peers gives no zone for ${namesOf(withoutZone)}: write host@zone for all members, or for none`,
+      `--peers gives no zone for ${namesOf(withoutZone)}: write host@${prefix}zone for all members${where}, or for none`,
     );
   }
-  const { replicas = Math.min(DEFAULT_REPLICAS, peers.length) } = options;
   if (replicas > peers.length) {
     throw badPeers(
-      `--replicas ${replicas} needs at least ${replicas} members, and --peers lists ${peers.length}: list more members, or lower --replicas`,
+      `--replicas ${replicas} needs at least ${replicas} members, and --peers lists ${peers.length}${where}: list more members, or lower --replicas`,
     );
   }
-  const list = { peers, replicas };
-  return options.machine === undefined ? list : withMembers(list, options.machine);
 }
 
 /** Replaces each machine with its members. */
@@ -92,6 +126,7 @@ function withMembers(machines: PeerList, options: MachineOptions): PeerList {
   const peers = machines.peers.flatMap((machine) =>
     Array.from({ length: members }, (_, index) => ({
       address: memberPeerAddress(machine.address, index, options),
+      datacenter: machine.datacenter,
       zone: machine.zone,
       machine,
     })),
@@ -135,14 +170,14 @@ function parsePeer(entry: string): ListedPeer {
       `--peers takes no URLs: write host[:port][@zone], where the port is the one for members (${DEFAULT_PEER_PORT} by default)`,
     );
   }
-  const [place = "", zone, ...rest] = entry.toLowerCase().split("@");
+  const [place = "", site, ...rest] = entry.toLowerCase().split("@");
   const address =
     parseHostPort(place) ??
     parseHostPort(`${place}:${DEFAULT_PEER_PORT}`) ??
     parseHostPort(`[${place}]:${DEFAULT_PEER_PORT}`);
   if (address === undefined || address.port === 0 || !isHost(address.host) || rest.length > 0) {
     throw badPeers(
-      `${shown(entry)} in --peers is not a valid entry: write host[:port][@zone], as in 10.0.0.1, db1.internal:${DEFAULT_PEER_PORT} or [fd00::1]@east`,
+      `${shown(entry)} in --peers is not a valid entry: write host[:port][@zone], as in 10.0.0.1, db1.internal:${DEFAULT_PEER_PORT} or [fd00::1]@east. With several datacenters, write host[:port]@datacenter/zone`,
     );
   }
   const canonical = parseHostPort(addressKey(address))!;
@@ -151,12 +186,18 @@ function parsePeer(entry: string): ListedPeer {
       `${shown(entry)} in --peers is not an address that other members can connect to: list the member's own address or name. To listen on all interfaces, use --bind ${canonical.host}`,
     );
   }
-  if (zone !== undefined && !/^[\w.-]{1,63}$/.test(zone)) {
+  const slash = site?.indexOf("/") ?? -1;
+  const names =
+    slash < 0
+      ? { datacenter: undefined, zone: site }
+      : { datacenter: site!.slice(0, slash), zone: site!.slice(slash + 1) || undefined };
+  for (const [what, name] of Object.entries(names)) {
+    if (name === undefined || /^[\w.-]{1,63}$/.test(name)) continue;
     throw badPeers(
-      `${shown(entry)} in --peers has an invalid zone: use 1 to 63 letters, digits, dots, hyphens and underscores`,
+      `${shown(entry)} in --peers has an invalid ${what}: use 1 to 63 letters, digits, dots, hyphens and underscores`,
     );
   }
-  return { address: canonical, zone };
+  return { address: canonical, ...names };
 }
 
 /** Returns false for a malformed IP address, which would otherwise be looked up as a name. */

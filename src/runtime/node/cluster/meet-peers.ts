@@ -8,7 +8,12 @@ import { formatHostPort, type HostPort, isLoopback } from "../../../base/host-po
 import type { Logger } from "../../../base/logger.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import type { TopologyDocument } from "../../../ring/membership/document.ts";
-import { foundingTopology, type Verdict, verdictOn } from "../../../ring/membership/founding.ts";
+import {
+  foundingTopology,
+  racksPerDatacenter,
+  type Verdict,
+  verdictOn,
+} from "../../../ring/membership/founding.ts";
 import { isRefusedForNow, type Joined } from "../../../ring/membership/joiner.ts";
 import { PeerSurvey } from "../../../ring/membership/peer-survey.ts";
 import {
@@ -18,7 +23,12 @@ import {
 } from "../../../ring/membership/persisted.ts";
 import type { SharedSettings } from "../../../ring/membership/shared-settings.ts";
 import type { ClusterOptions } from "../../../ring/placement/cluster-options.ts";
-import { layoutWarnings, rackOfMachine, rackToJoin } from "../../../ring/placement/peer-layout.ts";
+import {
+  layoutWarnings,
+  misplacedIn,
+  placeToJoin,
+  rackOfMachine,
+} from "../../../ring/placement/peer-layout.ts";
 import {
   findAt,
   type ListedPeer,
@@ -92,8 +102,14 @@ export function compareWithList(options: ClusterOptions, document: TopologyDocum
       { members: namesOf(omitted) },
     );
   }
-  const racks = new Set(document.members.map(({ rack }) => rack)).size;
-  if (added.length === 0 && options.replicas !== undefined && options.replicas !== racks) {
+  const [misplaced] = misplacedIn(list, document.members);
+  if (misplaced !== undefined) {
+    log.warn(
+      `${misplaced}. The stored membership applies: correct --peers. To move a member, remove it with ringlet leave, and start it with an empty data directory.`,
+    );
+  }
+  const racks = racksPerDatacenter(document).find((count) => count !== options.replicas);
+  if (added.length === 0 && options.replicas !== undefined && racks !== undefined) {
     log.warn(
       `The cluster has ${racks} replicas, and --replicas ${options.replicas} does not change that. Add or remove a rack instead.`,
     );
@@ -126,9 +142,11 @@ export async function meetPeers(parts: MeetClusterParts, join: Join): Promise<Me
     }
     hasSeenCluster = true;
     if (verdict.kind === "join" && mayJoin(list, self, verdict.document)) {
-      const rack = verdict.document && rackToJoin(list, self, verdict.document.members);
+      const place = verdict.document
+        ? placeToJoin(list, self, verdict.document.members)
+        : self.datacenter !== undefined && { datacenter: self.datacenter };
       try {
-        const joined = await join({ ...options, ...(rack && { rack }) }, verdict.through);
+        const joined = await join({ ...options, ...place }, verdict.through);
         compareWithList(options, joined.topology.document, log);
         return joined;
       } catch (error) {

@@ -3,7 +3,12 @@ import { describe, expect, it } from "vitest";
 import { foundingTopology } from "../../../../src/ring/membership/founding.ts";
 import type { ClusterOptions } from "../../../../src/ring/placement/cluster-options.ts";
 import { splitPeers } from "../../../../src/ring/placement/cluster-readers.ts";
-import { layOut, layoutWarnings, rackToJoin } from "../../../../src/ring/placement/peer-layout.ts";
+import {
+  layOut,
+  layoutWarnings,
+  placeToJoin,
+  rackToJoin,
+} from "../../../../src/ring/placement/peer-layout.ts";
 import { readPeerList } from "../../../../src/ring/placement/peer-list.ts";
 
 const optionsOf = (text: string, more: Partial<ClusterOptions> = {}): ClusterOptions => ({
@@ -130,5 +135,64 @@ describe("the layout derived from --peers", () => {
     const list = listOf(after);
     const self = list.peers.find(({ address }) => address.host === host)!;
     expect(rackToJoin(list, self, documentOf(before).members)).toBe(rack);
+  });
+});
+
+describe("a --peers list with datacenters", () => {
+  const placesOf = (text: string, more?: Partial<ClusterOptions>) =>
+    documentOf(text, more)
+      .members.map(({ address, place }) => `${address.host} ${place}`)
+      .join();
+
+  it("gives each datacenter its own racks", () => {
+    expect(placesOf("e@West/ d@west/, a@east/x,b@east/y,c@east/z")).toBe(
+      "a east/x/0,b east/y/0,c east/z/0,d west/rack1/0,e west/rack2/0",
+    );
+  });
+
+  it("numbers the members of each machine from 0", () => {
+    expect(placesOf("a@east/,b@west/", { machine: { members: 2, isAlone: false } })).toBe(
+      "a east/rack1/0,a east/rack1/1,b west/rack1/0,b west/rack1/1",
+    );
+  });
+
+  it.each([
+    ["a@east/,b@west", {}, "no datacenter for b:8101"],
+    ["a@east/x,b@east/,c@west/", {}, "write host@east/zone for all members in datacenter east"],
+    ["a@/x", {}, "invalid datacenter"],
+    ["a@east/x/y", {}, "invalid zone"],
+    ["a@east/,b@east/,c@west/", { replicas: 2 }, "lists 1 in datacenter west"],
+    ["a@east/,b@west/", { datacenter: "west" }, "into datacenter east, and --datacenter into west"],
+  ])("is refused: %s %j", (text, more, message) => {
+    expect(() => documentOf(text, more)).toThrow(message);
+  });
+
+  it("warns of a datacenter with fewer replicas, which may be a misspelling", () => {
+    expect([...layoutWarnings(listOf("a@east/,b@east/,c@eats/"))].join()).toContain(
+      "eats has fewer",
+    );
+  });
+
+  it("balances the racks of a new datacenter, whichever member joins first", () => {
+    const list = listOf(`a@east/,${[..."bcdefg"].map((host) => `${host}@west/`)}`);
+    const members: Parameters<typeof placeToJoin>[2][number][] = [...documentOf("a@east/").members];
+    for (const peer of list.peers.slice(1).reverse()) {
+      const { datacenter, rack } = placeToJoin(list, peer, members);
+      members.push({ address: peer.address, datacenter: datacenter!, rack: rack! });
+    }
+    expect(
+      members
+        .slice(1)
+        .map(({ rack }) => rack.at(-1))
+        .join(""),
+    ).toBe("321321");
+  });
+
+  it("does not add a datacenter for a new name of an existing one", () => {
+    const list = listOf("a@east/,b@east/");
+    const join = (datacenter: string) =>
+      placeToJoin(list, list.peers[1]!, documentOf("a", { datacenter }).members);
+    expect(() => join("localdc")).toThrow("into datacenter east, but it is a member of localdc");
+    expect(join("EAST")).toEqual({ datacenter: "EAST", rack: "rack2" });
   });
 });
