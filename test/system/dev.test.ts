@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createServer } from "node:http";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
 import { fileURLToPath } from "node:url";
+import { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { postCommands } from "./console-request.ts";
 import { RawClient } from "./differential/raw-client.ts";
@@ -65,7 +66,7 @@ async function startDev(args: readonly string[], stdin: "pipe" | "ignore"): Prom
     for (const { pid } of rows) if (runs(pid)) process.kill(pid, "SIGKILL");
   });
   await says("Ctrl-C stops all nodes.");
-  rows = [...output.matchAll(/^\d+ +(rack\d+) +127.0.0.1:(\d+) +\S+ +(http:\S+) +(\d+)$/gm)].map(
+  rows = [...output.matchAll(/^\d+ +(\S*rack\d+) +127.0.0.1:(\d+) +\S+ +(http:\S+) +(\d+)$/gm)].map(
     ([, rack, clients, stats, pid]) => ({
       rack: rack!,
       clients: Number(clients),
@@ -332,4 +333,35 @@ describe("ringlet serve with cluster flags", () => {
     expect(stderr).not.toContain("The links between members are open");
     expect(stderr + stdout).not.toContain("sixteen");
   });
+});
+
+it("ringlet dev --datacenters 2 delays, cuts and heals the link, and reports the lag", async () => {
+  const dev = await startDev(["--datacenters", "2", "--nodes", "1"], "pipe");
+  expect(dev.rows.map(({ rack }) => rack)).toEqual(["dc1/rack1", "dc2/rack1"]);
+  const [near, far] = dev.rows.map(({ clients }) => {
+    const client = new Redis(clients, "127.0.0.1");
+    onTestFinished(() => client.disconnect());
+    return client;
+  });
+  const lagAt = async ({ stats }: Row) => {
+    const metrics = await (await fetch(`${stats}/metrics`)).text();
+    return Number(/^ringlet_ring_datacenter_lag_seconds\{.*\} (\S+)/m.exec(metrics)?.[1]);
+  };
+  dev.type("delay 20");
+  await dev.says("20 ms each way");
+  await near!.set("key", "before");
+  await expect.poll(() => far!.get("key")).toBe("before");
+
+  dev.type("cut");
+  await dev.says("dc2 is cut off");
+  await near!.set("key", "during");
+  for (const row of dev.rows) await expect.poll(() => lagAt(row)).toBeGreaterThan(5);
+  expect(await far!.get("key")).toBe("before");
+  dev.type("status");
+  await dev.says(/Degraded:[\s\S]*datacenter\s+dc2/);
+
+  dev.type("heal");
+  await expect.poll(() => far!.get("key")).toBe("during");
+  dev.type("quit");
+  expect(await dev.ended).toEqual({ code: 0, signal: null });
 });

@@ -38,8 +38,17 @@ export const DEV_FLAGS = [
   {
     name: "nodes",
     value: "number",
-    description: "Number of nodes, from 1 to 28. Each node is in its own rack.",
+    description:
+      "Number of nodes in each datacenter, at most 28 in total. Each node is in its own rack.",
     default: "3",
+    flagOnly: true,
+  },
+  {
+    name: "datacenters",
+    value: "number",
+    description:
+      "Number of datacenters, from 1 to 9. With several, you can type delay, cut and heal to change the link between them.",
+    default: "1",
     flagOnly: true,
   },
   {

@@ -62,7 +62,10 @@ export type Invocation =
   | { readonly command: "status"; readonly options: AskOptions; readonly isVerbose: boolean };
 
 export interface DevOptions {
+  /** The number of nodes in each datacenter. */
   readonly nodes: number;
+  /** Omitted for a single datacenter. */
+  readonly datacenters?: number;
   /** The client port of the first node. */
   readonly port: number;
   readonly logLevel: LogLevel;
@@ -81,6 +84,7 @@ const LEAST_DEMO_NODES = 3;
 
 /** Maximum number of nodes for `ringlet dev`, which is the limit on racks per datacenter. */
 export const MAX_DEV_NODES = 28;
+const MAX_DEV_DATACENTERS = 9;
 
 /**
  * Reads the arguments after the program name, the environment, and the configuration file that they
@@ -181,7 +185,7 @@ function readAsk(given: GivenFlags): AskOptions {
 }
 
 function readDev(given: GivenFlags): DevOptions {
-  const [nodes, port, logLevel, wanted, strict] = DEV_FLAGS.map((flag) =>
+  const [nodes, sites, port, logLevel, wanted, strict] = DEV_FLAGS.map((flag) =>
     given.lastOrDefault(flag),
   );
   const demo = readChoice(wanted!, DEMOS);
@@ -189,8 +193,11 @@ function readDev(given: GivenFlags): DevOptions {
   if (isStrict && demo !== "none") {
     throw new UsageError("--demo shows how a ring repairs itself: leave out --strict");
   }
+  const datacenters = readNumber(sites!, 1, MAX_DEV_DATACENTERS);
+  const mostNodes = Math.floor(MAX_DEV_NODES / datacenters);
   return {
-    nodes: readNumber(nodes!, demo === "none" ? 1 : LEAST_DEMO_NODES, MAX_DEV_NODES),
+    nodes: readNumber(nodes!, demo === "none" ? 1 : LEAST_DEMO_NODES, mostNodes),
+    ...(datacenters > 1 && { datacenters }),
     port: readNumber(port!, 1, 65_535),
     logLevel: readChoice(logLevel!, LOG_LEVELS),
     demo,

@@ -16,15 +16,22 @@ import { CannotAskError, CannotStartError } from "../refusals.ts";
 import { StopRequest } from "../serve/stop-request.ts";
 import { ringText } from "../status/ring.ts";
 import { statusText } from "../status/status.ts";
+import { DatacenterLink } from "./datacenter-link.ts";
 import { DevNode } from "./dev-node.ts";
 import { COMMANDS_TEXT, parseDevCommand } from "./orders.ts";
-import { DEV_HOST, planNodes, wantedPorts } from "./plan.ts";
+import { DEV_HOST, datacenterOf, planNodes, wantedPorts } from "./plan.ts";
 import { findFreePorts } from "./ports.ts";
 import { repairDemo } from "./repair-demo.ts";
 
 /** Maximum time to wait for the nodes to connect to each other before printing the table, in ms. */
 const RING_TIMEOUT_MS = 10_000;
 const RING_POLL_MS = 50;
+
+interface DevCluster {
+  readonly nodes: readonly DevNode[];
+  readonly datacenters: number;
+  readonly link: DatacenterLink;
+}
 
 /**
  * Runs the nodes, and resolves to the exit code once all have exited. The code is 1 if a
@@ -34,14 +41,22 @@ export async function dev(options: DevOptions): Promise<number> {
   const stop = new StopRequest();
   // Ignore SIGHUP. It makes a node reload its files, and each node handles that itself.
   process.on("SIGHUP", () => {});
-  const { ports, messages } = await findFreePorts(wantedPorts(options.nodes, options.port));
-  for (const message of messages) print(message);
+  const { datacenters = 1, isStrict } = options;
+  const free = await findFreePorts(wantedPorts(options.nodes * datacenters, options.port));
+  for (const message of free.messages) print(message);
+  const link = new DatacenterLink();
+  const ports = await Promise.all(
+    free.ports.map(async (own, i, { length }) => {
+      if (datacenters === 1) return own;
+      return { ...own, relay: await link.relay(datacenterOf(i, length, datacenters), own.peers) };
+    }),
+  );
   // Hide the logs during startup, when the nodes report that they cannot reach each other.
   let isQuiet = true;
   // The repair demonstration restarts a node from its disk, so it needs a data directory.
   const folder =
     options.demo === "repair" ? mkdtempSync(join(tmpdir(), "ringlet-demo-")) : undefined;
-  const nodes = planNodes(ports, options.logLevel, { folder, isStrict: options.isStrict }).map(
+  const nodes = planNodes(ports, options.logLevel, { folder, isStrict, datacenters }).map(
     (plan) =>
       new DevNode(plan, (line) => {
         if (!isQuiet) print(wrapForTerminal(`[${plan.number}] ${line}`));
@@ -61,8 +76,8 @@ export async function dev(options: DevOptions): Promise<number> {
   }
   if (!stop.isRequested) {
     isQuiet = false;
-    print(introduction(nodes));
-    readCommands(nodes, stop);
+    print(introduction(nodes, datacenters));
+    readCommands({ nodes, datacenters, link }, stop);
   }
   await stop.requested;
   await Promise.all(nodes.map((node) => node.stop()));
@@ -90,12 +105,12 @@ async function waitForRing(nodes: readonly DevNode[]): Promise<void> {
   }
 }
 
-function introduction(nodes: readonly DevNode[]): string {
-  const rows = nodes.map(({ plan: { number, rack, ports }, pid }) => [
+function introduction(nodes: readonly DevNode[], datacenters: number): string {
+  const rows = nodes.map(({ plan: { number, datacenter, rack, ports }, pid }) => [
     String(number),
-    rack,
+    datacenters === 1 ? rack : `${datacenter}/${rack}`,
     `${DEV_HOST}:${ports.clients}`,
-    `${DEV_HOST}:${ports.peers}`,
+    `${DEV_HOST}:${ports.relay ?? ports.peers}`,
     `http://${DEV_HOST}:${ports.stats}`,
     String(pid ?? "exited"),
   ]);
@@ -105,10 +120,15 @@ function introduction(nodes: readonly DevNode[]): string {
   const { number, ports } = last.plan;
   const [first] = nodes;
   const stats = ["--stats", `${DEV_HOST}:${first!.plan.ports.stats}`];
+  const where = datacenters === 1 ? "" : ` in ${datacenters} datacenters`;
+  const linkHelp = [
+    "Delay the link:  type delay 60 for 60 ms each way between the datacenters.",
+    `Cut the link:    type cut to isolate ${last.plan.datacenter}, and heal to reconnect it.`,
+  ];
   const runs =
     nodes.length === 1
       ? "One node is running."
-      : `${nodes.length} nodes are running, one per rack. Each holds a full copy of the data.`;
+      : `${nodes.length} nodes are running${where}, one per rack. Each holds a full copy of the data.`;
   return [
     `\n${wrap(`${runs} The data is discarded on exit.`)}\n`,
     table,
@@ -120,6 +140,7 @@ function introduction(nodes: readonly DevNode[]): string {
     `Restart it:      type start ${number} here, or run in another terminal:`,
     command(last.plan.args),
     `                 It reuses port ${ports.clients}. Status says "up" once it has caught up.`,
+    ...(datacenters === 1 ? [] : linkHelp),
     `\nType ${COMMANDS_TEXT}. Ctrl-C stops all nodes.`,
   ].join("\n");
 }
@@ -151,18 +172,19 @@ function quoted(word: string): string {
  * Executes commands from standard input. End of input (Ctrl-D) stops all nodes, but only if the
  * input is a terminal.
  */
-function readCommands(nodes: readonly DevNode[], stop: StopRequest): void {
+function readCommands(cluster: DevCluster, stop: StopRequest): void {
   const lines = createInterface({ input: process.stdin, terminal: false });
   lines.on("line", (line) => {
-    execute(line, nodes, stop).catch((error: unknown) => print(String(error)));
+    execute(line, cluster, stop).catch((error: unknown) => print(String(error)));
   });
   lines.on("close", () => {
     if (process.stdin.isTTY) stop.request("the end of the input");
   });
 }
 
-async function execute(line: string, nodes: readonly DevNode[], stop: StopRequest): Promise<void> {
-  const order = parseDevCommand(line, nodes.length);
+async function execute(line: string, cluster: DevCluster, stop: StopRequest): Promise<void> {
+  const { nodes, datacenters, link } = cluster;
+  const order = parseDevCommand(line, nodes.length, datacenters);
   switch (order.kind) {
     case "nothing":
       return;
@@ -185,6 +207,20 @@ async function execute(line: string, nodes: readonly DevNode[], stop: StopReques
       else if (await node.start()) print(`[${order.node}] restarted as process ${node.pid}`);
       return;
     }
+    case "delay":
+      link.delayMs = order.ms;
+      print(`The delay between the datacenters is ${order.ms} ms each way.`);
+      return;
+    case "cut":
+      link.cut(order.datacenter);
+      print(
+        `${order.datacenter} is cut off. Type status to see the lag, and heal to reconnect it.`,
+      );
+      return;
+    case "heal":
+      link.heal();
+      print("The link is restored. The nodes reconnect and exchange the writes they missed.");
+      return;
     case "ring":
     case "status":
       print(await report(order.kind, nodes));

@@ -1,4 +1,4 @@
-// Plans the nodes of `ringlet dev`: one datacenter on this machine with one node per rack, so that
+// Plans the nodes of `ringlet dev`: datacenters on this machine with one node per rack, so that
 // every node holds all data.
 
 import { formatHostPort } from "../../base/host-port.ts";
@@ -17,11 +17,14 @@ export interface NodePorts {
   readonly clients: number;
   readonly peers: number;
   readonly stats: number;
+  /** With several datacenters, the port of the relay through which peers connect. */
+  readonly relay?: number;
 }
 
 export interface PlannedNode {
   /** The node's number, starting at 1. */
   readonly number: number;
+  readonly datacenter: string;
   readonly rack: string;
   readonly ports: NodePorts;
   /** The `ringlet` arguments that start the node. */
@@ -39,6 +42,16 @@ export function wantedPorts(nodes: number, firstPort: number): NodePorts[] {
   }));
 }
 
+/** Returns the datacenter of the node with the index `i`, among `nodes` in total. */
+export const datacenterOf = (i: number, nodes: number, datacenters: number): string =>
+  datacenters === 1 ? "localdc" : `dc${Math.floor((i * datacenters) / nodes) + 1}`;
+
+interface PlanOptions {
+  readonly folder?: string | undefined;
+  readonly isStrict?: boolean;
+  readonly datacenters?: number;
+}
+
 /**
  * Returns the command line of each node. `isStrict` makes all databases strict. `folder` is the
  * data directory of the last node; without it, all nodes keep their data in memory.
@@ -46,17 +59,21 @@ export function wantedPorts(nodes: number, firstPort: number): NodePorts[] {
 export function planNodes(
   allPorts: readonly NodePorts[],
   logLevel: LogLevel,
-  { folder, isStrict = false }: { readonly folder?: string | undefined; isStrict?: boolean } = {},
+  { folder, isStrict = false, datacenters = 1 }: PlanOptions = {},
 ): PlannedNode[] {
-  const count = allPorts.length;
-  const token = (i: number) => String(Math.floor((i * 2 ** 32) / count));
-  const rack = (i: number) => `rack${i + 1}`;
+  const count = allPorts.length / datacenters;
+  const datacenter = (i: number) => datacenterOf(i, allPorts.length, datacenters);
+  const token = (i: number) => String(Math.floor(((i % count) * 2 ** 32) / count));
+  const rack = (i: number) => `rack${(i % count) + 1}`;
   const at = (port: number) => formatHostPort({ host: DEV_HOST, port });
-  const seeds = allPorts.map(({ peers }, i) => `${at(peers)}:${rack(i)}:localdc:${token(i)}`);
+  const seeds = allPorts.map(
+    ({ peers, relay = peers }, i) => `${at(relay)}:${rack(i)}:${datacenter(i)}:${token(i)}`,
+  );
   // With quorums, acknowledged writes survive the loss of one node.
   const level = count >= 3 ? "dc_quorum" : "dc_one";
   return allPorts.map((ports, i) => ({
     number: i + 1,
+    datacenter: datacenter(i),
     rack: rack(i),
     ports,
     args: [
@@ -70,7 +87,7 @@ export function planNodes(
       "--cluster-name",
       DEV_CLUSTER,
       "--datacenter",
-      "localdc",
+      datacenter(i),
       "--rack",
       rack(i),
 
@@ -78,6 +95,7 @@ export function planNodes(
       token(i),
       "--dyn-listen",
       at(ports.peers),
+      ...(ports.relay === undefined ? [] : ["--dyn-advertise", at(ports.relay)]),
       ...seeds.flatMap((seed) => ["--dyn-seeds", seed]),
       "--read-consistency",
       level,
@@ -86,7 +104,7 @@ export function planNodes(
       "--log-level",
       logLevel,
       ...(isStrict ? ["--strict", "all"] : []),
-      ...(folder !== undefined && i === count - 1 ? ["--data", folder] : []),
+      ...(folder !== undefined && i === allPorts.length - 1 ? ["--data", folder] : []),
     ],
   }));
 }

@@ -122,3 +122,21 @@ describe("a log line is formatted for reading:", () => {
     expect(readableLog(line)).toBe(text);
   });
 });
+
+describe("commands for the link between datacenters", () => {
+  it.each([
+    ["delay 60", { kind: "delay", ms: 60 }],
+    [" DELAY 60 ms\r", { kind: "delay", ms: 60 }],
+    ["delay 0.5s", { kind: "delay", ms: 500 }],
+    ["cut", { kind: "cut", datacenter: "dc3" }],
+    ["cut dc1", { kind: "cut", datacenter: "dc1" }],
+    ["heal", { kind: "heal" }],
+  ])("accept %j", (line, order) => {
+    expect(parseDevCommand(line, 9, 3)).toEqual(order);
+    expect(JSON.stringify(parseDevCommand(line, 3))).toContain("--datacenters 2");
+  });
+
+  it.each(["delay", "delay -1", "delay 3s", "cut dc4", "heal dc1"])("refuse %j", (line) => {
+    expect(parseDevCommand(line, 9, 3).kind).toBe("wrong");
+  });
+});
