@@ -19,9 +19,13 @@ export class DatacenterLink {
   readonly #cutOff = new Set<string>();
   readonly #lines = new Set<DelayLine>();
 
-  /** Stops all traffic to and from a datacenter. As in a real outage, the nodes get no error. */
+  /** Stops all traffic to and from a datacenter. Open connections go silent, and new ones fail. */
   cut(datacenter: string): void {
     this.#cutOff.add(datacenter);
+  }
+
+  get isCut(): boolean {
+    return this.#cutOff.size > 0;
   }
 
   heal(): void {
@@ -44,6 +48,7 @@ export class DatacenterLink {
       opening += chunk.toString("latin1", 0, OPENING_BYTES);
       const named = /"datacenter":"([^"]+)"/.exec(opening)?.[1];
       from = named ?? to;
+      if (delayMs() === Infinity) for (const socket of [dialler, acceptor]) socket.destroy();
       if (named !== undefined || opening.length >= OPENING_BYTES) dialler.off("data", readOpening);
     };
     dialler.on("data", readOpening);

@@ -59,7 +59,9 @@ export async function dev(options: DevOptions): Promise<number> {
   const nodes = planNodes(ports, options.logLevel, { folder, isStrict, datacenters }).map(
     (plan) =>
       new DevNode(plan, (line) => {
-        if (!isQuiet) print(wrapForTerminal(`[${plan.number}] ${line}`));
+        // In a cut, each node warns several times about each node on the other side.
+        const isExpected = link.isCut && options.logLevel === "warn" && line.startsWith("warn:");
+        if (!isQuiet && !isExpected) print(wrapForTerminal(`[${plan.number}] ${line}`));
       }),
   );
   // Kill the nodes however this process exits.
