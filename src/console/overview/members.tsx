@@ -2,6 +2,7 @@
 
 import { Fragment } from "preact";
 import { age } from "../../base/ages.ts";
+import { isLagging } from "../../cli/status/datacenters.ts";
 import { hasRingDatabases } from "../../cli/status/health.ts";
 import { percent } from "../../cli/status/member-cells.ts";
 import { memberNote, roleOf, shardOf } from "../../cli/status/notes.ts";
@@ -115,6 +116,8 @@ function lagText(
     member.hints && `${formatCount(member.hints)} ${member.hints === 1 ? "write" : "writes"}`,
   ].filter(Boolean);
   if (lags.length > 0) return lags.join(", ");
+  const remote = ring.datacenters?.find(({ datacenter }) => datacenter === member.datacenter);
+  if (remote !== undefined && isLagging(remote)) return UNKNOWN;
   const isKnown = stateOf(member).tone === "good" && (strict === undefined || entries === 0);
   return isKnown ? "none" : UNKNOWN;
 }

@@ -34,11 +34,13 @@ export interface LagMeterParts {
   readonly peers: Peers;
   readonly hints: Pick<Hints, "oldestOf" | "waiting">;
   readonly heldBack: Pick<HeldBack, "oldestMissed">;
-  readonly catchingUp: Pick<CatchingUp, "isBusy">;
+  readonly catchingUp: Pick<CatchingUp, "isBusy" | "isCopyingFrom">;
 }
 
-/** The number of consecutive samples in which a backlog must grow before a link is too slow. */
+/** The number of consecutive samples from which the growth of a backlog is judged. */
 const TREND_SAMPLES = 20;
+/** How long a link still counts as too slow after its backlog last grew, in ms. */
+const TOO_SLOW_HOLD_MS = 15_000;
 /** After a cut, how long the members that have not reconnected yet still count, in ms. */
 const REUNION_MS = 10_000;
 
@@ -60,6 +62,7 @@ interface Track {
   unreachableAt: number;
   /** The latest samples since the datacenter became reachable. */
   backlogs: Backlog[];
+  grewAt: number;
   isTooSlow: boolean;
 }
 
@@ -105,7 +108,11 @@ export class LagMeter {
     const connected = members.filter(isConnected);
     const isReachable = this.#isReachable(datacenter);
     if (!isReachable) track.unreachableAt = now;
-    const isReuniting = connected.length < members.length && now - track.unreachableAt < REUNION_MS;
+    const isReuniting = members.some((peer) =>
+      peer.session === undefined
+        ? now - track.unreachableAt < REUNION_MS
+        : !isConnected(peer) && (track.stalledAt !== undefined || connected.length === 0),
+    );
     const isStalled = !isReachable || isReuniting || this.#isCopying(connected, track);
     track.stalledAt = isStalled ? (track.stalledAt ?? track.syncedAt) : undefined;
 
@@ -117,7 +124,8 @@ export class LagMeter {
     const backlog = this.#backlogOf(connected, now);
     const lagSeconds = Math.max(now - waitingSince, backlog.linkMs) / 1000;
     track.backlogs = isReachable ? [...track.backlogs, backlog].slice(-TREND_SAMPLES) : [];
-    const isTooSlow = lagSeconds >= LARGE_LAG_SECONDS && isGrowing(track.backlogs);
+    if (isGrowing(track.backlogs)) track.grewAt = now;
+    const isTooSlow = lagSeconds >= LARGE_LAG_SECONDS && now - track.grewAt < TOO_SLOW_HOLD_MS;
     if (isTooSlow && !track.isTooSlow) {
       this.#parts.log.warn(
         `The link to another datacenter is slower than the write rate, so its lag grows. ${SLOW_LINK_REMEDY}.`,
@@ -143,7 +151,9 @@ export class LagMeter {
       const report = peer.state?.lags?.find((one) => one.datacenter === other);
       if (report === undefined) continue;
       lagSeconds = Math.max(lagSeconds, report.lagSeconds);
-      if (LAG_STATES.indexOf(report.state) > LAG_STATES.indexOf(state)) state = report.state;
+      // On a congested link, a report from the time of a cut arrives long after the cut has ended.
+      const reported = !isLocal && report.state === "unreachable" ? "catching-up" : report.state;
+      if (LAG_STATES.indexOf(reported) > LAG_STATES.indexOf(state)) state = reported;
     }
     return { datacenter, lagSeconds: Math.round(lagSeconds * 1000) / 1000, state };
   }
@@ -151,10 +161,7 @@ export class LagMeter {
   /** Returns true if every range has a connected replica in a datacenter. */
   #isReachable(datacenter: string): boolean {
     const { ring, peers } = this.#parts;
-    const isReached = ({ index }: Member) => {
-      const peer = peers.of(index);
-      return peer !== undefined && (isConnected(peer) || peer.dnode !== undefined);
-    };
+    const isReached = (member: Member) => peers.isReached(member);
     return ring.sets.every(({ remote }) =>
       remote.every(
         (replicas) => replicas[0]?.datacenter !== datacenter || replicas.some(isReached),
@@ -167,9 +174,9 @@ export class LagMeter {
     const { catchingUp } = this.#parts;
     // The writes that a neighbour has fetched are copied from that neighbour.
     if (stalledAt !== undefined && catchingUp.isBusy) return true;
-    return connected.some(({ state }) => {
+    return connected.some(({ member, state }) => {
       const isOlderRelease = state?.lags === undefined;
-      return catchingUp.isBusy || (isOlderRelease && state?.missed !== undefined);
+      return catchingUp.isCopyingFrom(member) || (isOlderRelease && state?.missed !== undefined);
     });
   }
 
@@ -211,6 +218,7 @@ const newTrack = (now: number): Track => ({
   stalledAt: undefined,
   unreachableAt: -Infinity,
   backlogs: [],
+  grewAt: -Infinity,
   isTooSlow: false,
 });
 
