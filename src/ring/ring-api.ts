@@ -97,6 +97,8 @@ export const REQUEST_KIND = {
   eventSettings: 53,
   /** Makes two replicas equal at one key (anti-entropy/key-messages.ts). */
   reconcile: 48,
+  /** Asks the receiver to compare ranges within its datacenter (catch-up/remote-comparisons.ts). */
+  compareLocally: 49,
   /** Exchanges function libraries. */
   libraries: 58,
   /** Stores a script that a client has loaded on another member. */

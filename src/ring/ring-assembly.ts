@@ -100,7 +100,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   const touch = (): void => turns.touch();
   const replies = new ReplyGates(store);
   const windowOf = pageWindows(runtime, peers, topology.self, () => settings.get("copyPageBytes"));
-  const catchingUp = new CatchingUp({
+  const isOwed = ({ index }: Member): boolean =>
+    (hints.oldestOf(index) ?? heldBack.oldestMissed(index)) !== undefined;
+  const catchingUp: CatchingUp = new CatchingUp({
     windowOf,
     ring,
     runtime,
@@ -114,6 +116,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     hintsSince: parts.memory?.state?.since,
     brought: (oldest) => status.noteBrought(oldest),
     changed: ring.fenceChanged,
+    comparer: () => (typeof antiEntropy === "string" ? undefined : antiEntropy),
+    isOwed,
+    announce: () => status.sayToAll(),
   });
   const heldBack = new HeldBack({
     runtime,
@@ -320,7 +325,8 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     pages: catchingUp.pages,
     isServers: parts.server !== undefined,
     isBehind: () => catchingUp.isBehind,
-    isOwed: ({ index }) => (hints.oldestOf(index) ?? heldBack.oldestMissed(index)) !== undefined,
+    delaysRemoteRepair: () => catchingUp.turns.delaysRepair,
+    isOwed,
   });
   const antiEntropy: AntiEntropy | string = repairs.antiEntropy;
   const foreign = new ForeignRecords({ runtime, store, mayCome: () => keeper.mayLag });

@@ -43,7 +43,14 @@ export interface AntiEntropyParts {
   readonly reconciler: Reconciler;
   /** Returns true while writes that this node has missed are being delivered to it. */
   isBehind(): boolean;
+  /** Returns true while any member is catching up with another datacenter. */
+  delaysRemoteRepair(): boolean;
 }
+
+/** Why a comparison runs. See ComparisonParts for `divergedAt`. */
+type Purpose =
+  | { readonly kind: "periodic" | "requested" }
+  | { readonly kind: "catchUp"; readonly divergedAt: bigint | undefined };
 
 /** The result of a comparison with one other member. */
 export interface RepairOutcome {
@@ -161,17 +168,24 @@ export class AntiEntropy {
       .filter((peer) => peer.member.index > ring.topology.self.index && this.#isComparable(peer))
       .map((peer) => ({ peer, due: this.#dueOf(peer, first) }))
       .filter(({ peer, due }) => due.at <= now && !this.#running.has(peer.member.index))
+      .filter(({ peer }) => !this.#isDelayed(peer.member))
       .sort((a, b) => a.due.at - b.due.at);
     for (const { peer, due } of waiting) {
       if (this.#running.size >= settings.get("repairParallel")) return;
       due.at = now + intervalMs;
       const { slices } = reconciler;
-      this.#compare(peer).then(({ repairedHere, repairedThere }) => {
+      this.#compare(peer, { kind: "periodic" }).then(({ repairedHere, repairedThere }) => {
         const isQuiet = repairedHere + repairedThere === 0;
         const restMs = Math.max(SOON_MS, SLICE_REST_MS * (reconciler.slices - slices));
         if (!isQuiet) due.at = Math.min(due.at, runtime.monotonic() + restMs);
       });
     }
+  }
+
+  /** Returns true if a periodic comparison would send data over a long link a second time. */
+  #isDelayed({ datacenter }: Member): boolean {
+    const { ring, delaysRemoteRepair } = this.#parts;
+    return datacenter !== ring.topology.self.datacenter && delaysRemoteRepair();
   }
 
   /** Returns the schedule of a peer. In a new session, the first comparison is at `first`. */
@@ -210,6 +224,17 @@ export class AntiEntropy {
       if (!hasRepaired) break;
     }
     return [...total.values()];
+  }
+
+  /** Implements RangeComparer. Unlike a repair, it also runs while this node is fenced. */
+  async equalize(member: Member, divergedAt?: bigint): Promise<boolean> {
+    while (this.#running.has(member.index)) await this.#running.get(member.index);
+    const peer = this.#parts.peers.of(member.index);
+    if (peer === undefined || this.#stopped || !this.#isComparable(peer)) return false;
+    const { failure, ranges } = await this.#compare(peer, { kind: "catchUp", divergedAt });
+    // Ranges that are moving, or that the other member does not know, have been skipped.
+    const shared = this.#ranges.filter(({ members }) => members.includes(member));
+    return failure === undefined && ranges === shared.length;
   }
 
   /** The repair status of each of this node's ranges. */
@@ -294,17 +319,17 @@ export class AntiEntropy {
     if (peer.state?.fenced === true) return { ...none, failure: "it is still copying its ranges" };
     if (!this.#isComparable(peer)) return { ...none, failure: OTHER_RELEASE };
     while (this.#running.has(peer.member.index)) await this.#running.get(peer.member.index);
-    return this.#compare(peer);
+    return this.#compare(peer, { kind: "requested" });
   }
 
-  #compare(peer: Peer): Promise<RepairOutcome> {
+  #compare(peer: Peer, purpose: Purpose): Promise<RepairOutcome> {
     const { index } = peer.member;
-    const round = this.#round(peer).finally(() => this.#running.delete(index));
+    const round = this.#round(peer, purpose).finally(() => this.#running.delete(index));
     this.#running.set(index, round);
     return round;
   }
 
-  async #round({ member, state }: Peer): Promise<RepairOutcome> {
+  async #round({ member, state }: Peer, purpose: Purpose): Promise<RepairOutcome> {
     const { store, settings, log, reconciler } = this.#parts;
     await this.#caughtUp();
     const records = this.#records;
@@ -313,7 +338,13 @@ export class AntiEntropy {
     const comparison = new Comparison({
       records,
       settledBefore: stampOf(startedAt - settings.get("repairSettleMs")),
-      ask: (request, answerBytes) => this.#ask(member, request, answerBytes),
+      divergedAt: purpose.kind === "catchUp" ? purpose.divergedAt : undefined,
+      ask: async (request, answerBytes) => {
+        if (purpose.kind === "periodic" && this.#isDelayed(member)) {
+          throw new RingletError("LINK_BUSY", "missed writes are being delivered");
+        }
+        return this.#ask(member, request, answerBytes);
+      },
       pageBytes: () => link.pageBytes,
       parallel: () => {
         const pages = link.bytesFor(settings.get("repairBytesPerSecond")) / link.pageBytes;
@@ -338,7 +369,8 @@ export class AntiEntropy {
       if (records !== this.#records) throw new RingletError("MOVED", "the ranges have changed");
       const proof = { epoch: state!.epoch, at: startedAt };
       for (const { range } of equal) this.#prove(range, member, proof);
-      await this.#collect(equal.map(({ range }) => range));
+      // With repair turned off, tombstones are retained until an operator requests one.
+      if (purpose.kind !== "catchUp") await this.#collect(equal.map(({ range }) => range));
       const repairedHere = sum(outcomes, "repairedHere");
       const repairedThere = sum(outcomes, "repairedThere");
       this.counters.repairedHere += repairedHere;

@@ -55,6 +55,11 @@ export interface ComparisonParts {
   readonly bits?: number;
   /** Writes with an older stamp should have reached all replicas without repair. */
   readonly settledBefore: bigint;
+  /**
+   * The approximate stamp after which the replicas have missed each other's writes. It avoids
+   * sending the old versions of overwritten keys, at the cost of more round trips.
+   */
+  readonly divergedAt?: bigint | undefined;
 }
 
 /** The result of comparing one range. */
@@ -191,10 +196,12 @@ export class Comparison {
         perLeaf = Math.max(2, (2 * found) / leaves.size);
       }
       hasEstimate = true;
-      const outcome = await this.#exchange(range, leaves, difference);
-      total.wasEqual &&= outcome.wasEqual;
-      total.repairedHere += outcome.repairedHere;
-      total.repairedThere += outcome.repairedThere;
+      for (const step of stepsOf(difference, own, this.#parts.divergedAt)) {
+        const outcome = await this.#exchange(range, leaves, step);
+        total.wasEqual &&= outcome.wasEqual;
+        total.repairedHere += outcome.repairedHere;
+        total.repairedThere += outcome.repairedThere;
+      }
     };
     const running = new Set<Promise<void>>();
     try {
@@ -329,6 +336,29 @@ export class Comparison {
   #ask(request: CompareRequest, answerBytes?: number): Promise<Uint8Array> {
     return this.#parts.ask(encodeCompare(request), answerBytes);
   }
+}
+
+/**
+ * Orders the exchange of a difference: first this replica's recent records, then the other replica's
+ * records, and then the rest. A string that one step replaces is no longer found by the next. `own`
+ * has the format of ReplicaRecords.list().
+ */
+function stepsOf(
+  difference: Difference | undefined,
+  own: Int32Array,
+  divergedAt: bigint | undefined,
+): (Difference | undefined)[] {
+  if (difference === undefined || divergedAt === undefined) return [difference];
+  const { onlyHere, onlyThere } = difference;
+  const words = new BigUint64Array(own.buffer, own.byteOffset, own.length / 2);
+  // Half of an element is enough, because a mistake only changes the order.
+  const recent = new Set<number>();
+  for (let i = 0; i < words.length; i += 2) if (words[i + 1]! > divergedAt) recent.add(own[2 * i]!);
+  return [
+    { onlyHere: onlyHere.filter(({ low }) => recent.has(low)), onlyThere: [] },
+    { onlyHere: [], onlyThere },
+    { onlyHere: onlyHere.filter(({ low }) => !recent.has(low)), onlyThere: [] },
+  ];
 }
 
 /**

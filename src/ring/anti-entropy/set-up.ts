@@ -8,13 +8,14 @@ import type { Member } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import type { RingParts } from "../ring-parts.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
-import { AntiEntropy, comparesRanges } from "./anti-entropy.ts";
+import { AntiEntropy, type AntiEntropyParts, comparesRanges } from "./anti-entropy.ts";
 import { Reconciler } from "./reconciler.ts";
 import { Retention, type RetentionParts, type TombstoneReport } from "./retention.ts";
 import { TableRecords } from "./table-records.ts";
 
 export interface RepairsParts
   extends Pick<RingParts, "runtime" | "store" | "settings" | "log">,
+    Pick<AntiEntropyParts, "delaysRemoteRepair">,
     Pick<RetentionParts, "isBehind" | "isOwed"> {
   readonly ring: RingPort & { holds(key: Uint8Array): boolean };
   readonly placement: Placement;

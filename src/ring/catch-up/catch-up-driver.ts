@@ -14,11 +14,13 @@ import { memberName } from "../placement/member.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
-import { CatchUp, type Loss } from "./catch-up.ts";
+import { CatchUp, type Copy, type Loss } from "./catch-up.ts";
 import { Copies, type RecordPages } from "./copies.ts";
 import { EmbeddedPages } from "./embedded-pages.ts";
 import { decodeMissed } from "./missed-message.ts";
 import { oldestOf } from "./oldest.ts";
+import { type RangeComparer, RemoteComparisons } from "./remote-comparisons.ts";
+import { RemoteTurns } from "./remote-turns.ts";
 
 export interface CatchingUpParts {
   readonly ring: RingPort;
@@ -43,6 +45,12 @@ export interface CatchingUpParts {
   brought(oldest: bigint): void;
   /** Reports that this node has become fenced or unfenced. */
   changed(fenced: boolean): void;
+  /** Returns undefined if ranges cannot be compared, as in a cache or in proxy mode. */
+  comparer(): RangeComparer | undefined;
+  /** Returns true if this node has undelivered writes for a member. */
+  isOwed(member: Member): boolean;
+  /** Sends this node's state to its peers. */
+  announce(): void;
 }
 
 /**
@@ -57,6 +65,8 @@ export const REFUSED_RETRY_MS = 5000;
  * the dial timeout.
  */
 const REUNION_SLACK_MS = 1000;
+/** A link has a backlog if its lag exceeds its round-trip time by this much, in ms. */
+const BACKLOG_MS = 500;
 
 export class CatchingUp {
   readonly #parts: CatchingUpParts;
@@ -64,6 +74,9 @@ export class CatchingUp {
   readonly #copies: Copies;
   /** The source and destination of copied pages. */
   readonly pages: RecordPages;
+  readonly comparisons: RemoteComparisons;
+  readonly turns: RemoteTurns;
+  #stopped = false;
   #startedWith: readonly string[] = [];
   /**
    * The oldest refused stamp that has not been copied again, the kernel's count of refusals, and
@@ -78,6 +91,8 @@ export class CatchingUp {
   readonly #startedAt: number;
   /** When the latest session opened, in ms of Runtime.monotonic(). */
   #openedAt = Number.NEGATIVE_INFINITY;
+  /** True if a search has needed the writes of lost peers since the latest session opened. */
+  #isHurried = false;
   /**
    * The connected peers that have not reported their hints for this node yet. The value is a stamp
    * that precedes all writes that were in flight when the previous session closed.
@@ -105,14 +120,19 @@ export class CatchingUp {
     this.#catchUp = new CatchUp(ring.topology.self, ring.sets, {
       fenced: !parts.isOff && parts.hintsSince === undefined,
       parallel: () => settings.get("copyParallel"),
-      awaitsPeers: () =>
-        parts.runtime.monotonic() - this.#openedAt <
-        settings.get("reconnectMaxMs") + settings.get("dialTimeoutMs") + REUNION_SLACK_MS,
+      awaitsPeers: () => this.#isReuniting && !this.#isHurried,
+      canCompare: (partner) => this.comparisons.supports(partner),
+      isOwnTurn: () => this.turns.isOwnTurn,
+    });
+    this.comparisons = new RemoteComparisons({ ...parts, timeoutMs: PATIENT_MS });
+    this.turns = new RemoteTurns({
+      ...parts,
+      isPartner: (member) => this.#catchUp.partners.includes(member),
     });
     // The other members may have stored hints for what they have written since.
     const { hintsSince } = parts;
     if (hintsSince !== undefined) {
-      for (const { member } of parts.peers.all) this.#catchUp.peerLost(member.index, hintsSince);
+      for (const { member } of parts.peers.all) this.#lost(member, hintsSince);
     }
     this.pages =
       parts.pages ??
@@ -167,7 +187,38 @@ export class CatchingUp {
 
   /** True if missed writes are on their way to this node, as copies or as hints. */
   get isBehind(): boolean {
-    return this.isBusy || this.#parts.peers.open.some(({ state }) => state?.missed !== undefined);
+    return (
+      this.#catchUp.copying ||
+      this.#parts.peers.open.some(({ state }) => state?.missed !== undefined)
+    );
+  }
+
+  /** True if a peer has connected so recently that the disconnected peers may follow. */
+  get #isReuniting(): boolean {
+    const { runtime, settings } = this.#parts;
+    const waitMs =
+      settings.get("reconnectMaxMs") + settings.get("dialTimeoutMs") + REUNION_SLACK_MS;
+    return runtime.monotonic() - this.#openedAt < waitMs;
+  }
+
+  /** See NodeState.hasBacklog. A peer that is about to reconnect may bring hints. */
+  get #hasBacklog(): boolean {
+    const { peers, isOwed } = this.#parts;
+    return peers.all.some(({ member, session }) => {
+      if (session === undefined) return this.#isReuniting;
+      return (
+        this.#isRemote(member) &&
+        (isOwed(member) || session.lagMs > (session.rttMs ?? 0) + BACKLOG_MS)
+      );
+    });
+  }
+
+  #isRemote({ datacenter }: Member): boolean {
+    return datacenter !== this.#parts.ring.topology.self.datacenter;
+  }
+
+  #lost(member: Member, since: bigint): void {
+    this.#catchUp.peerLost(member.index, since, this.#isRemote(member));
   }
 
   /** The oldest stamp that this node may lack. */
@@ -250,17 +301,36 @@ export class CatchingUp {
   }
 
   #beginDeferred(): void {
-    this.#openedAt = Number.NEGATIVE_INFINITY;
+    this.#isHurried = true;
     this.begin();
   }
 
   /** Starts the copies that are due. */
   begin(): void {
-    if (this.#parts.takesRecords?.() === false) return;
+    if (this.#stopped || this.#parts.takesRecords?.() === false) return;
+    const { isOn } = this.comparisons;
+    this.turns.update(isOn && this.#catchUp.wantsTurn, isOn && this.#hasBacklog);
     this.#copies.begin();
+    const copy = this.#catchUp.beginComparison();
+    if (copy !== undefined) void this.#compare(copy);
+  }
+
+  async #compare(copy: Copy): Promise<void> {
+    const { index } = copy.from;
+    const isWhole = this.#catchUp.remembers(index);
+    const isEqual = await this.comparisons.run(copy, copy.since + this.#slack);
+    if (this.#stopped) return;
+    if (isEqual) this.#catchUp.copied(index, isWhole);
+    else {
+      this.#catchUp.comparisonFailed(index);
+      this.turns.leave();
+    }
+    this.#considerFence();
+    this.begin();
   }
 
   stop(): void {
+    this.#stopped = true;
     this.#copies.stop();
   }
 
@@ -274,16 +344,18 @@ export class CatchingUp {
   heard({ member }: Peer, state: NodeState): void {
     const { topology, epoch } = this.#parts.ring;
     const { self } = topology;
-    if (this.#greeted.has(member.index)) this.#found(member.index, state);
+    if (this.#greeted.has(member.index)) this.#found(member, state);
     const knownEpoch = state.known[self.index];
     this.#catchUp.peerUp(member.index, {
       forgetful: state.forgetful,
+      fenced: state.fenced,
       remembersLoss: knownEpoch !== undefined && knownEpoch !== epoch,
       startedWithUs: state.startedWith.includes(epoch),
       stamp: state.stamp,
     });
     if (state.brought !== undefined && member.datacenter === self.datacenter) {
-      this.#catchUp.mayLack(state.brought, self.datacenter);
+      const neighbours = this.#catchUp.partners.filter((partner) => !this.#isRemote(partner));
+      this.#catchUp.mayLackRemote(state.brought, neighbours);
     }
     this.#considerFence();
   }
@@ -300,13 +372,14 @@ export class CatchingUp {
       this.#fence(`${memberName(member)} had to drop writes for this node`);
     }
     this.#openedAt = this.#parts.runtime.monotonic();
+    this.#isHurried = false;
     // The peer's writes from before this session may have reached other replicas after those served
     // their copy to this node.
     const since = before === undefined ? this.#sinceStart(state) : this.#upTo(before);
-    this.#catchUp.peerLost(member.index, since);
+    this.#lost(member, since);
     const wasUnheard = this.#unheard.delete(member.index);
     const heardUpTo = before === undefined ? this.#parts.hintsSince : this.#before(before.stamp);
-    if (heardUpTo === undefined || wasUnheard || this.isFenced) this.#lacksAll(member.index);
+    if (heardUpTo === undefined || wasUnheard || this.isFenced) this.#lacksAll(member);
     else this.#greeted.set(member.index, heardUpTo);
   }
 
@@ -314,11 +387,12 @@ export class CatchingUp {
    * Handles a peer's first report of its hints in a session. Whatever the hints do not cover is
    * copied from all replicas.
    */
-  #found(link: number, { kept }: NodeState): void {
+  #found(member: Member, { kept }: NodeState): void {
+    const link = member.index;
     const unsent = this.#greeted.get(link)!;
     this.#greeted.delete(link);
     if (kept?.epoch !== this.#parts.ring.epoch) {
-      this.#lacksAll(link);
+      this.#lacksAll(member);
       return;
     }
     // The peer still has the hints that it stored earlier.
@@ -327,9 +401,17 @@ export class CatchingUp {
   }
 
   /** Schedules a copy of everything that a reconnected peer has written since it was lost. */
-  #lacksAll(link: number): void {
-    const since = this.#catchUp.peerFound(link);
-    if (since !== undefined) this.#catchUp.mayLackOf(link, since);
+  #lacksAll(member: Member): void {
+    const since = this.#catchUp.peerFound(member.index);
+    if (since === undefined) return;
+    if (!this.#isRemote(member)) {
+      this.#catchUp.mayLackOf(member.index, since);
+      return;
+    }
+    // A comparison with another datacenter includes the replicas in this one.
+    const isCompared = this.comparisons.supports(member);
+    const holders = this.#catchUp.partners.filter((one) => !isCompared || this.#isRemote(one));
+    this.#catchUp.mayLackRemote(since, holders);
   }
 
   /** Records that a peer is a Dynomite node, from which nothing can be copied. */
@@ -343,7 +425,7 @@ export class CatchingUp {
     this.#catchUp.peerDown(member.index);
     if (this.#greeted.delete(member.index)) this.#unheard.add(member.index);
     if (state === undefined) return;
-    this.#catchUp.peerLost(member.index, this.#upTo(state));
+    this.#lost(member, this.#upTo(state));
     this.#scheduledAt.set(member.index, {
       all: this.#parts.runtime.monotonic(),
       single: new Map(),
@@ -460,8 +542,11 @@ export class CatchingUp {
    * has a stamp above the result.
    */
   #before(stamp: bigint): bigint {
-    const slackMs = this.#parts.settings.get("maxStampAheadMs") + this.#longestTimeoutMs;
-    const earlier = stamp - (BigInt(slackMs) << 16n);
+    const earlier = stamp - this.#slack;
     return earlier < 0n ? 0n : earlier;
+  }
+
+  get #slack(): bigint {
+    return BigInt(this.#parts.settings.get("maxStampAheadMs") + this.#longestTimeoutMs) << 16n;
   }
 }

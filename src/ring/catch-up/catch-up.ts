@@ -12,6 +12,9 @@
  * certainly received from the peer. It keeps serving reads, because it never acknowledged what it
  * missed. If the peer returns with hints, only the writes that were in flight are copied.
  *
+ * A copy from another datacenter is replaced by a comparison where possible (remote-comparisons.ts),
+ * and waits for this node's turn (remote-turns.ts).
+ *
  * A node that has lost its data may have acknowledged writes that it no longer knows. The other
  * replicas report their newest stamps, which bound those writes: any majority of them includes a
  * member of every quorum that this node was part of.
@@ -44,6 +47,8 @@ export interface Copy extends StampRange {
 interface Missed extends StampRange {
   /** The partners from which these writes have been copied. */
   readonly copiedFrom: Set<number>;
+  /** True if the peer is in another datacenter. */
+  readonly isRemote: boolean;
 }
 
 /**
@@ -52,7 +57,14 @@ interface Missed extends StampRange {
 interface Running {
   readonly owed: StampRange | undefined;
   readonly losses: readonly Missed[];
+  /** True if the copy is only for writes that were made in other datacenters. */
+  readonly isOfRemoteWrites?: boolean;
+  /** True if the other replicas wait for this copy to end. */
+  readonly usesTurn?: boolean;
 }
+
+/** How the writes that a partner holds are fetched. */
+type Method = "copy" | "copyInTurn" | "compareInTurn" | "later";
 
 export interface CatchUpOptions {
   /** True if the node has lost the data of its last store epoch. */
@@ -66,6 +78,10 @@ export interface CatchUpOptions {
    * Returns true if lost peers may be about to reconnect with hints. Copies for them are delayed.
    */
   readonly awaitsPeers?: () => boolean;
+  /** Returns true if comparisons can replace the copies from a partner in another datacenter. */
+  readonly canCompare?: (partner: Member) => boolean;
+  /** Returns true if it is this node's turn to fetch from another datacenter. */
+  readonly isOwnTurn?: () => boolean;
 }
 
 export class CatchUp {
@@ -73,8 +89,14 @@ export class CatchUp {
   readonly #self: Member;
   readonly #parallel: () => number;
   readonly #awaitsPeers: () => boolean;
+  readonly #canCompare: (partner: Member) => boolean;
+  readonly #isOwnTurn: () => boolean;
   /** The members that share a range with this node. */
   #partners: readonly Member[] = [];
+  /** The partners in other datacenters that share a moving range, which cannot be compared. */
+  #moving: ReadonlySet<Member> = new Set();
+  /** The partners whose last comparison failed, and from which the next attempt copies. */
+  readonly #uncompared = new Set<number>();
   readonly #up = new Map<number, PeerState>();
   /** The Dynomite nodes, from which nothing can be copied. */
   readonly #ofC = new Set<number>();
@@ -86,6 +108,8 @@ export class CatchUp {
   readonly #copied = new Map<number, boolean>();
   /** The stamps that remain to be copied from each partner, including partners that are down. */
   readonly #owed = new Map<number, StampRange>();
+  /** The partners whose entry in #owed may include writes that were made in this datacenter. */
+  readonly #owedLocalWrites = new Set<number>();
   /** The writes that may be missing from each disconnected peer, whether or not it is a replica. */
   readonly #losses = new Map<number, Missed>();
   /** The first state that each peer reported while it had its data, or else its latest state. */
@@ -107,6 +131,8 @@ export class CatchUp {
     this.#self = self;
     this.#parallel = options.parallel;
     this.#awaitsPeers = options.awaitsPeers ?? (() => false);
+    this.#canCompare = options.canCompare ?? (() => false);
+    this.#isOwnTurn = options.isOwnTurn ?? (() => true);
     this.#fenced = options.fenced;
     this.#hasForgotten = options.fenced;
     this.#isPatient = true;
@@ -131,13 +157,19 @@ export class CatchUp {
   #share(sets: readonly ReplicaSet[]): void {
     const self = this.#self;
     this.#sets = sets.filter((set) => set.local.includes(self));
+    const taken = sets.filter((set) => takersOf(set).includes(self));
+    this.#moving = new Set(taken.flatMap(({ beside, remote }) => (beside ? remote.flat() : [])));
     const partners = new Set(
-      sets
-        .filter((set) => takersOf(set).includes(self))
+      taken
         .flatMap((set) => [...takersOf(set), ...set.remote.flat()])
         .filter((member) => member !== self),
     );
     this.#partners = [...partners].sort((a, b) => a.index - b.index);
+  }
+
+  /** The members that share a range with this node. */
+  get partners(): readonly Member[] {
+    return this.#partners;
   }
 
   /**
@@ -166,13 +198,40 @@ export class CatchUp {
   /** True if a copy is in progress or waiting to start. */
   get busy(): boolean {
     if (this.#fenced || this.#running.size > 0) return true;
-    return this.#partners.some(({ index }) => this.#copiesFrom(index));
+    return this.#partners.some(
+      (from) => this.#copiesFrom(from.index) && this.#methodFor(from) !== "later",
+    );
   }
 
-  /** True if a copy from this node's own datacenter is in progress or waiting to start. */
+  /** True if a copy that needs no turn is in progress or waiting to start. */
+  get copying(): boolean {
+    return (
+      [...this.#running.values()].some(({ usesTurn }) => !usesTurn) || this.#due("copy").length > 0
+    );
+  }
+
+  /** True if a transfer is using this node's turn, or is waiting for it. */
+  get wantsTurn(): boolean {
+    return this.#usesTurn || this.#due("compareInTurn").length + this.#due("copyInTurn").length > 0;
+  }
+
+  get #usesTurn(): boolean {
+    return [...this.#running.values()].some(({ usesTurn }) => usesTurn);
+  }
+
+  /** True if a copy of writes that were made in this datacenter is in progress or waiting to start. */
   get busyLocally(): boolean {
-    return this.#partners.some(
-      ({ index, datacenter }) => datacenter === this.#self.datacenter && this.#copiesFrom(index),
+    return this.#partners.some(({ index, datacenter }) => {
+      if (datacenter !== this.#self.datacenter) return false;
+      const running = this.#running.get(index);
+      if (running !== undefined && !running.isOfRemoteWrites) return true;
+      return this.#up.has(index) && this.#lacksLocalWrites(index);
+    });
+  }
+
+  #lacksLocalWrites(link: number): boolean {
+    return (
+      this.#owedLocalWrites.has(link) || this.#lossesOf(link).some(({ isRemote }) => !isRemote)
     );
   }
 
@@ -230,14 +289,15 @@ export class CatchUp {
   }
 
   peerDown(link: number): void {
+    this.#uncompared.delete(link);
     this.#up.delete(link);
   }
 
   /** Records that a peer is disconnected, so its writes from `since` on may not arrive. */
-  peerLost(link: number, since: bigint): void {
+  peerLost(link: number, since: bigint, isRemote = false): void {
     const before = this.#losses.get(link)?.since;
     const oldest = before !== undefined && before < since ? before : since;
-    this.#losses.set(link, { ...this.#writtenBy(link, oldest), copiedFrom: new Set() });
+    this.#losses.set(link, { ...this.#writtenBy(link, oldest), copiedFrom: new Set(), isRemote });
   }
 
   /**
@@ -306,23 +366,75 @@ export class CatchUp {
     for (const { index } of holders) this.#owe(index, this.#writtenBy(link, since));
   }
 
+  /** Records that `holders` may have writes of other datacenters, from `since` on, that are missing. */
+  mayLackRemote(since: bigint, holders: readonly Member[]): void {
+    for (const { index } of holders) this.#owe(index, { since, until: LATEST_STAMP }, true);
+  }
+
   /** Returns the copies to start now. Each must be ended with copied() or failed(). */
   begin(): Copy[] {
     const copies: Copy[] = [];
     const parallel = this.#parallel();
-    for (const from of this.#partners) {
-      if (!this.#up.has(from.index) || this.#running.has(from.index)) continue;
-      if (this.#runningLike(from) >= parallel) continue;
-      const owed = this.#wantedOf(from);
-      const losses = this.#lossesOf(from.index);
-      const range = spanOf(owed, ...losses);
-      if (range === undefined) continue;
-
-      this.#running.set(from.index, { owed, losses });
-      this.#owed.delete(from.index);
-      copies.push({ from, since: range.since, until: range.until, by: range.by });
+    for (const from of this.#due("copy")) {
+      if (this.#runningLike(from) < parallel) copies.push(this.#start(from, false));
     }
-    return copies;
+    const inTurn = this.#startInTurn("copyInTurn");
+    return inTurn === undefined ? copies : [...copies, inTurn];
+  }
+
+  /** Returns the copy to replace by a comparison now. It ends with copied() or comparisonFailed(). */
+  beginComparison(): Copy | undefined {
+    return this.#startInTurn("compareInTurn");
+  }
+
+  #startInTurn(method: Method): Copy | undefined {
+    // A copy in progress may bring the same data.
+    if (this.#running.size > 0) return undefined;
+    const [from] = this.#due(method);
+    return from !== undefined && this.#isOwnTurn() ? this.#start(from, true) : undefined;
+  }
+
+  /** Returns the reachable partners from which writes remain to be fetched by a method. */
+  #due(method: Method): Member[] {
+    return this.#partners.filter(
+      (from) =>
+        this.#up.has(from.index) &&
+        !this.#running.has(from.index) &&
+        (this.#wantedOf(from) !== undefined || this.#lossesOf(from.index).length > 0) &&
+        this.#methodFor(from) === method,
+    );
+  }
+
+  #start(from: Member, usesTurn: boolean): Copy {
+    const { index } = from;
+    const owed = this.#wantedOf(from);
+    const losses = this.#lossesOf(index);
+    const isOfRemoteWrites = !this.#lacksLocalWrites(index);
+    this.#running.set(index, { owed, losses, isOfRemoteWrites, usesTurn });
+    this.#owed.delete(index);
+    this.#owedLocalWrites.delete(index);
+    this.#uncompared.delete(index);
+    const { since, until, by } = spanOf(owed, ...losses)!;
+    return { from, since, until, by };
+  }
+
+  #methodFor(from: Member): Method {
+    if (!this.#canCompare(from)) return "copy";
+    const isFencedThere = this.#up.get(from.index)?.fenced === true;
+    const isMoving = this.#moving.has(from);
+    const best = isMoving || this.#uncompared.has(from.index) ? "copyInTurn" : "compareInTurn";
+    if (!this.#fenced) {
+      // This node has its ranges, or receives them with the move. A full copy would repeat them.
+      const isRepeated = isMoving && this.#owed.get(from.index)?.since === 0n;
+      return isFencedThere || isRepeated ? "later" : best;
+    }
+    const shared = this.#sets.filter(({ remote }) => remote.flat().includes(from));
+    // The fence depends on another datacenter only if most replicas in this one have no data.
+    if (!shared.some((set) => this.#mayStart(set, this.#othersOf(set)))) return "later";
+    if (isFencedThere) return "copy";
+    const isFilled = ({ local, remote }: ReplicaSet) =>
+      [...local, ...remote.flat()].some(({ index }) => this.#copied.get(index) === true);
+    return shared.every(isFilled) ? best : "copyInTurn";
   }
 
   /** Returns true if a peer is reachable and holds all that it has acknowledged. */
@@ -342,9 +454,15 @@ export class CatchUp {
 
   /** Records a failed copy, which is retried when the peer is reachable. */
   failed(link: number): void {
-    const owed = this.#running.get(link)?.owed;
+    const { owed, isOfRemoteWrites } = this.#running.get(link) ?? {};
     this.#running.delete(link);
-    if (owed !== undefined) this.#owe(link, owed);
+    if (owed !== undefined) this.#owe(link, owed, isOfRemoteWrites);
+  }
+
+  /** Records a failed comparison. If the partner is still connected, a copy replaces it. */
+  comparisonFailed(link: number): void {
+    this.failed(link);
+    if (this.#up.has(link)) this.#uncompared.add(link);
   }
 
   /**
@@ -368,7 +486,8 @@ export class CatchUp {
     return { since, until: LATEST_STAMP, by: isAlone ? link : undefined };
   }
 
-  #owe(link: number, range: StampRange): void {
+  #owe(link: number, range: StampRange, isOfRemoteWrites = false): void {
+    if (!isOfRemoteWrites) this.#owedLocalWrites.add(link);
     this.#owed.set(link, spanOf(this.#owed.get(link), range)!);
   }
 

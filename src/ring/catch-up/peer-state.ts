@@ -6,6 +6,8 @@ export interface PeerState {
    * has acknowledged, even while it is fenced.
    */
   readonly forgetful: boolean;
+  /** True if the peer serves no reads, and therefore cannot compare ranges. */
+  readonly fenced?: boolean;
   /** True if the peer knew this node under an earlier store epoch. */
   readonly remembersLoss: boolean;
   /**

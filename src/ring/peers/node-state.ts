@@ -56,6 +56,10 @@ export interface NodeState {
    * the rest of its own datacenter may be missing.
    */
   readonly brought: bigint | undefined;
+  /** The node's place among the members that wait to fetch writes from another datacenter. */
+  readonly turn?: number | undefined;
+  /** True if writes that another datacenter has missed are being delivered, or may be soon. */
+  readonly hasBacklog?: true | undefined;
   /** The floor of each database. All data with a stamp at or below the floor has been flushed. */
   readonly floors: readonly FloorFrame[];
   /**
@@ -130,6 +134,8 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     missed,
     kept,
     brought,
+    turn,
+    hasBacklog,
     floors = [],
     graves = {},
     repairSettleMs = 0,
@@ -167,6 +173,8 @@ export function stateFromJson(json: unknown): NodeState | undefined {
     missed: readStamp(missed),
     kept: readKept(kept),
     brought: readStamp(brought),
+    turn: Number.isSafeInteger(turn) ? (turn as number) : undefined,
+    hasBacklog: hasBacklog === true || undefined,
     floors: floorsTold,
     graves,
     repairSettleMs,

@@ -32,7 +32,7 @@ export interface StatusParts {
   readonly heldBack: HeldBack;
   readonly hints: Hints;
   readonly outboxes: Outboxes;
-  readonly catchingUp: Pick<CatchingUp, "startedWith" | "isForgetful">;
+  readonly catchingUp: Pick<CatchingUp, "startedWith" | "isForgetful" | "turns">;
   readonly settings: Settings;
   readonly lag: { readonly own: NodeState["lags"] };
   readonly format: Pick<FormatSwitch, "current" | "isPostponed">;
@@ -152,6 +152,8 @@ export class Status {
       missed,
       kept,
       brought,
+      turn: catchingUp.turns.turn,
+      hasBacklog: catchingUp.turns.hasBacklog || undefined,
       floors: floorsOf(store),
       graves: this.#parts.graves(),
       repairSettleMs: this.#parts.settings.get("repairSettleMs"),

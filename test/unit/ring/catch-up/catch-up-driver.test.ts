@@ -46,6 +46,9 @@ function open() {
     hintsSince: undefined,
     brought: () => {},
     changed: () => {},
+    comparer: () => undefined,
+    isOwed: () => false,
+    announce: () => {},
   });
   const peer = peers.of(1)!;
   const say = (seconds: number, kept?: HintsSince): void => {
