@@ -10,6 +10,7 @@ import { cliffsBench } from "./cliffs.ts";
 import { aesBench } from "./codec-aes.ts";
 import { hashBench } from "./codec-hash.ts";
 import { replyBench, requestBench } from "./codec-resp.ts";
+import { degradedBench } from "./degraded.ts";
 import { durableBench } from "./durable.ts";
 import { firstUseBench } from "./first-use.ts";
 import { gossipBench } from "./gossip.ts";
@@ -178,6 +179,8 @@ async function run(
       return killedMemberBench(processes, options, say);
     case "moving":
       return movingBench(processes, options, say);
+    case "degraded":
+      return degradedBench(processes, options, say);
     case "proxy":
       return proxyBench(processes, options, say);
     case "memcached":

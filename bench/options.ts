@@ -28,6 +28,7 @@ export const SECTIONS = [
   "hints",
   "killed",
   "moving",
+  "degraded",
   "proxy",
   "memcached",
   "gossip",
@@ -55,6 +56,22 @@ export const SECTIONS = [
 ] as const;
 export type SectionName = (typeof SECTIONS)[number];
 
+const DEGRADED_ROWS = [
+  "ring-150",
+  "ring-700",
+  "ring-throttled",
+  "strict-150",
+  "strict-700",
+  "strict-throttled",
+  "ring-overload",
+  "strict-overload",
+  "small-cut",
+  "cut",
+  "wipe",
+  "fill",
+] as const;
+export type DegradedRow = (typeof DEGRADED_ROWS)[number];
+
 export interface BenchOptions {
   readonly sections: readonly SectionName[];
   /** Alternating repetitions of each throughput measurement. */
@@ -75,6 +92,10 @@ export interface BenchOptions {
   readonly baseline: string | undefined;
   /** The folder with the Cranfield collection. */
   readonly cranfield: string | undefined;
+  /** The rows of the part "degraded", the duration of its overload, and its amount of data. */
+  readonly rows: readonly DegradedRow[];
+  readonly overloadSeconds: number;
+  readonly megabytes: number;
   /** Whether to use fewer and shorter runs. */
   readonly quick: boolean;
   /** Whether to write the results to the documentation. */
@@ -96,6 +117,9 @@ export const USAGE = `npm run bench -- [flags]
   --commands <names>      measures only these commands in scaling, cliffs and members
   --baseline <folder>     a built checkout of release 0.2.0, whose SET is the unit of the goals of scaling
   --cranfield <folder>    the Cranfield collection, for text-search
+  --rows <names>          measures only these rows of degraded: ${DEGRADED_ROWS.join(", ")}
+  --overload <seconds>    the duration of each overload in degraded (default 300)
+  --megabytes <number>    the data for cut, wipe and fill in degraded (default 40; small-cut uses a tenth)
   --publish               updates the tables of docs/reference/performance.md and docs/internals/benchmarks.md
 The results are written to build/RESULTS.md.
 `;
@@ -117,6 +141,9 @@ export function readOptions(args: readonly string[]): BenchOptions | "help" {
     commands: values.commands?.toUpperCase().split(","),
     baseline: values.baseline === undefined ? undefined : builtTree(values.baseline),
     cranfield: values.cranfield,
+    rows: values.rows?.split(",").map(rowName) ?? DEGRADED_ROWS,
+    overloadSeconds: wholeNumber("overload", values.overload ?? (quick ? "20" : "300")),
+    megabytes: wholeNumber("megabytes", values.megabytes ?? "40"),
     quick,
     publish,
     flags: Object.entries(values).flatMap(([name, value]) => {
@@ -140,6 +167,9 @@ function parse(args: readonly string[]) {
         commands: { type: "string" },
         baseline: { type: "string" },
         cranfield: { type: "string" },
+        rows: { type: "string" },
+        overload: { type: "string" },
+        megabytes: { type: "string" },
         reps: { type: "string" },
         sizes: { type: "string" },
         pipelines: { type: "string" },
@@ -154,6 +184,12 @@ function sectionName(name: string): SectionName {
   const found = SECTIONS.find((known) => known === name);
   if (found !== undefined) return found;
   throw new BenchUsageError(`--only: no benchmark ${name}; there are ${SECTIONS.join(", ")}`);
+}
+
+function rowName(name: string): DegradedRow {
+  const found = DEGRADED_ROWS.find((known) => known === name);
+  if (found !== undefined) return found;
+  throw new BenchUsageError(`--rows: no row ${name}; there are ${DEGRADED_ROWS.join(", ")}`);
 }
 
 function ringSizes(text: string): number[] {
