@@ -10,6 +10,7 @@ import type { Ring } from "../ring/ring.ts";
 import type { MakeScripts } from "../server/script-commands.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
+import type { StrictMember } from "../strict/member.ts";
 import type { OpeningParts } from "../strict/open.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { NodePlace } from "./places.ts";
@@ -41,6 +42,8 @@ export interface NodeSabotage {
   readonly kept?: (kept: PersistedTable) => void;
   /** Called with each node's ring before the node starts. */
   readonly ring?: (ring: Ring) => void;
+  /** Called with each member of the strict databases once it has started. */
+  readonly strict?: (member: StrictMember) => void;
 }
 
 export interface ClusterFacts {

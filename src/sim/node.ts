@@ -266,6 +266,7 @@ export class SimNode {
       this.#served = served;
       await node.start();
       await services?.strict?.group.start();
+      if (services?.strict !== undefined) sabotage?.strict?.(services.strict.group);
       const at =
         (port: number): Listen =>
         (accept) =>

@@ -340,6 +340,12 @@ export const SABOTAGES = {
     checker: "winners",
     focus: { ...RACING, drawFaults: drawRivals },
   },
+  /** Leaves the leadership with a slow voter. */
+  "slow leaders stay": {
+    strict: ({ own }) => Object.defineProperty(own.delays, "isSlow", { value: () => false }),
+    checker: "progress",
+    focus: { scenarios: ["strict-slow-network"] },
+  },
 } as const satisfies Readonly<Record<string, Sabotage>>;
 
 export type SabotageName = keyof typeof SABOTAGES;
