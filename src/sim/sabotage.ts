@@ -346,6 +346,12 @@ export const SABOTAGES = {
     checker: "progress",
     focus: { scenarios: ["strict-slow-network"] },
   },
+  /** Leaves executors and reads with a slow member. */
+  "slow members keep their work": {
+    ring: (ring) => Object.defineProperty(ring, "isSlow", { value: () => false }),
+    checker: "progress",
+    focus: { scenarios: ["slow-network"] },
+  },
 } as const satisfies Readonly<Record<string, Sabotage>>;
 
 export type SabotageName = keyof typeof SABOTAGES;
