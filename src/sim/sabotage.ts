@@ -352,6 +352,13 @@ export const SABOTAGES = {
     checker: "progress",
     focus: { scenarios: ["slow-network"] },
   },
+  /** Copies from every member of another datacenter, without comparing first. */
+  "catch-up copies everything": {
+    ring: ({ missedWrites }) =>
+      Object.defineProperty(missedWrites.comparisons, "isOn", { value: false }),
+    checker: "traffic",
+    focus: { scenarios: ["datacenter-cut"] },
+  },
 } as const satisfies Readonly<Record<string, Sabotage>>;
 
 export type SabotageName = keyof typeof SABOTAGES;
