@@ -14,10 +14,18 @@ const OPENING_BYTES = 4096;
 export class DatacenterLink {
   /** The delay in each direction, in ms. */
   delayMs = 0;
+  /** If set, only the traffic to and from this datacenter is delayed. */
+  onlyDelayed: string | undefined;
   /** The number of bytes that have been sent from one datacenter to another. */
   bytes = 0;
   readonly #cutOff = new Set<string>();
   readonly #lines = new Set<DelayLine>();
+  readonly #nameInHello: RegExp;
+
+  /** With "rack", racks take the place of datacenters, so that one member can be delayed. */
+  constructor(between: "datacenter" | "rack" = "datacenter") {
+    this.#nameInHello = new RegExp(`"${between}":"([^"]+)"`);
+  }
 
   /** Stops all traffic to and from a datacenter. Open connections go silent, and new ones fail. */
   cut(datacenter: string): void {
@@ -46,7 +54,7 @@ export class DatacenterLink {
     let opening = "";
     const readOpening = (chunk: Buffer) => {
       opening += chunk.toString("latin1", 0, OPENING_BYTES);
-      const named = /"datacenter":"([^"]+)"/.exec(opening)?.[1];
+      const named = this.#nameInHello.exec(opening)?.[1];
       from = named ?? to;
       if (delayMs() === Infinity) for (const socket of [dialler, acceptor]) socket.destroy();
       if (named !== undefined || opening.length >= OPENING_BYTES) dialler.off("data", readOpening);
@@ -54,7 +62,8 @@ export class DatacenterLink {
     dialler.on("data", readOpening);
     const delayMs = () => {
       if (from === to) return 0;
-      return this.#cutOff.has(from) || this.#cutOff.has(to) ? Infinity : this.delayMs;
+      if (this.#cutOff.has(from) || this.#cutOff.has(to)) return Infinity;
+      return [undefined, from, to].includes(this.onlyDelayed) ? this.delayMs : 0;
     };
     const forward = (source: Socket, target: Socket) => {
       const line = new DelayLine(source, target, delayMs);
