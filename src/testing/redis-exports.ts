@@ -25,10 +25,17 @@ const coreFile =
   noClient("redis");
 const core = requireActual(coreFile) as typeof redis;
 const full = requireActual(fullFile ?? coreFile) as typeof redis;
-const real = { ...core, ...full };
 
 const nodes = nodesOfFile();
 const { single, cluster, sentinel } = diversions(nodes);
+const real = {
+  ...core,
+  ...full,
+  RedisClient: divertedClass(core.RedisClient, single),
+  RedisClientPool: divertedClass(core.RedisClientPool, single),
+  RedisCluster: divertedClass(core.RedisCluster, cluster),
+  RedisSentinel: divertedClass(core.RedisSentinel, sentinel),
+} as typeof redis;
 const clientModule = requireActual(coreFile.replace(/index\.js$/, "lib/client/index.js"));
 divertCopies(
   (clientModule as { default: { prototype: Client } }).default.prototype,
@@ -77,12 +84,6 @@ export const createSentinel: typeof redis.createSentinel = sentinel(
   creator("createSentinel"),
 ) as never;
 
-Object.assign(real, {
-  RedisClient: divertedClass(core.RedisClient, single),
-  RedisClientPool: divertedClass(core.RedisClientPool, single),
-  RedisCluster: divertedClass(core.RedisCluster, cluster),
-  RedisSentinel: divertedClass(core.RedisSentinel, sentinel),
-});
 // If the test has replaced the core package, `redis` could not pass on that package's exports.
 for (const [name, value] of Object.entries(real)) {
   if (!(name in full)) Reflect.set(full, name, value);
