@@ -21,6 +21,7 @@ export const RING_ORDER: FolderOrder = {
     "membership/shared-settings.ts",
     "membership/persisted.ts",
     "stamps",
+    "quorum/levels.ts",
     "peers",
     "quorum",
     "transfer",
