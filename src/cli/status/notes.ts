@@ -48,7 +48,7 @@ export function memberNote(member: MemberDescription, now: number): string {
         ]
       : []),
   ];
-  return parts.join("; ");
+  return parts.join("; ").replaceAll(".; ", "; ");
 }
 
 /** Returns a member's role in the Raft group of the strict databases. */
