@@ -1,5 +1,5 @@
 // An AssemblyScript transform that prevents inlining of the functions listed below. They are called
-// rarely but from many places, and each module has a size limit (test/long/package.test.ts).
+// rarely but from many places, and each module has a size limit (test/long/sizes.test.ts).
 // Decryption is also faster when key expansion is a separate function.
 import { Transform } from "assemblyscript/transform";
 

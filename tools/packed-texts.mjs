@@ -1,5 +1,5 @@
 // An AssemblyScript transform that stores the kernels' string literals with one byte per character
-// instead of two, because each module has a size limit (test/long/package.test.ts). All these
+// instead of two, because each module has a size limit (test/long/sizes.test.ts). All these
 // strings are ASCII, and only replyText() in assembly/kernel/reply.ts reads them.
 import { LiteralKind, NodeKind } from "assemblyscript";
 import { Transform } from "assemblyscript/transform";
