@@ -31,7 +31,7 @@ import type { NodeSabotage } from "./cluster.ts";
 import { drawBlackouts, drawLapses, drawRivals, drawSilences } from "./faults/draw.ts";
 import type { Focus } from "./plan.ts";
 import type { Role } from "./workload/typed-keys.ts";
-import { keepOwnClock } from "./wrong-clocks.ts";
+import { keepOwnClock, loseClockTies } from "./wrong-clocks.ts";
 
 /** A deliberately broken rule, with a scenario that exposes it quickly. */
 export interface Sabotage extends NodeSabotage {
@@ -351,6 +351,12 @@ export const SABOTAGES = {
     ring: (ring) => Object.defineProperty(ring, "isSlow", { value: () => false }),
     checker: "progress",
     focus: { scenarios: ["slow-network"] },
+  },
+  /** Stops the members with correct clocks as well, when half of the clocks jump. */
+  "a tie of clocks stops all": {
+    ring: loseClockTies,
+    checker: "progress",
+    focus: { scenarios: ["wrong-clocks"] },
   },
   /** Copies from every member of another datacenter, without comparing first. */
   "catch-up copies everything": {
