@@ -34,11 +34,12 @@ export class Admission {
     hello: Hello,
     agreed: AgreedCapabilities,
     pending: PendingConnection,
+    handshakeMs: number,
   ): { readonly link: number } | Refusal {
     const { self, events, runtime } = this.#parts;
     const { dialled, attempt } = pending;
     pending.helloOffsetMs = hello.facts.now - runtime.now();
-    const verdict = events.admit(hello.facts, agreed);
+    const verdict = events.admit(hello.facts, agreed, handshakeMs);
     if ("refusal" in verdict) return { code: "NOT_ADMITTED", text: verdict.refusal };
     const { link } = verdict;
     if (link === self) {

@@ -268,6 +268,7 @@ export class LinkHub {
     const { dialled, attempt } = pending;
     const role = dialled === undefined ? "acceptor" : "dialler";
     const servesDnode = dialled === undefined && this.#dnode?.isServing === true;
+    const startedAt = runtime.monotonic();
     const handshake = new Handshake({
       role,
       codec,
@@ -285,7 +286,8 @@ export class LinkHub {
         attempt,
         facts: this.#options.events.facts(),
       }),
-      admit: (hello, agreed) => this.#admission.admit(hello, agreed, pending),
+      admit: (hello, agreed) =>
+        this.#admission.admit(hello, agreed, pending, runtime.monotonic() - startedAt),
     });
     const connection = new Connection({
       stream,

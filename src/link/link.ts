@@ -120,11 +120,13 @@ export interface LinkEvents {
   /**
    * Returns the link number of the peer with this metadata, or a refusal message that both nodes
    * log. This method must have no side effects: it is called before the session opens, possibly
-   * more than once, and possibly before the peer has proven the secret.
+   * more than once, and possibly before the peer has proven the secret. `handshakeMs` is the
+   * duration of the handshake so far, and therefore the maximum age of the metadata.
    */
   admit(
     facts: HelloFacts,
     agreed: AgreedCapabilities,
+    handshakeMs: number,
   ): { readonly link: number } | { readonly refusal: string };
   opened(session: LinkSession): void;
   /**

@@ -12,6 +12,8 @@ export type StorageKind = "node" | "server" | "memcached";
 
 interface OwnState {
   readonly now: number;
+  /** The maximum age of the hello, in ms. */
+  readonly handshakeMs?: number;
   readonly maxAheadMs: number;
   readonly keptBy: StorageKind;
   readonly strict?: string;
@@ -163,14 +165,30 @@ function sameWay(facts: HelloFacts, own: OwnState): Admission | undefined {
       refusal: `only ${own.hasShards ? "this node" : "it"} was started with --strict-shards: all members need the same`,
     };
   }
-  const aheadMs = facts.now - own.now;
-  if (Math.abs(aheadMs) > own.maxAheadMs) {
-    const direction = aheadMs > 0 ? "ahead of" : "behind";
+  return otherClock(facts.now - own.now, own);
+}
+
+/** A handshake that takes longer than this shows a congested link or a stalled process, in ms. */
+const SLOW_HANDSHAKE_MS = 5000;
+
+/**
+ * Returns a refusal if the time in a hello is too far from this node's. A hello that may merely be
+ * late is refused too: the delay could hide a wrong clock, and the stamp in a hello is trusted.
+ */
+function otherClock(
+  aheadMs: number,
+  { maxAheadMs, handshakeMs = 0 }: OwnState,
+): Admission | undefined {
+  if (Math.abs(aheadMs) <= maxAheadMs) return undefined;
+  if (handshakeMs > SLOW_HANDSHAKE_MS && aheadMs < 0 && -aheadMs - handshakeMs <= maxAheadMs) {
     return {
-      refusal: `its clock is ${Math.abs(Math.round(aheadMs))} ms ${direction} the clock of this node, and at most ${own.maxAheadMs} ms are allowed`,
+      refusal: `the handshake took ${Math.round(handshakeMs)} ms, which is too long to compare the clocks, so it will be repeated; check the network and the load of both nodes`,
     };
   }
-  return undefined;
+  const direction = aheadMs > 0 ? "ahead of" : "behind";
+  return {
+    refusal: `its clock is ${Math.abs(Math.round(aheadMs))} ms ${direction} the clock of this node, and at most ${maxAheadMs} ms are allowed`,
+  };
 }
 
 function hasTokens({ tokenTexts }: Member, tokens: readonly string[]): boolean {

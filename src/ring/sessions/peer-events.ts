@@ -161,7 +161,7 @@ export class PeerEvents implements LinkEvents {
     };
   }
 
-  admit(facts: HelloFacts, agreed: AgreedCapabilities): Admission {
+  admit(facts: HelloFacts, agreed: AgreedCapabilities, handshakeMs: number): Admission {
     const { ring, runtime, settings, keptBy, format } = this.#parts;
     const isOfCluster = facts.cluster === ring.topology.cluster;
     const refusal = isOfCluster ? format.refusalOf(agreed) : undefined;
@@ -175,6 +175,7 @@ export class PeerEvents implements LinkEvents {
     if (visitor !== undefined && isOfCluster) return { link: visitor };
     return admitPeer(ring.topology, facts, {
       now: runtime.now(),
+      handshakeMs,
       maxAheadMs: settings.get("maxStampAheadMs"),
       keptBy,
       strict: strictNameOf(settings.get("strictDatabases")),
