@@ -192,6 +192,8 @@ export interface MemberResponsiveness {
 export interface SlowMembersView {
   /** How often executors have moved away from a slow member or back to it. */
   readonly handovers: number;
+  /** The shortest round-trip time in this datacenter if all links are slow, and otherwise 0. In ms. */
+  readonly commonRttMs: number;
   /** Returns true if another member is slow, and has not begun to answer in time again. */
   isLagging(member: Member): boolean;
   /** Calls `listener` when a member has become slow, or is no longer slow. */

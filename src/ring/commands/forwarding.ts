@@ -315,7 +315,8 @@ export class Forwarding {
     let until = deadline;
     const wasSlow = port.isSlow?.(to.executor);
     // The short limit speeds up a failover, but a slow link would use it up.
-    const isPatient = wasSlow || port.isSlow?.(port.topology.self);
+    const areAllSlow = (port.slowMembers?.commonRttMs ?? 0) > 0;
+    const isPatient = wasSlow || areAllSlow || port.isSlow?.(port.topology.self);
     let limitMs = isPatient ? Number.POSITIVE_INFINITY : START_WITHIN_MS;
     for (let scripts = 0; ; ) {
       const withinMs = Math.min(limitMs, until - runtime.monotonic());

@@ -116,7 +116,8 @@ export class LookingExecutor {
       if (limit === undefined || since > latestStart(limit)) {
         // A look that took too long is repeated with a limit that allows for more time.
         const waitedMs = runtime.monotonic() - startedAt;
-        limit = stampLimit(store, runtime.now(), Math.max(LIMIT_AHEAD_MS, 2 * waitedMs));
+        const leastMs = LIMIT_AHEAD_MS + (port.slowMembers?.commonRttMs ?? 0);
+        limit = stampLimit(store, runtime.now(), Math.max(leastMs, 2 * waitedMs));
         const outcome = await this.looks.look(keys, lookReach, claim, limit);
         since = nextStamp(store, runtime.now());
         if (outcome === "refused" || !claim.isValid() || since > latestStart(limit))

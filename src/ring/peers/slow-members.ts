@@ -23,6 +23,8 @@ const PHASES_MS = 90;
 const BUSY_WINDOW_MS = 500;
 /** A longer step of a script means that the process was not running. In ms. */
 const MAX_SCRIPT_STEP_MS = 20;
+/** All links are slow once their round trips have exceeded `rttMs` for `forMs`. */
+const SLOW_LINKS = { rttMs: 400, forMs: 3000 } as const;
 
 export interface SlowMembersParts {
   readonly ring: RingPort;
@@ -39,6 +41,7 @@ export class SlowMembers implements SlowMembersView {
   votes: readonly number[] = [];
   isBusy = false;
   handovers = 0;
+  commonRttMs = 0;
   readonly #parts: SlowMembersParts;
   readonly #slowness = new Slowness<number>();
   /** The process that each member was judged in, by member index. */
@@ -47,6 +50,7 @@ export class SlowMembers implements SlowMembersView {
   readonly #scripts = { windowMs: 0, ranMs: 0, leftMs: 0 };
   #tickedAt: number;
   #phaseMs = 0;
+  #slowLinksMs = 0;
   #pingTimer: Timer | undefined;
 
   constructor(parts: SlowMembersParts) {
@@ -82,6 +86,7 @@ export class SlowMembers implements SlowMembersView {
     const local = peers.all.filter(({ member }) => member.datacenter === datacenter);
     this.#slowness.observe(this.#delaysOf(local, now), majority(local.length + 1) - 1, passedMs);
     this.#pingSoon(local);
+    this.#measureCommonRtt(local, passedMs);
     const votes = local.map(({ member }) => member.index).filter((i) => this.#slowness.isSlow(i));
     const isBusy = this.#isBusyAfter(passedMs);
     if (votes.join() !== this.votes.join() || isBusy !== this.isBusy) {
@@ -148,6 +153,15 @@ export class SlowMembers implements SlowMembersView {
       if (Math.min(now - heardAt, delayMs) <= MAX_SILENCE_MS) delays.set(member.index, delayMs);
     }
     return delays;
+  }
+
+  #measureCommonRtt(local: readonly Peer[], passedMs: number): void {
+    const { ring, peers } = this.#parts;
+    const rtts = local.flatMap(({ session }) => session?.rttMs ?? []);
+    // To a slow member, all links seem slow.
+    const rttMs = rtts.length === 0 || peers.slow.has(ring.topology.self) ? 0 : Math.min(...rtts);
+    this.#slowLinksMs = rttMs > SLOW_LINKS.rttMs ? this.#slowLinksMs + passedMs : 0;
+    this.commonRttMs = this.#slowLinksMs >= SLOW_LINKS.forMs ? rttMs : 0;
   }
 
   /** Pings the members that may be slow, and before a verdict all others for comparison. */
