@@ -99,7 +99,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   const refused = (stamp: bigint): void => catchingUp.noteRefusedStamp(stamp);
   const touch = (): void => turns.touch();
   const replies = new ReplyGates(store);
-  const windowOf = pageWindows(runtime, peers, topology.self, () => settings.get("copyPageBytes"));
+  const windowOf = pageWindows(runtime, peers, topology.self, settings);
   const isOwed = ({ index }: Member): boolean =>
     (hints.oldestOf(index) ?? heldBack.oldestMissed(index)) !== undefined;
   const catchingUp: CatchingUp = new CatchingUp({

@@ -146,6 +146,7 @@ export class CatchingUp {
       ring,
       log,
       runtime: parts.runtime,
+      peers: parts.peers,
       windowOf: parts.windowOf,
       pages: this.pages,
       catchUp: this.#catchUp,
@@ -318,11 +319,14 @@ export class CatchingUp {
   async #compare(copy: Copy): Promise<void> {
     const { index } = copy.from;
     const isWhole = this.#catchUp.remembers(index);
+    const { sets } = this.#parts.ring;
     const isEqual = await this.comparisons.run(copy, copy.since + this.#slack);
     if (this.#stopped) return;
     if (isEqual) this.#catchUp.copied(index, isWhole);
     else {
-      this.#catchUp.comparisonFailed(index);
+      // A comparison that a change of the topology has interrupted is repeated, not replaced.
+      if (sets === this.#parts.ring.sets) this.#catchUp.comparisonFailed(index);
+      else this.#catchUp.failed(index);
       this.turns.leave();
     }
     this.#considerFence();
@@ -404,14 +408,28 @@ export class CatchingUp {
   #lacksAll(member: Member): void {
     const since = this.#catchUp.peerFound(member.index);
     if (since === undefined) return;
+    let { partners } = this.#catchUp;
+    if (this.#isJoining(member)) {
+      this.#catchUp.mayLackOfJoiner(
+        since,
+        partners.filter((one) => this.#isRemote(one)),
+      );
+      partners = partners.filter((one) => !this.#isRemote(one));
+    }
     if (!this.#isRemote(member)) {
-      this.#catchUp.mayLackOf(member.index, since);
+      this.#catchUp.mayLackOf(member.index, since, partners);
       return;
     }
     // A comparison with another datacenter includes the replicas in this one.
     const isCompared = this.comparisons.supports(member);
-    const holders = this.#catchUp.partners.filter((one) => !isCompared || this.#isRemote(one));
+    const holders = partners.filter((one) => !isCompared || this.#isRemote(one));
     this.#catchUp.mayLackRemote(since, holders);
+  }
+
+  /** Returns true if a member is not a replica of any range yet. */
+  #isJoining(member: Member): boolean {
+    const isIn = (replicas: readonly Member[]) => replicas.includes(member);
+    return !this.#parts.ring.sets.some(({ local, remote }) => isIn(local) || remote.some(isIn));
   }
 
   /** Records that a peer is a Dynomite node, from which nothing can be copied. */

@@ -61,6 +61,8 @@ interface Running {
   readonly isOfRemoteWrites?: boolean;
   /** True if the other replicas wait for this copy to end. */
   readonly usesTurn?: boolean;
+  /** True if `owed` is only for the writes of joining members. */
+  readonly isOfJoiners?: boolean;
 }
 
 /** How the writes that a partner holds are fetched. */
@@ -110,6 +112,8 @@ export class CatchUp {
   readonly #owed = new Map<number, StampRange>();
   /** The partners whose entry in #owed may include writes that were made in this datacenter. */
   readonly #owedLocalWrites = new Set<number>();
+  /** The partners whose entry in #owed is only for the writes of joining members. */
+  readonly #owedOfJoiners = new Set<number>();
   /** The writes that may be missing from each disconnected peer, whether or not it is a replica. */
   readonly #losses = new Map<number, Missed>();
   /** The first state that each peer reported while it had its data, or else its latest state. */
@@ -144,6 +148,8 @@ export class CatchUp {
   /** Switches to the replica sets of a new topology. A fenced node restarts its copies. */
   setSets(sets: readonly ReplicaSet[]): void {
     this.#share(sets);
+    // A change of the topology interrupts comparisons, which will work again afterwards.
+    this.#uncompared.clear();
     if (!this.#fenced) return;
     this.#copied.clear();
     for (const link of this.#running.keys()) this.#running.set(link, { owed: SOME, losses: [] });
@@ -371,6 +377,14 @@ export class CatchUp {
     for (const { index } of holders) this.#owe(index, { since, until: LATEST_STAMP }, true);
   }
 
+  /**
+   * Records that `holders` in other datacenters may have writes of a joining member, from `since` on,
+   * that are missing. They are fetched when the ranges have moved and can be compared again.
+   */
+  mayLackOfJoiner(since: bigint, holders: readonly Member[]): void {
+    for (const { index } of holders) this.#owe(index, { since, until: LATEST_STAMP }, true, true);
+  }
+
   /** Returns the copies to start now. Each must be ended with copied() or failed(). */
   begin(): Copy[] {
     const copies: Copy[] = [];
@@ -410,7 +424,8 @@ export class CatchUp {
     const owed = this.#wantedOf(from);
     const losses = this.#lossesOf(index);
     const isOfRemoteWrites = !this.#lacksLocalWrites(index);
-    this.#running.set(index, { owed, losses, isOfRemoteWrites, usesTurn });
+    const isOfJoiners = this.#owedOfJoiners.delete(index) && !this.#fenced;
+    this.#running.set(index, { owed, losses, isOfRemoteWrites, usesTurn, isOfJoiners });
     this.#owed.delete(index);
     this.#owedLocalWrites.delete(index);
     this.#uncompared.delete(index);
@@ -425,8 +440,10 @@ export class CatchUp {
     const best = isMoving || this.#uncompared.has(from.index) ? "copyInTurn" : "compareInTurn";
     if (!this.#fenced) {
       // This node has its ranges, or receives them with the move. A full copy would repeat them.
-      const isRepeated = isMoving && this.#owed.get(from.index)?.since === 0n;
-      return isFencedThere || isRepeated ? "later" : best;
+      const isRepeated = this.#owed.get(from.index)?.since === 0n;
+      const isOfJoiners =
+        this.#owedOfJoiners.has(from.index) && this.#lossesOf(from.index).length === 0;
+      return isFencedThere || (isMoving && (isRepeated || isOfJoiners)) ? "later" : best;
     }
     const shared = this.#sets.filter(({ remote }) => remote.flat().includes(from));
     // The fence depends on another datacenter only if most replicas in this one have no data.
@@ -454,9 +471,9 @@ export class CatchUp {
 
   /** Records a failed copy, which is retried when the peer is reachable. */
   failed(link: number): void {
-    const { owed, isOfRemoteWrites } = this.#running.get(link) ?? {};
+    const { owed, isOfRemoteWrites, isOfJoiners } = this.#running.get(link) ?? {};
     this.#running.delete(link);
-    if (owed !== undefined) this.#owe(link, owed, isOfRemoteWrites);
+    if (owed !== undefined) this.#owe(link, owed, isOfRemoteWrites, isOfJoiners);
   }
 
   /** Records a failed comparison. If the partner is still connected, a copy replaces it. */
@@ -486,7 +503,9 @@ export class CatchUp {
     return { since, until: LATEST_STAMP, by: isAlone ? link : undefined };
   }
 
-  #owe(link: number, range: StampRange, isOfRemoteWrites = false): void {
+  #owe(link: number, range: StampRange, isOfRemoteWrites = false, isOfJoiners = false): void {
+    if (!isOfJoiners) this.#owedOfJoiners.delete(link);
+    else if (!this.#owed.has(link)) this.#owedOfJoiners.add(link);
     if (!isOfRemoteWrites) this.#owedLocalWrites.add(link);
     this.#owed.set(link, spanOf(this.#owed.get(link), range)!);
   }

@@ -14,6 +14,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import { decodeWrite, FRAME } from "../../link/frame.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import type { Applied } from "../../store/replication/apply.ts";
+import type { Peers } from "../peers/peers.ts";
 import { takersOf } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
@@ -47,6 +48,7 @@ export interface RecordPages {
 export interface CopiesParts {
   readonly ring: RingPort;
   readonly runtime: Pick<Runtime, "after">;
+  readonly peers: Peers;
   readonly windowOf: WindowOf;
   readonly pages: RecordPages;
   readonly catchUp: CatchUp;
@@ -63,6 +65,8 @@ export interface CopiesParts {
 
 /** The rate for which pages are requested in advance. One member cannot apply them faster. */
 const BYTES_PER_SECOND = 1024 ** 3;
+/** The send queue above which large records wait. It is half of the smallest `maxLinkQueueBytes`. */
+const QUEUE_BYTES = 512 * 1024;
 
 export class Copies {
   readonly #parts: CopiesParts;
@@ -73,7 +77,11 @@ export class Copies {
 
   constructor(parts: CopiesParts) {
     this.#parts = parts;
-    const streams = new PageStreams(parts.runtime, (...request) => this.#serve(...request));
+    const streams = new PageStreams(
+      parts.runtime,
+      (...request) => this.#serve(...request),
+      (link) => (parts.peers.of(link)?.session?.bufferedBytes ?? 0) > QUEUE_BYTES,
+    );
     parts.ring.onRequest(REQUEST_KIND.copy, ({ link, body }) => streams.answer(link, body));
   }
 
@@ -109,7 +117,8 @@ export class Copies {
   }
 
   async #copy({ from, since, until, by }: Copy): Promise<void> {
-    const { ring, pages, timeoutMs, windowOf } = this.#parts;
+    const { ring, peers, pages, timeoutMs, windowOf } = this.#parts;
+    const session = peers.of(from.index)?.session;
     const isLocal = from.datacenter === ring.topology.self.datacenter;
     const body = new Uint8Array(PAGE_FORMAT.request);
     const data = new DataView(body.buffer);
@@ -118,7 +127,11 @@ export class Copies {
     data.setUint16(2, by === undefined ? 0 : by + 1, true);
     await fetchPages(windowOf(from.index), {
       first: body,
-      request: (request) => ring.request(from, REQUEST_KIND.copy, request, timeoutMs),
+      request: (request) =>
+        // While a request waits for the window, its source may restart without data.
+        peers.of(from.index)?.session === session
+          ? ring.request(from, REQUEST_KIND.copy, request, timeoutMs)
+          : Promise.reject(new RingletError("LINK_LOST", "the link broke during a range copy")),
       bytesPerSecond: () => BYTES_PER_SECOND,
       apply: async (page) => {
         this.#requireRunning();

@@ -27,6 +27,13 @@ const STREAM = 0xff;
 const HEADER_BYTES = 12;
 /** The number of streams stored for one member. Older ones were abandoned after an error. */
 const MAX_STREAMS = 8;
+/**
+ * After a page that exceeds its limit by this much, a stream waits for the send queue. The requests
+ * in flight expected small pages, so their answers could overflow the queue.
+ */
+const LARGE_EXCESS_BYTES = 64 * 1024;
+/** The interval at which a waiting stream checks the send queue, in ms. */
+const QUEUE_CHECK_MS = 5;
 
 /** Fetches and applies all pages of a copy. Rejects with RingletError. */
 export async function fetchPages(link: PageWindow, copy: PageFetch): Promise<void> {
@@ -107,12 +114,15 @@ type Serve = (
 export class PageStreams {
   readonly #runtime: Pick<Runtime, "after">;
   readonly #serve: Serve;
+  readonly #hasQueue: (link: number) => boolean;
   /** The plain request for the next page, by link and stream. Undefined once the stream has ended. */
   readonly #next = new Map<number, Map<number, Promise<Uint8Array | undefined>>>();
 
-  constructor(runtime: Pick<Runtime, "after">, serve: Serve) {
+  /** `hasQueue` returns true while much data is waiting to be sent to a member. */
+  constructor(runtime: Pick<Runtime, "after">, serve: Serve, hasQueue: (link: number) => boolean) {
     this.#runtime = runtime;
     this.#serve = serve;
+    this.#hasQueue = hasQueue;
   }
 
   /** Answers a request of a stream, or a plain request. */
@@ -130,7 +140,11 @@ export class PageStreams {
     streams.set(
       stream,
       served.then(
-        ({ next }) => next,
+        async ({ page, next }) => {
+          if (next !== undefined && page.length > maxBytes + LARGE_EXCESS_BYTES)
+            await this.#drained(link);
+          return next;
+        },
         () => undefined,
       ),
     );
@@ -146,8 +160,18 @@ export class PageStreams {
     const request = await awaited;
     if (request === undefined) throw new RingletError("CLOSED", "the range copy has ended");
     // Requests arrive in bursts, so let clients run between their pages.
-    await new Promise<void>((resolve) => this.#runtime.after(0, resolve));
+    await this.#pause(0);
     const page = await this.#serve(link, request, maxBytes);
     return { page, next: isLastPage(page) ? undefined : requestAfter(request, page) };
+  }
+
+  async #drained(link: number): Promise<void> {
+    // The page has not been queued yet.
+    await this.#pause(0);
+    while (this.#hasQueue(link)) await this.#pause(QUEUE_CHECK_MS);
+  }
+
+  #pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#runtime.after(ms, resolve));
   }
 }

@@ -15,6 +15,8 @@ export interface PageWindowParts {
   pingMs(): number | undefined;
   /** Returns the size of a page on a link that is wide enough. */
   maxPageBytes(): number;
+  /** Returns the size of the send queue at which a link is closed. */
+  maxQueueBytes(): number;
 }
 
 const KIB = 1024;
@@ -22,6 +24,8 @@ const KIB = 1024;
 const FIRST_BYTES = 64 * KIB;
 const MIN_BYTES = 4 * KIB;
 const MAX_BYTES = 24 * KIB * KIB;
+/** The largest share of the send queue. The windows of both members can fill the same queue. */
+const QUEUE_SHARE = 3 / 8;
 /** A window holds at least this many pages, unless they would be smaller than MIN_PAGE_BYTES. */
 const MIN_PAGES = 8;
 export const MIN_PAGE_BYTES = 4 * KIB;
@@ -174,6 +178,7 @@ export class PageWindow {
     // The first pages leave in bursts, so their delay shows how much more the link can carry.
     const initial = toleratedMs / this.#longestQueueMs;
     const growth = Math.min(MAX_GROWTH, Math.max(steady, initial));
-    this.#bytes = Math.min(MAX_BYTES, Math.max(this.#bytes, growth * carried));
+    const most = Math.min(MAX_BYTES, QUEUE_SHARE * this.#parts.maxQueueBytes());
+    this.#bytes = Math.min(most, Math.max(this.#bytes, growth * carried));
   }
 }

@@ -1,3 +1,4 @@
+import type { Settings } from "../../base/settings/settings.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Member } from "../placement/topology.ts";
 import { PageWindow, type PageWindowParts } from "./page-window.ts";
@@ -10,7 +11,7 @@ export function pageWindows(
   runtime: PageWindowParts["runtime"],
   peers: Peers,
   self: Member,
-  maxPageBytes: () => number,
+  settings: Settings,
 ): WindowOf {
   const windows = new Map<number, PageWindow>();
   return (link) => {
@@ -18,7 +19,8 @@ export function pageWindows(
     if (found === undefined) {
       found = new PageWindow({
         runtime,
-        maxPageBytes,
+        maxPageBytes: () => settings.get("copyPageBytes"),
+        maxQueueBytes: () => settings.get("maxLinkQueueBytes"),
         isLocal: peers.of(link)?.member.datacenter === self.datacenter,
         pingMs: () => peers.of(link)?.session?.rttMs,
       });

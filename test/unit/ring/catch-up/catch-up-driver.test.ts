@@ -6,6 +6,7 @@
 import { expect, test } from "vitest";
 import { SILENT } from "../../../../src/base/logger.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
+import type { LinkSession } from "../../../../src/link/link.ts";
 import { CatchingUp } from "../../../../src/ring/catch-up/catch-up-driver.ts";
 import type { HintsSince, NodeState } from "../../../../src/ring/peers/node-state.ts";
 import { Peers } from "../../../../src/ring/peers/peers.ts";
@@ -79,6 +80,8 @@ function open() {
     return copied.splice(0);
   };
   return {
+    ring,
+    peer,
     copies,
     say,
     /** A session opens with a hello that was written then. */
@@ -128,4 +131,18 @@ test("if a peer is lost again before reporting its hints, everything since the f
   opened(950);
   say(950, kept(901));
   expect(await copies()).toEqual([[at(100) - SLACK, LATEST_STAMP]]);
+});
+
+test("a copy starts again in a new session, because its source may have lost its data", async () => {
+  const { ring, peer, opened, copies } = open();
+  const cursors: number[] = [];
+  ring.request = async (_member, _kind, body) => {
+    const isFirst = cursors.push(body[4]!) === 1;
+    if (isFirst) peer.session = {} as LinkSession;
+    return Uint8Array.of(isFirst ? 0 : DATABASES, 0, 0, 0, 7, 0, 0, 0);
+  };
+  opened(50);
+  await copies();
+  await copies();
+  expect(cursors).toEqual([0, 0]);
 });

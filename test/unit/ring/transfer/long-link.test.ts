@@ -6,13 +6,13 @@ import { QUORUM, SIX, SimulatedRing, THREE } from "../simulated-ring.ts";
 
 const VALUE = "x".repeat(4000);
 
-/** Connects dc1 to the hosts `far`, and returns the direction that leaves dc1. */
+/** Connects dc1 to the hosts `far`, and returns both directions. `out` leaves dc1. */
 function connect(
   ring: SimulatedRing,
   far: readonly NodePlace[],
   delayMs: number,
   bytesPerSecond: number,
-): SharedLink {
+): Record<"out" | "back", SharedLink> {
   ring.path = { ...ring.path, windowBytes: bytesPerSecond };
   const [out, back] = [0, 1].map(() => Object.assign(new SharedLink(), { bytesPerSecond }));
   for (const near of ring.nodes.filter(({ place }) => place.datacenter === "dc1")) {
@@ -23,7 +23,7 @@ function connect(
       ring.network.delay(host, near.host, delayMs);
     }
   }
-  return out!;
+  return { out: out!, back: back! };
 }
 
 async function write(ring: SimulatedRing, count: number, prefix = "k"): Promise<void> {
@@ -37,6 +37,26 @@ async function write(ring: SimulatedRing, count: number, prefix = "k"): Promise<
 const keysOn = (nodes: readonly SimNode[]) =>
   nodes.reduce((sum, { served }) => sum + (served?.node.store.databases[0]?.size ?? 0), 0);
 
+const farPlaces = (racks: readonly string[]) =>
+  racks.map((rack, i) => ({
+    host: `10.1.0.${i + 1}`,
+    datacenter: "dc2",
+    rack,
+    tokens: "",
+  }));
+
+/** Starts one change that adds members. */
+async function add(ring: SimulatedRing, far: readonly NodePlace[]): Promise<SimNode[]> {
+  const adds = far.map(({ host, datacenter, rack }) => ({
+    address: { host, port: PEER_PORT },
+    datacenter,
+    rack,
+  }));
+  void ring.nodes[0]!.served!.node.ring!.keeper.memberRequests.change({ adds, removes: [] });
+  await ring.until(() => ring.cluster.document?.change !== undefined);
+  return far.map((place) => ring.cluster.join(place));
+}
+
 /** Adds a datacenter to a ring with `keys` keys. Returns the traffic, and the time of the copy. */
 async function fill(
   shape: readonly NodePlace[],
@@ -47,21 +67,9 @@ async function fill(
   const ring = await SimulatedRing.start(shape, QUORUM);
   await write(ring, keys);
   await ring.settle(20_000);
-  const far = racks.map((rack, i) => ({
-    host: `10.1.0.${i + 1}`,
-    datacenter: "dc2",
-    rack,
-    tokens: "",
-  }));
-  const link = connect(ring, far, delayMs, 5e6);
-  const adds = far.map(({ host, datacenter, rack }) => ({
-    address: { host, port: PEER_PORT },
-    datacenter,
-    rack,
-  }));
-  void ring.nodes[0]!.served!.node.ring!.keeper.memberRequests.change({ adds, removes: [] });
-  await ring.until(() => ring.cluster.document?.change !== undefined);
-  const added = far.map((place) => ring.cluster.join(place));
+  const far = farPlaces(racks);
+  const link = connect(ring, far, delayMs, 5e6).out;
+  const added = await add(ring, far);
   await ring.until(() => ring.cluster.document?.change?.step === "copying");
   const began = ring.world.nowMs;
   await ring.until(() => ring.cluster.document?.change?.step !== "copying");
@@ -81,6 +89,51 @@ test("a new datacenter fills at nearly the rate without delay", async () => {
 test("the data crosses the link once for a new datacenter with several racks and members", async () => {
   const { crossings } = await fill(SIX, ["b", "a", "a", "a", "c"], 2000, 60);
   expect(crossings).toBeLessThan(1.3);
+});
+
+test("recent data crosses the link once if members join one after another", async () => {
+  const ring = await SimulatedRing.start(THREE, QUORUM);
+  await write(ring, 500);
+  const far = farPlaces(["a", "b", "c"]);
+  const { out, back } = connect(ring, far, 60, 5e6);
+  for (const place of far) {
+    await add(ring, [place]);
+    await ring.until(() => ring.cluster.document?.change === undefined);
+  }
+  await ring.whole();
+  expect(keysOn(ring.nodes)).toBe(6 * 500);
+  expect((out.bytes + back.bytes) / (500 * VALUE.length)).toBeLessThan(1.6);
+});
+
+test("a copy of large values stays within a small send queue", async () => {
+  const ring = await SimulatedRing.start(THREE, { ...QUORUM, maxLinkQueueBytes: 2 ** 20 });
+  const client = await ring.connect(ring.nodes[0]!);
+  for (let i = 0; i < 40; i++) {
+    expect(await client.run(`SET k${i} ${"x".repeat(300_000)}`)).toBe("OK");
+    await ring.settle();
+  }
+  const far = farPlaces(["a"]);
+  connect(ring, far, 60, 5e6);
+  ring.path = { ...ring.path, windowBytes: 2 ** 18 };
+  const added = await add(ring, far);
+  await ring.until(() => ring.cluster.document?.change === undefined);
+  expect(keysOn(added)).toBe(40);
+  expect(JSON.stringify(ring.cluster.log)).not.toContain("overflow");
+});
+
+test("hints on a wide link stay within a small send queue", async () => {
+  const shape = places({ dc1: 1, dc2: 1 });
+  const ring = await SimulatedRing.start(shape, { maxLinkQueueBytes: 2 ** 20 });
+  const far = ring.nodes.slice(1);
+  connect(ring, shape.slice(1), 150, 5e8);
+  ring.path = { ...ring.path, windowBytes: 2 ** 21 };
+  ring.partition("block", ...far);
+  await ring.settle(12_000);
+  await write(ring, 3000);
+  ring.partition("unblock", ...far);
+  await ring.until(() => keysOn(far) > 0);
+  await ring.until(() => keysOn(far) === 3000 || !ring.cluster.isWhole);
+  expect(keysOn(far)).toBe(3000);
 });
 
 test.each([

@@ -32,6 +32,7 @@ function open(roundTripMs: number, bytesPerSecond: number) {
       isLocal: false,
       pingMs: () => Math.min(...pings.slice(-8)),
       maxPageBytes: () => 256 * 1024,
+      maxQueueBytes: () => 2 ** 26,
     });
   /** Starts an endless transfer of one more member. */
   const start = (limit = 1e9) =>
@@ -100,7 +101,7 @@ test.each([
   const { world, runtime, carry, newWindow } = open(100, 1e9);
   const serve = (_: number, body: Uint8Array) =>
     Uint8Array.of(body[4] === 19 ? 16 : 0, 0, 0, 0, body[4]! + 1, 0, 0, 0);
-  let streams = new PageStreams(runtime, serve);
+  let streams = new PageStreams(runtime, serve, () => false);
   let requests = 0;
   const applied: number[] = [];
   const outcome = fetchPages(newWindow(), {
@@ -111,7 +112,8 @@ test.each([
       await carry(body.length);
       if (body[0]! < 16) return serve(1, body);
       if (source === "has no streams") throw new RingletError("BAD_REQUEST", "malformed");
-      if (source === "restarts" && requests++ === 5) streams = new PageStreams(runtime, serve);
+      if (source === "restarts" && requests++ === 5)
+        streams = new PageStreams(runtime, serve, () => false);
       return streams.answer(1, body);
     },
   }).catch((error: RingletError) => error.code);
