@@ -17,10 +17,7 @@ import { DECIMAL, isAmount, SKETCH } from "./amounts";
 /** The kinds of base. Of two bases with the same stamp, the higher kind wins. */
 export const BASE_UNKNOWN: u8 = 0;
 export const BASE_NUMBER: u8 = 1;
-/**
- * The base is not a number. It remains the value, as increments would have failed on it. A string with
- * a tag has this kind too, and `baseHigh` is the tag.
- */
+/** The base is not a number. It remains the value, as increments would have failed on it. */
 export const BASE_OTHER: u8 = 2;
 export const BASE_DELETED: u8 = 3;
 
@@ -79,36 +76,12 @@ export function formOf(block: u32, length: u32): u32 {
   return length == 0 ? 0 : <u32>load<u8>(block) & ~HAS_HEADER;
 }
 
-const OMITTED_HEADER: usize = memory.data(HEADER_BYTES, 8);
-
-/** Returns the header of a block. Only the fields within HEADER_BYTES are valid. */
-export function headerOf(block: u32): Counter {
-  return changetype<Counter>(load<u8>(block) & HAS_HEADER ? block + PREFIX_BYTES : <u32>OMITTED_HEADER);
-}
-
-export function shareCount(block: u32): u32 {
-  return load<u16>(block, 1);
-}
-
-export function sharesOf(block: u32): u32 {
-  return block + PREFIX_BYTES + (load<u8>(block) & HAS_HEADER ? HEADER_BYTES : 0);
-}
-
-/**
- * Marks a base as unknown if only the value could restore it, because the value has expired. Without
- * shares, that includes numbers, whose amount does not distinguish "007" from "7".
- */
-export function forgetBase(counter: Counter, shares: u32): void {
-  if (counter.baseKind != BASE_OTHER && (counter.baseKind != BASE_NUMBER || shares != 0)) return;
-  counter.baseKind = BASE_UNKNOWN;
-  counter.baseHigh = counter.baseLow = 0;
-}
-
 /** Reads the header and the location of the shares into a counter whose fields are zero. */
 export function unpack(counter: Counter, block: u32): void {
-  if (load<u8>(block) & HAS_HEADER) memory.copy(changetype<u32>(counter), block + PREFIX_BYTES, HEADER_BYTES);
-  counter.count = shareCount(block);
-  counter.shares = sharesOf(block);
+  const header: u32 = load<u8>(block) & HAS_HEADER ? HEADER_BYTES : 0;
+  if (header != 0) memory.copy(changetype<u32>(counter), block + PREFIX_BYTES, HEADER_BYTES);
+  counter.count = load<u16>(block, 1);
+  counter.shares = block + PREFIX_BYTES + header;
   counter.laterSketches = counter.shares + counter.count * SHARE_BYTES;
 }
 

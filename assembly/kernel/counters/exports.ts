@@ -2,4 +2,3 @@
 
 export { writeCounterField } from "../types/counter-elements";
 export { writeCounterString, writesShares } from "../table/counter-strings";
-export { counterTag } from "./record";

@@ -2,15 +2,15 @@
 //
 // A plain write that is newer than everything in a counter replaces it like any other record. An
 // older string becomes the counter's base. An older tombstone, collection or counter of the other
-// form counts as a deletion at its last write. A later change of its expiry applies to the result.
+// form counts as a deletion at its newest stamp.
 
 import { noteChange } from "../clock";
-import { DECIMAL } from "../counters/amounts";
 import { Counter, formOf } from "../counters/block";
 import {
   hasValue,
   held,
   loadDeleted,
+  loadValue,
   mergeCounters,
   oldestNews,
   other,
@@ -18,18 +18,15 @@ import {
   resultBlock,
   resultBlockLength,
 } from "../counters/combine";
-import { LastWrite } from "../counters/last-write";
 import {
   COUNTER_STATE_BYTES,
   counterBlock,
   counterLength,
   counterValue,
   isCounterFrame,
-  isCounterRecord,
   putCounterState,
-  recordBlock,
 } from "../counters/record";
-import { MERGE_CHANGED, MERGE_EQUAL, MERGE_NO_MEMORY } from "../records/merge-results";
+import { MERGE_CHANGED, MERGE_NO_MEMORY } from "../records/merge-results";
 import {
   recordDatabase,
   recordHash,
@@ -47,15 +44,13 @@ import {
   frameExpiryAndNode,
   frameFlags,
   frameKeyLength,
-  frameNode,
   frameStamp,
   frameValue,
   frameValueLength,
   isNewer,
   KEY_HEADER_BYTES,
 } from "../ring/links/frames";
-import { separatesExpiry } from "../ring-format";
-import { beginString, formOfRecord, loadCounter, loadLaterExpiry, loadRecord, loadString, storeResult } from "../table/counter-strings";
+import { beginString, formOfRecord, loadCounter, loadRecord, storeResult } from "../table/counter-strings";
 import { noteDeath, noteMerged } from "../table/graves";
 import { slotRecord, tableFind } from "../table/table";
 
@@ -63,22 +58,7 @@ import { slotRecord, tableFind } from "../table/table";
 function loadWrite(counter: Counter, value: u32, length: u32, stamp: u64, expiryAndNode: u64, flags: u32): void {
   loadDeleted(counter, stamp, <u32>expiryAndNode & 0xffff, expiryAndNode >> 16);
   if (flags & FRAME_OBJECT) loadCounter(counter, counterValue(value), counterLength(value), counterBlock(value));
-  else if (!(flags & FRAME_TOMBSTONE)) loadString(counter, value, length - (flags & FRAME_TAGGED ? TAG_BYTES : 0), (flags & FRAME_TAGGED) != 0);
-}
-
-const ofFirst = changetype<LastWrite>(memory.data(offsetof<LastWrite>(), 8));
-const ofSecond = changetype<LastWrite>(memory.data(offsetof<LastWrite>(), 8));
-
-/** Returns the form in which two counters merge, given the block and the newest stamp of each. */
-function commonForm(first: u32, firstStamp: u64, firstNode: u32, second: u32, secondStamp: u64, secondNode: u32): u32 {
-  const firstForm = formOf(first, 1);
-  const secondForm = formOf(second, 1);
-  if (firstForm == secondForm || !separatesExpiry) return isNewer(secondStamp, secondNode, firstStamp, firstNode) ? secondForm : firstForm;
-  // A counter without increments fits either form.
-  const isFirstPlain = ofFirst.readCounter(first, firstStamp, firstNode, 0).isBaseOf(first);
-  const isSecondPlain = ofSecond.readCounter(second, secondStamp, secondNode, 0).isBaseOf(second);
-  if (isFirstPlain && isSecondPlain) return DECIMAL;
-  return isFirstPlain || (!isSecondPlain && ofFirst.precedes(ofSecond)) ? secondForm : firstForm;
+  else if (!(flags & FRAME_TOMBSTONE)) loadValue(counter, value, length - (flags & FRAME_TAGGED ? TAG_BYTES : 0));
 }
 
 /**
@@ -98,35 +78,16 @@ export function mergeCounterString(
 ): i32 {
   const slot = tableFind(database, hash, key, keyLength);
   const record = slot == 0 ? 0 : slotRecord(slot);
-  let form = flags & FRAME_OBJECT ? formOf(counterBlock(value), 1) : formOfRecord(record);
-  if (flags & FRAME_OBJECT && record != 0 && isCounterRecord(record)) {
-    form = commonForm(recordBlock(record), recordStamp(record), recordNode(record), counterBlock(value), stamp, <u32>expiryAndNode & 0xffff);
-  }
-  beginString(database, form);
+  const isNewest = record == 0 || isNewer(stamp, <u32>expiryAndNode & 0xffff, recordStamp(record), recordNode(record));
+  beginString(database, isNewest ? formOf(counterBlock(value), 1) : formOfRecord(record));
   if (record != 0) loadRecord(record);
   loadWrite(other, value, length, stamp, expiryAndNode, flags);
-  return storeMerged(database, slot, hash, key, keyLength);
-}
-
-/** Merges `held` and `other`, and stores the result. */
-function storeMerged(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32): i32 {
   const outcome = mergeCounters() ? storeResult(database, slot, hash, key, keyLength) : MERGE_NO_MEMORY;
   if (outcome != MERGE_CHANGED) return outcome;
   noteChange();
   noteMerged(key, keyLength, oldestNews);
-  if (!hasValue(result)) noteDeath(key, keyLength, other.stamp);
+  if (!hasValue(result)) noteDeath(key, keyLength, stamp);
   return outcome;
-}
-
-/** Merges the last write of a collection that a string has replaced, as a deletion, and its later expiry. */
-export function mergeReplacedIntoString(database: u32, slot: u32, key: u32, keyLength: u32, last: LastWrite): i32 {
-  const record = slotRecord(slot);
-  beginString(database, isCounterRecord(record) ? formOfRecord(record) : DECIMAL);
-  loadRecord(record);
-  loadDeleted(other, last.stamp, last.node, 0);
-  loadLaterExpiry(other, last);
-  if (!isCounterRecord(record) && !isNewer(other.stamp, other.node, held.stamp, held.node)) return MERGE_EQUAL;
-  return storeMerged(database, slot, recordHash(record), key, keyLength);
 }
 
 /** Merges an older deletion into a counter, and drops what the floor of its database covers. */
@@ -145,9 +106,7 @@ function loadFrame(counter: Counter, frame: u32): void {
  * result. Returns the length of the frame that putMergedFrame() writes, or 0 if there is no memory.
  */
 export function mergeCounterFrames(newer: u32, older: u32): u32 {
-  const block = counterBlock(frameValue(newer));
-  const olderBlock = isCounterFrame(older) ? counterBlock(frameValue(older)) : block;
-  beginString(frameDatabase(newer), commonForm(block, frameStamp(newer), frameNode(newer), olderBlock, frameStamp(older), frameNode(older)));
+  beginString(frameDatabase(newer), formOf(counterBlock(frameValue(newer)), 1));
   loadFrame(held, newer);
   loadFrame(other, older);
   return mergeCounters() ? KEY_HEADER_BYTES + frameKeyLength(newer) + COUNTER_STATE_BYTES + result.length + resultBlockLength : 0;

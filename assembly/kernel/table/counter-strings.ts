@@ -1,8 +1,8 @@
 // Counter strings in the table (counters/record.ts): loading and storing them, increments, and expiry.
 
-import { expiredUpTo, lastStamp, mintStamp } from "../clock";
+import { expiredUpTo, mintStamp } from "../clock";
 import { DECIMAL, SKETCH } from "../counters/amounts";
-import { BASE_NUMBER, BASE_OTHER, Counter, formOf, headerOf, shareCount } from "../counters/block";
+import { Counter, formOf } from "../counters/block";
 import {
   beginCounter,
   expireCounter,
@@ -16,7 +16,6 @@ import {
   resultBlock,
   resultBlockLength,
 } from "../counters/combine";
-import { LastWrite } from "../counters/last-write";
 import { COUNTER_TAIL_BYTES, isCounterRecord, recordBlock } from "../counters/record";
 import { copyCalled } from "../memory/bytes";
 import { floorNode, floorStamp } from "../records/floors";
@@ -45,7 +44,7 @@ import {
   recordValueLength,
 } from "../records/record";
 import { DIGEST_AT, stateOf } from "../records/state";
-import { hasAllTypes, separatesExpiry } from "../ring-format";
+import { hasAllTypes } from "../ring-format";
 import { countGone, recordDigestWith, recordWord } from "./digests";
 import { GONE, listingChanges } from "./listing";
 import { LISTS, observers } from "./observers";
@@ -73,40 +72,10 @@ export function formOfRecord(record: u32): u32 {
   return formOf(recordBlock(record), 1);
 }
 
-/** Loads a counter of either form, after loadDeleted() has loaded its stamp and its expiry. */
+/** Loads a counter, or a deletion if the counter has the other form. */
 export function loadCounter(counter: Counter, value: u32, length: u32, block: u32): void {
   if (formOf(block, 1) == form) loadBlock(counter, value, length, block);
-  else if (separatesExpiry) loadOtherForm(counter, value, length, block);
   else loadDeleted(counter, counter.stamp, counter.node, 0);
-}
-
-const ofOtherForm = changetype<LastWrite>(memory.data(offsetof<LastWrite>(), 8));
-
-/** Loads a counter of the other form: as a plain value if it has no increments, or else as a deletion. */
-function loadOtherForm(counter: Counter, value: u32, length: u32, block: u32): void {
-  const last = ofOtherForm.readCounter(block, counter.stamp, counter.node, counter.expiry);
-  const baseKind = headerOf(block).baseKind;
-  const isPlain = last.isBaseOf(block) && (shareCount(block) != 0 || baseKind == BASE_NUMBER || baseKind == BASE_OTHER);
-  loadDeleted(counter, last.stamp, last.node, 0);
-  if (isPlain) loadValue(counter, value, length);
-  loadLaterExpiry(counter, last);
-}
-
-/** Adds an expiry to the write that has been loaded, if the expiry was changed after that write. */
-export function loadLaterExpiry(counter: Counter, last: LastWrite): void {
-  if (!last.hasLaterExpiry()) return;
-  counter.stamp = counter.expiryStamp = last.expiryStamp;
-  counter.node = counter.expiryNode = <u16>last.expiryNode;
-  counter.expiry = last.expiry;
-}
-
-/** Like loadValue(), for a string that may be followed by a tag. */
-export function loadString(counter: Counter, value: u32, length: u32, isTagged: bool): void {
-  loadValue(counter, value, length);
-  if (!isTagged || !separatesExpiry || form == SKETCH) return;
-  counter.baseKind = BASE_OTHER;
-  counter.baseHigh = load<u32>(value + length);
-  counter.baseLow = 0;
 }
 
 /** Loads a record of any type into `held`. */
@@ -114,7 +83,7 @@ export function loadRecord(record: u32): void {
   const flags = recordFlags(record);
   loadDeleted(held, recordStamp(record), recordNode(record), flags & FLAG_OBJECT ? 0 : recordExpiry(record));
   if (isCounterRecord(record)) loadCounter(held, recordValue(record), recordValueLength(record), recordBlock(record));
-  else if (!(flags & (FLAG_OBJECT | FLAG_TOMBSTONE))) loadString(held, recordValue(record), recordValueLength(record), (flags & FLAG_TAGGED) != 0);
+  else if (!(flags & (FLAG_OBJECT | FLAG_TOMBSTONE))) loadValue(held, recordValue(record), recordValueLength(record));
 }
 
 /** Stores `result` in place of the record in a slot, which is 0 if the key has none. */
@@ -164,34 +133,26 @@ export function writeCounterString(database: u32, key: u32, keyLength: u32, valu
   return increment(value, length, mintStamp(), hasExpired) && storeResult(database, slot, hash, key, keyLength) != MERGE_NO_MEMORY;
 }
 
-/** The newest stamp when setSeparateExpiry() was enabled, or 0 if it is disabled. */
-let separateUpTo: u64 = 0;
+let isExpirySeparate: bool = false;
 
 /**
- * Sets whether a plain string or hash field whose expiry changes becomes a counter without shares. A
- * counter's value keeps its old stamp, so a concurrent write or deletion on another member still
- * replaces the value.
+ * Sets whether a plain string whose expiry changes becomes a counter without shares. A counter's
+ * value keeps its old stamp, so a concurrent SET or DEL on another member still replaces the value.
  */
 export function setSeparateExpiry(enabled: u32): void {
-  separateUpTo = enabled != 0 ? lastStamp : 0;
-}
-
-/**
- * Returns true if a value keeps its stamp when its expiry changes. A value that was written in the same
- * step, as by HSETEX, need not: no other member has seen it, and a plain value takes less memory.
- */
-export function keepsStamp(database: u32, stamp: u64): bool {
-  return stamp <= separateUpTo && writesShares(database);
+  isExpirySeparate = enabled != 0;
 }
 
 /** More than a string grows when it becomes a counter without shares. */
 const SEPARATE_EXPIRY_BYTES: u32 = 128;
 
-/** Returns true if a plain string gets its expiry from writeCounterExpiry(). */
+/**
+ * Returns true if a plain string gets its expiry from writeCounterExpiry(). A counter has no tag, and
+ * replicas at their memory limit would refuse it.
+ */
 export function getsSeparateExpiry(database: u32, record: u32): bool {
-  if (recordFlags(record) & FLAG_OBJECT || !keepsStamp(database, recordStamp(record))) return false;
-  // Members of 0.3.0 know no tag in a counter, and refuse a counter at their memory limit.
-  return separatesExpiry || !(recordFlags(record) & FLAG_TAGGED || isLimitedAt(SEPARATE_EXPIRY_BYTES));
+  if (!isExpirySeparate || isLimitedAt(SEPARATE_EXPIRY_BYTES)) return false;
+  return writesShares(database) && (recordFlags(record) & (FLAG_OBJECT | FLAG_TAGGED)) == 0;
 }
 
 /**

@@ -28,11 +28,10 @@ export class PartitionedCluster {
   static async start(
     places: readonly Place[],
     flags: readonly string[],
-    flagsOf: (index: number) => readonly string[] = () => [],
   ): Promise<PartitionedCluster> {
     const partitioned = new PartitionedCluster(places.map(({ rack }) => rack));
     const proxyOf = (member: number, port: number) => partitioned.#listen(member, port);
-    partitioned.#cluster = await startCluster({ places, flags, flagsOf, proxyOf });
+    partitioned.#cluster = await startCluster({ places, flags, proxyOf });
     await partitioned.heal();
     return partitioned;
   }

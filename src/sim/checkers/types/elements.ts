@@ -186,9 +186,9 @@ export class ElementHistory {
       case "HPEXPIRE":
       case "HPEXPIREAT":
       case "HPERSIST": {
-        // The final read reports a field's expiry in place of its value.
+        // A field's expiry is part of its value, so these commands write the field again.
         const value = { HPEXPIRE: null, HPEXPIREAT: `expires at ${time}`, HPERSIST: undefined };
-        this.#write(step, `hash/${step.command.at(-1)}`, value[name], { isFieldExpiry: true });
+        this.#write(step, `hash/${step.command.at(-1)}`, value[name]);
       }
     }
   }
