@@ -334,5 +334,5 @@ export class DialledConnection implements StreamHandler, DnodeSession {
 const lost = (why: string): RingletError =>
   new RingletError("LINK_LOST", `${why}; whether the request was run is unknown`);
 
-/** What a peer has sent so far. An opening comes from a slow peer that speaks version 2. */
+/** The input received from a peer so far. "opening" means a slow peer with protocol version 2. */
 export type Heard = "nothing" | "opening" | "data";

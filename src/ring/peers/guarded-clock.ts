@@ -38,7 +38,7 @@ export class GuardedClock {
     return this.#read() + this.#correctionMs;
   }
 
-  /** What now() adds to the wall clock to agree with the majority of the members, in ms. */
+  /** The offset that now() adds to the wall clock to agree with the majority of members, in ms. */
   get correctionMs(): number {
     return this.#correctionMs;
   }

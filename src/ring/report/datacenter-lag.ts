@@ -44,7 +44,7 @@ const TOO_SLOW_HOLD_MS = 15_000;
 /** After a cut, how long the members that have not reconnected yet still count, in ms. */
 const REUNION_MS = 10_000;
 
-/** What waits to be sent to a datacenter. */
+/** The data that is queued for a datacenter. */
 interface Backlog {
   readonly hintBytes: number;
   /** How long data takes through the slowest link. This includes buffers outside of the process. */
@@ -53,7 +53,7 @@ interface Backlog {
   readonly overflows: boolean;
 }
 
-/** What this node remembers about another datacenter. Times are in ms of Runtime.monotonic(). */
+/** The replication progress of another datacenter. Times are in ms of Runtime.monotonic(). */
 interface Track {
   /** All writes before this time had arrived, according to the previous sample. */
   syncedAt: number;
