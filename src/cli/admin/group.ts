@@ -1,13 +1,17 @@
 // Implements `ringlet group`, which shows or changes the voters and leader of a Raft group through
 // any member.
 
-import { RingletError } from "../../base/errors.ts";
 import type { Reply } from "../../client/plain-reply.ts";
 import { DEFAULT_GROUP, STRICT_GROUP } from "../../group/default-group.ts";
 import { GROUP_FLAGS } from "../arguments/flags.ts";
 import { type GivenFlags, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess } from "../connect/node-access.ts";
-import { askNode, replyText } from "../connect/node-session.ts";
+import {
+  LoginRefusedError,
+  type NodeSession,
+  replyText,
+  withSession,
+} from "../connect/node-session.ts";
 import { CannotManageError } from "../refusals.ts";
 
 export interface GroupOptions extends NodeAccess {
@@ -49,12 +53,17 @@ export function readGroup(action: string, given: GivenFlags): GroupOptions {
  */
 export async function group(options: GroupOptions, note: (text: string) => void): Promise<string> {
   const { action, member, acceptsLoss } = options;
-  const reply = await askGroup(options, [
-    action,
-    ...(member === undefined ? [] : [member]),
-    options.group ?? (await findGroup(options, note)),
-    ...(acceptsLoss ? [ACCEPTS_LOSS] : []),
-  ]);
+  const reply = await withSession(options, async (session) =>
+    askGroup(session, [
+      action,
+      ...(member === undefined ? [] : [member]),
+      options.group ?? (await findGroup(session, options, note)),
+      ...(acceptsLoss ? [ACCEPTS_LOSS] : []),
+    ]),
+  ).catch((error: unknown) => {
+    if (!(error instanceof LoginRefusedError)) throw error;
+    throw new CannotManageError(error.reply.message, { cause: error.reply });
+  });
   const lines = Array.isArray(reply) ? reply : [reply];
   return lines.map((line) => `${replyText(line)}\n`).join("");
 }
@@ -63,9 +72,13 @@ export async function group(options: GroupOptions, note: (text: string) => void)
  * Returns the group of a command without --group: the default group of collections if the node has
  * it, and otherwise the group of the strict databases.
  */
-async function findGroup(options: GroupOptions, note: (text: string) => void): Promise<string> {
-  const hasStrict = await hasGroup(options, STRICT_GROUP);
-  if (await hasGroup(options, DEFAULT_GROUP)) {
+async function findGroup(
+  session: NodeSession,
+  options: GroupOptions,
+  note: (text: string) => void,
+): Promise<string> {
+  const hasStrict = await hasGroup(session, STRICT_GROUP);
+  if (await hasGroup(session, DEFAULT_GROUP)) {
     if (hasStrict) {
       note(`this is the group "${DEFAULT_GROUP}". For the strict databases, add --group strict`);
     }
@@ -83,9 +96,9 @@ async function findGroup(options: GroupOptions, note: (text: string) => void): P
   );
 }
 
-async function hasGroup(access: NodeAccess, name: string): Promise<boolean> {
+async function hasGroup(session: NodeSession, name: string): Promise<boolean> {
   try {
-    await askGroup(access, ["status", name]);
+    await askGroup(session, ["status", name]);
     return true;
   } catch (error) {
     if (error instanceof CannotManageError && NO_SUCH_GROUP.test(error.message)) return false;
@@ -93,8 +106,5 @@ async function hasGroup(access: NodeAccess, name: string): Promise<boolean> {
   }
 }
 
-async function askGroup(access: NodeAccess, words: readonly string[]): Promise<Reply> {
-  const reply = await askNode(access, ["RINGLET", "GROUP", ...words]);
-  if (reply instanceof RingletError) throw new CannotManageError(reply.message, { cause: reply });
-  return reply;
-}
+const askGroup = (session: NodeSession, words: readonly string[]): Promise<Reply> =>
+  session.manage(["RINGLET", "GROUP", ...words]);

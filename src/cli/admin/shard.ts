@@ -1,11 +1,9 @@
 // Implements `ringlet shard`, which shows and splits the strict shards of a running cluster.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { RingletError } from "../../base/errors.ts";
 import type { DescribedShard, DescribedShards } from "../../group/status/described-shards.ts";
-import { askReport } from "../connect/ask.ts";
-import type { NodeAccess } from "../connect/node-access.ts";
-import { askNode } from "../connect/node-session.ts";
+import { reportOf } from "../connect/ask.ts";
+import { type NodeSession, withSession } from "../connect/node-session.ts";
 import { wrap } from "../output/wrap.ts";
 import { CannotAskError, CannotManageError } from "../refusals.ts";
 import { splitNote } from "../status/notes.ts";
@@ -22,15 +20,22 @@ const LEADER_MS = 30_000;
  * Runs the command, and passes its output to `write`. Rejects with CannotManageError or
  * CannotAskError.
  */
-export async function shard(options: ShardOptions, write: (text: string) => void): Promise<void> {
+export function shard(options: ShardOptions, write: (text: string) => void): Promise<void> {
+  return withSession(options, (session) => run(session, options, write));
+}
+
+async function run(
+  session: NodeSession,
+  options: ShardOptions,
+  write: (text: string) => void,
+): Promise<void> {
   const say = (text: string) => write(`${wrap(text)}\n`);
-  let shards = await shardsAt(options);
+  let shards = await shardsAt(session);
   if (options.action !== "status") {
     const before = shards.all.length;
     const words = options.action === "split" ? ["SPLIT", String(options.shard)] : ["CANCEL"];
-    const reply = await askNode(options, ["RINGLET", "SHARD", ...words]);
-    if (reply instanceof RingletError) throw new CannotManageError(reply.message, { cause: reply });
-    shards = await outcomeAt(options, before, say);
+    await session.manage(["RINGLET", "SHARD", ...words]);
+    shards = await outcomeAt(session, before, say);
     say(outcomeText(options, before, shards.all[before]));
   }
   const text = shardsText(shards, Date.now());
@@ -53,14 +58,14 @@ function outcomeText(options: ShardOptions, number: number, added?: DescribedSha
 
 /** Waits until the split has ended, and until the shard with the number `added` has a leader. */
 async function outcomeAt(
-  access: NodeAccess,
+  session: NodeSession,
   added: number,
   say: (text: string) => void,
 ): Promise<DescribedShards> {
   let said = { at: Number.NEGATIVE_INFINITY, text: "" };
   let endedAt: number | undefined;
   for (; ; await sleep(POLL_MS)) {
-    const shards = await shardsAt(access).catch((error: unknown) => {
+    const shards = await shardsAt(session).catch((error: unknown) => {
       if (!(error instanceof CannotAskError)) throw error;
       const advice = "The split continues without this command: see ringlet shard status";
       throw new CannotAskError(`${error.message}. ${advice}`, { cause: error });
@@ -78,8 +83,8 @@ async function outcomeAt(
   }
 }
 
-async function shardsAt(access: NodeAccess): Promise<DescribedShards> {
-  const report = await askReport({ access });
+async function shardsAt(session: NodeSession): Promise<DescribedShards> {
+  const report = await reportOf(session);
   if ("members" in report && report.shards !== undefined) return report.shards;
   throw new CannotManageError(
     "members" in report

@@ -8,7 +8,7 @@ import { isObject } from "../status/health.ts";
 import { askHttp } from "./ask-http.ts";
 import { addressOf, type NodeAccess, type TlsPaths } from "./node-access.ts";
 import type { NodeReport, ShardedReport, StandaloneReport } from "./node-report.ts";
-import { NodeSession, replyText } from "./node-session.ts";
+import { type NodeSession, replyText, withSession } from "./node-session.ts";
 
 /** The node to query. If both addresses are set, the HTTP address is tried first. */
 export interface AskOptions {
@@ -74,41 +74,40 @@ async function askShards(at: string, shards: readonly NodeAccess[]): Promise<Sha
   return { at, objects, whyNoRing: "it consists of sharded Durable Objects" };
 }
 
-async function askClientPort(access: NodeAccess, withGrowth: boolean): Promise<NodeReport> {
-  const session = await NodeSession.open(access);
+const askClientPort = (access: NodeAccess, withGrowth: boolean): Promise<NodeReport> =>
+  withSession(access, (session) => reportOf(session, withGrowth));
+
+/** Like askReport(), on an open connection. */
+export async function reportOf(session: NodeSession, withGrowth = false): Promise<NodeReport> {
   const { at } = session;
   const refusal = (reply: RingletError) =>
     new CannotAskError(`the node at ${at} says: ${reply.message}`, { cause: reply });
-  try {
-    const described = await session.ask(["RINGLET", "DESCRIBE"]);
-    if (!(described instanceof RingletError)) {
-      const ring: RingDescription = JSON.parse(replyText(described));
-      const growth = withGrowth ? await session.ask(["RINGLET", "GROWTH"]) : undefined;
-      const hasGrowth = growth !== undefined && !(growth instanceof RingletError);
-      return hasGrowth ? { ...ring, growth: JSON.parse(replyText(growth)) } : ring;
-    }
-    if (described.message.startsWith("ERR unknown command")) {
-      throw new CannotAskError(
-        `the server at ${at} is not a Ringlet node: give the address of one with --node <host:port>`,
-      );
-    }
-    if (!/^ERR (?:there is no ring|unknown subcommand)/i.test(described.message)) {
-      throw refusal(described);
-    }
-    const reply = await session.ask(["INFO"]);
-    if (reply instanceof RingletError) throw refusal(reply);
-    const lines = replyText(reply).matchAll(/^(\w+):(.*)$/gm);
-    const info = new Map(Array.from(lines, ([, name, value]) => [name!, value!]));
-    if (info.get("ring_enabled") === "1") {
-      throw new CannotAskError(
-        `the node at ${at} runs an older release, which describes its cluster only over HTTP: give its HTTP address (its --stats-listen) with --stats <host:port>, or ask a member that has been upgraded`,
-      );
-    }
-    const advice = isObject(info)
-      ? "Create members with memberObject()"
-      : "Start members with --peers";
-    return { at, info, whyNoRing: `it is a standalone node. ${advice}` };
-  } finally {
-    session.close();
+  const described = await session.ask(["RINGLET", "DESCRIBE"]);
+  if (!(described instanceof RingletError)) {
+    const ring: RingDescription = JSON.parse(replyText(described));
+    const growth = withGrowth ? await session.ask(["RINGLET", "GROWTH"]) : undefined;
+    const hasGrowth = growth !== undefined && !(growth instanceof RingletError);
+    return hasGrowth ? { ...ring, growth: JSON.parse(replyText(growth)) } : ring;
   }
+  if (described.message.startsWith("ERR unknown command")) {
+    throw new CannotAskError(
+      `the server at ${at} is not a Ringlet node: give the address of one with --node <host:port>`,
+    );
+  }
+  if (!/^ERR (?:there is no ring|unknown subcommand)/i.test(described.message)) {
+    throw refusal(described);
+  }
+  const reply = await session.ask(["INFO"]);
+  if (reply instanceof RingletError) throw refusal(reply);
+  const lines = replyText(reply).matchAll(/^(\w+):(.*)$/gm);
+  const info = new Map(Array.from(lines, ([, name, value]) => [name!, value!]));
+  if (info.get("ring_enabled") === "1") {
+    throw new CannotAskError(
+      `the node at ${at} runs an older release, which describes its cluster only over HTTP: give its HTTP address (its --stats-listen) with --stats <host:port>, or ask a member that has been upgraded`,
+    );
+  }
+  const advice = isObject(info)
+    ? "Create members with memberObject()"
+    : "Start members with --peers";
+  return { at, info, whyNoRing: `it is a standalone node. ${advice}` };
 }

@@ -12,7 +12,7 @@ import type { RespValue } from "../../codec/resp-value.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { SharedBuffers, TcpStream, timeoutError } from "../../runtime/node/net/tcp-stream.ts";
 import type { ByteStream } from "../../transport/stream.ts";
-import { CannotAskError } from "../refusals.ts";
+import { CannotAskError, CannotManageError } from "../refusals.ts";
 import { addressOf, type NodeAccess } from "./node-access.ts";
 import { readTlsFiles, type TlsFiles } from "./tls-files.ts";
 
@@ -124,6 +124,13 @@ export class NodeSession {
     return plainReply(await this.#send(command, ({ message }) => message));
   }
 
+  /** Like ask(), but rejects with CannotManageError if the reply is an error. */
+  async manage(command: readonly RequestArgument[]): Promise<Reply> {
+    const reply = await this.ask(command);
+    if (reply instanceof RingletError) throw new CannotManageError(reply.message, { cause: reply });
+    return reply;
+  }
+
   #send(
     command: readonly RequestArgument[],
     explain: (error: RingletError) => string,
@@ -159,6 +166,23 @@ export async function askNode(
     throw error;
   } finally {
     session?.close();
+  }
+}
+
+/**
+ * Runs all requests of an operator command on one connection. A shared port or a load balancer
+ * passes each new connection to another member, which may not know of the previous request yet.
+ * Rejects with CannotAskError, or with the error of `work`.
+ */
+export async function withSession<T>(
+  access: NodeAccess,
+  work: (session: NodeSession) => Promise<T>,
+): Promise<T> {
+  const session = await NodeSession.open(access);
+  try {
+    return await work(session);
+  } finally {
+    session.close();
   }
 }
 
