@@ -21,6 +21,8 @@ export interface GrowthReport {
   readonly hashTag?: string | undefined;
   /** Which databases are strict. The report is about the others. */
   readonly strict: "none" | "some" | "all";
+  /** Present if the strict databases are divided into shards. */
+  readonly hasShards?: true;
   /** Omitted if the members cannot change while the cluster runs. */
   readonly capacity?: Capacities | undefined;
 }
@@ -32,16 +34,23 @@ export const crossTagTotal = ({ commands }: GrowthReport): number =>
 export const needsAttention = (report: GrowthReport): boolean =>
   crossTagTotal(report) > 0 && report.refusing < report.members;
 
+const SHARDS_TEXT =
+  "Capacity of the strict databases: each shard holds a part of the keys. A new member of an existing rack is a spare, and adds capacity after ringlet shard split, which needs a spare in every rack. The keys of a script, a transaction or another atomic command need a common hash tag.";
+
 /** Returns the paragraphs of the report. */
 export function growthTexts(report: GrowthReport): string[] {
   if (report.strict === "all") {
     return [
-      "Capacity: every member holds all strict databases, so more members add no capacity. Commands need no hash tags.",
+      report.hasShards
+        ? SHARDS_TEXT
+        : "Capacity: every member holds all strict databases, so more members add no capacity. Commands need no hash tags.",
     ];
   }
-  return [capacityText(report), `${countText(report)} ${effectText(report)}`.trim()].filter(
-    Boolean,
-  );
+  return [
+    capacityText(report),
+    `${countText(report)} ${effectText(report)}`.trim(),
+    report.hasShards ? SHARDS_TEXT : "",
+  ].filter(Boolean);
 }
 
 /** Describes the capacity before and after the current or planned change, or after the next one. */

@@ -94,6 +94,7 @@ export class GrowthSurvey {
           .map(({ address }) => formatHostPort(address)),
         hashTag: this.#crossTag.hashTag,
         strict: strict === 0 ? "none" : strict === DATABASES ? "all" : "some",
+        ...(settings.get("strictShards") && { hasShards: true }),
         capacity:
           document && distribution === "vnode" ? capacitiesOf(document, limitOf) : undefined,
       };
