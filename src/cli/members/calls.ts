@@ -12,8 +12,12 @@ import type { RedisImport } from "./redis-files.ts";
 /** The first argument of a member process. Its options follow over IPC, because of the secrets. */
 export const MEMBER_COMMAND = "supervised-member";
 
-/** The descriptor of a pipe that carries no data, and closes when the supervisor exits. */
+/**
+ * The descriptor of a pipe that closes when the supervisor exits. The member writes a byte to it
+ * after each LIFE_CHECK_MS in which it has used the processor.
+ */
 export const LIFELINE_FD = 4;
+export const LIFE_CHECK_MS = 5000;
 
 export interface MemberStart {
   /** The member's number on its machine. */

@@ -1,9 +1,10 @@
-// Starts the process of one member, and restarts it when it exits.
+// Starts the process of one member, and restarts it when it exits or hangs.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { Logger } from "../../base/logger.ts";
 import {
+  LIFELINE_FD,
   MEMBER_COMMAND,
   type MemberCalls,
   type MemberStart,
@@ -11,6 +12,7 @@ import {
   type SupervisorCalls,
 } from "./calls.ts";
 import { Channel, within } from "./channel.ts";
+import { HangWatch } from "./hang-watch.ts";
 
 const MAIN = fileURLToPath(new URL("../main.js", import.meta.url));
 
@@ -30,6 +32,8 @@ export interface ChildParts {
   readonly log: Logger;
   startOf(child: Child): MemberStart;
   drainTimeoutMs(): number;
+  /** How long the settings let a script run before the member answers again, in ms. */
+  scriptMs(): number;
   /** Returns the functions with which a member reaches the others. */
   callsOf(
     child: Child,
@@ -104,12 +108,23 @@ export class Child {
       },
     };
     const channel = new Channel<MemberCalls>(child, calls);
+    const watch = new HangWatch({
+      ping: () => channel.call("ping"),
+      isWatched: () => this.isListening,
+      scriptMs: parts.scriptMs,
+      hung: (seconds) => {
+        this.#log("error", `The member has not responded for ${seconds} s, and is killed.`);
+        child.kill("SIGKILL");
+      },
+    });
+    child.stdio?.[LIFELINE_FD]?.on("data", () => watch.computed()).on("error", () => {});
     let refusal: string | undefined;
     child.on("error", (error) => {
       refusal ??= error.message;
     });
     this.#exited = new Promise((resolve) => {
       child.once("close", (code, signal) => {
+        watch.stop();
         channel.close();
         // These signals end only a process that is too young to handle them, and has no data.
         const isClean = code === 0 || signal === "SIGINT" || signal === "SIGTERM";

@@ -59,6 +59,7 @@ export class LocalMembers {
           log,
           startOf: (child) => this.#startOf(child),
           drainTimeoutMs: () => settings.get("drainTimeoutMs"),
+          scriptMs: () => Math.max(settings.get("busyReplyMs"), settings.get("requestTimeoutMs")),
           callsOf: (from) => ({
             share: (changes) => this.#share(from, changes),
             shareLogLevel: (level) => this.#setLogLevel(level),

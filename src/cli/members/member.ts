@@ -26,6 +26,7 @@ import { type LevelledLog, openLog } from "../serve/log.ts";
 import { drain, filesOf, start, whenLeft } from "../serve/serve.ts";
 import {
   type Entrance,
+  LIFE_CHECK_MS,
   LIFELINE_FD,
   type MemberCalls,
   type MemberStart,
@@ -35,15 +36,23 @@ import {
 } from "./calls.ts";
 import { Channel } from "./channel.ts";
 import { NO_LEAVE_ON_STOP } from "./check.ts";
+import { followMemoryDivisor } from "./memory-share.ts";
 import { firstStartOf } from "./redis-files.ts";
 
 /**
- * Kills the process when the supervisor has exited. It runs in its own thread, because a script can
- * block the main thread. `require` is not defined in every kind of worker, so it uses import().
+ * Kills the process when the supervisor has exited, and notifies the supervisor while the process
+ * uses more than 1% of a core. It runs in its own thread, because a script can block the main
+ * thread. `require` is not defined in every kind of worker, so it uses import().
  */
 const WATCHDOG = `import("node:net").then(({ Socket }) => {
   const kill = () => process.kill(process.pid, "SIGKILL");
-  new Socket({ fd: ${LIFELINE_FD} }).on("error", kill).on("close", kill).resume();
+  const lifeline = new Socket({ fd: ${LIFELINE_FD} }).on("error", kill).on("close", kill).resume();
+  let before = process.cpuUsage();
+  setInterval(() => {
+    const { user, system } = process.cpuUsage(before);
+    before = process.cpuUsage();
+    if ((user + system) / 1000 > ${LIFE_CHECK_MS / 100}) lifeline.write(".");
+  }, ${LIFE_CHECK_MS});
 });`;
 
 /** The interval at which a member checks whether its cluster has formed, in ms. */
@@ -83,6 +92,8 @@ class Member implements Machine {
   #listeners!: SharedListeners;
   #answer!: HttpHandler;
   #hasLeft = false;
+  /** Divides the machine's memory limit. A member learns its share after it has loaded its data. */
+  #memoryDivisor = 1;
 
   constructor() {
     const calls: MemberCalls = {
@@ -160,8 +171,17 @@ class Member implements Machine {
   #withShare(settings: Partial<SettingValues>): Partial<SettingValues> {
     const { maxMemoryBytes } = settings;
     if (!maxMemoryBytes) return settings;
-    const share = Math.floor(maxMemoryBytes / this.#start.machine.members);
+    const share = Math.floor(maxMemoryBytes / this.#memoryDivisor);
     return { ...settings, maxMemoryBytes: Math.max(1, share) };
+  }
+
+  #divideMemory(divisor: number): void {
+    const settings = this.#settings!;
+    const wasChanged = settings.changed.has("maxMemoryBytes");
+    this.#memoryDivisor = divisor;
+    settings.setAll(this.#withShare({ maxMemoryBytes: this.maxMemoryBytes }));
+    // The machine's limit is the same as before, so CONFIG REWRITE has nothing to store.
+    if (!wasChanged) settings.changed.delete("maxMemoryBytes");
   }
 
   async #run(given: MemberStart): Promise<string | undefined> {
@@ -173,7 +193,7 @@ class Member implements Machine {
     try {
       this.#log = openLog(options.logLevel, options.logFile, { local_member: index });
       this.#node = await start(
-        { ...options, settings: this.#withShare(settings) },
+        { ...options, settings },
         readClusterFiles(options.cluster!),
         this.#log,
         () => this.#supervisor.notify("shutdown"),
@@ -191,6 +211,9 @@ class Member implements Machine {
     this.#listeners = listeners;
     this.#settings = served.node.settings;
     served.dispatcher.state.machine = this;
+    followMemoryDivisor(served, this.#start.machine.members, (divisor) =>
+      this.#divideMemory(divisor),
+    );
     // This also marks the settings as changed, for CONFIG REWRITE.
     this.apply(ofMachine(this.#changes));
     const keepHandler = async (handler: HttpHandler) => {
