@@ -3,7 +3,7 @@
  * members to be ready.
  */
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
-import { neededToWrite } from "../quorum/levels.ts";
+import { isMajority, neededToWrite } from "../quorum/levels.ts";
 import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
 
 export interface SteppingKeeper extends Omit<DecidingKeeper, "decide" | "ask"> {
@@ -117,8 +117,27 @@ export class Steps {
       const replicas = all.filter(({ index }) => !givenUp.includes(index));
       const beside = besideOf(set, i).filter((member) => !hasEnded(member));
       const heard = [...replicas, ...beside].filter((member) => this.#hasPresent(member));
-      return heard.length >= neededToWrite("DC_QUORUM", replicas.length, beside.length);
+      return (
+        heard.length >= neededToWrite("DC_QUORUM", replicas.length, beside.length) ||
+        this.#hasBothMajorities(replicas, besideOf(set, i))
+      );
     });
+  }
+
+  /**
+   * Returns true if the new owners of a range serve reads, and majorities of both the new and the
+   * former owners have the current version. Such a change cannot be cancelled, so it must complete
+   * even if a member and its replacement are both down.
+   */
+  #hasBothMajorities(owners: readonly Member[], replaced: readonly Member[]): boolean {
+    const { step, comes } = this.#keeper.document.change!;
+    if (step !== "reading" && step !== "settling") return false;
+    const unchanged = owners.filter(
+      ({ index, rack }) => !comes.includes(index) && replaced.every((one) => one.rack !== rack),
+    );
+    return [owners, [...unchanged, ...replaced]].every((all) =>
+      isMajority(all.filter((member) => this.#hasPresent(member)).length, all.length),
+    );
   }
 
   /** The members that gain ranges, and the leaving members that are up. */
