@@ -37,8 +37,8 @@ export interface Target {
   readonly isRead: boolean;
   /** Returns the command to send in place of a command. `name` is in lower case. */
   adjust?(name: string, command: Command): Command;
-  /** Runs `work`, which empties or swaps databases. `moves` is true if it swaps database 0. */
-  replacing(work: () => Promise<void>, moves: boolean): Promise<void>;
+  /** Runs `work`, which empties or swaps databases. It swaps database 0 with `swapped`, if given. */
+  replacing(work: () => Promise<void>, swapped?: number): Promise<void>;
   /** Called when the target has the whole snapshot. */
   loaded?(): Promise<void>;
   /** Called every `tickMs` while no command is in flight. Resolves to true to stop following. */
@@ -185,7 +185,7 @@ export class Follower {
     await requireFit(node, contents);
     this.copy = undefined;
     this.hasWritten = true;
-    await this.#target.replacing(() => own?.reset(node, contents.functions) ?? clear(node), false);
+    await this.#target.replacing(() => own?.reset(node, contents.functions) ?? clear(node));
     await requireMemory(node, snapshot, contents, now, loadKernelOf);
     this.#countEvictions = await watchEvictions(node);
     await loadFunctions(node, contents.functions, "required");
@@ -306,8 +306,8 @@ export class Follower {
       this.#send(name, command);
       return this.#writer.settled();
     };
-    const moves = name === "swapdb" && [1, 2].some((at) => keyword(command, at) === "0");
-    await this.#target.replacing(work, moves);
+    const pair = name === "swapdb" ? [1, 2].map((at) => Number(keyword(command, at))) : [];
+    await this.#target.replacing(work, pair.includes(0) ? Math.max(...pair) : undefined);
   }
 
   /** Returns the commands that have the effect of one of the source's commands on the target. */

@@ -64,6 +64,12 @@ export async function removeMarker(node: NodeConnection): Promise<void> {
   await node.require("DEL", MARKER_KEY);
 }
 
+/** Removes the marker from the database to which SWAPDB has moved it. */
+export async function removeMovedMarker(node: NodeConnection, database: number): Promise<void> {
+  await node.require("SELECT", database);
+  await removeMarker(node).finally(() => node.require("SELECT", 0));
+}
+
 /** Deletes an incomplete copy, and leaves a marker with the reason. */
 export async function discardCopy(
   node: NodeConnection,

@@ -24,6 +24,7 @@ import {
   type Marker,
   readMarker,
   removeMarker,
+  removeMovedMarker,
   writeMarker,
 } from "./marker.ts";
 import { HELLO_CHANNEL, HELLO_SILENCE_MS, SENTINEL_ADVICE } from "./sentinels.ts";
@@ -215,11 +216,12 @@ export class Migration implements Target {
     return this.#expiry.defer(name, command);
   }
 
-  replacing(work: () => Promise<void>, moves: boolean): Promise<void> {
+  replacing(work: () => Promise<void>, swapped?: number): Promise<void> {
     return this.#withMarker(async () => {
       await this.#readOwnMarker();
-      if (moves) await removeMarker(this.#control);
       await work();
+      // Removing the marker before the swap is not enough, because `cutover` also writes to it.
+      if (swapped !== undefined) await removeMovedMarker(this.#control, swapped);
       await writeMarker(this.#control, this.#marker());
     });
   }

@@ -173,6 +173,21 @@ describe("a migration", () => {
     await expectSameData(source, target);
   });
 
+  it("leaves no marker in a database that is swapped while a cut-over is requested", async (context) => {
+    const source = await startSource(context, "redis-server");
+    const target = await startStandalone();
+    await startMigration(source, target).shows(FOLLOWING);
+    const swaps = Array.from({ length: 15 }, (_, i) => `SWAPDB 0 ${i + 1}`);
+    const swapped = runLines(source, ...swaps, "SET done 1");
+    // The first write of `ringlet migrate cutover`.
+    while (!(await target.client.get("done"))) {
+      await target.client.hset("ringlet:migration", "refusal", "");
+    }
+    await swapped;
+    expect(await askMigration("cutover", target)).toContain(COMPLETE);
+    await expectSameData(source, target);
+  });
+
   it("stops at a command that the target cannot apply, and marks the target", async (context) => {
     const source = await startSource(context, "redis-server", "--databases", "32");
     const target = await startStandalone();

@@ -228,7 +228,7 @@ export class ClusterFollower {
     this.#isLoaded = false;
     if (this.#unwritten === undefined) {
       this.hasWritten = true;
-      await this.#target.replacing(() => clear(node), false);
+      await this.#target.replacing(() => clear(node));
       this.#unwritten = new Set(this.#shards);
     }
     return this.#unwritten.delete(shard);
