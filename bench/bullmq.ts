@@ -44,12 +44,19 @@ export interface JobRows {
   readonly method: string;
 }
 
+/** Returns undefined if the packages for tests are not installed. */
+export function findBullMq(): BullMq | undefined {
+  if (!existsSync(new URL("node_modules", PACKAGES))) return undefined;
+  return createRequire(new URL("package.json", PACKAGES))("bullmq") as BullMq;
+}
+
 export async function bullMqRows(
   processes: Processes,
   { repetitions }: BenchOptions,
   say: (line: string) => void,
 ): Promise<JobRows> {
-  if (!existsSync(new URL("node_modules", PACKAGES))) {
+  const bullMq = findBullMq();
+  if (bullMq === undefined) {
     return {
       rows: [],
       goals: [],
@@ -57,7 +64,6 @@ export async function bullMqRows(
     };
   }
   say("programs: BullMQ");
-  const bullMq = createRequire(new URL("package.json", PACKAGES))("bullmq") as BullMq;
   const shape = { racks: STRICT_RACKS, level: "dc_quorum", flags: ["--strict", "all"] };
   const [ofRedis, replicated, alone, strict] = await withServers(processes, (pair) =>
     withReplicatedRedis(processes, ([primary]) =>
@@ -129,27 +135,32 @@ function compared(
   return { cells: [...rates, `**${ratio.toFixed(2)}** (${range})`], ratio };
 }
 
-async function addAndDo({ Queue, Worker }: BullMq, { port }: Server): Promise<Rates> {
+export async function addAndDo(
+  { Queue, Worker }: BullMq,
+  { port }: Server,
+  jobs = JOBS,
+  concurrency = AT_A_TIME,
+): Promise<Rates> {
   await ask(port, "FLUSHALL");
   const connection = { host: "127.0.0.1", port };
-  const queue = new Queue("bench", { connection, defaultJobOptions: { removeOnComplete: true } });
+  const queue = new Queue("{bench}", { connection, defaultJobOptions: { removeOnComplete: true } });
   let began = performance.now();
   let count = 0;
   const add = async (): Promise<void> => {
-    while (count++ < JOBS) await queue.add("job", { count });
+    while (count++ < jobs) await queue.add("job", { count });
   };
-  await Promise.all(Array.from({ length: AT_A_TIME }, add));
-  const added = JOBS / ((performance.now() - began) / 1000);
+  await Promise.all(Array.from({ length: concurrency }, add));
+  const added = jobs / ((performance.now() - began) / 1000);
   await queue.close();
 
   began = performance.now();
   count = 0;
-  const worker = new Worker("bench", async () => {}, { connection, concurrency: AT_A_TIME });
+  const worker = new Worker("{bench}", async () => {}, { connection, concurrency });
   await new Promise<void>((resolve, reject) => {
-    worker.on("completed", () => ++count === JOBS && resolve());
+    worker.on("completed", () => ++count === jobs && resolve());
     worker.on("error", reject);
   });
-  const done = JOBS / ((performance.now() - began) / 1000);
+  const done = jobs / ((performance.now() - began) / 1000);
   await worker.close();
   return { added, done };
 }

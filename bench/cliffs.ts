@@ -1,188 +1,200 @@
-// Runs every command on keys on a standalone node, in strict databases and on a ring of six, and
-// lists the commands whose processor time rises the most.
+// Measures the processor time of the operations in workloads.ts on a standalone node, in strict
+// databases and on a ring, and of the same operations in Valkey. cliffs-report.ts compares them.
 
 import { setTimeout } from "node:timers/promises";
-import { type BenchOptions, BenchUsageError } from "./options.ts";
-import { PipelinedClients, ReplyError } from "./pipelined-clients.ts";
-import type { Processes } from "./processes.ts";
-import { measuredBy, plainTable } from "./published.ts";
-import { median } from "./quantile.ts";
-import { untilLatestFormat, withRing, withSlotRing } from "./ring-servers.ts";
-import { LEFT_OUT, PREPARATION, type Sample, sampleCommands } from "./sample-commands.ts";
+import { addAndDo, findBullMq } from "./bullmq.ts";
+import { type Row, sectionOf, WORST, worstFirst } from "./cliffs-report.ts";
+import { type BenchOptions, BenchUsageError, type Mode } from "./options.ts";
+import { PipelinedClients, ReplyError, SETTLE_MS } from "./pipelined-clients.ts";
+import { threadsCpuMicroseconds } from "./process-figures.ts";
+import { MissingProgramError, type Processes } from "./processes.ts";
+import { untilLatestFormat, withRing } from "./ring-servers.ts";
+import { PREPARATION, type Sample, sampleCommands } from "./sample-commands.ts";
 import type { BenchSection } from "./section.ts";
-import { type Server, startRinglet } from "./servers.ts";
+import { ask, type Server, startRedis, startRinglet, withReplicatedRedis } from "./servers.ts";
 import { leaderFirst, STRICT_RACKS } from "./strict-members.ts";
+import { findValkey } from "./valkey-cluster.ts";
+import { commandsOf, type Setting, type Workload, workloadsOf } from "./workloads.ts";
 
-interface Mode {
-  readonly name: string;
-  readonly servers: readonly Server[];
-  readonly clients: PipelinedClients;
-  /** The time for the rounds of one command in a quick run, in ms. */
-  readonly budgetMs: number;
-}
+/** The processes of Valkey and of Ringlet. Clients connect to the first of each. */
+type Pair = readonly [readonly Server[], readonly Server[]];
 
-interface Row {
-  readonly sample: Sample;
-  /** For each mode, the processor time of all members per command in µs, or the error reply. */
-  readonly results: readonly (number | string)[];
-}
-
-const RING_MEMBERS = 6;
-const CONNECTIONS = 96;
-/** One round. The tags do not repeat, so that a command that removes data always finds some. */
-const ROUND = { length: 2, depth: 16, tags: 1_000_000 };
-const MIN_ROUNDS = 2;
-/** The time that the last replica gets to apply the fill, in ms. */
-const SETTLE_MS = 3;
-const RATIO_LIMIT = 20;
-/** The number of commands with the highest ratios that are measured again and always listed. */
-const WORST = 15;
+const CONNECTIONS = 32;
+/** The number of pipelines that a connection sends in one round, by their depth. */
+const PIPELINES: Readonly<Record<number, number>> = { 16: 2, 1: 8 };
+/** The tags do not repeat, so that a command that removes data always finds some. */
+const TAGS = 1_000_000;
+/** Every so many workloads run before the measurement, so that V8 compiles the shared code. */
+const WARM_UP_STEP = 25;
+const JOBS_PER_ROUND = 500;
 
 export async function cliffsBench(
   processes: Processes,
   options: BenchOptions,
   say: (line: string) => void,
 ): Promise<BenchSection> {
-  const samples = (await sampleCommands()).filter(
-    ({ name }) => options.commands?.includes(name.split(" ")[0]!) ?? true,
-  );
-  if (samples.length === 0) throw new BenchUsageError("--commands names no command on keys");
-  const scale = options.quick ? 1 : 4;
-  return withModes(processes, async (modes) => {
-    const measure = async (sample: Sample, factor: number): Promise<Row> => {
-      const results: (number | string)[] = [];
-      for (const mode of modes) results.push(await lowestTime(mode, sample, factor * scale));
-      return { sample, results };
-    };
-    say("cliffs: warming up");
-    for (const sample of samples.filter((_, i) => i % 30 === 0)) await measure(sample, 3);
-    const rows: Row[] = [];
-    for (const [i, sample] of samples.entries()) {
-      if (i % 10 === 0) say(`cliffs: ${i} of ${samples.length} commands`);
-      rows.push(await measure(sample, 1));
-    }
-    // Some of the highest ratios are noise, and other commands take their places in the list.
-    const again = new Set<Sample>();
-    while (again.size < 2 * WORST) {
-      const at = worstFirst(rows).findIndex(({ sample }) => !again.has(sample));
-      if (at < 0 || at >= WORST) break;
-      const { sample } = rows[at]!;
-      say(`cliffs: measuring ${sample.name} again`);
-      again.add(sample);
-      rows[at] = await measure(sample, 2);
-    }
-    return sectionOf(worstFirst(rows), modes, options);
+  const depths = [16, 1].filter((depth) => options.pipelines.includes(depth));
+  if (depths.length === 0) throw new BenchUsageError("cliffs needs 1 or 16 in --pipelines");
+  const isWanted = (name: string) => options.commands?.includes(name) ?? true;
+  const rows: Row[] = [];
+  for (const mode of options.modes) {
+    await withPair(processes, mode, async (pair) => {
+      const workloads = workloadsOf(await samplesKnownTo(pair[0][0]!)).filter((workload) =>
+        commandsOf(workload).some(isWanted),
+      );
+      if (workloads.length === 0) throw new BenchUsageError("--commands names no data command");
+      for (const depth of depths) {
+        say(`cliffs: ${mode}, ${workloads.length} operations at pipeline ${depth}`);
+        const run = new Run(mode, depth, pair);
+        try {
+          rows.push(...(await run.measureAll(workloads, options.repetitions)));
+        } finally {
+          await run.close();
+        }
+        if (isWanted("BULLMQ")) rows.push(await run.measureBullMq(options.repetitions));
+      }
+    });
+  }
+  return sectionOf(rows, CONNECTIONS, options);
+}
+
+async function withPair(
+  processes: Processes,
+  mode: Mode,
+  work: (pair: Pair) => Promise<void>,
+): Promise<void> {
+  const program = findValkey();
+  if (program === undefined)
+    throw new MissingProgramError("cliffs needs valkey-server on the PATH");
+  if (mode === "standalone") {
+    const [valkey, node] = [await startRedis(processes, program), await startRinglet(processes)];
+    return work([[valkey], [node]]).finally(() => Promise.all([valkey.stop(), node.stop()]));
+  }
+  const flags = mode === "strict" ? ["--strict", "all"] : ["--hash-tag", "{}"];
+  return withRing(processes, { racks: STRICT_RACKS, level: "dc_quorum", flags }, async (nodes) => {
+    await untilLatestFormat(nodes);
+    const members = mode === "strict" ? await leaderFirst(nodes) : nodes;
+    await withReplicatedRedis(processes, (valkey) => work([valkey, members]), program);
   });
 }
 
-async function withModes<T>(
-  processes: Processes,
-  work: (modes: readonly Mode[]) => Promise<T>,
-): Promise<T> {
-  const standalone = await startRinglet(processes);
-  const shape = { racks: STRICT_RACKS, level: "dc_quorum", flags: ["--strict", "all"] };
-  const modes: Mode[] = [];
-  const add = async (name: string, servers: readonly Server[], budgetMs: number) => {
-    await untilLatestFormat(servers);
-    const kind = servers.length === RING_MEMBERS ? "cluster" : "plain";
-    const clients = await PipelinedClients[kind](servers[0]!, CONNECTIONS);
-    modes.push({ name, servers, clients, budgetMs });
-    for (const command of PREPARATION) await clients.sendToAll(...command);
-  };
-  try {
-    return await withRing(processes, shape, (strict) =>
-      withSlotRing(processes, RING_MEMBERS, async (ring) => {
-        await add("standalone", [standalone], 60);
-        await add("strict", await leaderFirst(strict), 90);
-        await add("ring", ring, 200);
-        return work(modes);
-      }),
-    );
-  } finally {
-    for (const { clients } of modes) clients.close();
-    await standalone.stop();
+async function samplesKnownTo({ port }: Server): Promise<Sample[]> {
+  const known: Sample[] = [];
+  for (const sample of await sampleCommands()) {
+    const info = await ask(port, `COMMAND INFO ${sample.name.replace(" ", "|")}`);
+    if (!info.startsWith("*1\r\n$-1")) known.push(sample);
   }
+  return known;
 }
 
-/** Returns the time of the cheapest round, which compilation and other work disturbed the least. */
-async function lowestTime(
-  { servers, clients, budgetMs }: Mode,
-  sample: Sample,
-  factor: number,
-): Promise<number | string> {
-  const fill = clients.plan(ROUND, sample.fill);
-  const calls = clients.plan(ROUND, (tag) => [sample.call(tag)]);
-  const until = performance.now() + budgetMs * factor;
-  let lowest = Number.POSITIVE_INFINITY;
-  try {
-    for (let round = 0; round < MIN_ROUNDS || performance.now() < until; round++) {
-      if (round === 0 || sample.writes) await clients.run(fill);
-      await setTimeout(SETTLE_MS);
-      const times = await clients.measure(servers, calls);
-      lowest = Math.min(
-        lowest,
-        times.reduce((all, one) => all + one),
-      );
+const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one);
+
+/** The measurements of one mode at one pipeline depth. */
+class Run {
+  readonly #mode: Mode;
+  readonly #depth: number;
+  readonly #pair: Pair;
+  /** The connections to each side of the pair, which were opened for `#setting`. */
+  #clients: PipelinedClients[] = [];
+  #setting: Setting | undefined;
+
+  constructor(mode: Mode, depth: number, pair: Pair) {
+    this.#mode = mode;
+    this.#depth = depth;
+    this.#pair = pair;
+  }
+
+  async measureAll(workloads: readonly Workload[], rounds: number): Promise<Row[]> {
+    for (let at = 0; at < workloads.length; at += WARM_UP_STEP) {
+      await this.#measure(workloads[at]!, 4 * rounds);
     }
-    return lowest;
-  } catch (error) {
-    if (error instanceof ReplyError) return error.message;
-    throw error;
+    let rows: Row[] = [];
+    for (const workload of workloads) rows.push(await this.#measure(workload, rounds));
+    // V8 was still compiling during some of the worst rows, and others take their places.
+    const repeated = new Set<Workload | undefined>();
+    while (repeated.size < 3 * WORST) {
+      rows = worstFirst(rows);
+      const at = rows.findIndex(({ workload }) => !repeated.has(workload));
+      if (at < 0 || at >= WORST) break;
+      const workload = rows[at]!.workload!;
+      repeated.add(workload);
+      rows[at] = await this.#measure(workload, 4 * rounds);
+    }
+    return rows;
+  }
+
+  /** Measures the time per job. As many jobs are in progress as a pipeline has operations. */
+  async measureBullMq(rounds: number): Promise<Row> {
+    const row = { name: "BullMQ", mode: this.#mode, depth: this.#depth };
+    const bullMq = findBullMq();
+    if (bullMq === undefined) return { ...row, error: "run npm ci --prefix tools/packages" };
+    const times = await lowestTimes(rounds, async (side) => {
+      const servers = this.#pair[side]!;
+      const used = () => sum(servers.map(({ pid }) => threadsCpuMicroseconds(pid)));
+      const before = used();
+      await addAndDo(bullMq, servers[0]!, JOBS_PER_ROUND, this.#depth);
+      return (used() - before) / JOBS_PER_ROUND;
+    });
+    return { ...row, times };
+  }
+
+  async close(): Promise<void> {
+    for (const clients of this.#clients.splice(0)) clients.close();
+    await this.#setNotifications('""');
+  }
+
+  async #measure(workload: Workload, rounds: number): Promise<Row> {
+    if (workload.setting !== this.#setting) await this.#connect(workload.setting);
+    const [depth, length] = [this.#depth, PIPELINES[this.#depth]!];
+    const planner = this.#clients[0]!;
+    const fill = planner.plan({ length: 1, depth: depth * length, tags: TAGS }, workload.fill);
+    const calls = planner.plan({ length, depth, tags: TAGS }, workload.calls);
+    const row = { name: workload.name, mode: this.#mode, depth, workload };
+    try {
+      const times = await lowestTimes(rounds, async (side, round) => {
+        const clients = this.#clients[side]!;
+        if (round === 0 || workload.writes) await clients.run(fill);
+        await setTimeout(SETTLE_MS);
+        return sum(await clients.measure(this.#pair[side]!, calls));
+      });
+      return { ...row, times };
+    } catch (error) {
+      if (error instanceof ReplyError) return { ...row, error: error.message };
+      throw error;
+    }
+  }
+
+  async #connect(setting: Setting): Promise<void> {
+    await this.close();
+    this.#setting = setting;
+    if (setting === "notifications") await this.#setNotifications("KEA");
+    for (const [first] of this.#pair) {
+      const clients = await PipelinedClients.plain(first!, CONNECTIONS);
+      this.#clients.push(clients);
+      for (const command of PREPARATION) await clients.sendToAll(...command);
+      if (setting !== "tracking") continue;
+      await clients.sendToAll("HELLO", "3");
+      await clients.sendToAll("CLIENT", "TRACKING", "ON");
+    }
+  }
+
+  async #setNotifications(classes: string): Promise<void> {
+    for (const { name, port } of this.#pair.flat()) {
+      const reply = await ask(port, `CONFIG SET notify-keyspace-events ${classes}`);
+      if (reply !== "+OK") throw new Error(`${name} refused notify-keyspace-events: ${reply}`);
+    }
   }
 }
 
-/** Returns the ratio of a mode's time to the standalone node's, or 0 if either failed. */
-function ratioOf({ results }: Row, mode: number): number {
-  const [standalone, other] = [results[0], results[mode]];
-  return typeof standalone === "number" && typeof other === "number" ? other / standalone : 0;
-}
-
-const worstRatio = (row: Row): number => Math.max(ratioOf(row, 1), ratioOf(row, 2));
-
-/** Sorts the rows in place. */
-const worstFirst = (rows: Row[]): Row[] => rows.sort((a, b) => worstRatio(b) - worstRatio(a));
-
-function sectionOf(
-  rows: readonly Row[],
-  modes: readonly Mode[],
-  { flags }: BenchOptions,
-): BenchSection {
-  const columns = ["command", "standalone, µs", "strict, µs", "ratio", "ring of six, µs", "ratio"];
-  const cells = rows.map((row) => [
-    row.sample.name,
-    ...row.results.flatMap((result, mode) => [
-      typeof result === "number" ? result.toFixed(1) : "-",
-      ...(mode === 0 ? [] : [ratioOf(row, mode) === 0 ? "-" : ratioOf(row, mode).toFixed(1)]),
-    ]),
-  ]);
-  const above = rows.filter((row) => worstRatio(row) > RATIO_LIMIT);
-  const failures = rows.flatMap(({ sample, results }) =>
-    results.flatMap((result, mode) =>
-      typeof result === "string" ? `${sample.name} (${modes[mode]!.name}): \`${result}\`` : [],
-    ),
-  );
-  const middle = (mode: number) => median(rows.map((row) => ratioOf(row, mode))).toFixed(1);
-  const method = `${rows.length} commands on keys run in their shortest form on small values, from ${CONNECTIONS} connections at pipeline ${ROUND.depth}. \`${LEFT_OUT}\` is left out, because it needs an LFU policy. Clients of the three strict members connect to the leader. The ring has Cluster clients, \`--hash slot\` and \`DC_QUORUM\`. Each time is the processor time of all members per command, in the cheapest of several rounds, and each ratio compares it with the standalone node's.`;
-  const summary = `The median ratio is ${middle(1)} in strict databases and ${middle(2)} on the ring. Commands with a ratio above ${RATIO_LIMIT}: ${above.length}.`;
-  const failed =
-    failures.length === 0
-      ? []
-      : [`Not measured because of an error reply: ${failures.join("; ")}.`];
-  const table = plainTable(columns, cells.slice(0, Math.max(WORST, above.length)));
-  return {
-    tables: [{ title: "Every command, by its ratio to a standalone node", columns, rows: cells }],
-    notes: [method, summary, ...failed],
-    goals: [
-      {
-        what: `commands that cost over ${RATIO_LIMIT} times as much as standalone, or that failed`,
-        value: `${above.length + failures.length}`,
-        limit: "0",
-        met: above.length + failures.length === 0,
-      },
-    ],
-    published: {
-      name: "cliffs",
-      text: [`${measuredBy("cliffs", flags)}${method}`, summary, table, ...failed].join("\n\n"),
-    },
-  };
+/** Alternates between the sides, and returns the rounds that other work disturbed the least. */
+async function lowestTimes(
+  rounds: number,
+  measure: (side: number, round: number) => Promise<number>,
+): Promise<{ valkey: number; ringlet: number }> {
+  const lowest = { valkey: Number.POSITIVE_INFINITY, ringlet: Number.POSITIVE_INFINITY };
+  for (let round = 0; round < rounds; round++) {
+    lowest.valkey = Math.min(lowest.valkey, await measure(0, round));
+    lowest.ringlet = Math.min(lowest.ringlet, await measure(1, round));
+  }
+  return lowest;
 }

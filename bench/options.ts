@@ -72,6 +72,9 @@ const DEGRADED_ROWS = [
 ] as const;
 export type DegradedRow = (typeof DEGRADED_ROWS)[number];
 
+const MODES = ["standalone", "strict", "ring"] as const;
+export type Mode = (typeof MODES)[number];
+
 export interface BenchOptions {
   readonly sections: readonly SectionName[];
   /** Alternating repetitions of each throughput measurement. */
@@ -88,6 +91,7 @@ export interface BenchOptions {
   readonly members: readonly number[] | undefined;
   /** The upper-case names of the commands to measure, or undefined for all. */
   readonly commands: readonly string[] | undefined;
+  readonly modes: readonly Mode[];
   /** A built checkout whose SET is the unit of the goals for rings. */
   readonly baseline: string | undefined;
   /** The folder with the Cranfield collection. */
@@ -115,6 +119,7 @@ export const USAGE = `npm run bench -- [flags]
   --pipelines <numbers>   pipeline depths (default 1,16,128)
   --members <numbers>     ring sizes for scaling (default 3,6,12) and ring-size (default 12,48,96)
   --commands <names>      measures only these commands in scaling, cliffs and members
+  --modes <names>         measures only these modes in cliffs: ${MODES.join(", ")}
   --baseline <folder>     a built checkout of release 0.2.0, whose SET is the unit of the goals of scaling
   --cranfield <folder>    the Cranfield collection, for text-search
   --rows <names>          measures only these rows of degraded: ${DEGRADED_ROWS.join(", ")}
@@ -130,7 +135,8 @@ export function readOptions(args: readonly string[]): BenchOptions | "help" {
   const { only, reps, sizes, pipelines, quick = false, publish = false } = values;
   const repetitions = reps === undefined ? (quick ? 3 : 7) : wholeNumber("reps", reps);
   return {
-    sections: only === undefined ? SECTIONS : only.split(",").map(sectionName),
+    sections:
+      only === undefined ? SECTIONS : only.split(",").map(oneOf(SECTIONS, "--only: no benchmark")),
     repetitions,
     fills: Math.min(repetitions, quick ? 1 : 3),
     runMs: quick ? 1100 : 2500,
@@ -139,9 +145,10 @@ export function readOptions(args: readonly string[]): BenchOptions | "help" {
     pauseKeys: quick ? 1_000_000 : 5_000_000,
     members: values.members === undefined ? undefined : ringSizes(values.members),
     commands: values.commands?.toUpperCase().split(","),
+    modes: values.modes?.split(",").map(oneOf(MODES, "--modes: no mode")) ?? MODES,
     baseline: values.baseline === undefined ? undefined : builtTree(values.baseline),
     cranfield: values.cranfield,
-    rows: values.rows?.split(",").map(rowName) ?? DEGRADED_ROWS,
+    rows: values.rows?.split(",").map(oneOf(DEGRADED_ROWS, "--rows: no row")) ?? DEGRADED_ROWS,
     overloadSeconds: wholeNumber("overload", values.overload ?? (quick ? "20" : "300")),
     megabytes: wholeNumber("megabytes", values.megabytes ?? "40"),
     quick,
@@ -165,6 +172,7 @@ function parse(args: readonly string[]) {
         only: { type: "string" },
         members: { type: "string" },
         commands: { type: "string" },
+        modes: { type: "string" },
         baseline: { type: "string" },
         cranfield: { type: "string" },
         rows: { type: "string" },
@@ -180,16 +188,12 @@ function parse(args: readonly string[]) {
   }
 }
 
-function sectionName(name: string): SectionName {
-  const found = SECTIONS.find((known) => known === name);
-  if (found !== undefined) return found;
-  throw new BenchUsageError(`--only: no benchmark ${name}; there are ${SECTIONS.join(", ")}`);
-}
-
-function rowName(name: string): DegradedRow {
-  const found = DEGRADED_ROWS.find((known) => known === name);
-  if (found !== undefined) return found;
-  throw new BenchUsageError(`--rows: no row ${name}; there are ${DEGRADED_ROWS.join(", ")}`);
+/** Returns a function that accepts only the `known` names. */
+function oneOf<Name extends string>(known: readonly Name[], refusal: string) {
+  return (name: string): Name => {
+    if (known.includes(name as Name)) return name as Name;
+    throw new BenchUsageError(`${refusal} ${name}; there are ${known.join(", ")}`);
+  };
 }
 
 function ringSizes(text: string): number[] {

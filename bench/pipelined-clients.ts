@@ -2,6 +2,7 @@
 // plain and from Cluster clients. Requests are encoded in advance, and replies are only counted.
 
 import type { Socket } from "node:net";
+import { setTimeout } from "node:timers/promises";
 import { threadsCpuMicroseconds } from "./process-figures.ts";
 import { ask, open, type Server } from "./servers.ts";
 
@@ -24,7 +25,13 @@ export class ReplyError extends Error {}
 const SLOTS = 16_384;
 /** A connection that waits longer for a reply is considered hung, in ms. */
 const REPLY_MS = 60_000;
+/**
+ * The time in which the servers become idle after the last reply, in ms. Replicas may still be
+ * applying writes, and Linux adds to the processor time of a thread when the thread stops running.
+ */
+export const SETTLE_MS = 3;
 const [DOLLAR, STAR, MINUS, LF] = [36, 42, 45, 10];
+const [MAP, PUSH] = [37, 62];
 
 export class PipelinedClients {
   readonly #connections: readonly Connection[];
@@ -118,6 +125,7 @@ export class PipelinedClients {
     const cpu = () => servers.map(({ pid }) => threadsCpuMicroseconds(pid));
     const before = cpu();
     const operations = await this.run(plan, durationMs);
+    await setTimeout(SETTLE_MS);
     return cpu().map((after, i) => (after - before[i]!) / operations);
   }
 
@@ -160,7 +168,7 @@ export function slotOf(tag: string): number {
   return sum % SLOTS;
 }
 
-/** A RESP 2 connection with one pipeline in flight. */
+/** A connection with one pipeline in flight. Of RESP 3, it knows maps and push messages. */
 class Connection {
   readonly port: number;
   readonly #socket: Socket;
@@ -182,7 +190,7 @@ class Connection {
 
   /** Resolves to the first error among the replies, if any. */
   send({ bytes, replies }: Pipeline): Promise<string | undefined> {
-    this.#missing = replies;
+    this.#missing += replies;
     this.#error = undefined;
     this.#socket.write(bytes);
     return new Promise((resolve, reject) => {
@@ -199,12 +207,13 @@ class Connection {
     let at = 0;
     for (let end = bytes.indexOf(LF); end >= 0; end = bytes.indexOf(LF, at)) {
       const type = bytes[at];
-      const hasLength = type === DOLLAR || type === STAR;
+      const hasLength = type === DOLLAR || type === STAR || type === MAP || type === PUSH;
       const length = hasLength ? Number(bytes.toString("latin1", at + 1, end - 1)) : -1;
       const next = type === DOLLAR && length >= 0 ? end + length + 3 : end + 1;
       if (next > bytes.length) break;
       if (type === MINUS) this.#error ??= bytes.toString("latin1", at + 1, end - 1);
-      this.#missing += type === STAR && length > 0 ? length - 1 : -1;
+      if (type !== PUSH) this.#missing--;
+      if (type !== DOLLAR && length > 0) this.#missing += type === MAP ? 2 * length : length;
       at = next;
     }
     this.#unread = bytes.subarray(at);

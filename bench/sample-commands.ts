@@ -36,19 +36,27 @@ export const PREPARATION: readonly Words[] = [
   ["FUNCTION", "LOAD", "REPLACE", LIBRARY],
 ];
 
+export const VALUE = "v".repeat(100);
+
+/** Returns the words for the items 2 to 10 of a collection. Commands address the item "1". */
+const otherItems = (item: (number: number) => string): string =>
+  Array.from({ length: 9 }, (_, i) => item(i + 2)).join(" ");
+
 /** The commands that create a key, by command or group. The default is a string. */
 const CONTENTS: Readonly<Record<string, readonly string[]>> = {
-  hash: ["HSET <key> 1 1 2 2 3 3"],
-  list: ["RPUSH <key> 1 2 3"],
-  set: ["SADD <key> 1 2 3"],
-  "sorted-set": ["ZADD <key> 1 1 2 2 3 3"],
+  hash: [`HSET <key> 1 ${VALUE} ${otherItems((n) => `${n} ${VALUE}`)}`],
+  list: [`RPUSH <key> 1 ${otherItems(() => VALUE)}`],
+  set: [`SADD <key> 1 ${otherItems((n) => `member:${n}`)}`],
+  "sorted-set": [`ZADD <key> 1 1 ${otherItems((n) => `${n} member:${n}`)}`],
   geo: ["GEOADD <key> 1 1 1 2 2 2"],
   hyperloglog: ["PFADD <key> 2 3"],
   json: ['JSON.SET <key> $ {"list":[1,2,3],"number":3,"text":"a","flag":true}'],
   search: ["FT.SUGADD <key> 1 1"],
-  stream: ["XADD <key> 1-1 1 1", "XGROUP CREATE <key> group 0"],
+  stream: [`XADD <key> 1-1 1 ${VALUE}`, "XGROUP CREATE <key> group 0"],
   SORT: ["RPUSH <key> 3 1 2"],
   SORT_RO: ["RPUSH <key> 3 1 2"],
+  HINCRBY: ["HSET <key> 1 1 2 2 3 3"],
+  HINCRBYFLOAT: ["HSET <key> 1 1.25 2 2 3 3"],
   RESTORE: [],
   SETNX: [],
   MSETNX: [],
@@ -62,6 +70,8 @@ const VALUES: Readonly<Record<string, string>> = {
   sha1: createHash("sha1").update(SCRIPT).digest("hex"),
   function: "read",
   "serialized-value": PAYLOAD,
+  value: VALUE,
+  element: VALUE,
   ttl: "0",
   seconds: "1000",
   milliseconds: "1000000",
@@ -83,8 +93,9 @@ const VALUES: Readonly<Record<string, string>> = {
   "XSETID last-id": "2-1",
   "XGROUP CREATE groupname": "second",
   "XGROUP CREATE group": "second",
-  "HSET value": "new",
-  "HMSET value": "new",
+  "SETBIT value": "1",
+  "INCRBYFLOAT increment": "0.1",
+  "HINCRBYFLOAT increment": "0.1",
   "HSETNX field": "new",
   "SADD member": "new",
   "ZADD member": "new",
@@ -127,7 +138,8 @@ function sampleOf(command: Command, syntax: readonly Argument[]): Sample {
     return sampleValue(name, slot.name);
   });
   const lines = [
-    ...(CONTENTS[name] ?? CONTENTS[command.group] ?? ["SET <key> 1"]),
+    ...(CONTENTS[name] ??
+      CONTENTS[command.group] ?? [`SET <key> ${/^(INCR|DECR)/.test(name) ? 1 : VALUE}`]),
     ...(NEEDS_PENDING.test(name) ? ["XREADGROUP GROUP group 1 STREAMS <key> >"] : []),
   ];
   const used = keys > 1 ? [KEY, OTHER] : [KEY];
@@ -174,5 +186,6 @@ function sampleValue(command: string, argument: string): string {
   if (command.includes("LEX") && argument === "min") return "-";
   if (command.includes("LEX") && argument === "max") return "+";
   const path = argument === "path" ? PATHS.find(([names]) => names.test(command)) : undefined;
-  return path?.[1] ?? VALUES[`${command} ${argument}`] ?? VALUES[argument] ?? "1";
+  const usual = argument === "value" && command.startsWith("JSON.") ? "1" : VALUES[argument];
+  return path?.[1] ?? VALUES[`${command} ${argument}`] ?? usual ?? "1";
 }

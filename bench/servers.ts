@@ -78,6 +78,7 @@ export const REPLICATED = "redis-server and two replicas";
 export async function withReplicatedRedis<T>(
   processes: Processes,
   work: (servers: readonly Server[]) => Promise<T>,
+  program = "redis-server",
 ): Promise<T> {
   // Replicas write their initial sync to a file.
   const folder = mkdtempSync(join(tmpdir(), "ringlet-bench-"));
@@ -86,12 +87,12 @@ export async function withReplicatedRedis<T>(
     for (const at of [0, 1, 2]) {
       const own = ["--dir", folder, "--dbfilename", `${at}.rdb`, "--repl-diskless-sync-delay", "0"];
       const follows = at === 0 ? [] : ["--replicaof", "127.0.0.1", `${servers[0]!.port}`];
-      servers.push(await startRedis(processes, "redis-server", [...own, ...follows]));
+      servers.push(await startRedis(processes, program, [...own, ...follows]));
     }
     const until = performance.now() + START_MS;
     while ((await ask(servers[0]!.port, "INFO replication")).match(/state=online/g)?.length !== 2) {
       if (performance.now() > until)
-        throw new Error("the replicas of redis-server did not synchronize");
+        throw new Error(`the replicas of ${program} did not synchronize`);
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
     return await work(servers);

@@ -8,6 +8,7 @@ import { publish, publishedTables } from "../../bench/published.ts";
 import { ringSizeBench } from "../../bench/ring-size.ts";
 import { PREPARATION, sampleCommands } from "../../bench/sample-commands.ts";
 import { type Cell, scalingSection } from "../../bench/scaling-report.ts";
+import { workloadsOf } from "../../bench/workloads.ts";
 import { testDirectory } from "./certificates.ts";
 import { startStandalone } from "./migration/servers.ts";
 
@@ -19,8 +20,13 @@ it("the benchmark has a successful call of every command on keys", async () => {
   for (const command of PREPARATION) await clients.sendToAll(...command);
   const samples = await sampleCommands();
   const failures: string[] = [];
-  for (const { name, fill, call } of samples) {
-    const plan = clients.plan({ length: 1, depth: 1, tags: 2 }, (tag) => [...fill(tag), call(tag)]);
+  const sequences = workloadsOf(samples);
+  const single = samples.map((one) => ({ ...one, calls: (tag: string) => [one.call(tag)] }));
+  for (const { name, fill, calls } of [...sequences, ...single]) {
+    const plan = clients.plan({ length: 1, depth: 1, tags: 2 }, (tag) => [
+      ...fill(tag),
+      ...calls(tag),
+    ]);
     await clients.run(plan).catch(({ message }: Error) => failures.push(`${name}: ${message}`));
   }
   expect(failures, "add the arguments to bench/sample-commands.ts").toEqual([]);
