@@ -27,7 +27,7 @@ export interface Client extends IndexReader {
   strictSeries: string | undefined;
   /** The number of the write that is about to run, if it has one. */
   numbered: NumberedWrite | undefined;
-  /** Called when a blocking command on a strict database has found no data, and starts to wait. */
+  /** Called when a blocking command has found no data, and starts to wait. */
   readonly onBlocked?: ((request: WaitRequest) => void) | undefined;
 }
 

@@ -183,6 +183,11 @@ export class WatchedKeys {
     this.#isInvalid ||= this.remote.some((key) => key.database === database);
   }
 
+  /** Makes EXEC fail, because the client has watched keys on another node. */
+  invalidateAll(): void {
+    this.#isInvalid = true;
+  }
+
   /** Calls `task` when the keys are no longer watched. */
   onceCleared(task: () => void): void {
     this.#release.push(task);

@@ -31,7 +31,7 @@ export interface Running {
   readonly command: readonly Uint8Array[];
 }
 
-type StoredScript = Pick<KnownScript, "digest" | "code" | "isLoaded">;
+export type StoredScript = Pick<KnownScript, "digest" | "code" | "isLoaded">;
 
 /** A script or function that is about to run. */
 interface Job {
@@ -131,15 +131,26 @@ export class Scripts implements ScriptRunner {
 
   /** Restores stored scripts, oldest first, and reports later changes of the cache to `observer`. */
   persistCache(stored: readonly StoredScript[], observer: CacheObserver): void {
-    for (const script of stored) {
+    // Storage can hold more than the cache if it has failed to delete a script.
+    this.addAll(stored);
+    this.#cache.observer = observer;
+  }
+
+  /** All cached scripts, oldest first, for addAll() on another node. */
+  get cached(): StoredScript[] {
+    return [...this.#cache].map(({ digest, code, isLoaded }) => ({ digest, code, isLoaded }));
+  }
+
+  /** Caches the scripts that fit. They are compiled on first use. */
+  addAll(scripts: readonly StoredScript[]): void {
+    for (const script of scripts) {
       try {
-        this.#addUncompiled(script);
+        if (script.isLoaded) this.pin(script.digest, script.code);
+        else if (!this.has(script.digest)) this.#addUncompiled(script);
       } catch (error) {
-        // Storage can hold more than the cache if it has failed to delete a script.
         if (!(error instanceof CommandError)) throw error;
       }
     }
-    this.#cache.observer = observer;
   }
 
   #addUncompiled({ digest, code, isLoaded }: StoredScript): void {

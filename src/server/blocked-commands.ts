@@ -32,6 +32,7 @@ export function block(
   runAgain: RunAgain,
 ): LaterReply {
   const command = waitRequest.args ?? args.copy();
+  session.onBlocked?.(waitRequest);
   const retry = () => {
     const reply = new RespWriter();
     reply.protocol = session.protocol;

@@ -122,6 +122,7 @@ export class ClientState implements Client {
   awaited: ReplyMeasurement | undefined;
   /** In a ring, the queue of the pipeline whose commands are being started, if any. */
   entryQueue: EntryQueue | undefined;
+  onBlocked: Client["onBlocked"];
 
   constructor(
     store: EmbeddedStore,
@@ -335,6 +336,12 @@ export class ClientState implements Client {
   /** True while the client is in a blocking command, such as BLPOP. */
   get isBlockedOnKeys(): boolean {
     return this.#lasting?.has("blocking") === true;
+  }
+
+  /** The arguments of the blocking command that the client is in, if any. */
+  get blockedCommand(): readonly Uint8Array[] | undefined {
+    const args = this.#lasting?.get("blocking")?.args;
+    return args && Array.from({ length: args.length }, (_, index) => args.bytes(index));
   }
 
   /**

@@ -421,6 +421,7 @@ export class RingKeyspace extends LocalKeyspace {
         args,
         writtenKeys,
         probePeer: client.facts.probePeer,
+        onBlocked: client.onBlocked,
         run: (name, words) =>
           this.runFor(client, name, words, undefined)!.then((whole) => this.#limited(whole)),
       },

@@ -54,6 +54,8 @@ export class RespConnection
   #hasMoreCommands = false;
   /** True while the awaited reply may stand for several commands, so that no error can replace it. */
   #awaitsSeveral = false;
+  /** True if the awaited reply belongs to a command that is back in the input. */
+  #discardsReply = false;
   readonly #hasPace: boolean;
   readonly #meter: ConnectionMeter;
   readonly #slice: PipelineSlice;
@@ -283,6 +285,29 @@ export class RespConnection
     return this.isStopping && !this.isHalted && this.#door.releaseWait(this);
   }
 
+  /** Starts no more buffered commands, because the connection is moving to another node. */
+  suspend(): void {
+    this.isHalted = true;
+  }
+
+  /**
+   * After suspend(), cancels a blocking command without a reply, and puts `request` in its place in
+   * the input. Does nothing while the command may be popping an element.
+   */
+  requeueBlocked(request: Uint8Array): void {
+    if (!this.#door.giveUpWait(this)) return;
+    this.#discardsReply = true;
+    this.#pending.begin(request);
+  }
+
+  /** Removes and returns the input that has not run. */
+  takeInput(): Uint8Array {
+    this.#pending.forgetProgress();
+    const input = this.#pending.unread();
+    this.#pending.take();
+    return input;
+  }
+
   /** Closes the connection, either after sending the pending replies or immediately. */
   kill(afterReplies: boolean): void {
     if (this.isClosed) return;
@@ -489,7 +514,7 @@ export class RespConnection
     if (this.isClosed || this.session.closing) write.rest?.abandon();
     if (this.isClosed) return;
     this.#door.writeLate(this, (reply) => {
-      write(reply);
+      if (!this.#discardsReply) write(reply);
       this.session.awaited?.replied(reply.length);
     });
     if (write.unrun !== undefined) this.#pending.begin(write.unrun());

@@ -8,7 +8,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import { parseId } from "../../commands/stream/ids.ts";
 import { isNothing } from "../../commands/waiting.ts";
 import { BlockedWait, UNBLOCKED_REPLY } from "../../engine/blocked-wait.ts";
-import type { BlockedClients } from "../../engine/client.ts";
+import type { BlockedClients, Client } from "../../engine/client.ts";
 import { isError } from "../commands/reply-parts.ts";
 import type { BlockingCommand } from "./blocking-command.ts";
 import type { ServedKeys } from "./served-keys.ts";
@@ -34,6 +34,7 @@ export interface BlockingCall extends BlockingCommand {
   readonly run: (name: string, args: readonly Uint8Array[]) => Promise<Uint8Array>;
   /** Resolves to false if the client has disconnected. See ByteStream.probePeer. */
   readonly probePeer: (() => Promise<boolean>) | undefined;
+  readonly onBlocked: Client["onBlocked"];
 }
 
 /** Resolves to the reply, or to undefined if the command timed out or its client has gone. */
@@ -54,6 +55,7 @@ export async function runBlocking(
   const leftMs = timeoutMs - (runtime.monotonic() - start);
   if (timeoutMs !== 0 && leftMs <= 0) return undefined;
 
+  call.onBlocked?.({ type, keys, timeoutMs, args });
   const ids = isReader ? keys.map((key) => parseId(latin1(args[key + keys.length]!))!) : [];
   const wanted = { database, type, group, count, keys: keys.map((key) => args[key]!), ids };
   const wait = new BlockedWait(parts, call.clientId);
