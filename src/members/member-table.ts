@@ -22,7 +22,7 @@ import {
  * - "future": its timestamp is in the future, or its version is out of range.
  * - "oversized", "malformed": it is not a valid record.
  * - "full": the table has reached its maximum number of members.
- * - "gone": the member was removed with forget().
+ * - "gone": the member was removed with retain().
  */
 export const RECORD_REFUSALS = [
   ...(["backwards", "cluster", "future", "oversized", "malformed", "full", "gone"] as const),
@@ -86,7 +86,8 @@ export class MemberTable {
    * parsed.
    */
   readonly #hashes = new Set<bigint>();
-  readonly #gone = new Set<string>();
+  /** The only members whose records are accepted. Undefined if all are. */
+  #retained: ReadonlySet<string> | undefined;
   readonly #listeners = new Set<RecordListener>();
   #self: MemberRecord;
   #hash = 0n;
@@ -159,20 +160,21 @@ export class MemberTable {
     this.#put(held);
   }
 
-  /** Removes a member permanently. Later gossip about the member is rejected. */
-  forget(id: string): void {
-    if (id === this.#self.id) return;
-    this.#gone.add(id);
-    const held = this.#held.get(id);
-    if (held === undefined) return;
-    this.#held.delete(id);
-    this.#hashes.delete(held.hash);
-    this.#hash = BigInt.asUintN(64, this.#hash - held.hash);
+  /** Removes all members except `ids`, and rejects gossip about them. Returns the removed ids. */
+  retain(ids: ReadonlySet<string>): string[] {
+    this.#retained = ids;
+    const removed = [...this.#held].filter(([id]) => this.hasForgotten(id));
+    for (const [id, { hash }] of removed) {
+      this.#held.delete(id);
+      this.#hashes.delete(hash);
+      this.#hash = BigInt.asUintN(64, this.#hash - hash);
+    }
+    return removed.map(([id]) => id);
   }
 
-  /** Returns true if the member was removed with forget(). */
+  /** Returns true if retain() has excluded the member. */
   hasForgotten(id: string): boolean {
-    return this.#gone.has(id);
+    return id !== this.#self.id && this.#retained?.has(id) === false;
   }
 
   /** Calls `listener` for each change. Returns a function that unsubscribes. */
@@ -192,7 +194,7 @@ export class MemberTable {
     if (record.incarnation >= MAX_VERSION_NUMBER || record.sequence > MAX_VERSION_NUMBER) {
       return "future";
     }
-    if (this.#gone.has(record.id)) return "gone";
+    if (this.hasForgotten(record.id)) return "gone";
     const held = this.#held.get(record.id);
     if (held === undefined) {
       if (this.#held.size >= this.#maxMembers) return "full";

@@ -127,11 +127,14 @@ export class Membership {
     this.#gossip.forget(id);
   }
 
-  /** Removes a member permanently. */
-  forget(id: string): void {
-    this.down(id);
-    this.table.forget(id);
-    this.detector.forget(id);
+  /** Forgets all members except `ids`, and returns the ids of the forgotten members. */
+  retain(ids: ReadonlySet<string>): string[] {
+    const removed = this.table.retain(ids);
+    for (const id of removed) {
+      this.down(id);
+      this.detector.forget(id);
+    }
+    return removed;
   }
 
   /** Records traffic from a member that is not a membership message. */

@@ -154,12 +154,11 @@ function ownerOf(topology: Topology | undefined, isFounding: boolean): Owner {
   const { cluster, self } = topology;
   // No key moves in a switch of the hash function, so the files keep their owner.
   const hash = topology.formerHash ?? topology.hash;
-  const { datacenter, rack } = self;
-  // Use the token in the member's name, which does not change when other members join or leave.
-  const first = placeName(self).slice(datacenter.length + rack.length + 2);
+  // Use the rack and token in the member's name, which no membership change alters.
+  const name = placeName(self).replace(/\/([^/]*)$/, " with the token $1");
   return {
     cluster,
-    node: isFounding ? FOUNDING_NODE : `the node ${datacenter}/${rack} with the token ${first}`,
+    node: isFounding ? FOUNDING_NODE : `the node ${name}`,
     hash: hash === "hsieh" ? hash : undefined,
   };
 }

@@ -373,6 +373,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     held: () => heldBy(store, placement),
     install: (document, before) => installation.install(document, before),
   });
+  keeper.onChange((document) => members.forgetFormer(document, format.current));
   const copies: MovingCopies = new MovingCopies({
     windowOf,
     ring,
@@ -392,8 +393,8 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
         if (!(error instanceof RingletError)) throw error;
       });
     },
-    leavesApart: async (member) =>
-      typeof antiEntropy === "string" ? undefined : antiEntropy.leavesApart(member),
+    leavesApart: async (member, inAllRanges) =>
+      typeof antiEntropy === "string" || inAllRanges ? undefined : antiEntropy.leavesApart(member),
     hasVersion: (member, version) => keeper.hasVersion(member, version),
     hasCopied: (member, version) => keeper.messenger.others.isReady(member, version),
     done: () => {

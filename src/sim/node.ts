@@ -199,13 +199,14 @@ export class SimNode {
   /** Asks random members to admit this node until one of them does. */
   #askToJoin(): void {
     const { world, nodes } = this.#cluster;
-    const { host, datacenter, rack } = this.place;
+    const { host, datacenter, rack, instance } = this.place;
     const attempt = ++this.#attempt;
     const isCurrent = () => attempt === this.#attempt && !this.isRunning && !this.hasLeft;
     const members = nodes.filter((node) => node !== this && node.served?.node.ring !== undefined);
     const asked = members[world.random.below(Math.max(1, members.length))];
     const address = { host, port: PEER_PORT };
-    asked?.served?.node.ring?.keeper.memberRequests.join({ address, datacenter, rack }).then(
+    const joining = { address, datacenter, rack, instance };
+    asked?.served?.node.ring?.keeper.memberRequests.join(joining).then(
       async (topology) => {
         if (!isCurrent()) return;
         // Persist the topology as a real node does. The files now belong to this member.

@@ -9,6 +9,8 @@ export const MEMCACHED_PORT = 11211;
 export interface NodePlace {
   /** The node's IPv4 address in the simulated network. */
   readonly host: string;
+  /** The instance id with which the node asks to join. */
+  readonly instance?: string;
   readonly datacenter: string;
   readonly rack: string;
   readonly tokens: string;

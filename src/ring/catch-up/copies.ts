@@ -3,7 +3,7 @@
  * serves such pages. A page consists of WRITE and FLOOR frames. They are merged by stamp, so it is
  * safe to copy twice, or while clients write.
  *
- *   request    0 u8 database   1 u8 1 for only the keys that are moving to the requester
+ *   request    0 u8 database   1 u8 0, or see moving-request.ts
  *              2 u16 1 + index of the member whose stamps are wanted, or 0 for all   4 u32 cursor
  *              8 u64 oldest wanted stamp   16 u64 newest wanted stamp
  *   response   0 u8 next database (16: complete)   1 u8[3] 0   4 u32 cursor   8 frames
@@ -177,7 +177,7 @@ export class Copies {
   #serve(link: number, body: Uint8Array, maxBytes?: number): Uint8Array | Promise<Uint8Array> {
     this.#requireRunning();
     const isWhole =
-      body.length === PAGE_FORMAT.request || (body.length > PAGE_FORMAT.request && body[1] === 1);
+      body.length === PAGE_FORMAT.request || (body.length > PAGE_FORMAT.request && body[1] !== 0);
     if (!isWhole || body[0]! >= DATABASES) {
       throw new RingletError("BAD_REQUEST", "a request for a range copy is malformed");
     }

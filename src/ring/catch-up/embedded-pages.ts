@@ -14,7 +14,7 @@ import type { Member, ReplicaSet } from "../placement/topology.ts";
 import { takersOf } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import { framesOf, type RecordPages } from "./copies.ts";
-import { leavesIn, PAGE_FLAG } from "./moving-request.ts";
+import { leavesIn, PAGE_FLAG, WANTED_KEYS } from "./moving-request.ts";
 import { PAGE_FORMAT } from "./page-format.ts";
 
 export interface EmbeddedPagesParts {
@@ -54,7 +54,7 @@ export class EmbeddedPages implements RecordPages {
   readonly #parts: EmbeddedPagesParts;
   readonly #pages: TablePages;
   readonly #feed: RecordFeed;
-  /** The copies that have stopped inside a collection, by link and by whether ranges move. */
+  /** The copies that have stopped inside a collection, by link and by the wanted keys. */
   readonly #open = new Map<string, OpenCopy>();
   #openCount = 0;
   #traffic = 0;
@@ -135,15 +135,15 @@ export class EmbeddedPages implements RecordPages {
   #page(link: number, body: Uint8Array, maxBytes: number): Uint8Array {
     const { topology } = this.#parts.ring;
     const data = new DataView(body.buffer, body.byteOffset, body.length);
-    const isMoving = body[1] === 1;
+    const isMoving = body[1] === WANTED_KEYS.moving;
     // A page ends with the step that reaches its size, and each step may be nearly as large.
     const pageBytes = Math.min(Math.ceil(maxBytes / 2), this.#parts.pageBytes());
     const asker = topology.memberAt(link);
     const isLocal = asker?.datacenter === topology.self.datacenter;
     // Small pages keep the latency of clients low.
-    const isBusy = isMoving && isLocal && this.#isUsed();
+    const isBusy = body[1] !== 0 && isLocal && this.#isUsed();
     const by = data.getUint16(2, true);
-    const name = `${link} ${isMoving}`;
+    const name = `${link} ${body[1]}`;
     const requestAt = ({ database, cursor }: PagePlace) =>
       `${database} ${cursor} ${by} ${body.subarray(PAGE_FORMAT.header, PAGE_FORMAT.request).join()}`;
     const asked = { database: body[0]!, cursor: data.getUint32(4, true) };

@@ -2,7 +2,7 @@
  * The request (REQUEST_KIND.copy) for a page of the ranges that are moving to the requester, and
  * the header of that page:
  *
- *   request   as in copies.ts, with 1 u8 1. Optionally 24 u8 bits   25 wanted leaves (leaf-set.ts)
+ *   request   as in copies.ts, with 1 u8 WANTED_KEYS. Optionally 24 u8 bits   25 wanted leaves (leaf-set.ts)
  *   page      0 u8 next database   1 u8 PAGE_FLAG   2 u16 0   4 u32 next cursor
  */
 import { RingletError } from "../../base/errors.ts";
@@ -15,10 +15,16 @@ import { PAGE_FORMAT } from "./page-format.ts";
 /** `busy` means that clients are using the cluster. */
 export const PAGE_FLAG = { busy: 1 } as const;
 
+/** `shared` adds the keys that the requester already replicates. Leaves then need ring format 5. */
+export const WANTED_KEYS = { moving: 1, shared: 2 } as const;
+
 /** Returns the request for the first page. If `leaves` is undefined, all leaves are wanted. */
-export function movingRequest(leaves: LeafSet | undefined): Uint8Array {
+export function movingRequest(
+  leaves: LeafSet | undefined,
+  keys: keyof typeof WANTED_KEYS = "moving",
+): Uint8Array {
   const body = new Uint8Array(PAGE_FORMAT.request);
-  body[1] = 1;
+  body[1] = WANTED_KEYS[keys];
   new DataView(body.buffer).setBigUint64(16, LATEST_STAMP, true);
   return leaves === undefined
     ? body

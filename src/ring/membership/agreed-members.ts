@@ -33,15 +33,25 @@ export function agreedMembers(
       const refusal = refusalOf(newest, facts.state.member, facts.state.index, "the node");
       // If this node was removed while it was unreachable, it must learn that over an open session,
       // because a hello alone proves nothing.
-      if (refusal !== undefined || hasGone(newest, self.id)) return refusal;
+      if (refusal !== undefined || hasGone(newest, self.id, own)) return refusal;
       return refusalOf(newest, self.id, self.index, "the node that it speaks with");
     },
   };
 }
 
-/** Returns true if the node with the given id is a former member. */
-export const hasGone = ({ gone }: TopologyDocument, id: unknown): boolean =>
-  gone.some((one) => one.id === id);
+/**
+ * Returns true if the node with the given id is a former member. `gone` lists only the most recent
+ * ones. The others are recognized by `stored`, the document that the node itself has.
+ */
+export function hasGone(
+  document: TopologyDocument,
+  id: unknown,
+  stored?: TopologyDocument,
+): boolean {
+  const isIn = (some: readonly { readonly id: string }[]) => some.some((one) => one.id === id);
+  const isEarlier = stored?.origin === document.origin && stored.version < document.version;
+  return isIn(document.gone) || (isEarlier && isIn(stored.members) && !isIn(document.members));
+}
 
 /** Instructions for adding a node that is not, or is no longer, a member. */
 export const HOW_TO_JOIN =

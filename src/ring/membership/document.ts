@@ -22,7 +22,7 @@ export const STEPS = ["waiting", "writing", "copying", "reading", "settling"] as
 export type Step = (typeof STEPS)[number];
 
 export interface DocumentMember {
-  /** The member's number in stamps, and the number of its link. An index is never reused. */
+  /** The member's number in stamps, and the number of its link. See indexes.ts. */
   readonly index: number;
   readonly id: string;
   /**
@@ -30,6 +30,8 @@ export interface DocumentMember {
    */
   readonly place: string;
   readonly address: HostPort;
+  /** See JoinOptions.instance. */
+  readonly instance?: string | undefined;
   readonly datacenter: string;
   readonly rack: string;
   /** The ends of the ranges that the member serves reads for, as ascending decimal positions. */
@@ -65,6 +67,15 @@ export interface TopologyChange {
    * it holds their former tokens instead. Members whose tokens do not change are omitted.
    */
   readonly beside: Readonly<Record<string, readonly string[]>>;
+  /** The racks to which the tokens in `beside` belong, for members that move to another rack. */
+  readonly racks?: Readonly<Record<string, string>> | undefined;
+}
+
+/** The index of a former member, and the version in which that member left. */
+export interface FreeIndex {
+  readonly index: number;
+  readonly datacenter: string;
+  readonly version: number;
 }
 
 /** A member that has left. */
@@ -146,6 +157,10 @@ export interface TopologyDocument {
   readonly members: readonly DocumentMember[];
   /** The lowest index that has never been assigned. */
   readonly next: number;
+  /** The indexes that can be assigned again, oldest first. */
+  readonly free?: readonly FreeIndex[] | undefined;
+  /** The founders' --replicas. Joining members add racks until their datacenter has that many. */
+  readonly replicas?: number | undefined;
   /** The version in which the current or most recent change started. */
   readonly began: number;
   readonly change?: TopologyChange | undefined;
@@ -177,6 +192,8 @@ export function readDocument(json: unknown): TopologyDocument | undefined {
     Array.isArray(gone) &&
     gone.every((one) => isObject(one) && isText(one.id) && isText(one.place)) &&
     (change === undefined || isChange(change)) &&
+    (json.replicas === undefined || isCount(json.replicas)) &&
+    (json.free === undefined || (Array.isArray(json.free) && json.free.every(isFreeIndex))) &&
     (json.split === undefined || isSplit(json.split)) &&
     (json.strict === undefined || isStoredStrict(json.strict)) &&
     (json.shards === undefined || (Array.isArray(json.shards) && json.shards.every(isShard))) &&
@@ -207,6 +224,9 @@ function isChange(json: unknown): boolean {
     Object.values(beside).every(areTokens)
   );
 }
+
+const isFreeIndex = (json: unknown): boolean =>
+  isObject(json) && [json.index, json.version].every(isCount) && isText(json.datacenter);
 
 const isSplit = (json: unknown): boolean =>
   isObject(json) && [json.id, json.shard].every(isCount) && typeof json.since === "number";

@@ -7,6 +7,7 @@ import { placeName } from "../placement/member.ts";
 import { MAX_TOKENS_PER_MEMBER, type Topology } from "../placement/topology.ts";
 import {
   type DocumentMember,
+  type FreeIndex,
   type GoneMember,
   MAX_GONE,
   STEPS,
@@ -98,6 +99,7 @@ export function withoutChange(document: TopologyDocument): TopologyDocument {
     version: document.version + 1,
     members: members.filter((member) => !isNew(member)),
     gone: goneOf(document, members.filter(isNew)),
+    free: freeOf(document, members.filter(isNew)),
   };
 }
 
@@ -114,6 +116,7 @@ export function nextStep(document: TopologyDocument): TopologyDocument {
       version,
       members: members.filter((member) => !leaves(member)),
       gone: goneOf(document, members.filter(leaves)),
+      free: freeOf(document, members.filter(leaves)),
     };
   }
   if (step !== "reading") return { ...document, version, change: { ...change, step } };
@@ -124,12 +127,15 @@ export function nextStep(document: TopologyDocument): TopologyDocument {
       index in change.beside ? [[index, change.givenUp?.includes(index) ? [] : tokens]] : [],
     ),
   );
+  const moving = members.filter(({ index }) => change.racks?.[index] !== undefined);
+  const racks = Object.fromEntries(moving.map(({ index, rack }) => [index, rack]));
   return {
     ...document,
     version,
-    change: { ...change, step, beside },
+    change: { ...change, step, beside, ...(change.racks && { racks }) },
     members: members.map((member) => ({
       ...member,
+      rack: change.racks?.[member.index] ?? member.rack,
       tokens: change.beside[member.index] ?? member.tokens,
     })),
   };
@@ -191,4 +197,16 @@ function goneOf(
 ): GoneMember[] {
   const leaving = members.map(({ id, place }) => ({ id, place, version: version + 1 }));
   return [...leaving, ...gone].slice(0, MAX_GONE);
+}
+
+function freeOf(
+  { version, free = [] }: TopologyDocument,
+  members: readonly DocumentMember[],
+): FreeIndex[] {
+  const freed = members.map(({ index, datacenter }) => ({
+    index,
+    datacenter,
+    version: version + 1,
+  }));
+  return [...free, ...freed];
 }

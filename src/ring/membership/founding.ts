@@ -69,7 +69,12 @@ export function foundingTopology(
   });
   // Lists of equal length have the same racks and tokens, so the addresses identify the cluster.
   const origin = digestOf([[topology.digest], topology.members.map(nameOf)]);
-  const document = { ...firstDocument(list.machines ? numbered(topology) : topology), origin };
+  const document = {
+    ...firstDocument(list.machines ? numbered(topology) : topology),
+    origin,
+    // With --members, the racks follow the machines.
+    ...(options.replicas !== undefined && !list.machines && { replicas: options.replicas }),
+  };
   return { document, self: topology.self.index };
 }
 

@@ -17,9 +17,9 @@ export function topologyFrom(
   before?: Topology,
 ): Topology {
   const hash = document.hash as HashName;
-  const known = new Map<number, Member>(before?.members.map((member) => [member.index, member]));
+  const known = new Map<string, Member>(before?.members.map((member) => [member.id, member]));
   const members = document.members.map((member) => {
-    const same = known.get(member.index);
+    const same = known.get(member.id);
     const next = memberOf(member, hash, same);
     return same === undefined ? next : Object.assign(same, { ...next, address: same.address });
   });
@@ -45,7 +45,7 @@ export function topologyFrom(
     moving:
       change === undefined || change.step === "waiting"
         ? undefined
-        : { tokens: tokensBeside(document, byIndex), answers: false },
+        : { tokens: tokensBeside(document, byIndex), racks: change.racks, answers: false },
     // Version 0 describes the configured members, so it has the digest of their configuration.
     digest:
       document.version === 0
@@ -92,6 +92,10 @@ function tokensBeside(
   const beside = change?.beside ?? {};
   const rackOf = ({ datacenter, rack }: DocumentMember) => `${datacenter}:${rack}`;
   const racks = new Set(members.flatMap((one) => (one.index in beside ? rackOf(one) : [])));
+  for (const one of members) {
+    const rack = change?.racks?.[one.index];
+    if (rack !== undefined) racks.add(rackOf({ ...one, rack }));
+  }
   const words = wordsOf(hash as HashName);
   return new Map(
     members.flatMap((one) => {

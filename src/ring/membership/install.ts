@@ -18,6 +18,7 @@ import type { TopologyDocument } from "./document.ts";
 import type { ForeignRecords } from "./foreign.ts";
 import { haveSameOwners, isSameRing, topologyFrom } from "./from-document.ts";
 import type { MovingCopies } from "./moving.ts";
+import { repairingIn } from "./rack-changes.ts";
 
 export interface InstallParts {
   readonly placement: Placement;
@@ -56,10 +57,11 @@ export class Installation {
       Object.assign(topology, topologyFrom(document, topology.self.index, topology));
       return;
     }
+    this.#disconnectReplaced(document);
     // Flush earlier writes first, so that they are routed by the ranges they were written for.
     outboxes.flushAll();
     hints.take();
-    const hadAll = copies().isDone;
+    const hadAll = copies().hasNewRanges;
     foreign.dropAll();
     const missed = !follows(document, before);
     if (missed) this.#dropEverything();
@@ -89,8 +91,11 @@ export class Installation {
   }
 
   /** Starts the range copies that a document requires of this node. */
-  begin({ change, version }: TopologyDocument): void {
-    this.#parts.copies().begin(change?.step === "copying" ? version : 0, change?.givenUp);
+  begin(document: TopologyDocument): void {
+    const { change, version } = document;
+    const { self } = this.#parts.placement.topology;
+    const repairs = repairingIn(document).some(({ index }) => index === self.index);
+    this.#parts.copies().begin(change?.step === "copying" ? version : 0, change?.givenUp, repairs);
   }
 
   /** Writes the kernel's routing tables for the current placement. */
@@ -107,6 +112,14 @@ export class Installation {
     // With a thousand members, building a placement blocks clients for about 100 ms.
     if (haveSameOwners(document, before)) return;
     Object.assign(placement, buildPlacement(topology, hashKey));
+  }
+
+  /** Closes the sessions of former members whose indexes now belong to other members. */
+  #disconnectReplaced({ members }: TopologyDocument): void {
+    for (const { index, id } of members) {
+      const peer = this.#parts.peers.of(index);
+      if (peer?.member.id !== id) peer?.session?.close("it has left the cluster");
+    }
   }
 
   #setPeers(): void {

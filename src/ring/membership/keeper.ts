@@ -97,14 +97,19 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     return () => this.#listeners.delete(listener);
   }
 
-  /** Calls `listener` when other members hold all of this node's data, so that it can exit. */
+  /** True if other members hold all of this node's data, so that it can exit. */
+  get mayExit(): boolean {
+    const { change } = this.document;
+    const { index } = this.#parts.ring.topology.self;
+    return this.#isOut || (change?.step === "settling" && change.goes.includes(index));
+  }
+
+  /** Calls `listener` when this node may exit. */
   onLeave(listener: () => void): void {
-    const look = ({ change, members }: TopologyDocument) => {
-      const { index } = this.#parts.ring.topology.self;
-      const goes = change?.step === "settling" && change.goes.includes(index);
-      if (goes || !members.some((member) => member.index === index)) listener();
+    const look = () => {
+      if (this.mayExit) listener();
     };
-    look(this.document);
+    look();
     this.onChange(look);
   }
 
@@ -247,7 +252,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   take(document: TopologyDocument | undefined, mayWait = true): void {
     const { install, log, peers, ring, runtime } = this.#parts;
     if (document === undefined || document.version <= this.version) return;
-    if (!document.members.some(({ index }) => index === ring.topology.self.index)) {
+    if (!document.members.some(({ id }) => id === ring.topology.self.id)) {
       this.#leave(document);
       return;
     }

@@ -5,6 +5,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { toHex } from "../../base/hex.ts";
 import { addressKey, formatHostPort, type HostPort, parseAddress } from "../../base/host-port.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Member } from "../placement/topology.ts";
 import { ChangeChecks } from "./checks.ts";
 import { STEPS, type TopologyDocument } from "./document.ts";
@@ -27,7 +28,7 @@ import type {
   TopologyAnswers,
   WantedChange,
 } from "./messages.ts";
-import { type MemberPlan, planned, rackOf } from "./plans.ts";
+import { type JoinOptions, type MemberPlan, planned, rackOf } from "./plans.ts";
 import { conflictOf } from "./shared-settings.ts";
 
 /** The time within which members that an operator has announced must start, in milliseconds. */
@@ -80,7 +81,7 @@ export class MemberRequests {
       if (refusal !== undefined) throw refused(refusal);
       const membersRequireAuth =
         requiresAuth === false ? await this.#anyRequiresAuth() : this.#parts.requiresAuth();
-      const same = this.#memberAt(joining.address);
+      const same = this.#identify(joining);
       // A member that an operator has announced is in the topology before its first start.
       const isFirst =
         same === undefined || this.#keeper.document.change?.comes.includes(same.index) === true;
@@ -275,10 +276,11 @@ export class MemberRequests {
   }
 
   #planned(plan: MemberPlan, beginning = { id: "", since: 0 }): TopologyDocument {
-    return this.amend(planned(this.present, plan, beginning), plan);
+    const mayReassign = this.#parts.pendingFormat(RING_FORMAT.datacenters) === undefined;
+    return this.amend(planned(this.present, { ...plan, mayReassign }, beginning), plan);
   }
 
-  #planOf({ adds, removes, accepts }: WantedChange): MemberPlan {
+  #planOf({ adds, removes, accepts, refillsRack }: WantedChange): MemberPlan {
     const going = [...removes, ...adds.flatMap(({ instead }) => instead ?? [])];
     const goes = [...new Set(going.map((name) => this.#memberNamed(name).index))];
     const comes = adds.map(({ instead, ...joining }) => ({
@@ -287,7 +289,7 @@ export class MemberRequests {
     }));
     const { groups, copies }: AcceptedLosses = accepts ?? {};
     const patienceMs = comes.length === 0 ? undefined : ANNOUNCED_MS;
-    return { comes, goes, lost: groups, copies, patienceMs };
+    return { comes, goes, lost: groups, copies, patienceMs, refillsRack };
   }
 
   /**
@@ -302,6 +304,21 @@ export class MemberRequests {
       return { ...member, address: { host, port } };
     });
     return { ...document, members };
+  }
+
+  /**
+   * Returns the member that a joining node is, or undefined if the node is new. Throws
+   * TemporaryRefusal if its address belongs to another instance.
+   */
+  #identify({ address, instance }: JoinOptions): Member | undefined {
+    const key = addressKey(address);
+    const there = this.present.members.filter((member) => addressKey(member.address) === key);
+    if (there.length === 0) return undefined;
+    const same = there.find((member) => member.instance === instance);
+    if (same !== undefined) return this.#parts.ring.topology.memberAt(same.index);
+    throw new TemporaryRefusal(
+      `${formatHostPort(address)} is still the address of another instance, the member ${there[0]!.place}: wait until that member has been replaced, or remove it with ringlet member remove`,
+    );
   }
 
   #memberAt(at: HostPort): Member | undefined {

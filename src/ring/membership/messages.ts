@@ -57,6 +57,8 @@ export interface WantedChange {
   /** The members to add. `instead` names a leaving member that the new member replaces. */
   readonly adds: readonly (JoinOptions & { readonly instead?: string | undefined })[];
   readonly removes: readonly string[];
+  /** True if a member of another rack may replace a single leaving member that is its rack's last. */
+  readonly refillsRack?: boolean | undefined;
   readonly accepts?: AcceptedLosses | undefined;
 }
 

@@ -5,11 +5,15 @@
  * current replicas. Each range is therefore copied from a majority of its replicas, after those
  * replicas have stopped accepting members that do not write to the next owners.
  *
+ * If a datacenter loses a rack, its remaining replicas repair their own ranges in the same way.
+ * Otherwise the removal of two racks in turn could leave only the replica that missed a write.
+ *
  * A new datacenter has no replicas. Its first rack copies from the other datacenters, and its other
  * racks then copy from the first rack, so that the data crosses the long link once.
  */
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { decodeWrite, FRAME } from "../../link/frame.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
@@ -42,9 +46,9 @@ export interface MovingCopiesParts {
   readonly bytesPerSecond: () => number;
   /**
    * Returns the leaves in which a member may hold moving data that this node is missing, or
-   * undefined if they cannot be determined.
+   * undefined if they cannot be determined. `inAllRanges` adds the ranges that do not move.
    */
-  leavesApart(member: Member): Promise<LeafSet | undefined>;
+  leavesApart(member: Member, inAllRanges: boolean): Promise<LeafSet | undefined>;
   /** Returns true if a member has reported this topology version or a later version. */
   hasVersion(member: Member, version: number): boolean;
   /** Returns true if a member has reported that its copies for this version are complete. */
@@ -79,6 +83,8 @@ export class MovingCopies {
   #retryAt = 0;
   #noRoomAt = Number.NEGATIVE_INFINITY;
   #givenUp: readonly number[] = [];
+  /** The replica sets of this node that lose a replica. */
+  #shrinking: readonly ReplicaSet[] = [];
   #startedAt = 0;
   /** The progress of the copy from the current source, from 0 to 1. */
   #part = 0;
@@ -91,6 +97,11 @@ export class MovingCopies {
 
   /** True if this node has all the data assigned to it. */
   get isDone(): boolean {
+    return this.hasNewRanges && this.#shrinking.every((set) => this.#isRepaired(set));
+  }
+
+  /** True if this node has copied the ranges that it gains. */
+  get hasNewRanges(): boolean {
     return this.#moving.every((set) => this.#has(set));
   }
 
@@ -109,9 +120,12 @@ export class MovingCopies {
 
   /**
    * Starts copying for a topology version. Version 0 means that there is nothing to copy. `givenUp`
-   * lists the indexes of members that are not waited for.
+   * lists the indexes of members that are not waited for. `repairs` is true if this node stays in a
+   * datacenter that loses a rack.
    */
-  begin(version: number, givenUp: readonly number[] = []): void {
+  begin(version: number, givenUp: readonly number[] = [], repairs = false): void {
+    const { sets, topology } = this.#parts.ring;
+    this.#shrinking = repairs ? sets.filter(({ local }) => local.includes(topology.self)) : [];
     this.#givenUp = givenUp;
     this.#startedAt = this.#parts.runtime.monotonic();
     this.#part = 0;
@@ -165,6 +179,7 @@ export class MovingCopies {
       if (relay === undefined || !peers.isUp(relay)) return this.#sourcesOf(set).flat();
       return hasCopied(relay, this.#version) ? [relay] : [];
     });
+    for (const set of this.#shrinking) if (!this.#isRepaired(set)) sources.push(...set.local);
     // Start with the source that has the most ranges, so that the others add little new data.
     const shareOf = (member: Member) => sources.filter((other) => other === member).length;
     // Complete one rack of another datacenter first, because the ranges of its members do not overlap.
@@ -196,7 +211,7 @@ export class MovingCopies {
 
   #lacksRoom(reason: string): void {
     const now = this.#parts.runtime.monotonic();
-    if (this.#version === 0 || this.#moving.length === 0) return;
+    if (this.#version === 0 || this.#moving.length + this.#shrinking.length === 0) return;
     if (now - this.#noRoomAt < NO_ROOM_MS) return;
     this.#noRoomAt = now;
     this.#parts.noRoom(reason);
@@ -221,6 +236,16 @@ export class MovingCopies {
     if (relay !== undefined && this.#copied.has(relay)) return true;
     return this.#sourcesOf(set).every((replicas) =>
       isMajority(replicas.filter((member) => this.#copied.has(member)).length, replicas.length),
+    );
+  }
+
+  /** Returns true if this node has merged a majority of a set's replicas, or all that are left. */
+  #isRepaired({ local }: ReplicaSet): boolean {
+    const { self } = this.#parts.ring.topology;
+    const others = local.filter((member) => member !== self && !this.#copied.has(member));
+    return (
+      isMajority(local.length - others.length, local.length) ||
+      others.every(({ index }) => this.#givenUp.includes(index))
     );
   }
 
@@ -265,11 +290,13 @@ export class MovingCopies {
     const { ring, store, peers, windowOf, bytesPerSecond } = this.#parts;
     const epoch = peers.of(from.index)?.state?.epoch;
     // Replicas are mostly equal, so fetch only the differing leaves from a second source.
-    const leaves = this.#hasOnceOf(from) ? await this.#parts.leavesApart(from) : undefined;
+    const repairs = this.#shrinking.length > 0;
+    const compares = repairs ? store.ringFormat >= RING_FORMAT.datacenters : this.#hasOnceOf(from);
+    const leaves = compares ? await this.#parts.leavesApart(from, repairs) : undefined;
     const isBusy = (page: Uint8Array) =>
       page[1] === PAGE_FLAG.busy || store.kernel.ringCounter(RING_COUNTER.pendingSlots) > 0;
     await fetchPages(windowOf(from.index), {
-      first: movingRequest(leaves),
+      first: movingRequest(leaves, repairs ? "shared" : "moving"),
       request: (body) => ring.request(from, REQUEST_KIND.copy, body, PATIENT_MS),
       bytesPerSecond,
       // If no clients are waiting, the source reads the next page while this page is applied.

@@ -8,15 +8,21 @@ import { addressKey, formatHostPort, type HostPort } from "../../base/host-port.
 import type { HashName } from "../../codec/hash.ts";
 import { digestOf } from "../placement/digest.ts";
 import { lastPosition } from "../placement/position.ts";
-import { MAX_MEMBERS } from "../placement/topology.ts";
 import { balanced } from "./balance.ts";
 import type { DocumentMember, TopologyChange, TopologyDocument } from "./document.ts";
 import { type Beginning, begun, refused, requireQuiet } from "./edits.ts";
+import { indexFor } from "./indexes.ts";
+import { rackToAdd, spareFor } from "./rack-changes.ts";
 
 /** Describes a node that wants to join the cluster. */
 export interface JoinOptions {
   /** The address at which other members will reach the node. */
   readonly address: HostPort;
+  /**
+   * Identifies the node where addresses are recycled. If omitted, a node at the address of a member
+   * that is down is taken for that member.
+   */
+  readonly instance?: string | undefined;
   readonly datacenter?: string | undefined;
   readonly rack?: string | undefined;
   /** The node's strict databases, as formatted by strictNameOf(). Omitted if it has none. */
@@ -42,6 +48,10 @@ export interface MemberPlan {
   /** See TopologyChange for this field and the next. */
   readonly givenUp?: readonly number[] | undefined;
   readonly patienceMs?: number | undefined;
+  /** See WantedChange. */
+  readonly refillsRack?: boolean | undefined;
+  /** True if all members support reused indexes, and members that move to another rack. */
+  readonly mayReassign?: boolean | undefined;
 }
 
 /** Returns the document that starts the planned change. */
@@ -55,14 +65,17 @@ export function planned(
   let after = document;
   /** Maps the index of each replaced member to the index of its replacement. */
   const heirs = new Map<number, number>();
+  const come: DocumentMember[] = [];
   for (const comer of plan.comes) {
-    const member = memberOf(after, comer, goes, beginning);
+    const member = memberOf(after, comer, plan, beginning);
     if (comer.instead !== undefined) heirs.set(comer.instead, member.index);
-    after = { ...after, members: [...after.members, member], next: after.next + 1 };
+    come.push(member);
+    after = including(after, member);
   }
-  const come = after.members.slice(document.members.length);
   const going = document.members.filter(({ index }) => goes.includes(index));
-  requireCopies(document, after, goes, copies);
+  const mayRefill = plan.refillsRack && plan.mayReassign && come.length === 0 && going.length === 1;
+  const spare = mayRefill ? spareFor(document, going[0]!) : undefined;
+  if (spare === undefined) requireCopies(document, after, goes, copies);
   const racks = new Map([...come, ...going].map((member) => [rackOf(member), member]));
   return begun(after, beginning, {
     what: describeChange(come, going, heirs),
@@ -75,7 +88,40 @@ export function planned(
       {},
       ...[...racks.values()].map((one) => sharesIn(after, one, goes, heirs)),
     ),
+    ...(spare && moveOf(document, spare, going[0]!)),
   });
+}
+
+/** Adds a member to a document, and marks its index as used. */
+function including(document: TopologyDocument, member: DocumentMember): TopologyDocument {
+  const { members, next, free } = document;
+  return {
+    ...document,
+    members: [...members, member].sort((one, other) => one.index - other.index),
+    next: Math.max(next, member.index + 1),
+    ...(free && { free: free.filter(({ index }) => index !== member.index) }),
+  };
+}
+
+/** Gives the ranges of `spare` to the others in its rack, and the rack of `leaving` to `spare`. */
+function moveOf(
+  document: TopologyDocument,
+  spare: DocumentMember,
+  leaving: DocumentMember,
+): Pick<TopologyChange, "what" | "beside" | "racks"> {
+  return {
+    what: describeChange(
+      [{ ...spare, rack: leaving.rack }],
+      [leaving],
+      new Map([[leaving.index, spare.index]]),
+    ),
+    beside: {
+      ...sharesIn(document, spare, [spare.index], new Map()),
+      [spare.index]: leaving.tokens,
+      [leaving.index]: [],
+    },
+    racks: { [spare.index]: leaving.rack },
+  };
 }
 
 /** Plans the addition of one member, which takes over ranges from the others in its rack. */
@@ -99,38 +145,42 @@ export const rackOf = ({ datacenter, rack }: Pick<DocumentMember, "datacenter" |
 function memberOf(
   document: TopologyDocument,
   comer: Comer,
-  goes: readonly number[],
+  { goes, mayReassign = false }: MemberPlan,
   beginning: Beginning,
 ): DocumentMember {
-  const { next: index, members, cluster } = document;
+  const { next, members, cluster, version } = document;
+  const { instance } = comer;
   const key = addressKey(comer.address);
-  if (members.some(({ address }) => addressKey(address) === key)) {
+  // Only its instance distinguishes a joining member from a leaving member at the same address.
+  const yieldsAddress = (member: DocumentMember) =>
+    goes.includes(member.index) && instance !== undefined && instance !== member.instance;
+  if (members.some((member) => addressKey(member.address) === key && !yieldsAddress(member))) {
     const name = formatHostPort(comer.address);
     throw refused(
       `${name} is already the address of a member: give the new member a different address`,
     );
   }
-  if (index >= MAX_MEMBERS) {
-    throw refused(`the cluster has had ${index} members, and no more can ever join it`);
-  }
   const { datacenter, rack } = placeFor(document, comer, goes);
+  const index = indexFor(document, datacenter, mayReassign);
   return {
     index,
     datacenter,
     rack,
     address: comer.address,
+    ...(instance !== undefined && { instance }),
     tokens: [],
     id: digestOf([["ringlet member 2", cluster, String(index), beginning.id]]),
-    place: `${datacenter}/${rack}/member${index}`,
+    place: `${datacenter}/${rack}/member${index}${index < next ? `v${version + 1}` : ""}`,
   };
 }
 
-/** Chooses a joining member's datacenter and rack. The default is the smallest rack. */
+/** Chooses a joining member's datacenter and rack: by default a missing rack, or the smallest. */
 function placeFor(
-  { members }: TopologyDocument,
+  document: TopologyDocument,
   { instead, ...joining }: Comer,
   goes: readonly number[],
 ): Pick<DocumentMember, "datacenter" | "rack"> {
+  const { members } = document;
   const former = members.find(({ index }) => index === instead);
   if (former !== undefined) return former;
   const staying = members.filter(({ index }) => !goes.includes(index));
@@ -153,7 +203,7 @@ function placeFor(
   const [[smallest]] = [...racks].sort(
     ([rack, size], [other, otherSize]) => size - otherSize || (rack < other ? -1 : 1),
   ) as [[string, number]];
-  return { datacenter, rack: smallest };
+  return { datacenter, rack: rackToAdd(document, datacenter, goes) ?? smallest };
 }
 
 /** Returns the new tokens of the members whose tokens change in the rack of `one`. */

@@ -10,7 +10,7 @@ import { FrameSplitter } from "../../link/frame-splitter.ts";
 import type { HelloFacts, LinkSession } from "../../link/link.ts";
 import type { LinkRequests } from "../../link/requests.ts";
 import { hasGone } from "./agreed-members.ts";
-import type { TopologyDocument } from "./document.ts";
+import { readDocument, type TopologyDocument } from "./document.ts";
 
 /** The lowest link number of a visitor, which is higher than any member index. */
 const FIRST_LINK = 0x10000;
@@ -32,7 +32,10 @@ export function visitorLink(
   document: TopologyDocument | undefined,
 ): number | undefined {
   const { visitor, member } = state;
-  const hasLeft = document !== undefined && typeof member === "string" && hasGone(document, member);
+  const hasLeft =
+    document !== undefined &&
+    typeof member === "string" &&
+    hasGone(document, member, readDocument(state.document));
   const name = hasLeft ? member.slice(0, 8) : visitor;
   if (typeof name !== "string" || !/^[0-9a-f]{8}$/.test(name)) return undefined;
   return FIRST_LINK + Number.parseInt(name, 16);

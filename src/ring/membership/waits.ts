@@ -9,6 +9,7 @@ import type { TopologyDocument } from "./document.ts";
 import type { Followers } from "./following.ts";
 import type { TopologyKeeperParts } from "./keeper-parts.ts";
 import type { Progress } from "./messages.ts";
+import { repairingIn } from "./rack-changes.ts";
 
 export interface WaitingKeeper {
   readonly document: TopologyDocument;
@@ -43,7 +44,8 @@ export function waitOf(
     ...(set.beside?.slice(1).flat() ?? []),
     ...(lacksQuorum(set) ? [...set.local, ...set.remote.flat()] : []),
   ]);
-  const down = [...new Set(needed)].filter(
+  const repairing = repairingIn(document).flatMap(({ index }) => memberAt(index) ?? []);
+  const down = [...new Set([...needed, ...repairing])].filter(
     (member) => isDown(member) && !change.goes.includes(member.index),
   );
   if (down.length > 0) {

@@ -31,7 +31,7 @@ export class MemberAddresses {
   readonly #parts: MemberAddressesParts;
   readonly #configured = new Map<Member, HostPort>();
   /** The time at which each member's link was last lost or its address was last changed. */
-  readonly #movedAt = new Map<Member, number>();
+  readonly #movedAt = new WeakMap<Member, number>();
 
   constructor(parts: MemberAddressesParts) {
     this.#parts = parts;

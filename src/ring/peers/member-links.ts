@@ -4,6 +4,7 @@
  */
 import { formatHostPort, type HostPort, isAnywhere } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { FRAME_BYTES } from "../../link/frame.ts";
@@ -15,6 +16,7 @@ import type { MemberLifeState } from "../../members/member-record.ts";
 import { MemberTable, type RecordRefusal } from "../../members/member-table.ts";
 import { Membership, type Moment } from "../../members/membership.ts";
 import type { Persistence } from "../../store/persistence.ts";
+import { MAX_GONE, type TopologyDocument } from "../membership/document.ts";
 import { type Member, memberName } from "../placement/member.ts";
 import type { RingPort } from "../ring-api.ts";
 import { MemberAddresses } from "./member-addresses.ts";
@@ -156,6 +158,16 @@ export class MemberLinks {
   /** Loads the records that the previous run persisted. Rejects if Persistence.scan() rejects. */
   async start(): Promise<void> {
     await this.#persisted?.load(() => this.#moment().wallMs);
+  }
+
+  /**
+   * Forgets the former members that a topology no longer lists. Before ring format 5, other members
+   * would keep sending their records.
+   */
+  forgetFormer({ members, gone }: TopologyDocument, format: number): void {
+    if (gone.length < MAX_GONE || format < RING_FORMAT.datacenters) return;
+    const removed = this.membership.retain(new Set([...members, ...gone].map(({ id }) => id)));
+    this.#persisted?.forget(removed);
   }
 
   /** Returns the known state of a member, which may be this node. */

@@ -51,7 +51,7 @@ export class Peers {
   /** Updates the member list. A removed member is retained while its session is open. */
   setMembers(members: readonly Member[], now: number): void {
     for (const member of members) {
-      if (member === this.#self || this.#peers.has(member.index)) continue;
+      if (member === this.#self || this.#peers.get(member.index)?.member.id === member.id) continue;
       this.#peers.set(member.index, newPeer(member, now));
     }
     const all = new Set(members);
@@ -71,7 +71,7 @@ export class Peers {
     return this.#peers.size;
   }
 
-  /** All peers, ordered by index. */
+  /** All peers, in the order in which they became known. */
   get all(): readonly Peer[] {
     return [...this.#peers.values()];
   }

@@ -49,6 +49,11 @@ export class PersistedRecords {
     }
   }
 
+  /** Schedules the deletion of records that the table no longer has. */
+  forget(ids: readonly string[]): void {
+    for (const id of ids) this.#changed.add(id);
+  }
+
   /** Writes the changed records, unless a write is in progress. Must be called periodically. */
   save(): void {
     if (this.#isWriting || this.#changed.size === 0) return;

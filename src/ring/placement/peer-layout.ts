@@ -149,7 +149,8 @@ export function rackOfMachine(
   return members.find(({ address }) => findAt(local, address) !== undefined)?.rack;
 }
 
-function missingRacks(racks: ReadonlySet<string>, replicas: number): string[] {
+/** Returns names for the racks that must be added to reach a number of replicas. */
+export function missingRacks(racks: ReadonlySet<string>, replicas: number): string[] {
   const unused = Array.from({ length: replicas }, (_, i) => rackName(i)).filter(
     (name) => !racks.has(name),
   );
@@ -204,3 +205,6 @@ const leastOf = <Item>(items: readonly Item[], measure: (item: Item) => number):
   items.reduce((least, item) => (measure(item) < measure(least) ? item : least));
 
 const rackName = (index: number): string => `rack${index + 1}`;
+
+/** Returns true for the name of a rack that does not stand for a zone. */
+export const isNumberedRack = (name: string): boolean => /^rack\d+$/.test(name);

@@ -12,6 +12,7 @@ import {
 } from "../../base/host-port.ts";
 import { type ClusterOptions, DEFAULT_PEER_PORT, type MachineOptions } from "./cluster-options.ts";
 import { shown } from "./seed.ts";
+import { MAX_LINKS_PER_SET } from "./topology.ts";
 
 /** One entry of the list. The host, the datacenter and the zone are in lower case. */
 export interface ListedPeer {
@@ -50,6 +51,7 @@ export function memberPeerAddress(
 /** The maximum length of a list. The topology of that many members fits into a hello message. */
 export const MAX_PEERS = 200;
 const DEFAULT_REPLICAS = 3;
+const MAX_REPLICAS = MAX_LINKS_PER_SET + 1;
 const MAX_HOST_LENGTH = 253;
 
 /**
@@ -81,6 +83,9 @@ export function readPeerList(options: ClusterOptions): PeerList {
       `--peers gives no datacenter for ${namesOf(unplaced)}: write host@datacenter/zone or host@datacenter/ for all members, or for none`,
     );
   }
+  if ((options.replicas ?? 0) > MAX_REPLICAS) {
+    throw badPeers(`--replicas can be at most ${MAX_REPLICAS}: lower it`);
+  }
   const list = { peers, replicas: options.replicas ?? Math.min(DEFAULT_REPLICAS, peers.length) };
   for (const [name, part] of datacentersOf(list)) checkDatacenter(name, part, options);
   return options.machine === undefined ? list : withMembers(list, options.machine);
@@ -104,7 +109,7 @@ export function datacentersOf(list: PeerList): ReadonlyMap<string | undefined, P
 function checkDatacenter(
   name: string | undefined,
   { peers }: PeerList,
-  { replicas = 1 }: ClusterOptions,
+  { replicas = 1, peers: entries, machine }: ClusterOptions,
 ): void {
   const [prefix, where] = name === undefined ? ["", ""] : [`${name}/`, ` in datacenter ${name}`];
   const withoutZone = peers.filter(({ zone }) => zone === undefined);
@@ -113,7 +118,9 @@ function checkDatacenter(
       `--peers gives no zone for ${namesOf(withoutZone)}: write host@${prefix}zone for all members${where}, or for none`,
     );
   }
-  if (replicas > peers.length) {
+  // A single founder gains its other replicas as members join.
+  const isSingleFounder = entries?.length === 1 && machine === undefined;
+  if (replicas > peers.length && !isSingleFounder) {
     throw badPeers(
       `--replicas ${replicas} needs at least ${replicas} members, and --peers lists ${peers.length}${where}: list more members, or lower --replicas`,
     );

@@ -218,9 +218,11 @@ function ownersOf(rack: Rack, topology: Topology): Owner[] {
  */
 function ownersBeside({ racks }: Datacenter, { moving }: Topology): Owner[][] {
   if (moving === undefined) return [];
+  const members = racks.flatMap((rack) => rack.members);
   return racks
-    .map(({ members }) =>
+    .map(({ name }) =>
       members
+        .filter(({ index, rack }) => (moving.racks?.[index] ?? rack) === name)
         .flatMap((member) => (moving.tokens.get(member) ?? []).map((end) => ({ end, member })))
         .sort((a, b) => compare(a.end, b.end)),
     )

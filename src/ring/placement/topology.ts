@@ -74,6 +74,8 @@ export interface Moving {
    * owners, and later the former ones. Racks in which nothing moves are omitted.
    */
   readonly tokens: ReadonlyMap<Member, readonly bigint[]>;
+  /** The racks to which these positions belong, by index, for members that change their rack. */
+  readonly racks?: Readonly<Record<string, string>> | undefined;
   /** True if this node holds all data of the ranges for which it is an additional owner. */
   answers: boolean;
 }

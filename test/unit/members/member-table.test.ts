@@ -126,7 +126,7 @@ describe("a table of members", () => {
     const table = tableOf("a");
     const { hash } = table;
     table.merge(recordOf("b"), NOW);
-    table.forget("b");
+    table.retain(new Set());
     expect(table.hash).toBe(hash);
     expect(table.merge(recordOf("b", { incarnation: 9 }), NOW)).toBe("gone");
     expect(table.get("b")).toBeUndefined();

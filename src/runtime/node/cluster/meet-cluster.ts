@@ -26,6 +26,7 @@ import {
   readTopology,
   readVotes,
 } from "../../../ring/membership/persisted.ts";
+import { rackOf } from "../../../ring/membership/plans.ts";
 import {
   type AgreedOptions,
   agreedAmong,
@@ -168,7 +169,19 @@ async function join(parts: MeetClusterParts, members: readonly HostPort[]): Prom
   for (const warning of warningsAbout(joined, given, agreed, fallback)) {
     warnVisibly(log, "RINGLET_JOIN", warning);
   }
+  const choseLayout = (options.rack ?? options.replicas ?? options.machine) !== undefined;
+  if (!choseLayout && addsNoCopy(joined.topology)) warnVisibly(log, "RINGLET_ONE_COPY", ONE_COPY);
   return { ...joined, settings: { ...fallback, ...joined.settings } };
+}
+
+const ONE_COPY =
+  "The cluster keeps only one copy of each key. This node takes over a share of the keys and adds no copy, so the failure of any member loses keys. For more copies, start the first member of a new cluster with --replicas 3 (replicas in createNode()), or let members join with a new --rack (cluster.rack).";
+
+/** Returns true if a node joins the only rack of a cluster whose founders did not ask for that. */
+function addsNoCopy({ document, self }: PersistedTopology): boolean {
+  const { members, change, replicas } = document;
+  const isNew = change?.comes.includes(self) === true;
+  return isNew && replicas === undefined && new Set(members.map(rackOf)).size === 1;
 }
 
 /** Returns the address at which the other members will reach this node. */

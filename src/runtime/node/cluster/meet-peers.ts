@@ -109,7 +109,9 @@ export function compareWithList(options: ClusterOptions, document: TopologyDocum
     );
   }
   const racks = racksPerDatacenter(document).find((count) => count !== options.replicas);
-  if (added.length === 0 && options.replicas !== undefined && racks !== undefined) {
+  if (added.length > 0 || options.replicas === undefined || racks === undefined) return;
+  const isGrowing = options.replicas === document.replicas && racks < options.replicas;
+  if (!isGrowing) {
     log.warn(
       `The cluster has ${racks} replicas, and --replicas ${options.replicas} does not change that. Add or remove a rack instead.`,
     );

@@ -118,6 +118,7 @@ export class KeeperMember {
       kept: document.version === 0 ? undefined : { document, self: index },
       votes: { version: 0 },
       unavailableReason: () => undefined,
+      pendingFormat: () => undefined,
       refusalOf: () => undefined,
       requiresAuth: () => false,
       sharedSettings: () => ({}),
