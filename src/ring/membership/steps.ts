@@ -5,6 +5,7 @@
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
 import { isMajority, neededToWrite } from "../quorum/levels.ts";
 import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
+import { repairingIn } from "./rack-changes.ts";
 
 export interface SteppingKeeper extends Omit<DecidingKeeper, "decide" | "ask"> {
   readonly version: number;
@@ -130,8 +131,10 @@ export class Steps {
    * even if a member and its replacement are both down.
    */
   #hasBothMajorities(owners: readonly Member[], replaced: readonly Member[]): boolean {
-    const { step, comes } = this.#keeper.document.change!;
+    const { step, comes, racks } = this.#keeper.document.change!;
     if (step !== "reading" && step !== "settling") return false;
+    // The racks do not identify the former owners if a member has changed its rack.
+    if (racks !== undefined) return false;
     const unchanged = owners.filter(
       ({ index, rack }) => !comes.includes(index) && replaced.every((one) => one.rack !== rack),
     );
@@ -140,10 +143,14 @@ export class Steps {
     );
   }
 
-  /** The members that gain ranges, and the leaving members that are up. */
+  /** The members that gain or repair ranges, and the leaving members that are up. */
   get #concerned(): readonly Member[] {
-    const { sets } = this.#parts.ring;
-    return [...new Set([...sets.flatMap(({ beside = [] }) => beside.flat()), ...this.#going])];
+    const { sets, topology } = this.#parts.ring;
+    const gaining = sets.flatMap(({ beside = [] }) => beside.flat());
+    const repairing = repairingIn(this.#keeper.document).map(
+      ({ index }) => topology.memberAt(index)!,
+    );
+    return [...new Set([...gaining, ...repairing, ...this.#going])];
   }
 
   /** The leaving members that are up. */
