@@ -186,6 +186,7 @@ export class Conversions {
       REQUEST_KIND.conversion,
       CATCH_UP,
       node.settings.get("requestTimeoutMs"),
+      { awaitsSlow: true },
     );
     await keeper.decide(completed(document, ""));
   }

@@ -123,6 +123,22 @@ it.each<[string, Fault, RingOptions]>([
   expect(handovers(ring)).toEqual(ring.nodes.map(() => 1));
 });
 
+it("commands for all members do not wait for a slow one, which still receives them", async () => {
+  const { ring, executor, others } = await ringOf();
+  await delayed(700)(ring, executor, 5000);
+  const library = "#!lua name=l\nredis.register_function('f', function() return 1 end)";
+  const { replies, isFast } = await timed(
+    ring,
+    others[0],
+    ["SCRIPT", "LOAD", "return 1"],
+    ["FUNCTION", "LOAD", library],
+    ["CONFIG", "SET", "notify-keyspace-events", "Ex"],
+  );
+  expect([replies.filter(isError), isFast]).toEqual([[], true]);
+  await ring.world.advance(1000);
+  expect(await ring.ask(executor, ["SCRIPT", "EXISTS", String(replies[0])])).toEqual([[1]]);
+});
+
 it("an executor that can only send is replaced before its links time out", async () => {
   const { ring, executor, others } = await ringOf({ settings: { linkTimeoutMs: 30_000 } });
   for (const { host } of others) ring.network.block(host, executor.host);
