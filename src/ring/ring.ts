@@ -374,7 +374,7 @@ export class Ring implements RingDriver {
   }
 
   keepAlive(busyMs: number): void {
-    this.#own.slowMembers.scriptRuns(busyMs);
+    this.#own.slowMembers.scriptLoad.scriptRuns(busyMs);
     this.hub.keepAlive(busyMs);
   }
 

@@ -11,20 +11,16 @@ import { executorOrder } from "../placement/executors.ts";
 import { type Member, memberName } from "../placement/member.ts";
 import { majority } from "../quorum/levels.ts";
 import type { RingPort, SlowMembersView } from "../ring-api.ts";
+import { CommonRoundTrip } from "./common-round-trip.ts";
 import type { Peer, Peers } from "./peers.ts";
 import { MAX_TICK_MS, type Responsiveness } from "./responsiveness.ts";
+import { ScriptLoad } from "./script-load.ts";
 
 /** Only this much of one silence counts as lag, so a single pause makes no member slow. In ms. */
 const MAX_SILENCE_MS = 1000;
 /** Extra pings shift within the tick, so that they do not keep step with a processor quota. In ms. */
 const PHASE_STEP_MS = 37;
 const PHASES_MS = 90;
-/** A node is busy if scripts have run for a quarter of a window of this length. In ms. */
-const BUSY_WINDOW_MS = 500;
-/** A longer step of a script means that the process was not running. In ms. */
-const MAX_SCRIPT_STEP_MS = 20;
-/** All links are slow once their round trips have exceeded `rttMs` for `forMs`. */
-const SLOW_LINKS = { rttMs: 400, forMs: 3000 } as const;
 
 export interface SlowMembersParts {
   readonly ring: RingPort;
@@ -41,21 +37,26 @@ export class SlowMembers implements SlowMembersView {
   votes: readonly number[] = [];
   isBusy = false;
   handovers = 0;
-  commonRttMs = 0;
+  readonly scriptLoad = new ScriptLoad();
   readonly #parts: SlowMembersParts;
   readonly #slowness = new Slowness<number>();
   /** The process that each member was judged in, by member index. */
   readonly #runIds = new Map<number, string | undefined>();
   readonly #listeners: (() => void)[] = [];
-  readonly #scripts = { windowMs: 0, ranMs: 0, leftMs: 0 };
+  readonly #commonRoundTrip = new CommonRoundTrip();
+  /** The members whose votes were last counted. A membership change replaces the list. */
+  #voters: readonly Member[] | undefined;
   #tickedAt: number;
   #phaseMs = 0;
-  #slowLinksMs = 0;
   #pingTimer: Timer | undefined;
 
   constructor(parts: SlowMembersParts) {
     this.#parts = parts;
     this.#tickedAt = parts.runtime.monotonic();
+  }
+
+  get commonRttMs(): number {
+    return this.#commonRoundTrip.ms;
   }
 
   isLagging(member: Member): boolean {
@@ -69,32 +70,28 @@ export class SlowMembers implements SlowMembersView {
     this.#listeners.push(listener);
   }
 
-  /** Records the progress of a script on this node, which may run for another `leftMs`. */
-  scriptRuns(leftMs: number): void {
-    const stepMs = this.#scripts.leftMs - leftMs;
-    if (stepMs > 0 && stepMs <= MAX_SCRIPT_STEP_MS) this.#scripts.ranMs += stepMs;
-    this.#scripts.leftMs = leftMs;
-  }
-
   /** Judges the members of this datacenter. Must be called about ten times per second. */
   tick(): void {
     const { ring, runtime, peers, announce } = this.#parts;
     const now = runtime.monotonic();
     const passedMs = Math.min(now - this.#tickedAt, MAX_TICK_MS);
     this.#tickedAt = now;
-    const { datacenter } = ring.topology.self;
-    const local = peers.all.filter(({ member }) => member.datacenter === datacenter);
+    const { members, self } = ring.topology;
+    const local = peers.all.filter(({ member }) => member.datacenter === self.datacenter);
     this.#slowness.observe(this.#delaysOf(local, now), majority(local.length + 1) - 1, passedMs);
     this.#pingSoon(local);
-    this.#measureCommonRtt(local, passedMs);
+    // To a slow member, all links seem slow.
+    this.#commonRoundTrip.observe(peers.slow.has(self) ? [] : local, passedMs);
+    this.scriptLoad.advance(passedMs);
     const votes = local.map(({ member }) => member.index).filter((i) => this.#slowness.isSlow(i));
-    const isBusy = this.#isBusyAfter(passedMs);
-    if (votes.join() !== this.votes.join() || isBusy !== this.isBusy) {
+    const { isBusy } = this.scriptLoad;
+    const hasNewVotes = votes.join() !== this.votes.join();
+    if (hasNewVotes || isBusy !== this.isBusy) {
       this.votes = votes;
       this.isBusy = isBusy;
       announce();
     }
-    this.countVotes();
+    if (hasNewVotes || members !== this.#voters) this.countVotes();
   }
 
   stop(): void {
@@ -105,6 +102,7 @@ export class SlowMembers implements SlowMembersView {
   countVotes(): void {
     const { ring, peers } = this.#parts;
     const { members, self } = ring.topology;
+    this.#voters = members;
     const votesOf = (member: Member) => {
       const state = peers.of(member.index)?.state;
       if (member === self) return this.votes;
@@ -155,15 +153,6 @@ export class SlowMembers implements SlowMembersView {
     return delays;
   }
 
-  #measureCommonRtt(local: readonly Peer[], passedMs: number): void {
-    const { ring, peers } = this.#parts;
-    const rtts = local.flatMap(({ session }) => session?.rttMs ?? []);
-    // To a slow member, all links seem slow.
-    const rttMs = rtts.length === 0 || peers.slow.has(ring.topology.self) ? 0 : Math.min(...rtts);
-    this.#slowLinksMs = rttMs > SLOW_LINKS.rttMs ? this.#slowLinksMs + passedMs : 0;
-    this.commonRttMs = this.#slowLinksMs >= SLOW_LINKS.forMs ? rttMs : 0;
-  }
-
   /** Pings the members that may be slow, and before a verdict all others for comparison. */
   #pingSoon(local: readonly Peer[]): void {
     const { runtime, responsiveness } = this.#parts;
@@ -180,15 +169,5 @@ export class SlowMembers implements SlowMembersView {
       this.#pingTimer = undefined;
       for (const { session } of pinged) session?.measure();
     });
-  }
-
-  #isBusyAfter(passedMs: number): boolean {
-    const scripts = this.#scripts;
-    scripts.windowMs += passedMs;
-    if (scripts.windowMs < BUSY_WINDOW_MS) return this.isBusy;
-    const isBusy = scripts.ranMs > scripts.windowMs / 4;
-    scripts.windowMs = 0;
-    scripts.ranMs = 0;
-    return isBusy;
   }
 }

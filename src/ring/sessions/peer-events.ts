@@ -338,7 +338,8 @@ export class PeerEvents implements LinkEvents {
     const before = peer.state;
     peer.state = state;
     this.#parts.format.heard(peer);
-    if (state.slow?.join() !== before?.slow?.join()) this.#parts.slowMembers.countVotes();
+    if (before === undefined || state.slow?.join() !== before.slow?.join())
+      this.#parts.slowMembers.countVotes();
     ring.onPeerState?.();
     if (this.#epochs.heard(peer, state)) {
       status.sayToAll();
