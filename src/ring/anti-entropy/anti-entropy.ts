@@ -144,7 +144,9 @@ export class AntiEntropy {
     this.#parts = parts;
     this.#ranges = parts.ranges;
     this.#records = parts.records;
-    parts.ring.onRequest(REQUEST_KIND.compare, ({ link, body }) => this.#answer(link, body));
+    parts.ring.onRequest(REQUEST_KIND.compare, async ({ link, body }) =>
+      parts.windowOf(link).answer(await this.#answer(link, body)),
+    );
   }
 
   /** Switches to other ranges, for which nothing has been proven yet. */

@@ -35,7 +35,9 @@ export interface KeyMessage {
   readonly hasChanged: boolean;
   /** In an answer: the replica had no memory for the frames of the request. */
   readonly isFull: boolean;
-  /** In an answer: the number of elements and tombstones. */
+  /** In the answer to "open": several requests for pages may be in flight. False up to 0.3.0. */
+  readonly overlapsPages: boolean;
+  /** In an answer: the number of elements and tombstones. In a request for a page: its size limit. */
   readonly size: number;
   readonly first: number;
   readonly end: number;
@@ -54,7 +56,7 @@ export interface KeyMessage {
 }
 
 const HEADER_BYTES = 56;
-const FLAG = { isComplete: 1, wantsAll: 2, hasChanged: 4, isFull: 8 } as const;
+const FLAG = { isComplete: 1, wantsAll: 2, hasChanged: 4, isFull: 8, overlapsPages: 16 } as const;
 const NOTHING = new Uint8Array(0);
 
 export function encodeKeyMessage(message: Partial<KeyMessage>): Uint8Array {
@@ -66,7 +68,8 @@ export function encodeKeyMessage(message: Partial<KeyMessage>): Uint8Array {
     (message.isComplete ? FLAG.isComplete : 0) |
     (message.wantsAll ? FLAG.wantsAll : 0) |
     (message.hasChanged ? FLAG.hasChanged : 0) |
-    (message.isFull ? FLAG.isFull : 0);
+    (message.isFull ? FLAG.isFull : 0) |
+    (message.overlapsPages ? FLAG.overlapsPages : 0);
   bytes.set([message.step ?? 0, message.database ?? 0, flags]);
   for (const [i, word] of [key.length, message.size, message.first, message.end].entries()) {
     data.setUint32(4 + 4 * i, word ?? 0, true);
@@ -97,6 +100,7 @@ export function decodeKeyMessage(bytes: Uint8Array): KeyMessage {
     wantsAll: (flags & FLAG.wantsAll) !== 0,
     hasChanged: (flags & FLAG.hasChanged) !== 0,
     isFull: (flags & FLAG.isFull) !== 0,
+    overlapsPages: (flags & FLAG.overlapsPages) !== 0,
     size: data.getUint32(8, true),
     first: data.getUint32(12, true),
     end: data.getUint32(16, true),

@@ -36,8 +36,8 @@ export interface Bounds {
   readonly horizon: bigint;
 }
 
-/** Returns the next page of the selected elements each time it is called. */
-export type Pager = () => Promise<{ frames: Uint8Array; isComplete: boolean }>;
+/** Returns the next page of the selected elements, of about `limitBytes` at most. */
+export type Pager = (limitBytes: number) => Promise<{ frames: Uint8Array; isComplete: boolean }>;
 
 /** The size at which a slice of words ends. The kernel's limit on elements comes first. */
 const WORDS_BYTES = 1024 * 1024;
@@ -105,9 +105,10 @@ export class KeyState {
   /** Returns a pager for the elements with the given words, or for all if `words` is undefined. */
   pages({ stamp, horizon }: Bounds, words: BigUint64Array | undefined): Pager {
     let cursor = words?.length === 0 ? undefined : FIRST_SLICE;
-    return async () => {
+    return async (limitBytes) => {
       const parts: Uint8Array[] = [];
-      for (let maxBytes = this.#parts.pageBytes(); cursor !== undefined && maxBytes > 0; ) {
+      let maxBytes = Math.min(limitBytes, this.#parts.pageBytes());
+      while (cursor !== undefined && maxBytes > 0) {
         if (cursor !== FIRST_SLICE) await this.#parts.pause();
         const slice = this.#scan(cursor, { until: stamp, horizon, words, maxBytes });
         cursor = slice?.next;

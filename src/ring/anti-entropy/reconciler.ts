@@ -9,21 +9,22 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { memberName } from "../placement/member.ts";
 import type { Member } from "../placement/topology.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
+import type { WindowOf } from "../transfer/page-windows.ts";
 import { KeyState, type KeyStateParts } from "./key-state.ts";
-import { KeyAnswers, type KeyOutcome, reconcileKey } from "./reconciliation.ts";
+import { KeyAnswers, type KeyOutcome, type KeyPartner, reconcileKey } from "./reconciliation.ts";
 
 export interface ReconcilerParts extends Pick<KeyStateParts, "pageBytes" | "apply"> {
   readonly ring: Pick<RingPort, "isFenced" | "request" | "onRequest">;
   readonly runtime: Runtime;
   readonly store: EmbeddedStore;
+  readonly windowOf: WindowOf;
   /** Returns true if this node is a replica of a key. */
   holds(key: Uint8Array): boolean;
   /** Returns the other replicas of a key with which it can be reconciled now. */
   partnersOf(key: Uint8Array): readonly Member[];
 }
 
-/** Is called after each request with the bytes sent and received, and may delay the next one. */
-export type Pacer = (bytes: number) => Promise<void>;
+type Pacer = KeyPartner["pace"];
 
 /** The timeout of a request, in ms. As long as the link is open, the answer will come. */
 const TIMEOUT_MS = 600_000;
@@ -53,8 +54,8 @@ export class Reconciler {
     this.#parts = parts;
     this.#stateParts = { ...parts, pause: () => this.#pause() };
     this.#answers = new KeyAnswers((database, key) => this.#stateOf(database, key));
-    parts.ring.onRequest(REQUEST_KIND.reconcile, ({ link, body }) =>
-      this.#answers.answer(link, body),
+    parts.ring.onRequest(REQUEST_KIND.reconcile, async ({ link, body }) =>
+      parts.windowOf(link).answer(await this.#answers.answer(link, body)),
     );
   }
 
@@ -133,12 +134,14 @@ export class Reconciler {
   }
 
   async #run(member: Member, database: number, key: Uint8Array, pace?: Pacer): Promise<KeyOutcome> {
-    return reconcileKey(this.#stateOf(database, key), async (request) => {
-      const { ring } = this.#parts;
-      const answer = await ring.request(member, REQUEST_KIND.reconcile, request, TIMEOUT_MS);
-      await pace?.(request.length + answer.length);
-      this.#requireRunning();
-      return answer;
+    const { ring, windowOf } = this.#parts;
+    return reconcileKey(this.#stateOf(database, key), {
+      window: windowOf(member.index),
+      send: (request) => ring.request(member, REQUEST_KIND.reconcile, request, TIMEOUT_MS),
+      pace: async (bytes) => {
+        await pace?.(bytes);
+        this.#requireRunning();
+      },
     });
   }
 

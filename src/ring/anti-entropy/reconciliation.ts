@@ -1,7 +1,6 @@
 /**
  * Makes two replicas equal at one key, at a cost that depends on the difference and not on the size.
- * One replica runs reconcileKey(), and the other answers with KeyAnswers. Neither uses a socket or
- * a clock.
+ * One replica runs reconcileKey(), and the other answers with KeyAnswers. Neither uses a socket.
  *
  * 1. They exchange small states whole, and only the headers of large ones.
  * 2. Each scans its elements into a sketch. The asker fetches symbols until it can decode the
@@ -12,6 +11,8 @@ import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
+import type { PageWindow } from "../transfer/page-window.ts";
+import { runTransfer } from "../transfer/transfer.ts";
 import {
   decodeKeyMessage,
   encodeKeyMessage,
@@ -31,6 +32,20 @@ export interface KeyOutcome {
   oldest: bigint;
 }
 
+/** The connection to the other replica. */
+export interface KeyPartner {
+  readonly window: PageWindow;
+  send(request: Uint8Array): Promise<Uint8Array>;
+  /** Is called after each answer with the bytes sent and received, and may delay the next request. */
+  pace(bytes: number): Promise<void>;
+}
+
+/** An answer, and the size of it and its request together. */
+interface Exchanged {
+  readonly answer: KeyMessage;
+  readonly bytes: number;
+}
+
 /** The number of symbols in the first request: enough for about 60 differences. */
 const FIRST_SYMBOLS = 96;
 /** The longest sketch, which takes 2 MB and decodes about 90,000 differences. */
@@ -46,14 +61,11 @@ export class PartnerIsFull extends RingletError {
 }
 
 /**
- * Reconciles a key with the replica that `send` reaches. Rejects with OutOfMemory if this replica
+ * Reconciles a key with another replica. Rejects with OutOfMemory if this replica
  * is full, with PartnerIsFull if only the other one is, and otherwise with RingletError.
  */
-export async function reconcileKey(
-  state: KeyState,
-  send: (request: Uint8Array) => Promise<Uint8Array>,
-): Promise<KeyOutcome> {
-  const asker = new Asker(state, send);
+export async function reconcileKey(state: KeyState, partner: KeyPartner): Promise<KeyOutcome> {
+  const asker = new Asker(state, partner);
   await asker.run();
   if (asker.isPartnerFull) throw new PartnerIsFull();
   return asker.outcome;
@@ -63,13 +75,14 @@ const NO_PAGE = { frames: new Uint8Array(0), isComplete: true };
 
 class Asker {
   readonly #state: KeyState;
-  readonly #send: (request: Uint8Array) => Promise<Uint8Array>;
+  readonly #partner: KeyPartner;
+  #overlapsPages = false;
   readonly outcome: KeyOutcome = { changedHere: false, changedThere: false, oldest: NEVER };
   isPartnerFull = false;
 
-  constructor(state: KeyState, send: (request: Uint8Array) => Promise<Uint8Array>) {
+  constructor(state: KeyState, partner: KeyPartner) {
     this.#state = state;
-    this.#send = send;
+    this.#partner = partner;
   }
 
   async run(): Promise<void> {
@@ -77,6 +90,7 @@ class Asker {
     const { version } = state;
     const own = state.summary();
     const other = await this.#ask({ step: STEP.open, version, ...own });
+    this.#overlapsPages = other.overlapsPages;
     this.#apply(other.payload);
     const isEqual = other.version === version || other.version === state.version;
     if (isEqual || (own.isComplete && other.isComplete)) return;
@@ -119,23 +133,56 @@ class Asker {
     const state = this.#state;
     const nextPage = state.pages(bounds, difference && wordsOf(difference.onlyHere));
     const words = wordsOf(difference?.onlyThere ?? []);
-    let request: Partial<KeyMessage> = { step: STEP.select, wantsAll: !difference, words };
-    let buried: Uint8Array = new Uint8Array(0);
-    for (let isComplete = false; !isComplete || buried.length > 0; ) {
-      const page = this.isPartnerFull ? NO_PAGE : await nextPage();
-      const payload = concat([buried, page.frames]);
-      const answer = await this.#ask({ ...request, ...bounds, payload });
-      this.#apply(answer.payload);
-      buried = state.buried(answer.payload, bounds);
-      isComplete = page.isComplete && answer.isComplete;
-      request = { step: answer.isComplete ? STEP.push : STEP.page };
-    }
+    const select = { step: STEP.select, wantsAll: !difference, words };
+    /** The tombstones that the other replica lacks, which are sent with the next page. */
+    const buried: Uint8Array[] = [];
+    let [sent, taken] = [0, 0];
+    let [hasSentAll, hasReceivedAll] = [false, false];
+    await runTransfer<Exchanged>(this.#partner.window, {
+      next: async (size) => {
+        // Most differences fit into the first page.
+        if (sent > taken && (taken === 0 || !this.#overlapsPages)) return undefined;
+        if (hasSentAll && hasReceivedAll && buried.length === 0) return undefined;
+        const page = this.isPartnerFull ? NO_PAGE : await nextPage(size);
+        hasSentAll = page.isComplete;
+        const payload = concat([...buried.splice(0), page.frames]);
+        const step = sent++ === 0 ? select : { step: hasReceivedAll ? STEP.push : STEP.page };
+        const request = this.#encode({ ...step, ...bounds, size, payload });
+        const bytes = request.length + (hasReceivedAll ? 0 : size);
+        return { bytes, send: () => this.#send(request) };
+      },
+      sizeOf: ({ bytes }) => bytes,
+      // The partner applies one rate limit to all keys.
+      bytesPerSecond: () => Number.MAX_SAFE_INTEGER,
+      take: async (exchanged) => {
+        const { payload, isComplete } = await this.#take(exchanged);
+        this.#apply(payload);
+        const tombstones = state.buried(payload, bounds);
+        if (tombstones.length > 0) buried.push(tombstones);
+        hasReceivedAll ||= isComplete;
+        taken++;
+        return true;
+      },
+    });
   }
 
   async #ask(request: Partial<KeyMessage>): Promise<KeyMessage> {
+    return this.#take(await this.#send(this.#encode(request)));
+  }
+
+  #encode(request: Partial<KeyMessage>): Uint8Array {
     const { database, key } = this.#state;
-    const body = await this.#send(encodeKeyMessage({ ...request, database, key }));
-    const answer = decodeKeyMessage(body);
+    return encodeKeyMessage({ ...request, database, key });
+  }
+
+  async #send(request: Uint8Array): Promise<Exchanged> {
+    const body = await this.#partner.send(request);
+    return { answer: decodeKeyMessage(body), bytes: request.length + body.length };
+  }
+
+  /** Records what an answer says about the other replica. */
+  async #take({ answer, bytes }: Exchanged): Promise<KeyMessage> {
+    await this.#partner.pace(bytes);
     if (answer.isFull) this.isPartnerFull = true;
     if (answer.hasChanged) {
       this.outcome.changedThere = true;
@@ -186,7 +233,7 @@ export class KeyAnswers {
         return encodeKeyMessage(await this.#sketch(name, state, request));
       case STEP.select: {
         const nextPage = state.pages(request, request.wantsAll ? undefined : request.words);
-        this.#sessions.set(name, { nextPage, isIdle: false });
+        this.#sessions.set(name, { nextPage: inOrder(nextPage), isIdle: false });
         return encodeKeyMessage(await this.#page(name, state, request));
       }
       case STEP.page:
@@ -217,8 +264,12 @@ export class KeyAnswers {
 
   async #page(name: string, state: KeyState, request: KeyMessage): Promise<Partial<KeyMessage>> {
     const nextPage = this.#resume(name, "nextPage");
-    const { frames, isComplete } = await nextPage();
-    if (isComplete && this.#sessions.get(name)?.nextPage === nextPage) this.#sessions.delete(name);
+    const { frames, isComplete } = await nextPage(request.size || Number.POSITIVE_INFINITY);
+    if (isComplete && this.#sessions.get(name)?.nextPage === nextPage) {
+      // After the first page, further requests may be in flight.
+      if (request.step === STEP.select) this.#sessions.delete(name);
+      else this.#sessions.set(name, { nextPage: noMorePages, isIdle: false });
+    }
     const applied = applyPage(state, request);
     return { ...applied, isComplete, payload: concat([applied.payload, frames]) };
   }
@@ -234,12 +285,23 @@ export class KeyAnswers {
   }
 }
 
+const noMorePages: Pager = async () => NO_PAGE;
+
+/** Returns a pager that may be called before its previous page is complete. */
+function inOrder(nextPage: Pager): Pager {
+  let last: ReturnType<Pager> | undefined;
+  return (limitBytes) => {
+    last = last?.then(() => nextPage(limitBytes)) ?? nextPage(limitBytes);
+    return last;
+  };
+}
+
 function answerOpen(state: KeyState, request: KeyMessage): Partial<KeyMessage> {
   if (state.version === request.version) return { version: request.version };
   const applied = applyRequest(state, request);
   const { version, stamp, horizon, size } = state;
   const summary = version === request.version ? {} : state.summary();
-  return { ...applied, ...summary, version, stamp, horizon, size };
+  return { ...applied, ...summary, version, stamp, horizon, size, overlapsPages: true };
 }
 
 function applyPage(state: KeyState, request: KeyMessage) {

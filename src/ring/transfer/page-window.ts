@@ -17,6 +17,8 @@ export interface PageWindowParts {
   maxPageBytes(): number;
   /** Returns the size of the send queue at which a link is closed. */
   maxQueueBytes(): number;
+  /** Returns the size of the send queue to the member. */
+  queuedBytes(): number;
 }
 
 const KIB = 1024;
@@ -26,6 +28,8 @@ const MIN_BYTES = 4 * KIB;
 const MAX_BYTES = 24 * KIB * KIB;
 /** The largest share of the send queue. The windows of both members can fill the same queue. */
 const QUEUE_SHARE = 3 / 8;
+/** The interval at which a waiting answer checks the send queue, in ms. */
+const QUEUE_CHECK_MS = 5;
 /** A window holds at least this many pages, unless they would be smaller than MIN_PAGE_BYTES. */
 const MIN_PAGES = 8;
 export const MIN_PAGE_BYTES = 4 * KIB;
@@ -58,6 +62,8 @@ export class PageWindow {
   #inFlight = 0;
   #streams = 0;
   readonly #waiting: { readonly bytes: number; readonly start: () => void }[] = [];
+  /** The size of the answers that are about to enter the send queue. */
+  #answering = 0;
   /** The total size of the pages that have arrived. */
   #arrived = 0;
   /** The longest queueing delay since the window had its initial size, in ms. */
@@ -90,7 +96,7 @@ export class PageWindow {
 
   /** The size that a page should not exceed now. */
   get pageBytes(): number {
-    const most = this.#parts.maxPageBytes();
+    const most = Math.min(this.#parts.maxPageBytes(), Math.floor(this.#maxBytes / MIN_PAGES));
     if (this.isNear) return most;
     return Math.min(most, Math.max(MIN_PAGE_BYTES, Math.floor(this.#currentBytes() / MIN_PAGES)));
   }
@@ -115,14 +121,19 @@ export class PageWindow {
     request: () => Promise<Result>,
     sizeOf: (result: Result) => number,
   ): Promise<Result> {
-    if (this.#waiting.length === 0 && this.isNear) return request();
-    await new Promise<void>((start) => {
-      this.#waiting.push({ bytes, start });
-      this.#startWaiting();
-    });
+    const { isNear } = this;
+    if (isNear && this.#waiting.length === 0 && this.#inFlight < this.#maxBytes) {
+      this.#inFlight += bytes;
+    } else {
+      await new Promise<void>((start) => {
+        this.#waiting.push({ bytes, start });
+        this.#startWaiting();
+      });
+    }
     const [sentAt, arrivedBefore] = [this.runtime.monotonic(), this.#arrived];
     try {
       const result = await request();
+      if (isNear) return result;
       const size = sizeOf(result);
       this.#arrived += Math.max(size, Math.min(bytes, size / LEAST_FILL));
       this.#adapt(sentAt, this.#arrived - arrivedBefore);
@@ -133,8 +144,29 @@ export class PageWindow {
     }
   }
 
+  /**
+   * Resolves to the answer to a request of the member once the send queue has space for it. A value
+   * is never split, so answers can be much larger than the member's own window expects.
+   */
+  async answer(page: Uint8Array): Promise<Uint8Array> {
+    if (page.length <= MIN_PAGE_BYTES) return page;
+    while (this.#answering + this.#parts.queuedBytes() > this.#maxBytes) {
+      await new Promise<void>((resolve) => this.runtime.after(QUEUE_CHECK_MS, resolve));
+    }
+    this.#answering += page.length;
+    this.runtime.after(0, () => {
+      this.#answering -= page.length;
+    });
+    return page;
+  }
+
+  /** The largest size of the window. It also limits the transfers with a near member. */
+  get #maxBytes(): number {
+    return Math.min(MAX_BYTES, QUEUE_SHARE * this.#parts.maxQueueBytes());
+  }
+
   #startWaiting(): void {
-    const limit = this.#currentBytes();
+    const limit = this.isNear ? this.#maxBytes : this.#currentBytes();
     // The last page may exceed the limit, or a window of one page could never grow to two.
     while (this.#waiting.length > 0 && this.#inFlight < limit) {
       const next = this.#waiting.shift()!;
@@ -178,7 +210,6 @@ export class PageWindow {
     // The first pages leave in bursts, so their delay shows how much more the link can carry.
     const initial = toleratedMs / this.#longestQueueMs;
     const growth = Math.min(MAX_GROWTH, Math.max(steady, initial));
-    const most = Math.min(MAX_BYTES, QUEUE_SHARE * this.#parts.maxQueueBytes());
-    this.#bytes = Math.min(most, Math.max(this.#bytes, growth * carried));
+    this.#bytes = Math.min(this.#maxBytes, Math.max(this.#bytes, growth * carried));
   }
 }

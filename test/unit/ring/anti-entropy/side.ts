@@ -4,8 +4,18 @@ import { KeyAnswers, reconcileKey } from "../../../../src/ring/anti-entropy/reco
 import { TableRecords } from "../../../../src/ring/anti-entropy/table-records.ts";
 import { EmbeddedPages } from "../../../../src/ring/catch-up/embedded-pages.ts";
 import { Replica } from "../../store/replica.ts";
+import { nearWindow } from "../transfer/near-window.ts";
 
 export const SETTLE_MS = 60_000;
+
+/** A runtime whose timers are due at once. */
+const runtime = {
+  monotonic: () => 0,
+  after: (_: number, task: () => void) => {
+    queueMicrotask(task);
+    return { cancel: () => {} };
+  },
+};
 
 export class Side {
   readonly replica: Replica;
@@ -27,12 +37,7 @@ export class Side {
     this.pages = new EmbeddedPages({ ...parts, ring: { topology } as never });
     this.records = new TableRecords({
       ...parts,
-      runtime: {
-        after: (_, task) => {
-          queueMicrotask(task);
-          return { cancel: () => {} };
-        },
-      },
+      runtime,
       ranges: 1,
       settleMs: SETTLE_MS,
       holds: () => true,
@@ -41,11 +46,13 @@ export class Side {
   }
 
   reconcile(other: Side, database: number, key: Uint8Array) {
-    return reconcileKey(this.#stateOf(database, key), async (request) => {
-      const answer = await other.answers.answer(0, request);
-      this.requests++;
-      this.bytes += request.length + answer.length;
-      return answer;
+    return reconcileKey(this.#stateOf(database, key), {
+      window: nearWindow(runtime),
+      send: (request) => other.answers.answer(0, request),
+      pace: async (bytes) => {
+        this.requests++;
+        this.bytes += bytes;
+      },
     });
   }
 

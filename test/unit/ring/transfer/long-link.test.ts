@@ -155,6 +155,51 @@ test.each([
   expect((ring.world.nowMs - began) / 300).toBeLessThan(25);
 });
 
+/** Runs commands during a cut without hints. Returns how long their repair takes, in round trips. */
+async function repair(commands: readonly string[][], maxLinkQueueBytes: number) {
+  const shape = places({ dc1: 1, dc2: 1 });
+  const ring = await SimulatedRing.start(shape, { hintBytes: 0, maxLinkQueueBytes });
+  const far = ring.nodes.slice(1);
+  connect(ring, shape.slice(1), 150, 5e7);
+  ring.path = { ...ring.path, windowBytes: maxLinkQueueBytes / 4 };
+  ring.partition("block", ...far);
+  await ring.settle(12_000);
+  const client = await ring.connect(ring.nodes[0]!);
+  client.sendWords(...commands);
+  await ring.until(() => client.replies.length === commands.length);
+  ring.partition("unblock", ...far);
+  await ring.until(() => keysOn(far) > 0);
+  const began = ring.world.nowMs;
+  const keys = [...new Set(commands.map(([, key]) => key!))].map((key) => Buffer.from(key));
+  const versionsOn = ({ served }: SimNode) => {
+    const { store } = served!.node;
+    return keys.map((key) => store.kernel.keyVersion(0, store.place(key).pointer, key.length, 1));
+  };
+  const expected = versionsOn(ring.nodes[0]!).join();
+  await ring.until(() => versionsOn(far[0]!).join() === expected || !ring.cluster.isWhole);
+  expect(ring.cluster.isWhole).toBe(true);
+  expect(JSON.stringify(ring.cluster.log)).not.toContain("overflow");
+  return (ring.world.nowMs - began) / 300;
+}
+
+const hashes = (keys: number, fields: number) =>
+  Array.from({ length: keys * fields }, (_, i) => ["HSET", `h${i % keys}`, `f${i}`, VALUE]);
+
+test("a large collection is repaired in few round trips", async () => {
+  // The data fills more than 45 pages.
+  expect(await repair(hashes(1, 3000), 2 ** 26)).toBeLessThan(15);
+});
+
+test.each([
+  ["large collections", hashes(10, 100)],
+  [
+    "collections with large elements",
+    hashes(1, 20).map((words) => words.with(3, VALUE.repeat(75))),
+  ],
+])("the repair of %s stays within a small send queue", async (_, commands) => {
+  await repair(commands, 2 ** 20);
+});
+
 test("a link that is slower than the writes delays no client, bounds its queues, and catches up", async () => {
   const shape = places({ dc1: 2, dc2: 1 });
   const limits = { hintBytes: 2 ** 19, maxLinkQueueBytes: 2 ** 20 };

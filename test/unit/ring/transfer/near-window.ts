@@ -8,4 +8,5 @@ export const nearWindow = (runtime: PageWindowParts["runtime"]): PageWindow =>
     pingMs: () => 0,
     maxPageBytes: () => 256 * 1024,
     maxQueueBytes: () => 2 ** 26,
+    queuedBytes: () => 0,
   });

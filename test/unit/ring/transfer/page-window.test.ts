@@ -33,6 +33,7 @@ function open(roundTripMs: number, bytesPerSecond: number) {
       pingMs: () => Math.min(...pings.slice(-8)),
       maxPageBytes: () => 256 * 1024,
       maxQueueBytes: () => 2 ** 26,
+      queuedBytes: () => 0,
     });
   /** Starts an endless transfer of one more member. */
   const start = (limit = 1e9) =>
