@@ -292,14 +292,15 @@ export class AntiEntropy {
 
   /**
    * Returns the leaves of the moving ranges in which another member may hold data that this node
-   * lacks. Returns undefined if they cannot be determined.
+   * lacks. Returns undefined if they cannot be determined. `inAllRanges` adds the other ranges.
    */
-  leavesApart(member: Member): Promise<LeafSet | undefined> {
+  leavesApart(member: Member, inAllRanges = false): Promise<LeafSet | undefined> {
     if (!comparesRanges(this.#parts.peers.of(member.index)?.session)) {
       return Promise.resolve(undefined);
     }
     const moving = this.#rangesWith(member, true);
-    return leavesApart(this.#records, moving, (request) => this.#ask(member, request));
+    const ranges = inAllRanges ? [...moving, ...this.#rangesWith(member)] : moving;
+    return leavesApart(this.#records, ranges, (request) => this.#ask(member, request));
   }
 
   #rangesWith(member: Member, moving = false): Range[] {
