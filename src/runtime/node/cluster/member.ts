@@ -23,6 +23,10 @@ import { completeCluster, type IncompleteCluster } from "./complete-cluster.ts";
 import { nodeLinkCrypto } from "./link-crypto.ts";
 import { requireSecret } from "./meet-peers.ts";
 
+// A stopping member must not load further files, because a deployment may have replaced them.
+export { handOverBeforeStop } from "../../../ring/membership/leaving.ts";
+export { leave, leaveOnStop } from "./leave.ts";
+
 export interface MemberParts {
   /**
    * The audiences that tickets may name, which is the cluster name. meet() updates the array,
