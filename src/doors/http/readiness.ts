@@ -84,7 +84,8 @@ function whyRingIsNotReady(source: StatsSource): string | undefined {
     return "gathering: the node has just started, and cannot reach a majority of the replicas of every range yet";
   }
   const levels = [settings.get("readConsistency"), settings.get("writeConsistency")];
-  if (ring?.isCutOff === true && levels.some((level) => level !== "dc_one")) {
+  const hasRingDatabases = settings.get("strictDatabases") !== "all";
+  if (hasRingDatabases && ring?.isCutOff === true && levels.some((level) => level !== "dc_one")) {
     return "cut off: the node cannot reach a quorum for any range, so requests at its consistency levels fail";
   }
   return undefined;
