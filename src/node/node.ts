@@ -195,6 +195,9 @@ export class RingletNode {
     this.agreeing = ring === undefined ? STANDALONE : member!.groupLinks(ring);
     this.groups = parts.groups?.({ runtime, log, settings, persistence, ...this.agreeing });
     if (this.groups !== undefined) ring?.keeper.followers.add(this.groups);
+    ring?.keeper.ownRecovery.addGroups(() =>
+      [...(this.groups?.all ?? [])].map(([name, { own }]) => [`group ${name}`, own]),
+    );
     if (ring !== undefined) this.proxy?.join(ring);
     this.entropy = parts.entropy?.(this);
     const maySleep = !store.hasRingKernel && ring === undefined && backend === undefined;

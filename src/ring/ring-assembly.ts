@@ -370,6 +370,9 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       hub.setPeers([]);
       readiness.publish();
     },
+    repairRanges: async () =>
+      typeof antiEntropy === "string" ||
+      (await antiEntropy.repair()).every(({ failure }) => failure === undefined),
     held: () => heldBy(store, placement),
     install: (document, before) => installation.install(document, before),
   });

@@ -16,7 +16,7 @@ import type { ServingState } from "./serving-state.ts";
 /** The parts of the TopologyKeeper that the command uses. */
 export type ManagedMembers = Pick<
   TopologyKeeper,
-  "memberRequests" | "document" | "underWay" | "decisions"
+  "memberRequests" | "document" | "underWay" | "decisions" | "recovery"
 >;
 
 interface MemberCall {
@@ -65,6 +65,8 @@ export function manageMembers(
       };
       return replyWithPlan(change);
     }
+    case "recover":
+      return recover(args, keeper);
     case "commit":
     case "cancel":
       if (args.length !== 3) throw syntaxError();
@@ -74,6 +76,29 @@ export function manageMembers(
       reply.bulk(statusOf(keeper));
       return undefined;
   }
+}
+
+/** Replies with the state of the recovery and a text for the operator. Throws CommandError. */
+function recover(args: Arguments, { recovery }: ManagedMembers): LaterReply {
+  const acceptsLoss = args.word(args.length - 1) === "accept-data-loss";
+  const end = args.length - Number(acceptsLoss);
+  const {
+    lost = [],
+    by = [],
+    confirm = [],
+    ...others
+  } = partsFrom(args, 3, ["lost", "by", "confirm"], end);
+  const isEmpty = lost.length + confirm.length === 0;
+  if (isEmpty || confirm.length > 1 || Object.keys(others).length > 0) throw syntaxError();
+  return recovery.run({ lost, by, confirm: confirm[0], acceptsLoss }).then(
+    ({ state, text }) =>
+      (reply: RespWriter) => {
+        reply.array(2);
+        reply.bulk(state);
+        reply.bulk(text);
+      },
+    errorReply,
+  );
 }
 
 function statusOf({ document, underWay, decisions }: ManagedMembers): string {
@@ -99,10 +124,11 @@ function partsFrom(
   args: Arguments,
   first: number,
   words: readonly string[] = [],
+  end = args.length,
 ): { [word: string]: string[] } {
   const parts: { [word: string]: string[] } = {};
   let present: string[] | undefined;
-  for (let at = first; at < args.length; at++) {
+  for (let at = first; at < end; at++) {
     const word = args.word(at);
     if ([...words, ...LOSS_WORDS].includes(word)) {
       present = parts[word] ??= [];
@@ -124,8 +150,12 @@ async function replyWith(work: () => Promise<string>): LaterReply {
     const text = await work();
     return (reply) => reply.bulk(text);
   } catch (error) {
-    if (!(error instanceof RingletError)) throw error;
-    const { code, message } = error;
-    return (reply) => reply.error(`${code} ${message}`);
+    return errorReply(error);
   }
+}
+
+function errorReply(error: unknown): Awaited<LaterReply> {
+  if (!(error instanceof RingletError)) throw error;
+  const { code, message } = error;
+  return (reply) => reply.error(`${code} ${message}`);
 }

@@ -135,6 +135,10 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     waitsFor: (place, lost) =>
       lost.includes(STRICT_GROUP) ? undefined : member.own.waitsFor(place),
   });
+  node.ring?.keeper.ownRecovery.addGroups(() => {
+    if (shards === undefined) return [[`group ${STRICT_GROUP}`, member.own]];
+    return shards.map.own === undefined ? [] : [[`shard ${shards.map.own.number}`, member.own]];
+  });
   const freshness = new Freshness({ runtime, member });
   const codeOf = (digest: string) => (machine.store?.scripts as Scripts | undefined)?.show(digest);
   const all = new StrictKeyspace({

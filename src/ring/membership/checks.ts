@@ -80,7 +80,7 @@ export class ChangeChecks {
       if (isDynomite) throw refused(`${name} is a Dynomite node, which has a fixed member list`);
       if (session === undefined) {
         throw new TemporaryRefusal(
-          `${name} is down: start it again, or use ringlet member remove or replace`,
+          `${name} is down: start it again, or use ringlet member remove or replace. If several members are permanently lost, name them all in ringlet recover --lost, or in ringlet ring plan`,
         );
       }
       if (!knowsChanges(session)) {

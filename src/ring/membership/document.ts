@@ -142,6 +142,23 @@ export interface Conversion {
   readonly run: string;
 }
 
+/** A confirmed plan of `ringlet recover`. See recovery/recovery.ts. */
+export interface StoredRecovery {
+  /** The digest of the plan. */
+  readonly id: string;
+  /** The ids of the lost members. */
+  readonly lost: readonly string[];
+  /** Omitted if the recovery is an ordinary membership change. */
+  readonly forced?: ForcedSteps | undefined;
+}
+
+export interface ForcedSteps {
+  /** The Raft groups that had no majority, with the highest term that a survivor had seen. */
+  readonly groups: readonly { readonly name: string; readonly term: number }[];
+  /** The indexes of the survivors that may inherit ranges from a lost member of their rack. */
+  readonly heirs: readonly number[];
+}
+
 export interface TopologyDocument {
   readonly version: number;
   readonly cluster: string;
@@ -172,6 +189,10 @@ export interface TopologyDocument {
   /** The strict shards, by number. Omitted if the cluster has none. They outrank --strict-shards. */
   readonly shards?: readonly StoredShard[] | undefined;
   readonly split?: ShardSplit | undefined;
+  /** The number of forced recoveries. Omitted if there was none. Requires ring format 5. */
+  readonly epoch?: number | undefined;
+  /** The most recent recovery. */
+  readonly recovery?: StoredRecovery | undefined;
 }
 
 /** The maximum number of former members that a document records. */
@@ -194,6 +215,7 @@ export function readDocument(json: unknown): TopologyDocument | undefined {
     (change === undefined || isChange(change)) &&
     (json.replicas === undefined || isCount(json.replicas)) &&
     (json.free === undefined || (Array.isArray(json.free) && json.free.every(isFreeIndex))) &&
+    (json.recovery === undefined || isRecovery(json.recovery)) &&
     (json.split === undefined || isSplit(json.split)) &&
     (json.strict === undefined || isStoredStrict(json.strict)) &&
     (json.shards === undefined || (Array.isArray(json.shards) && json.shards.every(isShard))) &&
@@ -227,6 +249,9 @@ function isChange(json: unknown): boolean {
 
 const isFreeIndex = (json: unknown): boolean =>
   isObject(json) && [json.index, json.version].every(isCount) && isText(json.datacenter);
+
+const isRecovery = (json: unknown): boolean =>
+  isObject(json) && isText(json.id) && Array.isArray(json.lost);
 
 const isSplit = (json: unknown): boolean =>
   isObject(json) && [json.id, json.shard].every(isCount) && typeof json.since === "number";

@@ -84,6 +84,8 @@ export class Installation {
     if (missed && isMember) this.#parts.lose("the membership changed while it was down");
     else if (isRead && !isReadStep(before) && !hadAll) {
       this.#parts.lose("it was assigned ranges before it had copied them");
+    } else if (inheritsRanges(document, before, topology.self.index)) {
+      this.#parts.lose("it has inherited the ranges of a lost member");
     }
     readiness.considerPeers();
     readiness.publish();
@@ -146,6 +148,12 @@ export class Installation {
     );
   }
 }
+
+const inheritsRanges = (
+  { epoch, recovery }: TopologyDocument,
+  before: TopologyDocument,
+  self: number,
+): boolean => epoch !== before.epoch && recovery?.forced?.heirs.includes(self) === true;
 
 const isReadStep = ({ change }: TopologyDocument): boolean =>
   change?.step === "reading" || change?.step === "settling";

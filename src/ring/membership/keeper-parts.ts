@@ -52,6 +52,8 @@ export interface TopologyKeeperParts {
   sharedSettings(): SharedSettings;
   /** Describes the data that this node currently holds. */
   held(): HeldData;
+  /** Repairs this node's ranges. Resolves to false if a replica could not be compared. */
+  repairRanges(): Promise<boolean>;
   /** Called when this node is no longer a member. */
   left(): void;
   /** Switches the ring to a new topology document. */

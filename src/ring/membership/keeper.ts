@@ -26,6 +26,8 @@ import type { Progress, TopologyMessage } from "./messages.ts";
 import { type SpokenForKeeper, TopologyMessenger } from "./messenger.ts";
 import type { MovingCopies } from "./moving.ts";
 import { keepTopology } from "./persisted.ts";
+import { Recovery } from "./recovery/recovery.ts";
+import { OwnRecovery } from "./recovery/survivor.ts";
 import { type SteppingKeeper, Steps } from "./steps.ts";
 import { waitOf } from "./waits.ts";
 
@@ -43,6 +45,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   readonly #steps: Steps;
   /** Handles requests from operators and joining nodes. */
   readonly memberRequests: MemberRequests;
+  readonly recovery: Recovery;
+  readonly ownRecovery: OwnRecovery;
   /** Other components that depend on members, and must agree before a member leaves. */
   readonly followers = new Followers();
   #document: TopologyDocument | undefined;
@@ -59,6 +63,8 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     this.#steps = new Steps(this, parts);
     this.#awaited = new AwaitedDocument({ ...parts, hasVersion: this.hasVersion });
     this.memberRequests = new MemberRequests(this, parts);
+    this.recovery = new Recovery(this, parts);
+    this.ownRecovery = new OwnRecovery(this, parts);
     this.decisions = new Decisions({
       ...parts,
       document: () => this.document,
@@ -185,6 +191,7 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   }
   #hasLetGo = false;
   #isOut = false;
+  #isDeclaredLost = false;
   get isOut(): boolean {
     return this.#isOut;
   }
@@ -197,6 +204,13 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     if (this.#isOut) return;
     this.#isOut = true;
     this.#parts.left();
+    if ((document.epoch ?? 0) > (this.document.epoch ?? 0)) {
+      // The removed members may be a majority of their own topology, now and after a restart.
+      this.#isDeclaredLost = true;
+      this.persist().catch(() => {});
+      for (const { session } of this.#parts.peers.open)
+        session?.close("this node was declared lost");
+    }
     for (const listener of [...this.#listeners]) listener(document);
   }
 
@@ -282,7 +296,11 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
   async persist(): Promise<void> {
     const { persistence, ring } = this.#parts;
     if (persistence === undefined) return;
-    await keepTopology(persistence, { document: this.document, self: ring.topology.self.index });
+    await keepTopology(persistence, {
+      document: this.document,
+      self: ring.topology.self.index,
+      ...(this.#isDeclaredLost && { isDeclaredLost: true }),
+    });
   }
 
   #rest(ms: number): Promise<void> {

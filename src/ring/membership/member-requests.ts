@@ -8,7 +8,7 @@ import { addressKey, formatHostPort, type HostPort, parseAddress } from "../../b
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Member } from "../placement/topology.ts";
 import { ChangeChecks } from "./checks.ts";
-import { STEPS, type TopologyDocument } from "./document.ts";
+import { STEPS, type StoredRecovery, type TopologyDocument } from "./document.ts";
 import {
   changeText,
   REFUSED_FOR_NOW,
@@ -182,7 +182,7 @@ export class MemberRequests {
     const dead = new Set([...lost, ...this.#deadWithoutHeir(next, going)]);
     const givenUp = [...dead].map(({ index }) => index);
     await this.#checks.requireNoLoss(next);
-    const { change } = await this.#begin({ ...plan, givenUp });
+    const { change } = await this.#begin({ ...plan, givenUp }, wanted.recovery);
     const waits = plan.comes.map(({ address }) => formatHostPort(address)).join(", ");
     return waits === ""
       ? changeText(change!)
@@ -209,6 +209,11 @@ export class MemberRequests {
     this.#plan = { start: () => this.change(change), version: document.version };
     const notes = [...(forecast?.(next).texts ?? []), switchAdvice(document, next)];
     return forecastText(document, next, this.#parts.held(), notes.filter(Boolean));
+  }
+
+  /** Throws like plan(), but leaves the change that commit() starts as it is. */
+  validate(change: WantedChange): void {
+    this.#planned(this.#planOf(change));
   }
 
   /** Like plan(), for a switch of the hash function. */
@@ -339,14 +344,14 @@ export class MemberRequests {
   }
 
   /** Proposes a change to the members, and resolves when the change has started. */
-  async #begin(plan: MemberPlan): Promise<TopologyDocument> {
+  async #begin(plan: MemberPlan, recovery?: StoredRecovery): Promise<TopologyDocument> {
     const { runtime } = this.#parts;
     const id = toHex(runtime.randomBytes(8));
     const next = this.#planned(plan, { id, since: Math.floor(runtime.now()) });
     const hasRacks = new Set(next.members.map(rackOf)).size > 1;
     const refusal = hasRacks ? this.#parts.refusalOfRacks?.() : undefined;
     if (refusal !== undefined) throw refused(refusal);
-    const decided = await this.#keeper.decide(next);
+    const decided = await this.#keeper.decide({ ...next, ...(recovery && { recovery }) });
     if (decided === undefined) throw undecided(this.#keeper);
     if (decided.change?.id === id) return decided;
     // Another proposal won.

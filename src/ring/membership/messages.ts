@@ -4,7 +4,7 @@
  */
 import { parseObject } from "../../link/host-frame.ts";
 import type { Accepted, Ballot, Runs, ToldVotes, Vote } from "./ballots.ts";
-import type { TopologyDocument } from "./document.ts";
+import type { StoredRecovery, TopologyDocument } from "./document.ts";
 import type { Departure } from "./following.ts";
 import type { JoinOptions } from "./plans.ts";
 import type { AgreedOptions, SharedSettings } from "./shared-settings.ts";
@@ -57,6 +57,8 @@ export interface WantedChange {
   /** The members to add. `instead` names a leaving member that the new member replaces. */
   readonly adds: readonly (JoinOptions & { readonly instead?: string | undefined })[];
   readonly removes: readonly string[];
+  /** Set if the change carries out a plan of `ringlet recover`. */
+  readonly recovery?: StoredRecovery | undefined;
   /** True if a member of another rack may replace a single leaving member that is its rack's last. */
   readonly refillsRack?: boolean | undefined;
   readonly accepts?: AcceptedLosses | undefined;
@@ -108,6 +110,10 @@ export type TopologyMessage =
   | { readonly type: "requires-auth" }
   /** Sent by a joining member to cancel the current change. The response describes the change. */
   | { readonly type: "cancel" }
+  /** Asks for a SurvivorReport. */
+  | { readonly type: "recovery-report" }
+  /** See OwnRecovery.advance(). */
+  | { readonly type: "recovery-step"; readonly id: string; readonly leads: readonly string[] }
   /** Asks what would be lost if the given members left. */
   | ({ readonly type: "may-go" } & Departure);
 

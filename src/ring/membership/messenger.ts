@@ -29,6 +29,7 @@ import {
   type TopologyMessage,
 } from "./messages.ts";
 import { Others } from "./others.ts";
+import type { OwnRecovery } from "./recovery/survivor.ts";
 import { decode, readTold, Telling, versionIn } from "./telling.ts";
 import { isVisitor, VisitorFrames, visitorLink } from "./visitors.ts";
 
@@ -47,6 +48,7 @@ export interface SpokenForKeeper {
   readonly leader: Member | undefined;
   readonly decisions: Pick<Decisions, "told" | "vote">;
   readonly memberRequests: Pick<MemberRequests, "join" | "cancel">;
+  readonly ownRecovery: Pick<OwnRecovery, "report" | "advance">;
   readonly followers: Pick<Followers, "objectionTo">;
   /** Handles a received document. If `mayWait` is true, the switch to it may be delayed briefly. */
   take(document: TopologyDocument | undefined, mayWait?: boolean): void;
@@ -262,6 +264,10 @@ export class TopologyMessenger implements AgreedTopology {
         return this.#parts.requiresAuth();
       case "cancel":
         return memberRequests.cancel();
+      case "recovery-report":
+        return this.#keeper.ownRecovery.report;
+      case "recovery-step":
+        return this.#keeper.ownRecovery.advance(message.id, message.leads);
       case "may-go":
         return { objection: followers.objectionTo(message) };
       default:

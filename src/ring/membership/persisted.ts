@@ -18,6 +18,8 @@ import { type SharedSettings, sharedAmong } from "./shared-settings.ts";
 export interface PersistedTopology {
   readonly document: TopologyDocument;
   readonly self: number;
+  /** True if the member has learned that a forced recovery has removed it. */
+  readonly isDeclaredLost?: boolean;
 }
 
 const DOCUMENT = Uint8Array.of(AREA.topology, 1);
@@ -34,7 +36,9 @@ export async function readTopology(
   const persisted = (await read(persistence, DOCUMENT)) as Partial<PersistedTopology> | undefined;
   const document = readDocument(persisted?.document);
   const isMember = document?.members.some(({ index }) => index === persisted!.self);
-  return isMember === true ? { document: document!, self: persisted!.self! } : undefined;
+  return isMember === true
+    ? { ...persisted, document: document!, self: persisted!.self! }
+    : undefined;
 }
 
 export const keepTopology = (

@@ -16,6 +16,7 @@ import { requiresAuth } from "../../../base/settings/requires-auth.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import type { ClusterParts } from "../../../node/membership.ts";
+import { HOW_TO_JOIN } from "../../../ring/membership/agreed-members.ts";
 import { type Joined, joinCluster } from "../../../ring/membership/joiner.ts";
 import {
   forgetTopology,
@@ -117,6 +118,12 @@ async function storedTopology(
   { machine, listen }: ClusterOptions,
 ): Promise<PersistedTopology | undefined> {
   const stored = await readTopology(persistence);
+  if (stored?.isDeclaredLost === true) {
+    throw new RingletError(
+      "LEFT_CLUSTER",
+      `ringlet recover has removed this node from the cluster, and its data is no longer used: ${HOW_TO_JOIN}`,
+    );
+  }
   if (stored === undefined || machine?.isAlone !== true) return stored;
   const { document, self } = stored;
   const distance = listen.port - document.members.find(({ index }) => index === self)!.address.port;
