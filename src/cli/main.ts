@@ -7,6 +7,7 @@ import { formatDiagnostic } from "../conf/diagnostic.ts";
 import { group } from "./admin/group.ts";
 import { makeStrict } from "./admin/make-strict.ts";
 import { member } from "./admin/member.ts";
+import { recover } from "./admin/recover.ts";
 import { repair } from "./admin/repair.ts";
 import { unknownVariables } from "./arguments/environment.ts";
 import { UsageError } from "./arguments/given.ts";
@@ -101,6 +102,9 @@ async function run(invocation: Invocation): Promise<number> {
       return 0;
     case "member":
       process.stdout.write(await member(invocation.options));
+      return 0;
+    case "recover":
+      await recover(invocation.options, (text) => process.stdout.write(text));
       return 0;
     case "make-strict":
       process.stdout.write(await makeStrict(invocation.options));

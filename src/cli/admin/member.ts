@@ -81,7 +81,7 @@ const lossesIn = (given: GivenFlags): readonly string[] =>
  * Returns `word` followed by all values of a flag, or an empty array if there are none. One
  * argument may hold several comma-separated values.
  */
-function listOf(word: string, given: GivenFlags, flag: Flag): readonly string[] {
+export function listOf(word: string, given: GivenFlags, flag: Flag): readonly string[] {
   const values = given.all(flag).flatMap(({ value }) => value.split(/[\s,]+/).filter(Boolean));
   return values.length === 0 ? [] : [word, ...values];
 }
@@ -97,7 +97,12 @@ const asked = (given: GivenFlags, words: readonly string[]): MemberOptions => ({
 export async function member(options: MemberOptions): Promise<string> {
   const reply = await askNode(options, ["RINGLET", "MEMBER", ...options.words]);
   if (reply instanceof RingletError) throw new CannotManageError(reply.message, { cause: reply });
-  const lines = replyText(reply).split("\n");
+  return wrapLines(replyText(reply));
+}
+
+/** Wraps a node's reply for the terminal. */
+export function wrapLines(text: string): string {
+  const lines = text.split("\n");
   // The columns of a plan's table are two spaces apart, and its rows are not wrapped.
   return lines.map((line) => `${line.includes("  ") ? line : wrap(line)}\n`).join("");
 }

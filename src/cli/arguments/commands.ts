@@ -11,6 +11,7 @@ import {
   MEMBER_FLAGS,
   MIGRATE_FLAGS,
   PLAN_FLAGS,
+  RECOVER_FLAGS,
   REPAIR_FLAGS,
   SHARD_FLAGS,
   STATUS_FLAGS,
@@ -131,6 +132,16 @@ export const COMMANDS = {
       "ringlet member leave 10.0.0.4:8101",
       "ringlet member replace 10.0.0.3:8101 --by 10.0.0.5:8101",
       "ringlet member status --node 10.0.0.1",
+    ],
+  },
+  recover: {
+    summary: "Recover from the permanent loss of machines.",
+    flags: RECOVER_FLAGS,
+    alsoCalled: ["recovery"],
+    examples: [
+      "ringlet recover --lost 10.0.0.3 --by 10.0.0.4 --node 10.0.0.1",
+      "ringlet recover --lost 10.0.0.2,10.0.0.3 --node 10.0.0.1",
+      "ringlet recover --lost dc2 --node 10.0.0.1",
     ],
   },
   repair: {

@@ -172,6 +172,44 @@ export const GROUP_FLAGS = [
   ...TLS_FLAGS,
 ] as const satisfies readonly Flag[];
 
+/** Flags of `ringlet recover`. */
+export const RECOVER_FLAGS = [
+  NODE_FLAG,
+  {
+    name: "lost",
+    value: "names",
+    description:
+      "The hosts, peer addresses, racks (datacenter/rack) or datacenters that are permanently lost, separated by commas.",
+    default: "none",
+    flagOnly: true,
+  },
+  {
+    name: "by",
+    value: "hosts",
+    description:
+      "One new host or peer address for each entry of --lost. Only possible if every majority survives.",
+    default: "none",
+    flagOnly: true,
+  },
+  {
+    name: "confirm",
+    value: "plan",
+    description:
+      "Carry out or continue the plan with this ID. Without this flag, the command only shows the plan.",
+    default: "none",
+    flagOnly: true,
+  },
+  {
+    name: "accept-data-loss",
+    value: "",
+    isSwitch: true,
+    description: "Accept the losses that the plan of a forced recovery lists.",
+    default: "off",
+    flagOnly: true,
+  },
+  ...TLS_FLAGS,
+] as const satisfies readonly Flag[];
+
 /** Flags that accept a loss of data when members are removed. */
 export const LOSS_FLAGS = [
   {

@@ -5,6 +5,7 @@ import { readTextFile } from "../../runtime/node/files/named-file.ts";
 import { type GroupOptions, readGroup } from "../admin/group.ts";
 import { type MakeStrictOptions, readMakeStrict } from "../admin/make-strict.ts";
 import { type MemberOptions, readMember, readPlan, refuseOthers } from "../admin/member.ts";
+import { readRecover } from "../admin/recover.ts";
 import { readShard, type ShardOptions } from "../admin/shard-options.ts";
 import type { AskOptions } from "../connect/ask.ts";
 import {
@@ -54,6 +55,7 @@ export type Invocation =
   | { readonly command: "snapshot"; readonly options: SnapshotOptions }
   | { readonly command: "group"; readonly options: GroupOptions }
   | { readonly command: "member"; readonly options: MemberOptions }
+  | { readonly command: "recover"; readonly options: MemberOptions }
   | { readonly command: "migrate"; readonly options: MigrateOptions }
   | { readonly command: "make-strict"; readonly options: MakeStrictOptions }
   | { readonly command: "shard"; readonly options: ShardOptions }
@@ -117,6 +119,8 @@ export function readInvocation(
       return { command, options: readGroup(action, given) };
     case "member":
       return { command, options: readMember(action, given) };
+    case "recover":
+      return { command, options: readRecover(given) };
     case "snapshot":
       return { command, options: readSnapshot(action, given) };
     case "migrate":

@@ -112,7 +112,7 @@ function recoveryAdvice({ name, holders: [newest], absent, followsMembers }: Gro
       : "it then becomes the only voter until you add others with `ringlet group add`";
   return absent.length === 0
     ? `Run ${recover} at ${newest}, which has the newest log: ${others}`
-    : `Start or reconnect ${listOf(absent)}. Only if the data there is permanently lost, run ${recover} at ${newest}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}`;
+    : `Start or reconnect ${listOf(absent)}. Only if the data there is permanently lost, run ${recover} at ${newest}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}. If whole machines are permanently lost, \`ringlet recover --lost <hosts>\` removes them and recovers all groups`;
 }
 
 /** Explains why a member has left its group after an error, and what to do. */
