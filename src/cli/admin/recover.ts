@@ -2,7 +2,6 @@
 // members.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { RingletError } from "../../base/errors.ts";
 import { RECOVER_FLAGS } from "../arguments/flags.ts";
 import { type GivenFlags, UsageError } from "../arguments/given.ts";
 import { readNodeAccess } from "../connect/node-access.ts";
@@ -44,9 +43,7 @@ export async function recover(
   const session = await NodeSession.open(options);
   try {
     for (let said = ""; ; await sleep(POLL_MS)) {
-      const reply = await session.ask(["RINGLET", "MEMBER", ...options.words]);
-      if (reply instanceof RingletError)
-        throw new CannotManageError(reply.message, { cause: reply });
+      const reply = await session.manage(["RINGLET", "MEMBER", ...options.words]);
       const [state, text = ""] = (reply as readonly unknown[]).map(replyText);
       if (state !== "waiting") return write(wrapLines(text));
       if (text !== said) write(wrapLines(`Recovering: ${text}.`));
