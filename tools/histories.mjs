@@ -5,8 +5,9 @@
 // With --strict, runs short histories of strict databases, each with one or two faults. With
 // --offline, runs offline pages against a standalone node, or with --strict against a cluster. With
 // --users, changes ACL users while members restart. With --shards, splits a strict shard under load,
-// with a fault at one step of the split. Exits with code 1 if a history was not linearizable, lost
-// data, or did not finish cleanly.
+// with a fault at one step of the split. With --autopilot, deploys, scales and kills the instances
+// of a self-managing cluster; --log prints their logs. Exits with code 1 if a history was not
+// linearizable, lost data, or did not finish cleanly.
 import { parseArgs } from "node:util";
 import { CrossDatabaseGuard } from "../dist/engine/cross-database-guard.js";
 import { nodeLinkCrypto } from "../dist/runtime/node/cluster/link-crypto.js";
@@ -14,6 +15,7 @@ import { loadCodec } from "../dist/runtime/node/codec.js";
 import { eventLoopTurns } from "../dist/runtime/node/turns.js";
 import { loadKernel, loadTypes } from "../dist/runtime/node/wasm/kernel.js";
 import { loadLua } from "../dist/runtime/node/wasm/lua.js";
+import { runAutopilot } from "../dist/sim/autopilot/autopilot-run.js";
 import { runOffline } from "../dist/sim/offline/offline-run.js";
 import { shardsRunner } from "../dist/sim/shards/shards-run.js";
 import { runGroup, runGroupInMemory } from "../dist/sim/sim.js";
@@ -27,6 +29,8 @@ const { values } = parseArgs({
     runs: { type: "string" },
     ms: { type: "string" },
     "keep-going": { type: "boolean", default: false },
+    autopilot: { type: "boolean", default: false },
+    log: { type: "boolean", default: false },
     offline: { type: "boolean", default: false },
     shards: { type: "boolean", default: false },
     strict: { type: "boolean", default: false },
@@ -74,6 +78,26 @@ async function usersHistory(seed) {
   };
 }
 
+const kernels = [];
+const autopilotPlatform = {
+  ...platform,
+  takeKernel: () => kernels.pop() ?? loadKernel(),
+  releaseKernel: (kernel) => kernels.push(kernel),
+  strict: { makeKernel: loadTypes, lua: loadLua },
+};
+async function autopilotHistory(seed) {
+  const report = await runAutopilot({ seed, platform: autopilotPlatform, settle });
+  for (const { atMs, node, level, message, fields = {} } of values.log ? report.log : []) {
+    console.log(`${atMs.toFixed(0)} ${node} ${level}: ${message} ${JSON.stringify(fields)}`);
+  }
+  return {
+    problems: report.problems.map(({ checker, text }) => `${checker}: ${text}`),
+    operations: report.writes.length,
+    unanswered: report.writes.filter(({ reply }) => reply === undefined).length,
+    faults: report.sometimes.entries(),
+  };
+}
+
 const runShards = shardsRunner({ makeKernel: loadTypes, addScripts });
 async function shardsHistory(seed) {
   const report = await runShards(seed);
@@ -81,6 +105,7 @@ async function shardsHistory(seed) {
 }
 
 async function historiesOf(seed) {
+  if (values.autopilot) return [await autopilotHistory(seed)];
   if (values.shards) return [await shardsHistory(seed)];
   if (values.users) return [await usersHistory(seed)];
   if (values.offline) return [await offlineHistory(seed)];
@@ -110,7 +135,7 @@ while (runs < most && (values.ms === undefined || Date.now() - begin < Number(va
   if (problems.length === 0) continue;
   failed++;
   console.log(`failed: seed ${seed}\n${problems.join("\n")}`);
-  const modes = ["offline", "shards", "strict", "users"]
+  const modes = ["autopilot", "offline", "shards", "strict", "users"]
     .filter((name) => values[name])
     .map((name) => `--${name} `);
   console.log(`to reproduce: npm run histories -- ${modes.join("")}--seed ${seed} --runs 1`);

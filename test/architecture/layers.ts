@@ -30,6 +30,7 @@ export const LAYERS = [
   "server",
   "proxy",
   "doors",
+  "autopilot",
   "local",
   "conf",
   "sim",

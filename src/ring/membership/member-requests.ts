@@ -182,6 +182,9 @@ export class MemberRequests {
     const dead = new Set([...lost, ...this.#deadWithoutHeir(next, going)]);
     const givenUp = [...dead].map(({ index }) => index);
     await this.#checks.requireNoLoss(next);
+    if (wanted.version !== undefined && wanted.version !== this.#keeper.document.version) {
+      throw new RingletError("RING_BUSY", "the members have changed since this change was planned");
+    }
     const { change } = await this.#begin({ ...plan, givenUp }, wanted.recovery);
     const waits = plan.comes.map(({ address }) => formatHostPort(address)).join(", ");
     return waits === ""

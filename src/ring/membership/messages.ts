@@ -57,6 +57,8 @@ export interface WantedChange {
   /** The members to add. `instead` names a leaving member that the new member replaces. */
   readonly adds: readonly (JoinOptions & { readonly instead?: string | undefined })[];
   readonly removes: readonly string[];
+  /** If set, the change is refused unless it directly follows this version of the topology. */
+  readonly version?: number | undefined;
   /** Set if the change carries out a plan of `ringlet recover`. */
   readonly recovery?: StoredRecovery | undefined;
   /** True if a member of another rack may replace a single leaving member that is its rack's last. */

@@ -59,8 +59,8 @@ const REQUEST_MS = 3000;
  * or to undefined if not all of them arrive.
  */
 export function request(
-  { world, cluster }: Pick<Scene, "world" | "cluster">,
-  node: SimNode,
+  { world, cluster }: { readonly world: World; readonly cluster: Pick<SimCluster, "network"> },
+  node: { readonly target: Pick<SimNode["target"], "address"> },
   commands: readonly Command[],
   password = PASSWORD,
 ): Promise<Reply[] | undefined> {

@@ -1,0 +1,405 @@
+/**
+ * The life cycle of an application instance in a cluster that manages its own members. The instance
+ * finds or creates the cluster, waits as a standby, runs a member when it is promoted, and hands its
+ * data over when it stops. See docs/internals/autopilot.md.
+ */
+import { messageOf, RingletError } from "../base/errors.ts";
+import { toHex } from "../base/hex.ts";
+import type { HostPort } from "../base/host-port.ts";
+import type { Timer } from "../base/runtime.ts";
+import { Settings } from "../base/settings/settings.ts";
+import type { TopologyDocument } from "../ring/membership/document.ts";
+import type { Joined } from "../ring/membership/joiner.ts";
+import { sharedAmong } from "../ring/membership/shared-settings.ts";
+import { Bootstrapper, newCluster } from "./bootstrap.ts";
+import { Discovery } from "./discovery.ts";
+import { InstanceLinks } from "./instance-links.ts";
+import { hasMember, LocalMember, memberIdOf } from "./local-member.ts";
+import {
+  type AutopilotParts,
+  checkOptions,
+  type InstanceState,
+  type Owner,
+  type Wait,
+} from "./parts.ts";
+import type { MemberView, Report } from "./report.ts";
+import { SharedPort } from "./shared-port.ts";
+import { StateLog } from "./state-log.ts";
+import { Survey } from "./survey.ts";
+import {
+  noOwner,
+  otherOptions,
+  STARTING,
+  STOPPING,
+  twoClusters,
+  unsettled,
+  wrongSecretIn,
+} from "./waits.ts";
+
+const TICK_MS = 100;
+/** How long an instance with a data directory looks for a newer membership before it starts, in ms. */
+const SURVEY_MS = 1000;
+/** How long the last instances of a cluster wait for a successor to appear, in ms. */
+const LINGER_MS = 1500;
+/** How long an instance whose promotion has failed is not promoted again, in ms. */
+const RETRY_MS = 10_000;
+/** How long a new address that does not answer counts as an instance that is starting, in ms. */
+const ARRIVING_MS = 30_000;
+
+export class Autopilot<Node extends Owner = Owner> {
+  readonly id: string;
+  readonly links: InstanceLinks;
+  /** The address at which other instances reach this one. Its port is final after start(). */
+  address: HostPort;
+  state: InstanceState = { role: "waiting", isReady: false, isStopping: false, ...STARTING };
+  /** The other owners that accept clients. Those that are cut off or stopping come last. */
+  owners: readonly HostPort[] = [];
+  readonly #parts: AutopilotParts<Node>;
+  readonly #settings: Settings;
+  readonly #port: SharedPort;
+  readonly #discovery: Discovery;
+  readonly #survey: Survey;
+  readonly #bootstrapper: Bootstrapper;
+  readonly #log: StateLog;
+  readonly #listeners = new Set<() => void>();
+  readonly #started: { readonly wallMs: number; readonly monotonicMs: number };
+  /** The newest known document of this instance's cluster. Its origin never changes. */
+  #document: TopologyDocument | undefined;
+  /** The id of the member in the data directory, until that member is started or discarded. */
+  #stored: string | undefined;
+  #discarding: Promise<void> | undefined;
+  #member: LocalMember<Node> | undefined;
+  /** The id of the last member that ran here. It must not start again without its data. */
+  #formerMember: string | undefined;
+  #failure: (Wait & { readonly until: number }) | undefined;
+  #isAvailable = false;
+  #wasReady = false;
+  #isStopping = false;
+  #ticks: Timer | undefined;
+  #closed: Promise<void> | undefined;
+
+  /** Throws RingletError BAD_OPTION, or SettingError. */
+  constructor(parts: AutopilotParts<Node>) {
+    checkOptions(parts);
+    const { runtime } = parts;
+    this.id = toHex(runtime.randomBytes(8));
+    this.address = parts.advertise;
+    // Report invalid cluster options now, and not only on the instance that creates the cluster.
+    newCluster(parts, this.id, this.address);
+    this.#parts = parts;
+    this.#started = { wallMs: runtime.now(), monotonicMs: runtime.monotonic() };
+    this.#settings = new Settings(parts.given);
+    this.#port = new SharedPort(runtime, parts.transport);
+    const origin = () => this.#document?.origin;
+    this.links = new InstanceLinks({
+      ...parts,
+      port: this.#port,
+      settings: this.#settings,
+      origin,
+    });
+    this.#discovery = new Discovery(parts);
+    this.#survey = new Survey(runtime, this.links);
+    this.#bootstrapper = new Bootstrapper(parts, this.id);
+    this.#log = new StateLog(parts);
+  }
+
+  /** Reads the data directory and opens the peer port. It does not wait for a cluster. */
+  async start(): Promise<void> {
+    const { host, listen, advertise, runtime } = this.#parts;
+    const stored = await host.stored();
+    this.#document = stored?.document;
+    this.#stored = stored && memberIdOf(stored);
+    const port = await this.#port.listen(listen, this.links.accept);
+    if (this.#closed !== undefined) return this.#port.close();
+    this.address = { host: advertise.host, port: advertise.port || port };
+    this.#survey.publish(this.#report());
+    this.#ticks = runtime.every(TICK_MS, this.#tick);
+    this.#tick();
+  }
+
+  /** The local node, while it accepts clients. */
+  get owner(): Node | undefined {
+    return this.#member?.owner;
+  }
+
+  /** Calls `listener` when `state`, `owner` or `owners` changes. Returns a function that unsubscribes. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /**
+   * Hands this instance's data and votes over to other instances. Resolves when the cluster no
+   * longer needs the instance, or when all instances are stopping. Rejects with RingletError
+   * HANDOVER_TIMEOUT. In every case, the instance serves until close(), and is not promoted again.
+   */
+  async handOver(timeoutMs: number): Promise<void> {
+    const { runtime, log } = this.#parts;
+    const startedAt = runtime.monotonic();
+    let hadSuccessorAt = startedAt;
+    this.#isStopping = true;
+    this.#tick();
+    while (this.#member !== undefined) {
+      const now = runtime.monotonic();
+      const leftMs = startedAt + timeoutMs - now;
+      const isLast = this.#isAmongLast;
+      if (!isLast || this.#isInstanceArriving) hadSuccessorAt = now;
+      if (isLast && (leftMs <= 0 || now - hadSuccessorAt >= LINGER_MS)) {
+        log.warn(
+          "All instances are stopping, so none can take over the data. The data survives only if the instances have data directories, and start with them again.",
+        );
+        return;
+      }
+      if (leftMs <= 0) {
+        if (this.#member.hasLeft) return;
+        throw new RingletError(
+          "HANDOVER_TIMEOUT",
+          `the handover did not finish within ${timeoutMs} ms: ${this.#member.view?.pending ?? STARTING.reason}. To the cluster, this stop is a crash: acknowledged writes are safe only if a majority of the owners keeps running until this one is replaced. Allow more time, both in this timeout and in the grace period of the platform, and stop one instance at a time`,
+        );
+      }
+      await new Promise<void>((resolve) => runtime.after(Math.min(TICK_MS, leftMs), resolve));
+    }
+  }
+
+  /** Closes the node without a handover, and then the sessions and the port. */
+  close(): Promise<void> {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close(): Promise<void> {
+    await this.#member?.close();
+    await this.#discarding;
+    this.#ticks?.cancel();
+    this.#ticks = undefined;
+    this.links.close();
+    await this.#port.close();
+    const { origin } = this.state;
+    this.#announce({ role: "stopped", isReady: false, isStopping: true, origin }, []);
+  }
+
+  /** True if no change is running, and no instance that stays is known. */
+  get #isAmongLast(): boolean {
+    if (this.#member?.loop?.areAllGoing !== true || this.#member.hasLeft) return false;
+    const { document, hasMajority } = this.#member.view!;
+    if (document.change !== undefined && hasMajority) return false;
+    return this.#survey.reports.every(
+      ({ isStopping, origin = document.origin }) => isStopping || origin !== document.origin,
+    );
+  }
+
+  /** True if discovery has recently added an address at which no instance has answered yet. */
+  get #isInstanceArriving(): boolean {
+    const recently = this.#parts.runtime.monotonic() - ARRIVING_MS;
+    const after = Math.max(recently, this.#started.monotonicMs + SURVEY_MS);
+    return this.#survey.silent.some(({ since, hasAnswered }) => !hasAnswered && since > after);
+  }
+
+  readonly #tick = (): void => {
+    if (this.#ticks === undefined) return;
+    const { reports } = this.#survey;
+    const before = this.#report();
+    const conflict = twoClusters(before, reports);
+    if (conflict === undefined) this.#document ??= viewsIn(reports)[0]?.document;
+    const mates = reports.filter(({ origin }) => origin && origin === this.#document?.origin);
+    for (const { document } of viewsIn([before, ...mates])) {
+      if (document.version > this.#document!.version) this.#document = document;
+    }
+    this.#reach(reports, mates);
+    this.#member?.tick([...mates, before], this.#document!);
+    this.#isAvailable = false;
+    const wait = this.#advance(mates, conflict);
+    const own = this.#report();
+    this.#survey.publish(own);
+    this.#update(own, mates, wait, conflict);
+  };
+
+  /** Connects a standby to the members, and every other instance to all that it knows of. */
+  #reach(reports: readonly Report[], mates: readonly Report[]): void {
+    const hasOwner = viewsIn(mates).some(({ hasMajority }) => hasMajority);
+    this.#discovery.tick(!this.state.isReady);
+    const { addresses = [] } = this.#discovery;
+    const informants = this.#document === undefined ? reports : mates;
+    const known = hasOwner ? [] : informants.flatMap(({ knows }) => knows);
+    const members = this.#document?.members.map(({ address }) => address) ?? [];
+    const isStandby = hasOwner && this.#member === undefined;
+    const current = mates.flatMap(({ view, knows }) => (view?.hasMajority === true ? knows : []));
+    this.#survey.reach([...members, ...(isStandby ? current : [...addresses, ...known])]);
+  }
+
+  /** Takes the next step towards running a member. Returns the reason if something prevents it. */
+  #advance(mates: readonly Report[], conflict: Wait | undefined): Wait | undefined {
+    if (this.#isStopping || this.#closed !== undefined) {
+      this.#bootstrapper.suspend();
+      return STOPPING;
+    }
+    if (this.#document === undefined) return this.#bootstrap(conflict);
+    if (this.owner !== undefined) this.#bootstrapper.protect(this.#document.origin);
+    if (this.#member !== undefined) return undefined;
+    if (this.#parts.runtime.monotonic() < (this.#failure?.until ?? 0)) return this.#failure;
+    if (this.#stored === undefined) return this.#standBy(this.#document, viewsIn(mates)[0]);
+    // A directory of another cluster must not revive that cluster beside the running one.
+    if (conflict !== undefined && mates.length === 0) return conflict;
+    this.#restart(this.#document, this.#stored);
+    return STARTING;
+  }
+
+  #bootstrap(conflict: Wait | undefined): Wait {
+    const survey = this.#survey;
+    const obstacle =
+      conflict ??
+      wrongSecretIn(survey) ??
+      (survey.reports.some(({ origin }) => origin) ? noOwner(survey) : this.#discovery.failure);
+    if (obstacle !== undefined || this.#discovery.addresses === undefined) {
+      this.#bootstrapper.suspend();
+      return obstacle ?? STARTING;
+    }
+    const origin = this.#bootstrapper.decide(survey);
+    if (typeof origin !== "string") return origin;
+    this.#parts.log.info("Creating a new, empty cluster.", { origin });
+    const joined = newCluster(this.#parts, origin, this.address);
+    this.#document = joined.topology.document;
+    this.#run(memberIdOf(joined.topology), joined);
+    return STARTING;
+  }
+
+  /** Starts the member in the data directory, or discards the directory if the member was removed. */
+  #restart(document: TopologyDocument, id: string): void {
+    if (!hasMember(document, id)) {
+      this.#discarding ??= this.#discardStored();
+      return;
+    }
+    const hasTriedAll =
+      this.#discovery.addresses && this.#survey.silent.every((one) => one.failure);
+    const waitedMs = this.#parts.runtime.monotonic() - this.#started.monotonicMs;
+    if (!hasTriedAll && waitedMs < SURVEY_MS) return;
+    this.#stored = undefined;
+    this.#run(id, undefined);
+  }
+
+  async #discardStored(): Promise<void> {
+    const { log, host } = this.#parts;
+    log.warn(
+      "The data directory belongs to a member that has been replaced. Its files are set aside, and the instance continues as a standby.",
+    );
+    try {
+      await host.discard("stale");
+      this.#stored = undefined;
+    } catch (error) {
+      this.#fail(messageOf(error), false);
+    }
+  }
+
+  /** Offers this instance for promotion, and starts its member once the document names it. */
+  #standBy(document: TopologyDocument, view: MemberView | undefined): Wait | undefined {
+    if (view === undefined) return undefined;
+    const difference = otherOptions(this.#parts, this.#settings, view);
+    if (difference !== undefined) return difference;
+    const self = document.members.find(({ instance }) => instance === this.id);
+    if (self === undefined) this.#isAvailable = true;
+    else if (self.id !== this.#formerMember) {
+      const topology = { document, self: self.index };
+      this.#run(self.id, { topology, settings: sharedAmong(view.settings) });
+    }
+    return undefined;
+  }
+
+  #run(id: string, joined: Joined | undefined): void {
+    const start = { transport: this.#port.forMember, address: this.address, joined };
+    const member = new LocalMember(this.#parts, id, start, this.#tick);
+    this.#member = member;
+    this.#formerMember = id;
+    void member.ended.then((failure) => {
+      this.#member = undefined;
+      if (failure !== undefined) this.#fail(failure, member.isDiscarded);
+      this.#tick();
+    });
+  }
+
+  #fail(why: string, mayRetry: boolean): void {
+    const { runtime, log } = this.#parts;
+    const remedy = mayRetry ? "It will try again" : "Correct the cause, and restart the instance";
+    const reason = `this instance cannot hold data: ${why.replace(/\.$/, "")}. ${remedy}`;
+    const until = mayRetry ? runtime.monotonic() + RETRY_MS : Number.POSITIVE_INFINITY;
+    this.#failure = { code: "NODE_FAILED", reason, until };
+    log.error("The node of this instance has failed.", { reason: why });
+  }
+
+  #report(): Report {
+    const view = this.#member?.view;
+    const known = (view?.document ?? this.#document)?.members ?? this.#survey.reports;
+    return {
+      id: this.id,
+      address: this.address,
+      machine: this.#parts.machine ?? this.address.host,
+      startedAt: this.#started.wallMs,
+      isStopping: this.#isStopping,
+      isAvailable: this.#isAvailable,
+      knows: known.map(({ address }) => address),
+      origin: this.#document?.origin,
+      proposes: this.#bootstrapper.proposal,
+      pledge: this.#bootstrapper.pledge,
+      member: this.#member?.id ?? this.#stored,
+      view,
+    };
+  }
+
+  /** Derives the public state from the reports. */
+  #update(own: Report, mates: readonly Report[], obstacle?: Wait, conflict?: Wait): void {
+    const members = mates.filter(({ member }) => member && hasMember(this.#document!, member));
+    const wait = obstacle ?? this.#whyNotReady(own, viewsIn([own, ...members]));
+    this.#wasReady ||= wait === undefined;
+    const state: InstanceState = {
+      role: this.#role,
+      isReady: wait === undefined,
+      isStopping: this.#isStopping,
+      ...(wait && { code: wait.code, reason: wait.reason }),
+      origin: own.origin,
+      conflict: conflict?.reason,
+    };
+    this.#log.note(state, conflict ?? wrongSecretIn(this.#survey) ?? this.#discovery.failure);
+    // An instance with other options might expect guarantees that the cluster does not give.
+    const usable = wait?.code === "OPTIONS_DIFFER" ? [] : members;
+    const owners = usable.filter(({ view }) => view?.isServing).sort(byPreference);
+    this.#announce(
+      state,
+      owners.map(({ address }) => address),
+    );
+  }
+
+  #whyNotReady(own: Report, views: readonly MemberView[]): Wait | undefined {
+    if (views.length === 0) return own.member === undefined ? noOwner(this.#survey) : STARTING;
+    // The clients of an owner use its own node, whatever the other owners can reach.
+    const used = own.view?.isServing === true ? [own.view] : views;
+    if (!used.some(({ hasMajority }) => hasMajority)) {
+      return wrongSecretIn(this.#survey) ?? { code: "NO_MAJORITY", reason: used[0]!.pending! };
+    }
+    if (this.#wasReady) return undefined;
+    return unsettled(
+      own,
+      views.filter(({ hasMajority }) => hasMajority),
+    );
+  }
+
+  get #role(): InstanceState["role"] {
+    if (this.owner !== undefined) return "owner";
+    if (this.#document === undefined || this.#stored !== undefined) return "waiting";
+    const isJoining = this.#member !== undefined && this.#member.loop?.hasStarted !== true;
+    return isJoining && !this.#member!.hasLeft ? "joining" : "standby";
+  }
+
+  #announce(state: InstanceState, owners: readonly HostPort[]): void {
+    if (JSON.stringify([state, owners]) === JSON.stringify([this.state, this.owners])) return;
+    this.state = state;
+    this.owners = owners;
+    for (const listener of [...this.#listeners]) listener();
+  }
+}
+
+const viewsIn = (reports: readonly Report[]): MemberView[] =>
+  reports.flatMap(({ view }) => view ?? []);
+
+function byPreference(one: Report, other: Report): number {
+  const rankOf = ({ view, isStopping }: Report) => (view!.hasMajority ? Number(isStopping) : 2);
+  return rankOf(one) - rankOf(other);
+}

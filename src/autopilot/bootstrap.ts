@@ -1,0 +1,164 @@
+/**
+ * Decides whether an instance that knows of no cluster may create one.
+ *
+ * With `expect`, the instance with the lowest id proposes an origin, and needs pledges from enough
+ * others. An instance pledges to one proposal at a time, and only the proposer can release it. Two
+ * clusters therefore need two disjoint sets of `expect` processes.
+ */
+import { messageOf } from "../base/errors.ts";
+import { toHex } from "../base/hex.ts";
+import { formatHostPort, type HostPort } from "../base/host-port.ts";
+import { firstDocument } from "../ring/membership/edits.ts";
+import type { Joined } from "../ring/membership/joiner.ts";
+import { buildTopology } from "../ring/placement/topology.ts";
+import { type AutopilotParts, DEFAULTS, type Wait } from "./parts.ts";
+import type { NumberedReport } from "./report.ts";
+import { describeSilent, type Survey } from "./survey.ts";
+
+/** The interval between calls of `claim`, in ms. */
+const CLAIM_MS = 2000;
+const ORIGIN_BYTES = 8;
+
+export class Bootstrapper {
+  /** The origin for which this instance is collecting pledges. */
+  proposal: string | undefined;
+  readonly #parts: AutopilotParts;
+  readonly #id: string;
+  /** The report with the proposal to which this instance has pledged. */
+  #pledgedTo: NumberedReport | undefined;
+  /** The ids of the instances in sight, and the time since which they have been the same. */
+  #seen: string | undefined;
+  #seenSince = 0;
+  #claimAt = 0;
+  #claimed: Wait | string = { code: "CLAIMING", reason: "bootstrap.claim has not returned yet" };
+
+  constructor(parts: AutopilotParts, id: string) {
+    this.#parts = parts;
+    this.#id = id;
+  }
+
+  get pledge(): string | undefined {
+    return this.#pledgedTo?.proposes;
+  }
+
+  /** Withdraws the proposal, because the instance cannot tell whether a cluster exists. */
+  suspend(): void {
+    this.proposal = undefined;
+    this.#seen = undefined;
+  }
+
+  /** Returns the origin of the cluster that this instance must create now, or the reason to wait. */
+  decide({ reports, silent }: Pick<Survey, "reports" | "silent">): string | Wait {
+    const { bootstrap } = this.#parts;
+    const unanswered = silent.length === 0 ? "" : ` No answer from ${describeSilent(silent)}.`;
+    if (bootstrap === false) {
+      const reason = `no running cluster was found, and bootstrap is false.${unanswered} For a first deployment, or after all data was lost, set bootstrap to { expect } or { claim }`;
+      return { code: "NO_CLUSTER", reason };
+    }
+    const isBlocking =
+      "claim" in bootstrap ? silent.some((one) => !one.failure) : silent.length > 0;
+    if (isBlocking) {
+      this.suspend();
+      const reason = `a cluster may exist at an address that discovery returns.${unanswered} Start those instances, or remove them from discovery`;
+      return { code: "UNREACHABLE", reason };
+    }
+    if (!("claim" in bootstrap)) return this.#collect(reports, bootstrap.expect);
+    // Every attempt claims the same origin, because a failed call may have stored it.
+    void this.#claim(this.#id);
+    return this.#claimed;
+  }
+
+  /** Claims the origin of a running cluster, which may have been created with `expect`. */
+  protect(origin: string): void {
+    const isAnswered = typeof this.#claimed === "string" || this.#claimed === CLAIM_REFUSED;
+    if (!isAnswered) void this.#claim(origin);
+  }
+
+  async #claim(origin: string): Promise<void> {
+    const { runtime, bootstrap } = this.#parts;
+    if (bootstrap === false || !("claim" in bootstrap)) return;
+    if (typeof this.#claimed === "string" || runtime.monotonic() < this.#claimAt) return;
+    this.#claimAt = Number.POSITIVE_INFINITY;
+    try {
+      const isGranted: unknown = await bootstrap.claim(origin);
+      if (typeof isGranted !== "boolean") throw new TypeError("it must return true or false");
+      this.#claimed = isGranted ? origin : CLAIM_REFUSED;
+    } catch (error) {
+      const reason = `bootstrap.claim failed, and is being retried: ${messageOf(error)}`;
+      this.#claimed = { code: "CLAIM_FAILED", reason };
+    }
+    this.#claimAt = runtime.monotonic() + CLAIM_MS;
+  }
+
+  #collect(reports: readonly NumberedReport[], expect: number): string | Wait {
+    const { runtime, stableMs = DEFAULTS.stableMs } = this.#parts;
+    const pledged = this.#checkPledge(reports);
+    if (pledged !== undefined) return pledged;
+    const others = reports.filter(({ isStopping }) => !isStopping);
+    const ids = [this.#id, ...others.map(({ id }) => id)].sort();
+    if (ids.join() !== this.#seen) {
+      this.proposal = undefined;
+      this.#seen = ids.join();
+      this.#seenSince = runtime.monotonic();
+    }
+    if (ids.length < expect) {
+      const reason = `no running cluster was found. A new one needs ${expect} instances (bootstrap.expect), and ${ids.length} ${ids.length === 1 ? "is" : "are"} running. Start more instances, and check that discovery also returns those that are not ready`;
+      return { code: "TOO_FEW_INSTANCES", reason };
+    }
+    if (runtime.monotonic() - this.#seenSince < stableMs) return AGREEING;
+    const first = others.find(({ id }) => id === ids[0]);
+    if (first !== undefined) {
+      if (first.proposes !== undefined) this.#pledgedTo = first;
+      return AGREEING;
+    }
+    this.proposal ??= toHex(runtime.randomBytes(ORIGIN_BYTES));
+    const pledges = others.filter(({ pledge }) => pledge === this.proposal).length;
+    return pledges + 1 >= expect ? this.proposal : AGREEING;
+  }
+
+  /** Releases a pledge whose proposal was withdrawn. Returns the reason to wait if one remains. */
+  #checkPledge(reports: readonly NumberedReport[]): Wait | undefined {
+    if (this.#pledgedTo === undefined) return undefined;
+    const { id, sequence, proposes, address } = this.#pledgedTo;
+    const latest = reports.find((report) => report.id === id);
+    if (latest === undefined) {
+      const reason = `the instance at ${formatHostPort(address)} may have created a cluster, and no longer answers. If it is gone for good, restart the other instances`;
+      return { code: "FOUNDER_LOST", reason };
+    }
+    const isWithdrawn =
+      latest.sequence > sequence && latest.proposes !== proposes && latest.origin === undefined;
+    if (!isWithdrawn) return AGREEING;
+    this.#pledgedTo = undefined;
+    return undefined;
+  }
+}
+
+const AGREEING: Wait = {
+  code: "BOOTSTRAPPING",
+  reason: "no running cluster was found, and the instances are agreeing to create one",
+};
+
+const CLAIM_REFUSED: Wait = {
+  code: "CLAIM_REFUSED",
+  reason:
+    "bootstrap.claim reports that a cluster exists, but none of its instances was found. Check discovery and the network. If all instances and their data are lost, delete the stored claim to start an empty cluster",
+};
+
+export const rackName = (number: number): string => `rack${number}`;
+
+/** Returns the membership of a new cluster with one member. Throws like buildTopology(). */
+export function newCluster(
+  { cluster, replicas = DEFAULTS.replicas }: AutopilotParts,
+  origin: string,
+  address: HostPort,
+): Joined {
+  const hashTag = cluster?.hashTag ?? "{}";
+  const options = { ...cluster, hashTag, listen: address, rack: rackName(1), tokens: "0" };
+  const first = firstDocument(buildTopology(options));
+  // Links compare origins only from version 1 on. The id must differ between clusters too.
+  const members = [{ ...first.members[0]!, id: origin, instance: origin }];
+  return {
+    topology: { document: { ...first, version: 1, origin, members, replicas }, self: 0 },
+    settings: { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" },
+  };
+}

@@ -1,0 +1,214 @@
+/**
+ * The part of the autopilot that runs on a member. It watches the other members and, on the leader,
+ * requests the changes that rules.ts chooses. The members vote on them as on an operator's request.
+ */
+import { messageOf } from "../base/errors.ts";
+import { addressKey, formatHostPort } from "../base/host-port.ts";
+import { requiresAuth } from "../base/settings/requires-auth.ts";
+import type { ServedNode } from "../doors/served-node.ts";
+import type { DocumentMember, TopologyDocument } from "../ring/membership/document.ts";
+import { sharedSettingsOf } from "../ring/membership/shared-settings.ts";
+import { moveMember } from "../ring/placement/member.ts";
+import { isMajority } from "../ring/quorum/levels.ts";
+import type { Ring } from "../ring/ring.ts";
+import { type AutopilotParts, DEFAULTS } from "./parts.ts";
+import type { MemberView, Report } from "./report.ts";
+import { nextChange, type OwnerState } from "./rules.ts";
+
+/** How long a change must be due before it is requested, in ms. Instances often stop together. */
+const GATHER_MS = 200;
+/** How long a joining instance may be out of reach before its change is cancelled, in ms. */
+const JOINER_MS = 1000;
+
+/** What is known about a member. */
+interface Watched extends OwnerState {
+  readonly member: DocumentMember;
+  readonly report: Report | undefined;
+  /** The Runtime.monotonic() times at which the member was last up, and last had a report. */
+  readonly upAt: number;
+  readonly reportedAt: number;
+  /** True if the last report said so, even if the instance has exited since. */
+  readonly isStopping: boolean;
+}
+
+export class MemberLoop {
+  /** True once the member has its data, and a majority has confirmed that it is a member. */
+  hasStarted = false;
+  readonly #parts: AutopilotParts;
+  readonly #served: ServedNode;
+  readonly #ring: Ring;
+  #watched: readonly Watched[] = [];
+  #standbys: readonly Report[] = [];
+  #requestAt: number | undefined;
+  #isRequesting = false;
+  /** Why the latest request has failed. */
+  #refusal: string | undefined;
+
+  constructor(parts: AutopilotParts, served: ServedNode) {
+    this.#parts = parts;
+    this.#served = served;
+    this.#ring = served.node.ring!;
+  }
+
+  /** `reports` are those of the cluster's instances, including this one. */
+  tick(reports: readonly Report[]): void {
+    const { keeper, topology } = this.#ring;
+    const document = keeper.memberRequests.present;
+    this.#standbys = reports.filter(({ isAvailable }) => isAvailable);
+    this.#watched = document.members.map((member) => this.#watch(member, reports));
+    this.hasStarted ||= this.#isReady;
+    if (keeper.leader !== topology.self || keeper.isOut || this.#isRequesting) return;
+    const request = this.#dueRequest(document);
+    if (request === undefined) {
+      this.#requestAt = undefined;
+      this.#refusal = undefined;
+      return;
+    }
+    const now = this.#parts.runtime.monotonic();
+    this.#requestAt ??= now + GATHER_MS;
+    if (now >= this.#requestAt) void this.#send(request);
+  }
+
+  get view(): Omit<MemberView, "isServing"> {
+    const { settings } = this.#served.node;
+    return {
+      document: this.#ring.keeper.memberRequests.present,
+      settings: sharedSettingsOf(settings),
+      requiresAuth: requiresAuth(settings),
+      hasMajority: this.#hasMajority,
+      pending: this.#pending,
+      hasVacancy: this.#hasVacancy,
+      standbys: this.#standbys.length,
+    };
+  }
+
+  /** True if every member is stopping or dead, so that none could take over the data. */
+  get areAllGoing(): boolean {
+    return this.#watched.every(({ isStopping, condition }) => isStopping || condition === "dead");
+  }
+
+  #watch(member: DocumentMember, reports: readonly Report[]): Watched {
+    const { runtime, replaceAfterMs = DEFAULTS.replaceAfterMs } = this.#parts;
+    const now = runtime.monotonic();
+    const before = this.#watched.find((one) => one.member.id === member.id);
+    const report =
+      reports.findLast((one) => one.member === member.id) ??
+      reports.find(({ id }) => id === member.instance);
+    const peer = this.#ring.topology.memberAt(member.index)!;
+    const isUp = this.#ring.isUp(peer);
+    // After a restart of all members at new addresses, only the reports say where they are.
+    if (!isUp && report?.view && addressKey(report.address) !== addressKey(peer.address)) {
+      moveMember(peer, report.address);
+      this.#ring.hub.moveTo(member.index, report.address);
+    }
+    // Time without a majority does not count, because this member may be the one that is cut off.
+    const upAt = isUp || !this.#hasMajority ? now : (before?.upAt ?? now);
+    const reportedAt = report === undefined ? (before?.reportedAt ?? now) : now;
+    const isStopping = report?.isStopping ?? before?.isStopping ?? false;
+    let condition: OwnerState["condition"] = isStopping ? "stopping" : "up";
+    if (!isUp) {
+      const isGone = report === undefined && (isStopping || this.#hasStandbyAt(member));
+      condition = isGone || now - upAt >= replaceAfterMs ? "dead" : "down";
+    }
+    const machine = report?.machine ?? before?.machine;
+    return { ...member, member, report, condition, machine, upAt, reportedAt, isStopping };
+  }
+
+  #hasStandbyAt({ address }: DocumentMember): boolean {
+    return this.#standbys.some((standby) => addressKey(standby.address) === addressKey(address));
+  }
+
+  #dueRequest({ change, version }: TopologyDocument): (() => Promise<string>) | undefined {
+    const { memberRequests } = this.#ring.keeper;
+    if (change === undefined) {
+      // The first member must start its Raft groups before others join.
+      if (!this.hasStarted && this.#watched.length === 1) return undefined;
+      const wanted = nextChange(this.#watched, this.#standbys, this.#replicas);
+      return wanted && (() => memberRequests.change({ ...wanted, version }));
+    }
+    if (change.step === "reading" || change.step === "settling") return undefined;
+    const joiners = this.#watched.filter(({ member }) => change.comes.includes(member.index));
+    return joiners.some((one) => this.#hasFailed(one)) ? () => memberRequests.cancel() : undefined;
+  }
+
+  /** Returns true if a promoted standby will not complete its join. */
+  #hasFailed({ member, condition, report, reportedAt }: Watched): boolean {
+    // A member without an instance was added by an operator.
+    if (member.instance === undefined || condition === "up") return false;
+    if (condition !== "down") return true;
+    if (report === undefined) return this.#parts.runtime.monotonic() - reportedAt > JOINER_MS;
+    return report.member === undefined && !report.isAvailable;
+  }
+
+  async #send(request: () => Promise<string>): Promise<void> {
+    this.#isRequesting = true;
+    try {
+      await request();
+      this.#refusal = undefined;
+    } catch (error) {
+      const reason = messageOf(error);
+      if (reason !== this.#refusal && !this.#ring.isClosed) {
+        this.#parts.log.info("The owners cannot change yet. Retrying.", { reason });
+      }
+      this.#refusal = reason;
+    }
+    this.#isRequesting = false;
+    this.#requestAt = undefined;
+  }
+
+  get #replicas(): number {
+    return this.#parts.replicas ?? DEFAULTS.replicas;
+  }
+
+  get #hasVacancy(): boolean {
+    return this.#ring.topology.members.length < this.#replicas;
+  }
+
+  get #hasMajority(): boolean {
+    const owners = this.#ring.topology.members.filter(({ tokens }) => tokens.length > 0);
+    return isMajority(owners.filter((owner) => this.#ring.isUp(owner)).length, owners.length);
+  }
+
+  get #isReady(): boolean {
+    const { topology, refusal, isFenced } = this.#ring;
+    const { strict, access } = this.#served.dispatcher;
+    if (topology.self.tokens.length === 0 || refusal !== undefined || isFenced) return false;
+    return this.#hasMajority && strict?.group.isReady !== false && !access.isPending;
+  }
+
+  /** See MemberView.pending. */
+  get #pending(): string | undefined {
+    const absent = this.#watched.filter(({ condition }) => ["down", "dead"].includes(condition));
+    if (!this.#hasMajority) {
+      return `a majority of the owners is needed, and there is no link to ${namesOf(absent)}. If they are lost for good, run ringlet recover`;
+    }
+    const { underWay } = this.#ring.keeper;
+    if (underWay !== undefined) {
+      return [`${underWay.what} (step: ${underWay.step})`, underWay.waitsFor ?? []]
+        .flat()
+        .join(": ");
+    }
+    if (this.#refusal !== undefined) return `the owners cannot change yet: ${this.#refusal}`;
+    const stopping = this.#watched.filter(({ condition }) => condition === "stopping");
+    if (stopping.length > 0) return `the data of ${namesOf(stopping)} has not been handed over yet`;
+    if (this.#standbys.length > 0) {
+      if (absent.length > 0) return `a standby will replace ${namesOf(absent)}, which is down`;
+      if (this.#hasVacancy) return "a standby is about to become an owner";
+    }
+    if (!this.#isReady) {
+      const reason = this.#ring.refusal ?? this.#served.dispatcher.strict?.group.unavailableReason;
+      return reason ?? "an owner is still copying data";
+    }
+    return this.#lacksVoters ? "a new owner does not vote in the strict databases yet" : undefined;
+  }
+
+  get #lacksVoters(): boolean {
+    const voters = this.#served.dispatcher.strict?.group.own.raft?.configuration.voters;
+    const possible = Math.min(this.#watched.length, this.#served.node.settings.get("groupVoters"));
+    // A Raft group grows only to an odd number of voters.
+    return voters !== undefined && voters.length < possible - (possible % 2 === 0 ? 1 : 0);
+  }
+}
+
+const namesOf = (owners: readonly OwnerState[]): string =>
+  owners.map(({ address }) => formatHostPort(address)).join(" and ");

@@ -1,0 +1,126 @@
+/** The options and dependencies of the autopilot, and the state that it reports. */
+import { RingletError } from "../base/errors.ts";
+import type { HostPort } from "../base/host-port.ts";
+import type { SettingValues } from "../base/settings/setting-table.ts";
+import type { ServedNode } from "../doors/served-node.ts";
+import type { LinkHubOptions } from "../link/hub-options.ts";
+import type { Joined } from "../ring/membership/joiner.ts";
+import type { PersistedTopology } from "../ring/membership/persisted.ts";
+import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
+import type { Transport } from "../transport/transport.ts";
+
+/** Says when instances that find no cluster may create one. With false, they never do. */
+export type Bootstrap =
+  /** When this many instances agree. Twice as many instances could create two clusters. */
+  | { readonly expect: number }
+  /**
+   * When `claim` returns true. It must atomically store `origin` outside the cluster unless a value
+   * is stored already, and return whether the stored value equals `origin`.
+   */
+  | { claim(origin: string): boolean | Promise<boolean> }
+  | false;
+
+/** The node of an instance that holds data. */
+export interface Owner {
+  readonly served: ServedNode;
+  /** Moves the node's clients to other owners, and resolves when their commands are answered. */
+  drain(): Promise<unknown>;
+  close(): Promise<void>;
+}
+
+export interface OwnerStart {
+  /** The transport for the links between members. It shares the instance's listener. */
+  readonly transport: Transport;
+  readonly address: HostPort;
+  /** The membership to store and use. Undefined if the node restarts from its data directory. */
+  readonly joined: Joined | undefined;
+}
+
+/** The operations that depend on the runtime. */
+export interface AutopilotHost<Node extends Owner> {
+  /** Reads the membership in the data directory. Resolves to undefined if there is none. */
+  stored(): Promise<PersistedTopology | undefined>;
+  /** Starts a member, without waiting until it is ready. */
+  start(start: OwnerStart): Promise<Node>;
+  /**
+   * Empties the data directory while no node runs. "left" means that other members have the data.
+   * "stale" means that the member was removed in its absence, so the files should be set aside.
+   */
+  discard(why: "left" | "stale"): Promise<void>;
+}
+
+export interface AutopilotParts<Node extends Owner = Owner>
+  extends Pick<LinkHubOptions, "runtime" | "log" | "transport" | "codec" | "crypto"> {
+  readonly secret?: string | undefined;
+  readonly listen: HostPort;
+  /** The address at which other instances reach this one. Port 0 stands for the bound port. */
+  readonly advertise: HostPort;
+  /** Returns the peer addresses of the instances, including those that are not ready. */
+  discover(): Promise<readonly HostPort[]>;
+  readonly bootstrap: Bootstrap;
+  readonly cluster?: Pick<ClusterOptions, "name" | "hash" | "hashTag"> | undefined;
+  /** The number of instances that hold the data. Default: 3. */
+  readonly replicas?: number | undefined;
+  /** How long an owner must be down before a standby replaces it, in ms. Default: 30,000. */
+  readonly replaceAfterMs?: number | undefined;
+  /** How long the set of instances must be unchanged before `expect` applies, in ms. Default: 5,000. */
+  readonly stableMs?: number | undefined;
+  /** Instances with the same value fail together. Default: the advertised host. */
+  readonly machine?: string | undefined;
+  /** The settings that the user has set explicitly. */
+  readonly given: Partial<SettingValues>;
+  readonly host: AutopilotHost<Node>;
+}
+
+/** What an instance is waiting for. `code` is stable. */
+export interface Wait {
+  readonly code: string;
+  readonly reason: string;
+}
+
+export interface InstanceState extends Partial<Wait> {
+  readonly role: "waiting" | "standby" | "joining" | "owner" | "stopped";
+  /** True if the instance can serve, and a deployment may go on to stop another instance. */
+  readonly isReady: boolean;
+  readonly isStopping: boolean;
+  /** Identifies the cluster. Undefined until the instance has found or created one. */
+  readonly origin?: string | undefined;
+  /** Describes another cluster that this instance has met. */
+  readonly conflict?: string | undefined;
+}
+
+export const DEFAULTS = { replicas: 3, replaceAfterMs: 30_000, stableMs: 5000 } as const;
+/** The maximum number of addresses that discovery may return. */
+export const MAX_INSTANCES = 1024;
+const MAX_REPLICAS = 9;
+
+/** Throws RingletError BAD_OPTION if an option is invalid. */
+export function checkOptions({ bootstrap, replicas, replaceAfterMs, given }: AutopilotParts): void {
+  const { expect, claim } = Object(bootstrap) as { expect?: unknown; claim?: unknown };
+  const isValid = expect === undefined ? typeof claim === "function" : claim === undefined;
+  if (bootstrap !== false && !isValid) {
+    throw new RingletError(
+      "BAD_OPTION",
+      "bootstrap must say when a new cluster may be created: { expect: 3 } when three instances find no cluster, { claim } when your function grants it, or false for never",
+    );
+  }
+  checkInteger("bootstrap.expect", expect, MAX_INSTANCES);
+  checkInteger("replicas", replicas, MAX_REPLICAS);
+  checkInteger("replaceAfterMs", replaceAfterMs, 2 ** 31 - 1);
+  if (given.strictShards === true) {
+    throw new RingletError(
+      "BAD_OPTION",
+      "strict shards cannot be combined with discovery, where every owner holds all keys: remove strictShards (--strict-shards), or list the members in peers",
+    );
+  }
+}
+
+function checkInteger(name: string, value: unknown, most: number): void {
+  if (value === undefined) return;
+  if (typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= most) return;
+  const shown = typeof value === "string" ? JSON.stringify(value) : String(value);
+  throw new RingletError(
+    "BAD_OPTION",
+    `${name} must be an integer from 1 to ${most}, not ${shown}`,
+  );
+}

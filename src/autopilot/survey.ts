@@ -1,0 +1,132 @@
+/** Maintains sessions with other instances, and exchanges reports over them. */
+import { messageOf, RingletError } from "../base/errors.ts";
+import { formatHostPort, type HostPort } from "../base/host-port.ts";
+import type { Runtime } from "../base/runtime.ts";
+import type { LinkSession } from "../link/link.ts";
+import { encodeMessage } from "../ring/membership/messages.ts";
+import { type InstanceLinks, REPORTS, type SessionHandler, sendMessage } from "./instance-links.ts";
+import type { Wait } from "./parts.ts";
+import { type NumberedReport, type Report, readReport } from "./report.ts";
+
+/** An address at which an instance is expected. */
+export interface Target {
+  readonly name: string;
+  /** The Runtime.monotonic() time at which the address appeared. */
+  readonly since: number;
+  /** True if an instance has ever answered at the address. */
+  hasAnswered: boolean;
+  /** Why the latest attempt to connect has failed. Undefined if none has failed. */
+  failure?: Wait | undefined;
+  /** The Runtime.monotonic() time of the next attempt. */
+  dialAt: number;
+}
+
+interface Contact {
+  /** The address that this instance has dialled. Undefined for an accepted session. */
+  readonly dialled: string | undefined;
+  report?: NumberedReport;
+}
+
+const REDIAL_MS = 500;
+
+export class Survey {
+  /** The wanted addresses from which there is no report. */
+  silent: readonly Readonly<Target>[] = [];
+  readonly #runtime: Runtime;
+  readonly #links: InstanceLinks;
+  readonly #contacts = new Map<LinkSession, Contact>();
+  #targets = new Map<string, Target>();
+  #own: NumberedReport | undefined;
+  #ownText = "";
+
+  constructor(runtime: Runtime, links: InstanceLinks) {
+    this.#runtime = runtime;
+    this.#links = links;
+    links.serve(REPORTS, (session) => this.#opened(session, undefined));
+  }
+
+  /** The latest report of every other connected instance. */
+  get reports(): NumberedReport[] {
+    const byId = new Map<string, NumberedReport>();
+    for (const { report } of this.#contacts.values()) {
+      if (report === undefined || report.id === this.#own?.id) continue;
+      if (report.sequence > (byId.get(report.id)?.sequence ?? 0)) byId.set(report.id, report);
+    }
+    return [...byId.values()];
+  }
+
+  /** Sends this instance's report to all connected instances, if it has changed. */
+  publish(report: Report): void {
+    // The version stands for the document, which is too long to compare on every tick.
+    const view = report.view && { ...report.view, document: report.view.document.version };
+    const text = JSON.stringify({ ...report, view });
+    if (text === this.#ownText) return;
+    this.#ownText = text;
+    this.#own = { ...report, sequence: (this.#own?.sequence ?? 0) + 1 };
+    const body = encodeMessage(this.#own);
+    for (const session of this.#contacts.keys()) sendMessage(session, body);
+  }
+
+  /** Dials the addresses that have no session, and ends needless sessions between standbys. */
+  reach(addresses: readonly HostPort[]): void {
+    const now = this.#runtime.monotonic();
+    const answering = new Set([this.#own && formatHostPort(this.#own.address)]);
+    for (const { dialled, report } of this.#contacts.values()) {
+      if (report !== undefined) answering.add(dialled).add(formatHostPort(report.address));
+    }
+    const targets = new Map<string, Target>();
+    for (const address of addresses) {
+      const name = formatHostPort(address);
+      if (targets.has(name)) continue;
+      const target = this.#targets.get(name) ?? { name, since: now, hasAnswered: false, dialAt: 0 };
+      targets.set(name, target);
+      if (answering.has(name)) Object.assign(target, { hasAnswered: true, failure: undefined });
+      else if (now >= target.dialAt) void this.#dial(address, target);
+    }
+    this.#targets = targets;
+    this.silent = [...targets.values()].filter(({ name }) => !answering.has(name));
+    for (const [session, { dialled, report }] of this.#contacts) {
+      if (dialled === undefined || targets.has(dialled)) continue;
+      if (isStandby(this.#own) && isStandby(report)) session.close("no longer needed");
+    }
+  }
+
+  async #dial(address: HostPort, target: Target): Promise<void> {
+    target.dialAt = Number.POSITIVE_INFINITY;
+    try {
+      await this.#links.dial(address, REPORTS, {}, (session) => this.#opened(session, target.name));
+    } catch (error) {
+      const code = error instanceof RingletError ? error.code : "LINK_DOWN";
+      target.failure = { code, reason: messageOf(error).replace(/\.$/, "") };
+    }
+    target.dialAt = this.#runtime.monotonic() + REDIAL_MS;
+  }
+
+  #opened(session: LinkSession, dialled: string | undefined): SessionHandler {
+    const contact: Contact = { dialled };
+    this.#contacts.set(session, contact);
+    if (this.#own !== undefined) sendMessage(session, encodeMessage(this.#own));
+    return {
+      received: (body) => {
+        const report = readReport(body);
+        if (report === undefined) session.reject("its report cannot be read");
+        else contact.report = report;
+      },
+      closed: () => this.#contacts.delete(session),
+    };
+  }
+}
+
+const isStandby = (report: Report | undefined): boolean =>
+  report?.origin !== undefined && report.member === undefined;
+
+const MAX_LISTED = 3;
+
+/** Lists addresses that do not answer, each with its reason. */
+export function describeSilent(silent: readonly Readonly<Target>[]): string {
+  const listed = silent
+    .slice(0, MAX_LISTED)
+    .map(({ name, failure }) => `${name} (${failure?.reason ?? "no answer yet"})`);
+  const more = silent.length > MAX_LISTED ? ` and ${silent.length - MAX_LISTED} more` : "";
+  return listed.join(", ") + more;
+}

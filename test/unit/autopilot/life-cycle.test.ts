@@ -1,0 +1,242 @@
+// The life cycle of instances on the simulated network, and what they report when they cannot go on.
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import type { Bootstrap } from "../../../src/autopilot/parts.ts";
+import { Deployment, SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
+import { GRACE_MS, untilExited } from "../../../src/sim/autopilot/episodes.ts";
+import type { InstanceOptions, SimInstance } from "../../../src/sim/autopilot/instance.ts";
+import { World } from "../../../src/sim/world.ts";
+import { platformUnderTest } from "../sim/platform.ts";
+import { settle } from "../sim/settle.ts";
+
+const platform = platformUnderTest();
+let deployment: Deployment;
+
+beforeEach(() => {
+  deployment = new Deployment(new World({ seed: "life cycle", settle }), platform);
+});
+
+afterEach(() => {
+  deployment.end();
+  expect(deployment.world.failures).toEqual([]);
+});
+
+const advance = (ms: number) => deployment.world.advance(ms);
+
+async function until(condition: () => boolean, limitMs = 20_000): Promise<void> {
+  const isMet = await deployment.until(condition, limitMs);
+  expect(isMet, JSON.stringify(deployment.instances.map(({ pilot }) => pilot.state))).toBe(true);
+}
+
+const settled = (limitMs?: number) => until(() => deployment.isSettled, limitMs);
+
+/** Starts a cluster with one key in the ring database and one in the strict database. */
+async function cluster(count: number, options?: Partial<InstanceOptions>): Promise<SimInstance[]> {
+  deployment.startMany(count, options);
+  await settled();
+  for (const database of [0, 1]) {
+    const replies = await deployment.ask(deployment.owners[0]!, database, [
+      ["SET", "key", "value"],
+    ]);
+    expect(replies).toEqual(["OK"]);
+  }
+  return deployment.owners;
+}
+
+async function expectData(): Promise<void> {
+  await settled();
+  for (const instance of deployment.instances) {
+    for (const database of [0, 1]) {
+      expect(await deployment.ask(instance, database, [["GET", "key"]])).toEqual(["value"]);
+    }
+  }
+}
+
+const warningsOf = ({ process }: SimInstance): string[] =>
+  deployment.log.flatMap(({ node, level, message }) =>
+    node === process.name && level === "warn" ? message : [],
+  );
+
+async function expectWait(instance: SimInstance, code: string, words: RegExp): Promise<void> {
+  await until(() => instance.pilot.state.code === code);
+  await advance(4000);
+  expect(instance.pilot.state).toMatchObject({ isReady: false, code });
+  expect(instance.ring).toBeUndefined();
+  expect(instance.pilot.owners).toEqual([]);
+  expect(warningsOf(instance)).toEqual([expect.stringMatching(words)]);
+}
+
+describe("an instance without a cluster", () => {
+  const fail = () => Promise.reject(new Error("app.internal does not resolve"));
+  const nobody = async () => [{ host: "10.9.9.9", port: 1 }];
+
+  it.each<[string, Partial<InstanceOptions>, RegExp]>([
+    ["TOO_FEW_INSTANCES", { bootstrap: { expect: 3 } }, /needs 3 instances .* and 1 is running/],
+    ["NO_CLUSTER", { bootstrap: false }, /bootstrap is false/],
+    ["DISCOVERY_FAILED", { discover: fail }, /app.internal does not resolve/],
+    ["DISCOVERY_FAILED", { discover: () => new Promise(() => {}) }, /no answer within 10 s/],
+    ["UNREACHABLE", { bootstrap: { expect: 1 }, discover: nobody }, /No answer from 10.9.9.9:1/],
+    ["CLAIM_REFUSED", { bootstrap: { claim: () => false } }, /delete the stored claim/],
+    ["CLAIM_FAILED", { bootstrap: { claim: fail } }, /bootstrap.claim failed/],
+    ["CLAIM_FAILED", { bootstrap: { claim: () => ({}) as never } }, /must return true or false/],
+  ])("waits with %s, and warns once", (code, options, words) =>
+    expectWait(deployment.start(options), code, words),
+  );
+
+  it.each([undefined, true, {}, { expect: 0 }, { expect: "3" }, { expect: 3, claim: () => true }])(
+    "rejects bootstrap: %j",
+    (bootstrap) => {
+      expect(() => deployment.start({ bootstrap: bootstrap as Bootstrap })).toThrow(/^bootstrap/);
+    },
+  );
+
+  it("creates the cluster after the reply to a successful claim was lost", async () => {
+    let calls = 0;
+    const claim = (origin: string) => deployment.claim(origin) && (calls++ > 0 || fail());
+    await cluster(1, { bootstrap: { claim } });
+    expect([...deployment.origins]).toEqual([deployment.claimed]);
+  });
+
+  it("keeps its pledge while the proposer is out of reach", async () => {
+    deployment.template = { bootstrap: { expect: 2 } };
+    const pair = deployment.startMany(2);
+    const [proposer, other] = pair.sort((a, b) => (a.pilot.id < b.pilot.id ? -1 : 1));
+    await deployment.world.until(() => proposer!.pilot.state.origin !== undefined, 5000);
+    deployment.start();
+    proposer!.process.pause();
+    deployment.cut([proposer!]);
+    await advance(5000);
+    expect(other!.pilot.state.code).toBe("FOUNDER_LOST");
+    proposer!.process.resume();
+    deployment.heal();
+    await settled();
+    expect(deployment.origins.size).toBe(1);
+  });
+});
+
+describe("an instance beside a running cluster", () => {
+  it("reports a wrong secret, and creates no cluster of its own", async () => {
+    await cluster(1, { secret: "the secret of the cluster" });
+    const wrong = deployment.start({ secret: "another long secret", bootstrap: { expect: 1 } });
+    await expectWait(wrong, "WRONG_SECRET", /10.0.0.1:\d+ has a different cluster secret/);
+  });
+
+  it.each([
+    [{ strictDatabases: "all" }, /strict is all on this instance and 1 in the cluster/],
+    [{ password: "" }, /requires clients to authenticate/],
+    [{ groupVoters: 7 }, /--group-voters is 7/],
+  ])("is not promoted with the settings %j", async (given, words) => {
+    await cluster(1);
+    await expectWait(
+      deployment.start({ given: { ...SETTINGS, ...given } }),
+      "OPTIONS_DIFFER",
+      words,
+    );
+  });
+
+  it("creates no empty cluster after the only owner is lost", async () => {
+    deployment.template = { bootstrap: { expect: 1 }, replicas: 1 };
+    const [owner] = await cluster(2);
+    owner!.crash("process");
+    deployment.start();
+    for (const one of deployment.instances) await expectWait(one, "NO_OWNER", /a cluster exists/);
+  });
+
+  it("reports two clusters that meet, and joins neither", async () => {
+    deployment.template = { bootstrap: { expect: 1 } };
+    const [first] = await cluster(1);
+    const second = deployment.start();
+    deployment.cut([second]);
+    await until(() => second.pilot.state.isReady);
+    deployment.heal();
+    await expectWait(deployment.start(), "CLUSTER_CONFLICT", /Two separate clusters have met/);
+    await until(() => [first!, second].every(({ pilot }) => pilot.state.conflict !== undefined));
+    expect(await deployment.ask(first!, 0, [["GET", "key"]])).toEqual(["value"]);
+    expect(await deployment.ask(second, 0, [["GET", "key"]])).toEqual([null]);
+  });
+
+  it("does not start from the data directory of another cluster", async () => {
+    deployment.hasVolumes = true;
+    deployment.template = { bootstrap: { expect: 1 } };
+    const [former] = await cluster(1);
+    former!.crash("process");
+    await cluster(1);
+    const returned = deployment.start({ volume: former!.options.volume });
+    await expectWait(returned, "CLUSTER_CONFLICT", /delete their data directories/);
+  });
+});
+
+describe("replacement", () => {
+  it("hands keys, users and the claim from a single instance to its successor", async () => {
+    const [first] = await cluster(1, { bootstrap: { expect: 1 } });
+    expect(await deployment.ask(first!, 0, [["ACL", "SETUSER", "ann"]])).toEqual(["OK"]);
+    first!.stop(GRACE_MS);
+    const second = deployment.start();
+    await expectData();
+    expect(first!.handoverError).toBeUndefined();
+    expect(await deployment.ask(second, 0, [["ACL", "USERS"]])).toEqual([["ann", "default"]]);
+    expect(deployment.claimed).toBe(first!.pilot.state.origin);
+  });
+
+  it("replaces a killed owner after 30 s, and sets its directory aside when it returns", async () => {
+    deployment.hasVolumes = true;
+    const [killed] = await cluster(3, { replaceAfterMs: undefined });
+    killed!.crash("power");
+    await advance(2000);
+    const standby = deployment.start();
+    await advance(27_000);
+    expect(standby.pilot.state).toMatchObject({ role: "standby", isReady: false });
+    await settled(10_000);
+    const returned = deployment.start({ volume: killed!.options.volume });
+    await expectData();
+    expect(returned.pilot.state.role).toBe("standby");
+    expect(warningsOf(returned)).toEqual([expect.stringContaining("set aside")]);
+  });
+
+  it("replaces nobody without a majority", async () => {
+    const [survivor, ...others] = await cluster(5);
+    const { version } = deployment.document!;
+    for (const owner of others) owner.crash("process");
+    await advance(5000);
+    expect(survivor!.ring!.keeper.version).toBe(version);
+    for (const { pilot } of deployment.instances) expect(pilot.state.code).toBe("NO_MAJORITY");
+  });
+
+  it("continues with another standby when a promoted node cannot start", async () => {
+    await cluster(1);
+    const ring = () => {
+      throw new Error("the disk is full");
+    };
+    const { pilot } = deployment.start({ sabotage: { ring } });
+    await until(() => pilot.state.code === "NODE_FAILED");
+    expect(pilot.state.reason).toContain("the disk is full");
+    const next = deployment.start();
+    await until(() => next.pilot.state.role === "owner", 5000);
+  });
+
+  it("reports a grace period that is too short for the handover", async () => {
+    const [owner] = await cluster(4);
+    owner!.stop(300);
+    await expectData();
+    expect(owner!.handoverError).toMatchObject({
+      code: "HANDOVER_TIMEOUT",
+      message: expect.stringMatching(/within 300 ms: .* this stop is a crash/),
+    });
+  });
+
+  it("lets all instances stop together, and restart from their directories", async () => {
+    deployment.hasVolumes = true;
+    const owners = await cluster(3);
+    const startedMs = deployment.world.nowMs;
+    for (const owner of owners) owner.stop(GRACE_MS);
+    await untilExited(deployment, owners);
+    expect(deployment.world.nowMs - startedMs).toBeLessThan(5000);
+    for (const owner of owners) {
+      expect(owner.handoverError).toBeUndefined();
+      expect(warningsOf(owner)).toContainEqual(
+        expect.stringContaining("All instances are stopping"),
+      );
+      deployment.start({ volume: owner.options.volume });
+    }
+    await expectData();
+  });
+});
