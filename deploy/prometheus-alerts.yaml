@@ -59,6 +59,36 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} refuses connections. Check maxclients and protected mode."
+  - name: ringlet-health
+    rules:
+      - alert: RingletClusterUnavailable
+        expr: ringlet_cluster_health{status="unavailable"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Some or all commands fail at {{ $labels.instance }}. See ringlet status."
+      - alert: RingletQuorumLost
+        expr: ringlet_cluster_failure_tolerance{of="availability",unit="members"} < 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Keys, a Raft group or membership changes have no quorum, as {{ $labels.instance }} sees the cluster. See ringlet status."
+      - alert: RingletNoFailureTolerance
+        expr: ringlet_cluster_failure_tolerance{of="availability",unit="machines"} == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster of {{ $labels.instance }} cannot lose another machine. See ringlet status."
+      - alert: RingletHealthUnknown
+        expr: ringlet_cluster_health{status="unknown"} == 1
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: "{{ $labels.instance }} has no health report from some members. See ringlet status."
   - name: ringlet-ring
     rules:
       - alert: RingletMembersDown

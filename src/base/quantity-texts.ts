@@ -8,3 +8,7 @@ export function bytesText(bytes: number): string {
   const value = bytes / 1024 ** step;
   return `${value.toFixed(step === 0 || value >= 100 ? 0 : 1)} ${units[step]}`;
 }
+
+export function percent(share: number): string {
+  return `${(share * 100).toFixed(1)} %`;
+}

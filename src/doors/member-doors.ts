@@ -8,6 +8,7 @@ import { RingSearch } from "../ring/search/ring-search.ts";
 import { RingNotifier } from "../server/messages/ring-notifier.ts";
 import { RingKeyspace, type RingKeyspaceParts } from "../server/ring-keyspace.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { watchHealth } from "./member-health.ts";
 import { serveSummary } from "./member-summaries.ts";
 import { addMemberMetrics } from "./metrics/member-metrics.ts";
 import { addCrossTagMetrics, addRingMetrics } from "./metrics/ring-metrics.ts";
@@ -28,6 +29,7 @@ export const memberDoors = {
     new RingNotifier(...parts),
   /** Answers the other members' requests for this member's statistics. */
   serveSummary,
+  watchHealth,
   addMetrics(metrics: MetricRegistry, view: RingView, { crossTag }: RingKeyspace): void {
     addRingMetrics(metrics, view);
     addMemberMetrics(metrics, view);

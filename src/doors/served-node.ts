@@ -15,6 +15,7 @@ import { hostOf } from "../link/failure.ts";
 import { RepeatedLog } from "../link/repeated-log.ts";
 import type { ProxyBackend } from "../node/backend.ts";
 import type { RingletNode } from "../node/node.ts";
+import type { ClusterHealth } from "../ring/report/health.ts";
 import type { RingView } from "../ring/report/view.ts";
 import type { ClientState } from "../server/client-state.ts";
 import type { CommandSet } from "../server/command-set.ts";
@@ -129,6 +130,8 @@ export class ServedNode {
   readonly metrics = new MetricRegistry();
   /** The view of the ring for operators. Undefined for a standalone node. */
   readonly ring: RingView | undefined;
+  /** Computes the health of the cluster. Undefined for a standalone node. */
+  readonly clusterHealth: (() => ClusterHealth) | undefined;
   /** The client port, or 0 if the node is not listening. */
   clientPort = 0;
   /**
@@ -236,6 +239,7 @@ export class ServedNode {
     dispatcher.state.onChange((state) => ring?.gossip?.pause(state !== "normal"));
     if (report !== undefined) member!.addMetrics(metrics, report, dispatcher.ring!);
     member?.serveSummary(ring!, this);
+    this.clusterHealth = member?.watchHealth(this);
     if (node.persisted !== undefined) addDiskMetrics(metrics, node.persisted, store);
     if (node.entropy !== undefined) addEntropyMetrics(metrics, node.entropy);
     // The trap has been reported, and an error while closing adds nothing to it.

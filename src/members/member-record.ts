@@ -6,6 +6,7 @@
  * On the wire, a record is UTF-8 JSON with the fields of MemberRecord. Addresses are `host:port`.
  */
 import { formatHostPort, type HostPort, parseHostPort } from "../base/host-port.ts";
+import { isCondition, type MemberCondition } from "./member-condition.ts";
 
 /**
  * The lifecycle states of a member. Being unreachable is not one of them, because other members
@@ -40,6 +41,8 @@ export interface MemberRecord extends RecordVersion {
   readonly stats?: HostPort | undefined;
   /** True if `stats` uses HTTPS. */
   readonly statsTls?: boolean | undefined;
+  /** Undefined while the member starts, and up to release 0.3.0. */
+  readonly condition?: MemberCondition | undefined;
   readonly datacenter: string;
   readonly rack: string;
   /** The member's ring tokens, in decimal. */
@@ -113,6 +116,7 @@ export function decodeRecord(bytes: Uint8Array): MemberRecord | undefined {
     capabilities,
     ...(clients && { clients }),
     ...(stats && { stats, statsTls: fields.statsTls === true }),
+    ...(isCondition(fields.condition) && { condition: fields.condition }),
     state,
     since,
     writtenAt,

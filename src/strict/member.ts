@@ -72,6 +72,8 @@ export class StrictMember {
   #isClosed = false;
   /** The reason why this node left the group. Undefined if it has not left. */
   #failure: string | undefined;
+  /** True if this member has left the group because its disk is full or has failed. */
+  hasDiskFailure = false;
   /** Whether this member has the group's state, possibly stale. A new member must copy it first. */
   hasState = false;
   /** Called after entries are applied. */
@@ -375,6 +377,11 @@ export class StrictMember {
   }
 
   readonly onLeader = (listener: () => void): (() => void) => this.#leader.onChange(listener);
+
+  /** True if this member has left the group because of an error. */
+  get hasFailed(): boolean {
+    return this.#failure !== undefined;
+  }
 
   get unavailableReason(): string | undefined {
     return this.#failure ?? (this.#stream.isTaking ? undefined : this.own.unavailableReason);
@@ -755,6 +762,7 @@ export class StrictMember {
     if (this.#isClosed) return;
     const reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#failure = this.own.fail(error);
+    this.hasDiskFailure = /^DISK_/.test(String((error as { code?: unknown } | undefined)?.code));
     this.#parts.log.error(`${capitalised(this.#failure)}.`, { reason });
     this.close().catch(() => undefined);
   }

@@ -210,7 +210,7 @@ it("the console follows a cluster with ring and strict databases while its membe
   await texts(page, "[data-label=Lag]").toEqual(["none", "none", "none"]);
   await texts(page, "[data-label=Process]").toEqual(Array(3).fill(expect.stringMatching(/MiB$/)));
 
-  await texts(page, "[data-label='Client address']").toEqual(
+  await texts(page, ".member th").toEqual(
     members.map(({ port }) => expect.stringContaining(`127.0.0.1:${port}`)),
   );
   const otherConsoles = members
@@ -223,10 +223,14 @@ it("the console follows a cluster with ring and strict databases while its membe
   await first!.kill();
   const degraded =
     "Degraded: 1 of 3 members is down, but every key still has a quorum and the strict databases still have a leader.";
-  await texts(page, ".health").toEqual([degraded]);
+  await texts(page, ".health p").toEqual([
+    degraded,
+    expect.stringMatching(`^Availability: cannot lose any member .*:${first!.port} is down`),
+    expect.stringMatching(/^Data: /),
+  ]);
   const status = () => runRinglet(["status", "--stats", new URL(viewed!.statsUrl).host]);
   await expect.poll(async () => (await status()).stdout.replaceAll("\n", " ")).toContain(degraded);
-  await texts(page, ".arc.bad title").toEqual([expect.stringContaining(`:${first!.peerPort} in`)]);
+  await texts(page, ".arc.bad title").toEqual([expect.stringContaining(`:${first!.port} in`)]);
   for (const database of [0, 1]) {
     expect((await postCommands(viewed!.statsUrl, [["SET", "k", "v"]], { database })).body).toBe(
       "+OK\r\n",

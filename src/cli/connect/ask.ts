@@ -2,9 +2,9 @@
 
 import { RingletError } from "../../base/errors.ts";
 import type { HostPort } from "../../base/host-port.ts";
+import { isObject } from "../../ring/report/health.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 import { CannotAskError, ShardedError } from "../refusals.ts";
-import { isObject } from "../status/health.ts";
 import { askHttp } from "./ask-http.ts";
 import { addressOf, type NodeAccess, type TlsPaths } from "./node-access.ts";
 import type { NodeReport, ShardedReport, StandaloneReport } from "./node-report.ts";

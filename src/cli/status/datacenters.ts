@@ -1,34 +1,16 @@
 // Describes the replication between datacenters, for `ringlet status` and the console.
 
-import {
-  type DatacenterLag,
-  LARGE_LAG_SECONDS,
-  SLOW_LINK_REMEDY,
-} from "../../ring/peers/lag-report.ts";
+import { type DatacenterLag, SLOW_LINK_REMEDY } from "../../ring/peers/lag-report.ts";
+import { isLagging } from "../../ring/report/lag-texts.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 
 export const LAG_LEGEND =
   "the age of the oldest write, in either direction, that is not known to have arrived.";
 
-export const lagText = ({ lagSeconds }: DatacenterLag): string =>
-  `${lagSeconds.toFixed(lagSeconds < 10 ? 2 : 0)} s`;
-
-export const isLagging = ({ lagSeconds }: DatacenterLag): boolean =>
-  lagSeconds >= LARGE_LAG_SECONDS;
-
 /** Returns how many members of a datacenter are connected, as in "2 of 3". */
 export function membersUp({ members }: RingDescription, { datacenter }: DatacenterLag): string {
   const all = members.filter((member) => member.datacenter === datacenter);
   return `${all.filter(({ state }) => state !== "down").length} of ${all.length}`;
-}
-
-/** Returns the clause for the health sentence. */
-export function lagClause(lag: DatacenterLag): string {
-  const [name, seconds] = [`datacenter ${lag.datacenter}`, lagText(lag)];
-  if (lag.state === "unreachable") return `${name} is unreachable (lag ${seconds})`;
-  return lag.state === "too-slow"
-    ? `the link to ${name} is slower than the write rate (lag ${seconds})`
-    : `the lag to ${name} is ${seconds}`;
 }
 
 /** Explains the effect of each large lag, and what to do. */

@@ -32,7 +32,3 @@ export function nameOf({ index, address }: MemberDescription, { self }: RingDesc
 export function count(number: number, what: string): string {
   return `${number} ${what}${number === 1 ? "" : "s"}`;
 }
-
-export function percent(share: number): string {
-  return `${(share * 100).toFixed(1)} %`;
-}

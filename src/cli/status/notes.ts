@@ -2,12 +2,13 @@
 
 import { age } from "../../base/ages.ts";
 import { capitalised } from "../../base/capitalised.ts";
+import { percent } from "../../base/quantity-texts.ts";
 import type { DescribedGroup, DescribedGroupMember } from "../../group/status/described-group.ts";
 import type { DescribedShards, DescribedSplit } from "../../group/status/described-shards.ts";
 import type { ChangeUnderWay } from "../../ring/membership/keeper-parts.ts";
+import { isSilent } from "../../ring/report/health.ts";
 import type { MemberDescription } from "../../ring/report/view.ts";
-import { isSilent } from "./health.ts";
-import { count, percent } from "./member-cells.ts";
+import { count } from "./member-cells.ts";
 
 /** Describes a membership change in progress. `now` is in ms since the epoch. */
 export function changeNote(change: ChangeUnderWay, now: number): string {
@@ -62,15 +63,18 @@ const ROLES: Readonly<Record<DescribedGroupMember["role"], string>> = {
   returns: "catching up",
 };
 
-/** Describes a split in progress. */
-export function splitNote({ shard, slots, step, members }: DescribedSplit): string {
+/** Describes a split in progress. `nameOf` replaces the peer addresses. */
+export function splitNote(
+  { shard, slots, step, members }: DescribedSplit,
+  nameOf = (address: string) => address,
+): string {
   if (step === "cancelling") return `The split of shard ${shard} is being cancelled.`;
   const what = `Shard ${shard} is being split, and a new shard takes the slots ${slots}`;
   if (step === "switching") return `${what}: its members have copied the data.`;
   const states = members.map(({ address, state, bytes }) =>
     state === "copying" && bytes > 0
-      ? `${address} has copied ${bytesText(bytes)}`
-      : `${address} is ${state}`,
+      ? `${nameOf(address)} has copied ${bytesText(bytes)}`
+      : `${nameOf(address)} is ${state}`,
   );
   const isDown = members.some(({ state }) => state === "down");
   return `${what}: ${states.join(", ")}.${isDown ? " The split is cancelled if a member stays down." : ""}`;

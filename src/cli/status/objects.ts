@@ -1,10 +1,11 @@
 // Formats the output of `ringlet status` for sharded Durable Objects.
 
+import { type Health, standaloneHealth } from "../../ring/report/health.ts";
 import type { ShardedReport } from "../connect/node-report.ts";
 import type { Paint } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";
-import { type Health, healthText, standaloneHealth } from "./health.ts";
+import { healthText } from "./health.ts";
 import { count } from "./member-cells.ts";
 import { keysOf, memoryText } from "./standalone.ts";
 

@@ -1,10 +1,11 @@
 // Formats the output of `ringlet ring`.
 
+import { percent } from "../../base/quantity-texts.ts";
 import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";
-import { count, nameOf, painted, percent } from "./member-cells.ts";
+import { count, nameOf, painted } from "./member-cells.ts";
 
 /**
  * Returns the ownership table. Each rack holds one copy of all data, so its shares add up to 100%.

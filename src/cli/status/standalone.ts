@@ -1,11 +1,12 @@
 // Formats the output of `ringlet status` for a standalone node.
 
 import { age } from "../../base/ages.ts";
+import { isObject, standaloneHealth } from "../../ring/report/health.ts";
 import { humanBytes } from "../../server/commands/info/section.ts";
 import type { StandaloneReport } from "../connect/node-report.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { wrap } from "../output/wrap.ts";
-import { healthText, isObject, standaloneHealth } from "./health.ts";
+import { healthText } from "./health.ts";
 import { count } from "./member-cells.ts";
 
 export function standaloneText(report: StandaloneReport, paint: Paint = PLAIN): string {

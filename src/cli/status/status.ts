@@ -2,16 +2,19 @@
 
 import { age } from "../../base/ages.ts";
 import { capitalised } from "../../base/capitalised.ts";
+import { percent } from "../../base/quantity-texts.ts";
 import { featuresOf } from "../../base/ring-format.ts";
 import { growthTexts } from "../../ring/growth/growth-report.ts";
+import { clusterHealth, hasRingDatabases, isSilent } from "../../ring/report/health.ts";
+import { lagText } from "../../ring/report/lag-texts.ts";
 import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
 import type { MemberReport, NodeReport } from "../connect/node-report.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";
-import { LAG_LEGEND, lagNotes, lagText, membersUp } from "./datacenters.ts";
-import { clusterHealth, hasRingDatabases, healthText, isSilent } from "./health.ts";
-import { nameOf, painted, percent } from "./member-cells.ts";
+import { LAG_LEGEND, lagNotes, membersUp } from "./datacenters.ts";
+import { healthText, toleranceTexts } from "./health.ts";
+import { nameOf, painted } from "./member-cells.ts";
 import { changeNote, memberNote, shardOf } from "./notes.ts";
 import { shardedText } from "./objects.ts";
 import { shardsText } from "./shards.ts";
@@ -48,8 +51,12 @@ export function statusText(
   const columns = ["MEMBER", "RACK", "DATACENTER", "STATE", "FOR", "LIFE"];
   const table = textTable(columns, rows, painted(paint));
   const notes = ring.members.map((member) => noteOn(member, now)).join("");
+  const tolerances = toleranceTexts(ring)
+    .map((text) => `${wrap(text, "  ")}\n`)
+    .join("");
   const texts = [
     healthText(clusterHealth(ring), paint),
+    tolerances && `\n${tolerances}`,
     `\n${wrap(head)}`,
     ring.change === undefined ? "" : `\n${wrap(changeNote(ring.change, now))}\n`,
     problemsText(ring, paint),

@@ -1,13 +1,8 @@
 // The replication lag to each other datacenter.
 
-import {
-  isLagging,
-  LAG_LEGEND,
-  lagNotes,
-  lagText,
-  membersUp,
-} from "../../cli/status/datacenters.ts";
+import { LAG_LEGEND, lagNotes, membersUp } from "../../cli/status/datacenters.ts";
 import type { DatacenterLag } from "../../ring/peers/lag-report.ts";
+import { isLagging, lagText } from "../../ring/report/lag-texts.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 import { Card, Table } from "../parts.tsx";
 

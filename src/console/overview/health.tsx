@@ -1,14 +1,16 @@
 // The health sentence. It is the one with which `ringlet status` begins.
 
 import { useEffect } from "preact/hooks";
-import { clusterHealth, type Health, standaloneHealth } from "../../cli/status/health.ts";
+import { toleranceTexts } from "../../cli/status/health.ts";
 import type { Overview } from "../../doors/http/console/overview.ts";
+import { clusterHealth, type Health, standaloneHealth } from "../../ring/report/health.ts";
 import { formatTime } from "../format.ts";
 import type { Polled } from "../use-polled.ts";
 import { OtherConsoles } from "./other-consoles.tsx";
 
 const TONES = {
   Healthy: "good",
+  "At risk": "warning",
   "Catching up": "warning",
   Degraded: "warning",
   Unavailable: "bad",
@@ -31,6 +33,13 @@ export function HealthBanner(polled: Polled<Overview>) {
       {polled.failure !== undefined && polled.value?.ring && (
         <OtherConsoles ring={polled.value.ring} />
       )}
+      {polled.failure === undefined &&
+        polled.value?.ring &&
+        toleranceTexts(polled.value.ring).map((text) => (
+          <p class="muted" key={text}>
+            {text}
+          </p>
+        ))}
       {notReady && <p class="muted">This node is not ready for clients: {notReady}</p>}
     </div>
   );

@@ -2,12 +2,12 @@
 
 import { Fragment } from "preact";
 import { age } from "../../base/ages.ts";
-import { isLagging } from "../../cli/status/datacenters.ts";
-import { hasRingDatabases } from "../../cli/status/health.ts";
-import { percent } from "../../cli/status/member-cells.ts";
+import { percent } from "../../base/quantity-texts.ts";
 import { memberNote, roleOf, shardOf } from "../../cli/status/notes.ts";
 import type { Overview } from "../../doors/http/console/overview.ts";
 import type { NodeSummary } from "../../doors/member-summaries.ts";
+import { hasRingDatabases } from "../../ring/report/health.ts";
+import { isLagging } from "../../ring/report/lag-texts.ts";
 import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
 import { formatBytes, formatCount } from "../format.ts";
 import { Card, Table } from "../parts.tsx";
@@ -20,7 +20,7 @@ interface Props {
   readonly now: number;
 }
 
-const HEAD = ["Member", "Client address", "State", "Role", "Lag", "Keys", "Data size", "Process"];
+const HEAD = ["Member", "Peer address", "State", "Role", "Lag", "Keys", "Data size", "Process"];
 const UNKNOWN = "–";
 
 export function Members({ ring, summaries, now }: Props) {
@@ -28,7 +28,7 @@ export function Members({ ring, summaries, now }: Props) {
     <Card title="Members">
       <Table head={HEAD}>
         {ring.members.map((member) => {
-          const { index, address, datacenter, rack, since } = member;
+          const { index, address, clientAddress = address, datacenter, rack, since } = member;
           const { text, tone } = stateOf(member);
           const summary = summaries[index];
           const note = memberNote(member, now);
@@ -37,17 +37,21 @@ export function Members({ ring, summaries, now }: Props) {
             <Fragment key={index}>
               <tr class="member">
                 <th scope="row">
-                  <span class={`number ${tone}`}>{numberOf(member)}</span> {address}
+                  <span class={`number ${tone}`}>{numberOf(member)}</span> {clientAddress}
                   <small>
                     {datacenter} / {rack}
                     {index === ring.self && " · this node"}
                   </small>
                 </th>
-                <td data-label="Client address">
-                  {member.clientAddress ?? UNKNOWN}
+                <td data-label="Peer address">
+                  {address}
                   {consoleUrl && (
                     <small>
-                      <a href={consoleUrl} rel="noreferrer" aria-label={`Console of ${address}`}>
+                      <a
+                        href={consoleUrl}
+                        rel="noreferrer"
+                        aria-label={`Console of ${clientAddress}`}
+                      >
                         Console
                       </a>
                     </small>

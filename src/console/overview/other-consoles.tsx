@@ -12,7 +12,7 @@ export function OtherConsoles({ ring }: { readonly ring: RingDescription }) {
     <p class="muted">
       To see the cluster, open the console of another member:{" "}
       {urls.length === 0 &&
-        `its --stats-listen address. The members are ${others.map(({ address }) => address).join(", ")}`}
+        `its --stats-listen address. The members are ${others.map(({ address, clientAddress }) => clientAddress ?? address).join(", ")}`}
       {urls.map((url, i) => (
         <span key={url}>
           {i > 0 && ", "}

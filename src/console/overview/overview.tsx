@@ -27,7 +27,7 @@ export function OverviewView({ overview, isStale }: { overview: Overview; isStal
           <Members ring={ring} summaries={overview.summaries} now={now} />
         </div>
       )}
-      {ring?.shards && <Shards shards={ring.shards} now={now} />}
+      {ring?.shards && <Shards ring={ring} now={now} />}
       <Charts />
       {growth && growth.strict !== "all" && <Growth report={growth} />}
       {ring && <Repairs ring={ring} counts={overview.repairs} now={now} />}

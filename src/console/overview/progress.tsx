@@ -1,12 +1,12 @@
 // The progress of a membership change, and of the repairs between replicas.
 
 import { age } from "../../base/ages.ts";
-import { hasRingDatabases } from "../../cli/status/health.ts";
-import { percent } from "../../cli/status/member-cells.ts";
+import { percent } from "../../base/quantity-texts.ts";
 import { changeNote } from "../../cli/status/notes.ts";
 import type { RepairCounts } from "../../doors/http/console/overview.ts";
 import { STEPS } from "../../ring/membership/document.ts";
 import type { ChangeUnderWay } from "../../ring/membership/keeper-parts.ts";
+import { hasRingDatabases } from "../../ring/report/health.ts";
 import type { RingDescription } from "../../ring/report/view.ts";
 import { formatBytes, formatCount } from "../format.ts";
 import { Card, Statistics } from "../parts.tsx";
@@ -93,8 +93,9 @@ function RingRepairs({ ring, counts, now }: Props) {
       />
       {paused.length > 0 && (
         <p>
-          Repair with {paused.map(({ address }) => address).join(", ")} is paused until all members
-          run the same release.
+          Repair with{" "}
+          {paused.map(({ address, clientAddress }) => clientAddress ?? address).join(", ")} is
+          paused until all members run the same release.
         </p>
       )}
     </Card>

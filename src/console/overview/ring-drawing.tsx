@@ -1,6 +1,6 @@
 // Draws each datacenter as concentric rings: one ring per rack, and one arc per member.
 
-import { percent } from "../../cli/status/member-cells.ts";
+import { percent } from "../../base/quantity-texts.ts";
 import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
 import { Card } from "../parts.tsx";
 import { numberOf, stateOf } from "./member-state.ts";
@@ -77,7 +77,7 @@ function Rack({ members, radius, width }: { members: Members; radius: number; wi
     const { text, tone } = stateOf(member);
     return (
       <g key={member.index} class={`arc ${tone}`}>
-        <title>{`${member.address} in ${member.rack}: ${text}, ${percent(member.share)} of the keys`}</title>
+        <title>{`${member.clientAddress ?? member.address} in ${member.rack}: ${text}, ${percent(member.share)} of the keys`}</title>
         <circle
           r={radius}
           stroke-width={width}

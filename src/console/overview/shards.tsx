@@ -2,14 +2,17 @@
 
 import { age } from "../../base/ages.ts";
 import { cleanupNotes, splitNote } from "../../cli/status/notes.ts";
-import type { DescribedShards } from "../../group/status/described-shards.ts";
+import { clientAddressOf } from "../../ring/report/health.ts";
+import type { RingDescription } from "../../ring/report/view.ts";
 import { formatBytes, formatCount } from "../format.ts";
 import { Card, Table } from "../parts.tsx";
 
 const HEAD = ["Shard", "Slots", "Leader", "Other members", "Keys", "Data size"];
 const UNKNOWN = "–";
 
-export function Shards({ shards, now }: { shards: DescribedShards; now: number }) {
+export function Shards({ ring, now }: { ring: RingDescription; now: number }) {
+  const shards = ring.shards!;
+  const nameOf = (address: string) => clientAddressOf(ring, address);
   const { all, spare, split } = shards;
   return (
     <Card title="Shards">
@@ -18,19 +21,24 @@ export function Shards({ shards, now }: { shards: DescribedShards; now: number }
           <tr class="member" key={slots}>
             <th scope="row">Shard {number}</th>
             <td data-label="Slots">{slots}</td>
-            <td data-label="Leader">{leader ?? <span class="state bad">no leader</span>}</td>
+            <td data-label="Leader">
+              {leader ? nameOf(leader) : <span class="state bad">no leader</span>}
+            </td>
             <td data-label="Other members">
-              {members.filter((member) => member !== leader).join(", ") || UNKNOWN}
+              {members
+                .filter((member) => member !== leader)
+                .map(nameOf)
+                .join(", ") || UNKNOWN}
             </td>
             <td data-label="Keys">{keys === null ? UNKNOWN : formatCount(keys)}</td>
             <td data-label="Data size">{bytes === null ? UNKNOWN : formatBytes(bytes)}</td>
           </tr>
         ))}
       </Table>
-      <p>Spare members: {spare.join(", ") || "none"}</p>
+      <p>Spare members: {spare.map(nameOf).join(", ") || "none"}</p>
       {split && (
         <p role="status">
-          {splitNote(split)} It began {age(now - split.since)} ago.
+          {splitNote(split, nameOf)} It began {age(now - split.since)} ago.
         </p>
       )}
       {cleanupNotes(shards).map((note) => (

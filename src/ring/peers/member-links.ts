@@ -12,6 +12,7 @@ import { encodeMembers } from "../../link/host-frame.ts";
 import { MEMBERS } from "../../link/ringlet-capabilities.ts";
 import type { Finding, Health } from "../../members/failure-detector.ts";
 import type { Fanout } from "../../members/fanout.ts";
+import type { MemberCondition } from "../../members/member-condition.ts";
 import type { MemberLifeState } from "../../members/member-record.ts";
 import { MemberTable, type RecordRefusal } from "../../members/member-table.ts";
 import { Membership, type Moment } from "../../members/membership.ts";
@@ -56,6 +57,8 @@ export interface MemberKnowledge {
   /** The address of the member's console, and whether it uses HTTPS. See MemberRecord. */
   readonly stats?: HostPort | undefined;
   readonly statsTls?: boolean | undefined;
+  /** The input for node.health(). It may change in any release. */
+  readonly condition?: MemberCondition | undefined;
 }
 
 /** Counters for the membership protocol. */
@@ -180,6 +183,7 @@ export class MemberLinks {
       clients: record?.clients,
       stats: record?.stats,
       statsTls: record?.statsTls,
+      condition: record?.condition,
       finding: finding && {
         ...finding,
         since: moment.wallMs - (moment.monotonicMs - finding.since),
@@ -227,6 +231,12 @@ export class MemberLinks {
   say(state: MemberLifeState): void {
     if (this.#table.self.state === state) return;
     this.#table.say({ state }, this.#moment().wallMs);
+    this.#flush();
+  }
+
+  /** Announces this node's condition to all members. */
+  sayCondition(condition: MemberCondition | undefined): void {
+    this.#table.say({ condition }, this.#moment().wallMs);
     this.#flush();
   }
 

@@ -24,6 +24,7 @@ import type { Member } from "../placement/topology.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
 import type { FormatBlocker, FormatView } from "../ring-api.ts";
 import { publishedAddresses } from "./published-addresses.ts";
+import { type ToleranceReport, tolerancesOf, unknownTolerance } from "./tolerance.ts";
 
 /**
  * The states of a member:
@@ -200,6 +201,8 @@ export interface RingDescription {
    * The fraction of keys, from 0 to 1, for which the node cannot reach a quorum in its datacenter.
    */
   readonly withoutQuorum: number;
+  /** The failures that the cluster survives. Omitted by older releases. */
+  readonly tolerance?: ToleranceReport | undefined;
   /** The index of the reporting node. */
   readonly self: number;
   readonly members: readonly MemberDescription[];
@@ -336,6 +339,9 @@ export function describeRing(view: RingView): RingDescription {
       const reached = local.filter((member) => !down.has(member)).length;
       return reached * 2 <= local.length;
     }),
+    tolerance: view.isFounding
+      ? unknownTolerance("the cluster has not formed yet")
+      : tolerancesOf(view, members),
     self: topology.self.index,
     members: members.map(
       ({

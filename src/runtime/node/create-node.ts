@@ -22,6 +22,7 @@ import type { NodeMap } from "../../node/node-map.ts";
 import type { CapabilityEvent, MemberReference } from "../../ring/peers/member-capabilities.ts";
 import type { MemberEvent } from "../../ring/peers/peers.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
+import type { ClusterHealth } from "../../ring/report/health.ts";
 import type { MemberView } from "../../ring/report/view.ts";
 import type { CommandSet } from "../../server/command-set.ts";
 import { firstCommands } from "../../server/first-commands.ts";
@@ -105,6 +106,11 @@ export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | 
    * LEFT_CLUSTER or CLOSED, and the message says what to do.
    */
   ready(options?: NodeReadyOptions): Promise<void>;
+  /**
+   * Resolves to the verdict of `ringlet status`, and to the number of members and machines that can
+   * fail without a loss of availability or data. Rejects with RingletError CLOSED after close().
+   */
+  health(): Promise<ClusterHealth>;
   /** Returns the cluster members as this node sees them. The list is empty on a standalone node. */
   members(): readonly MemberView[];
   /**
@@ -462,6 +468,11 @@ async function startNode(given: NodeOptions, supervised?: Supervised): Promise<N
         changes: client.changes.bind(client),
         subscribe: client.subscribe.bind(client),
         ready: readyMethod({ node, strict: first?.group, closed }),
+        health: async () => {
+          if (closing !== undefined) throw new RingletError("CLOSED", "the node is closed");
+          if (served.clusterHealth !== undefined) return served.clusterHealth();
+          return (await import("../../doors/standalone-health.ts")).healthOfStandalone(dispatcher);
+        },
         members: () => served.ring?.members() ?? [],
         onMember: (listener) => node.ring?.onMembers(listener) ?? (() => {}),
         capability: (member, name) => {

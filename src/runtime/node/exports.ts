@@ -43,6 +43,8 @@ export type { MemberEvent } from "../../ring/peers/peers.ts";
 export type { ClusterOptions, Distribution } from "../../ring/placement/cluster-options.ts";
 export type { Member } from "../../ring/placement/member.ts";
 export type { ConsistencyLevel } from "../../ring/quorum/levels.ts";
+export type { ClusterHealth } from "../../ring/report/health.ts";
+export type { Tolerance } from "../../ring/report/tolerance.ts";
 export type { MemberState, MemberView } from "../../ring/report/view.ts";
 export {
   ReceivedSnapshot,

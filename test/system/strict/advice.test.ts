@@ -56,5 +56,8 @@ it("reports a full disk as such, and the other members stop counting on the vote
   expect(await groupStatus(full)).toMatch(/leader: none.*disk is full.*restart: ask another/s);
   expect((await status(full)).replace(/\s+/g, " ")).toContain(reason);
   await until(async () => (await groupStatus(healthy)).includes("restart: none now: 2 of 3"));
+  await expect
+    .poll(() => status(healthy))
+    .toContain(`Degraded: 127.0.0.1:${full.port} cannot write to its disk.`);
   await cluster.stop();
 });

@@ -292,17 +292,28 @@ describe("the first sentence of ringlet status", () => {
     },
   });
   const third = (changes: object) => strict({ members: [voter(1), voter(2), voter(3, changes)] });
-  const copying = "Catching up: all 3 members are up, and 10.0.0.3:8101 is copying data.";
+  const copying = "Catching up: all 3 members are up, and 10.0.0.3:8102 is copying data.";
+  const tolerating = (count: number) => {
+    const one = { members: count, machines: count, limitedBy: "each key has only one copy" };
+    return { tolerance: { availability: one, data: one, faults: [] } };
+  };
 
   it.each<[string, Partial<RingDescription>]>([
     ["Healthy: all 3 members of the ring are up.", {}],
-    ["Healthy: the only member of the ring is up.", { members: [member(0)] }],
     [
-      "Healthy: all 3 members of the strict cluster are up, and the leader is 10.0.0.2:8101.",
+      "At risk: the only member is up, but each key has only one copy.",
+      { members: [member(0)], ...tolerating(0) },
+    ],
+    [
+      "Unknown: all 3 members are up, but this member runs an older release.",
+      { tolerance: undefined },
+    ],
+    [
+      "Healthy: all 3 members of the strict cluster are up, and the leader is 10.0.0.2:8102.",
       strict(),
     ],
     [
-      "Healthy: all 3 members of the ring are up, and 10.0.0.2:8101 leads the strict databases.",
+      "Healthy: all 3 members of the ring are up, and 10.0.0.2:8102 leads the strict databases.",
       strict({ databases: "1" }),
     ],
     [copying, members({}, {}, { state: "fenced" })],
@@ -339,7 +350,9 @@ describe("the first sentence of ringlet status", () => {
     ["Unavailable: this member is not accepting requests.", { coordinating: false }],
     ["Unavailable: an operator has put this member on standby.", { servingState: "standby" }],
   ])("%s", (sentence, changes) => {
-    const [first] = statusText({ ...RING, ...members(), ...changes }, NOW).split("\n\n");
+    const [first] = statusText({ ...RING, ...members(), ...tolerating(1), ...changes }, NOW).split(
+      "\n\n",
+    );
     expect(first!.replaceAll("\n", " ")).toBe(sentence);
   });
 });

@@ -147,6 +147,7 @@ describe("/ring", () => {
       writeRefusal: "",
       fenced: false,
       withoutQuorum: 0,
+      tolerance: expect.objectContaining({ data: expect.objectContaining({ members: null }) }),
       self: 0,
       members: [
         {

@@ -1,0 +1,127 @@
+// Publishes this member's condition to the other members, and reports the health of the cluster.
+
+import type { GroupMember, GroupStatus } from "../group/status/status.ts";
+import {
+  type GroupCondition,
+  type MemberCondition,
+  shardName,
+} from "../members/member-condition.ts";
+import { MAX_RECORD_BYTES } from "../members/member-record.ts";
+import type { RingletNode } from "../node/node.ts";
+import { placeName } from "../ring/placement/member.ts";
+import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health.ts";
+import { describeRing, type RingView, withExtras } from "../ring/report/view.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
+import { strictDatabasesIn } from "../store/strict-setting.ts";
+import type { SummarySource } from "./member-summaries.ts";
+import { addHealthMetrics } from "./metrics/health-metrics.ts";
+
+interface HealthSource extends SummarySource {
+  readonly node: RingletNode;
+  readonly ring: RingView | undefined;
+}
+
+/** The interval at which a member checks whether its condition has changed, in ms. */
+const CHECK_MS = 250;
+/** A larger condition is not published, because the member's record must also hold its tokens. */
+const MAX_CONDITION_LENGTH = MAX_RECORD_BYTES / 4;
+/** A voter of a collection's group is catching up if it lacks more entries. */
+const MAX_LAG_ENTRIES = 1000;
+
+/** Starts publishing, and returns the function that computes the health. */
+export function watchHealth(served: HealthSource): () => ClusterHealth {
+  const { node, dispatcher, metrics } = served;
+  let published = "";
+  let checkAt = 0;
+  const publish = () => {
+    checkAt = node.runtime.monotonic() + CHECK_MS;
+    const condition = conditionOf(served);
+    const text = JSON.stringify(condition);
+    if (text === published) return;
+    published = text;
+    node.ring!.members.sayCondition(text.length > MAX_CONDITION_LENGTH ? undefined : condition);
+  };
+  node.onTick(() => {
+    if (node.runtime.monotonic() >= checkAt) publish();
+  });
+  const health = () => {
+    publish();
+    const { strict, state } = dispatcher;
+    return healthOf(
+      withExtras(describeRing(served.ring!), {
+        group: strict?.group,
+        strict: strict?.describe(dispatcher),
+        shards: strict?.shards?.describe(),
+        servingState: state.name,
+      }),
+    );
+  };
+  addHealthMetrics(metrics, health);
+  return health;
+}
+
+function conditionOf(served: HealthSource): MemberCondition {
+  const { settings, store, ring, groups } = served.node;
+  const { strict, access } = served.dispatcher;
+  const isAllStrict =
+    strict !== undefined && strictDatabasesIn(settings.get("strictDatabases")).size === DATABASES;
+  const ofCollections = Array.from(groups?.all ?? [], ([name, { status, isOnline }]) =>
+    groupCondition(
+      served,
+      `the Raft group ${name}`,
+      status,
+      isOnline,
+      ({ matches = 0 }) => status!.committed - matches > MAX_LAG_ENTRIES,
+    ),
+  );
+  return {
+    levels: isAllStrict ? [] : [settings.get("readConsistency"), settings.get("writeConsistency")],
+    hasDiskFailure: store.refusal !== undefined || strict?.group.hasDiskFailure === true,
+    isCatchingUp: ring!.isCatchingUp,
+    lacksVotes: ring!.keeper.decisions.lacksVotes || access.isPending,
+    shards: strict?.shards?.map.all.length ?? 0,
+    groups: [...strictCondition(served), ...ofCollections],
+  };
+}
+
+/** Returns no group without strict databases, and on a spare member. */
+function strictCondition(served: HealthSource): GroupCondition[] {
+  const { strict, clustering } = served.dispatcher;
+  const shard = strict?.shards?.map.followed;
+  if (strict === undefined || (strict.shards !== undefined && shard === undefined)) return [];
+  const name = shard ? shardName(shard.number) : "the Raft group of the strict databases";
+  const { status, isReady, hasFailed } = strict.group;
+  const condition = groupCondition(
+    served,
+    name,
+    status,
+    isReady,
+    ({ node }) => clustering.replication!.lagOf(node) >= LAG_SECONDS,
+  );
+  return [hasFailed ? { ...condition, state: "out" } : condition];
+}
+
+function groupCondition(
+  { node }: HealthSource,
+  name: string,
+  status: GroupStatus | undefined,
+  isReady: boolean,
+  isLagging: (voter: GroupMember) => boolean,
+): GroupCondition {
+  if (status?.knowsVoters !== true) return { name, voters: [], state: "returning", lagging: [] };
+  const { self, leader, role, members } = status;
+  const indexOf = (voter: GroupMember) =>
+    node.ring!.topology.members.find((member) => placeName(member) === voter.node)?.index ?? -1;
+  const voters = members.filter((member) => member.role !== "learns");
+  const followers = leader === self ? voters.filter((voter) => voter.node !== self) : [];
+  let state: GroupCondition["state"] = leader === self ? "leader" : "follower";
+  // Without a leader, no member is ready.
+  if (!isReady && leader !== undefined) state = "copying";
+  if (role === "returns") state = "returning";
+  return {
+    name,
+    voters: voters.map(indexOf),
+    state,
+    lagging: followers.filter(isLagging).map(indexOf),
+  };
+}

@@ -1,0 +1,57 @@
+/**
+ * What only a member itself knows about its ability to store and vote. Members publish it in their
+ * records, so that each can compute how many failures the cluster tolerates.
+ */
+
+export interface MemberCondition {
+  /** The default read and write consistency levels. Empty if all databases are strict. */
+  readonly levels: readonly string[];
+  readonly hasDiskFailure: boolean;
+  readonly isCatchingUp: boolean;
+  /** True after a restart, until the member may vote on the topology and knows the ACL users. */
+  readonly lacksVotes: boolean;
+  /** The number of strict shards, or 0 without shards. */
+  readonly shards: number;
+  readonly groups: readonly GroupCondition[];
+}
+
+/** A Raft group as one of its members sees it. Members are given by their index in the ring. */
+export interface GroupCondition {
+  /** The name for messages, such as "shard 2". */
+  readonly name: string;
+  /** A voter that is no longer a member of the ring is -1. */
+  readonly voters: readonly number[];
+  /**
+   * A member that is "copying" votes, but lacks the state. A "returning" member has no log or no
+   * vote yet, and a member is "out" after an error.
+   */
+  readonly state: (typeof GROUP_STATES)[number];
+  /** The members that are behind. Only the leader knows them. */
+  readonly lagging: readonly number[];
+}
+
+const GROUP_STATES = ["leader", "follower", "copying", "returning", "out"] as const;
+
+export const shardName = (number: number): string => `shard ${number}`;
+
+export function isCondition(json: unknown): json is MemberCondition {
+  const { levels, shards, groups } = (json ?? {}) as Record<string, unknown>;
+  return (
+    isListOf(levels, (level) => typeof level === "string") &&
+    Number.isInteger(shards) &&
+    isListOf(groups, isGroup)
+  );
+}
+
+function isGroup(json: unknown): boolean {
+  const { name, voters, state, lagging } = (json ?? {}) as Record<string, unknown>;
+  return (
+    typeof name === "string" &&
+    GROUP_STATES.some((known) => known === state) &&
+    isListOf(voters, Number.isInteger) &&
+    isListOf(lagging, Number.isInteger)
+  );
+}
+
+const isListOf = (json: unknown, isElement: (element: unknown) => boolean): boolean =>
+  Array.isArray(json) && json.every(isElement);

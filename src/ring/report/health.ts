@@ -1,0 +1,236 @@
+// Summarizes the health of a cluster in the one sentence with which `ringlet status` and the
+// console begin. The metrics and node.health() report the same verdict.
+
+import { percent } from "../../base/quantity-texts.ts";
+import type { DescribedGroup } from "../../group/status/described-group.ts";
+import type { DescribedShards } from "../../group/status/described-shards.ts";
+import { isLagging, lagClause } from "./lag-texts.ts";
+import { type ToleranceReport, type Tolerances, unknownTolerance } from "./tolerance.ts";
+import type { MemberDescription, RingDescription } from "./view.ts";
+
+/** The first words of `ringlet status`, and their names in the API and the metrics. */
+export const VERDICTS = {
+  Healthy: "healthy",
+  "At risk": "at-risk",
+  Unknown: "unknown",
+  "Catching up": "catching-up",
+  Degraded: "degraded",
+  Unavailable: "unavailable",
+} as const;
+
+/** The result of node.health(). */
+export interface ClusterHealth extends Tolerances {
+  readonly status: (typeof VERDICTS)[keyof typeof VERDICTS];
+  /** The sentence with which `ringlet status` begins. The wording may change in any release. */
+  readonly summary: string;
+}
+
+/** The fields of INFO. */
+type Info = ReadonlyMap<string, string>;
+
+/** A verdict, and the rest of the sentence. */
+export type Health = readonly [verdict: keyof typeof VERDICTS, explanation: string];
+
+/** A follower that has lagged for at least this long is reported as catching up. */
+export const LAG_SECONDS = 5;
+
+/** A node rejects the write that would exceed its limit, so a full node is just below the limit. */
+const FULL_SHARE = 0.99;
+/** A Durable Object needs about a quarter of its ceiling for persistence and buffers. */
+const FULL_CEILING_SHARE = 0.7;
+
+export const healthOf = (ring: RingDescription): ClusterHealth =>
+  summarized(clusterHealth(ring), toleranceIn(ring));
+
+export function summarized(
+  [verdict, explanation]: Health,
+  { availability, data }: Tolerances,
+): ClusterHealth {
+  return { status: VERDICTS[verdict], summary: `${verdict}: ${explanation}.`, availability, data };
+}
+
+const toleranceIn = ({ tolerance }: RingDescription): ToleranceReport =>
+  tolerance ?? unknownTolerance("this member runs an older release");
+
+/** Returns the client address of the member with a peer address, or else that peer address. */
+export const clientAddressOf = ({ members }: RingDescription, peerAddress: string): string =>
+  members.find(({ address }) => address === peerAddress)?.clientAddress ?? peerAddress;
+
+/** Returns the most serious finding about the cluster, as the queried node sees it. */
+export function clusterHealth(ring: RingDescription): Health {
+  if (ring.founding) return ["Unavailable", "the cluster has not formed yet"];
+  return (
+    unavailable(ring) ?? degraded(ring) ?? catchingUp(ring) ?? unprotected(ring) ?? healthy(ring)
+  );
+}
+
+/** Returns true if the fields of INFO are those of a Durable Object. */
+export const isObject = (info: Info): boolean => info.get("os") === "Workers";
+
+export function standaloneHealth({ at, info }: { at?: string; info: Info }): Health {
+  const node = `the ${isObject(info) ? "Durable Object" : "standalone node"}${at ? ` at ${at}` : ""}`;
+  const backendError = info.get("server_error") ?? "";
+  if (backendError !== "")
+    return ["Unavailable", `${node} cannot use its backend (${backendError})`];
+  if (info.get("aof_last_write_status") === "err") {
+    return [
+      "Degraded",
+      `${node} rejects writes, because it cannot write to its ${isObject(info) ? "storage" : "disk"}`,
+    ];
+  }
+  const limit = Number(info.get("maxmemory"));
+  const isFull = limit > 0 && Number(info.get("used_memory")) >= limit * FULL_SHARE;
+  const ceiling = Number(info.get("kernel_memory_ceiling_bytes"));
+  const isNearCeiling = Number(info.get("used_memory")) >= ceiling * FULL_CEILING_SHARE;
+  if (isObject(info) && isNearCeiling && info.get("maxmemory_policy") === "noeviction") {
+    return [
+      "Degraded",
+      `${node} is nearly full (ceilingBytes), and rejects writes that do not fit`,
+    ];
+  }
+  const setting = isObject(info) ? "maxMemoryBytes" : "--maxmemory";
+  return isFull && info.get("maxmemory_policy") === "noeviction"
+    ? ["Degraded", `${node} is at its ${setting} limit, and rejects writes that do not fit`]
+    : ["Healthy", `${node} is up`];
+}
+
+/** Returns true if some databases are known to be ring databases, whose keys need a quorum. */
+export const hasRingDatabases = ({ strict, strictPending, shards }: RingDescription): boolean =>
+  strictPending === undefined && (shards ?? strict)?.databases !== "all";
+
+export const isSilent = ({ health }: MemberDescription): boolean =>
+  health === "suspect" || health === "dead";
+
+function unavailable(ring: RingDescription): Health | undefined {
+  const { members, strict, withoutQuorum, coordinating, servingState } = ring;
+  const lacksQuorum = withoutQuorum > 0 && hasRingDatabases(ring);
+  const effects = [
+    lacksQuorum &&
+      (withoutQuorum > 0.9999
+        ? "no key has a quorum"
+        : `${percent(withoutQuorum)} of the keys have no quorum`),
+    ring.shards !== undefined
+      ? shardsOutage(ring.shards)
+      : strict !== undefined && strictOutage(strict),
+    ring.strictPending !== undefined && "the strict databases have not started yet",
+    members.every(({ refuses }) => refuses !== undefined) && "every backend is refusing commands",
+  ].filter(Boolean);
+  if (effects.length === 0 && !coordinating) effects.push("this member is not accepting requests");
+  if (servingState === "standby") effects.push("an operator has put this member on standby");
+  return effects.length === 0
+    ? undefined
+    : ["Unavailable", listed([...absences(ring), ...effects])];
+}
+
+function strictOutage({ leader, waits, votersPresent, votersNeeded }: DescribedGroup) {
+  if (votersPresent < votersNeeded) return "the strict databases have no quorum";
+  if (leader === null) return "the strict databases have no leader";
+  return waits !== "" && "the strict databases are not accepting requests on this member";
+}
+
+function shardsOutage({ all }: DescribedShards) {
+  const numbers = all.flatMap(({ leader }, number) => (leader === null ? number : []));
+  if (numbers.length === 1) return `shard ${numbers[0]} has no leader`;
+  return numbers.length > 1 && `the shards ${numbers.join(", ")} have no leader`;
+}
+
+function degraded(ring: RingDescription): Health | undefined {
+  const { members, strict, writeRefusal, servingState = "normal" } = ring;
+  const refusing = members.filter(({ refuses }) => refuses !== undefined).length;
+  const lags = largeLags(ring);
+  const absent = absences(ring);
+  const failures = toleranceIn(ring).faults.filter(({ kind }) => kind === "failed");
+  const others = [
+    ...(absent.length > 0 || lags.some(({ state }) => state !== "catching-up")
+      ? lags.map(lagClause)
+      : []),
+    ...(refusing > 0
+      ? [`${share(refusing, members.length, "backend")} refusing commands`]
+      : failures.map(({ member, text }) => `${member} ${text}`)),
+    writeRefusal !== "" && "this member is not accepting writes",
+    servingState !== "normal" && "an operator has restricted this member to writes",
+  ].filter(Boolean);
+  if (others.length > 0) return ["Degraded", listed([...absent, ...others])];
+  if (absent.length === 0) return undefined;
+  // A silent member still counts toward quorums, so the node cannot tell whether keys have one.
+  const isSure = !members.some((member) => member.state !== "down" && isSilent(member));
+  const remaining = [
+    isSure && hasRingDatabases(ring) && "every key still has a quorum",
+    isSure && ring.shards !== undefined && "every shard still has a leader",
+    isSure && !ring.shards && strict !== undefined && "the strict databases still have a leader",
+  ].filter(Boolean);
+  const but = remaining.length === 0 ? "" : `, but ${remaining.join(" and ")}`;
+  return ["Degraded", `${listed(absent)}${but}`];
+}
+
+const largeLags = ({ datacenters = [] }: RingDescription) => datacenters.filter(isLagging);
+
+function catchingUp(ring: RingDescription): Health | undefined {
+  const { members, strict } = ring;
+  const lags = largeLags(ring).map(lagClause);
+  if (lags.length > 0) return ["Catching up", listed([allUp(members.length, ""), ...lags])];
+  const behind = new Set(
+    [
+      ...members.filter(({ state }) => state !== "up").map(({ address }) => address),
+      ...(strict?.members ?? [])
+        .filter(({ role, lagSeconds }) => role === "returns" || (lagSeconds ?? 0) >= LAG_SECONDS)
+        .map(({ address, place }) => address ?? place),
+    ].map((address) => clientAddressOf(ring, address)),
+  );
+  for (const { kind, member } of toleranceIn(ring).faults) {
+    if (kind === "behind" || kind === "returning") behind.add(member);
+  }
+  if (behind.size === 0) return undefined;
+  const who = behind.size === 1 ? `${[...behind][0]} is` : `${behind.size} of them are`;
+  return ["Catching up", `${allUp(members.length, "")}, and ${who} copying data`];
+}
+
+/** Returns a verdict unless the cluster is known to survive the failure of any member. */
+function unprotected(ring: RingDescription): Health | undefined {
+  const { members, limitedBy } = toleranceIn(ring).availability;
+  if (members !== null && members > 0) return undefined;
+  const verdict = members === null ? "Unknown" : members < 0 ? "Degraded" : "At risk";
+  return [verdict, `${allUp(ring.members.length, "")}, but ${limitedBy}`];
+}
+
+function healthy(ring: RingDescription): Health {
+  const { members, strict, change, shards } = ring;
+  const leader = strict?.members.find(({ place }) => place === strict.leader);
+  const name = leader?.address ? clientAddressOf(ring, leader.address) : strict?.leader;
+  const isAllStrict = (shards ?? strict)?.databases === "all";
+  const clauses = [
+    allUp(members.length, isAllStrict ? " of the strict cluster" : " of the ring"),
+    shards !== undefined
+      ? "every shard has a leader"
+      : strict !== undefined &&
+        (isAllStrict ? `the leader is ${name}` : `${name} leads the strict databases`),
+    shards?.split !== undefined && `shard ${shards.split.shard} is being split`,
+    change !== undefined && "a membership change is in progress",
+  ];
+  return ["Healthy", listed(clauses.filter(Boolean))];
+}
+
+/** Returns one clause each about the members that are down, do not respond, or are slow. */
+function absences({ members }: RingDescription): string[] {
+  const down = members.filter(({ state }) => state === "down").length;
+  const silent = members.filter((member) => member.state !== "down" && isSilent(member)).length;
+  const slow = members.filter((member) => member.slow && !isSilent(member)).length;
+  return [
+    ...(down > 0 ? [`${share(down, members.length, "member")} down`] : []),
+    ...(silent > 0 ? [`${share(silent, members.length, "member")} not responding`] : []),
+    ...(slow > 0 ? [`${share(slow, members.length, "member")} slow`] : []),
+  ];
+}
+
+const share = (some: number, all: number, noun: string): string =>
+  `${some} of ${all} ${noun}s ${some === 1 ? "is" : "are"}`;
+
+function allUp(members: number, ofWhat: string): string {
+  if (members === 1) return "the only member is up";
+  return `${members === 2 ? "both" : `all ${members}`} members${ofWhat} are up`;
+}
+
+const listed = (clauses: readonly unknown[]): string =>
+  clauses.length < 2
+    ? clauses.join("")
+    : `${clauses.slice(0, -1).join(", ")}, and ${clauses.at(-1)}`;

@@ -1,0 +1,121 @@
+/** Computes how many more members and machines can fail, and what limits that. */
+
+import {
+  type Fault,
+  isReachable,
+  operatorAddress,
+  type Participant,
+  type Quorum,
+  type QuorumSource,
+  quorumsOf,
+  responds,
+  type SeenMember,
+} from "./quorums.ts";
+
+/** The number of further failures that the cluster survives, whichever members they hit. */
+export interface Tolerance {
+  /** Null if unknown, and -1 if too many members have failed already. */
+  readonly members: number | null;
+  /** The same for machines. Members whose peer addresses have the same host share a machine. */
+  readonly machines: number | null;
+  /** What limits the numbers, or why they are unknown. The wording may change in any release. */
+  readonly limitedBy: string;
+}
+
+export interface Tolerances {
+  /** Failures after which every key and Raft group, the topology and the users have a quorum. */
+  readonly availability: Tolerance;
+  /** Simultaneous, permanent losses after which every acknowledged write still has a copy. */
+  readonly data: Tolerance;
+}
+
+export interface ToleranceReport extends Tolerances {
+  /** The members that do not count in some quorum, by client address. */
+  readonly faults: readonly (Fault & { readonly member: string })[];
+}
+
+/** The tolerance of one quorum. */
+interface Margin {
+  readonly members: number;
+  readonly machines: number;
+  readonly text: string;
+  readonly participants: readonly Participant[];
+}
+
+export function tolerancesOf(ring: QuorumSource, members: readonly SeenMember[]): ToleranceReport {
+  const silent = members.filter((view) => isReachable(view) && view.condition === undefined);
+  if (silent.length > 0) {
+    const limitedBy = `there is no health report from ${silent.map(operatorAddress).join(", ")} (starting, an older release, or a Dynomite node)`;
+    return unknownTolerance(limitedBy);
+  }
+  const quorums = quorumsOf(ring, members);
+  const faults = quorums
+    .flatMap(({ participants }) => participants)
+    .flatMap(({ name, fault }) => (fault ? { ...fault, member: name } : []));
+  return {
+    faults: [...new Map(faults.map((fault) => [fault.member + fault.text, fault])).values()],
+    availability: lowest(quorums.map(availabilityMargin)),
+    data: lowest(quorums.flatMap((quorum) => dataMargin(quorum) ?? [])),
+  };
+}
+
+export function unknownTolerance(limitedBy: string): ToleranceReport {
+  const unknown = { members: null, machines: null, limitedBy };
+  return { availability: unknown, data: unknown, faults: [] };
+}
+
+function availabilityMargin({ text, participants, needed }: Quorum): Margin {
+  const responding = participants.filter(({ fault }) => responds(fault));
+  const spare = responding.length < needed ? -1 : Math.max(0, sound(participants).length - needed);
+  const need = participants.length > 1 ? `, of which ${needed} must respond` : "";
+  return marginOf(spare, participants, `${text}${need}`);
+}
+
+function dataMargin({ text, participants, data }: Quorum): Margin | undefined {
+  if (data === undefined) return undefined;
+  const { holders, acknowledged } = data;
+  const copies = sound(holders).length;
+  const hasCopy = holders.some(({ fault }) => fault?.kind !== "absent");
+  const spare = hasCopy ? Math.max(0, Math.min(copies, acknowledged) - 1) : -1;
+  const rule = participants.length > 1 ? `, and a write is acknowledged by ${acknowledged}` : "";
+  return marginOf(spare, holders, `${text}${rule}`);
+}
+
+const sound = (participants: readonly Participant[]): Participant[] =>
+  participants.filter(({ fault }) => fault === undefined);
+
+/** In the worst case, the machines with the most participants fail first. */
+function marginOf(members: number, participants: readonly Participant[], text: string): Margin {
+  let [left, machines] = [members, Math.min(members, 0)];
+  for (const [, count] of machinesOf(participants)) {
+    left -= count;
+    if (left >= 0) machines++;
+  }
+  return { members, machines, text, participants };
+}
+
+/** Counts the sound participants on each machine, the largest count first. */
+function machinesOf(participants: readonly Participant[]): [host: string, count: number][] {
+  const counts = new Map<string, number>();
+  for (const { machine } of sound(participants))
+    counts.set(machine, (counts.get(machine) ?? 0) + 1);
+  return [...counts].sort(([, one], [, other]) => other - one);
+}
+
+function lowest(margins: readonly Margin[]): Tolerance {
+  const ofMembers = margins.reduce((low, one) => (one.members < low.members ? one : low));
+  const ofMachines = margins.reduce(
+    (low, one) => (one.machines < low.machines ? one : low),
+    ofMembers,
+  );
+  const clauses = [...new Set([ofMembers, ofMachines])].flatMap(({ text, participants }) => [
+    text,
+    ...participants.flatMap(({ name, fault }) => (fault ? `${name} ${fault.text}` : [])),
+  ]);
+  if (ofMachines.machines < ofMachines.members) {
+    const [host, count] = machinesOf(ofMachines.participants)[0]!;
+    clauses.push(`${count} are on the machine ${host}`);
+  }
+  const limitedBy = [...new Set(clauses)].join("; ");
+  return { members: ofMembers.members, machines: ofMachines.machines, limitedBy };
+}
