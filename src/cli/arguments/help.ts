@@ -22,7 +22,6 @@ Quick start:
   ringlet serve --bind 10.0.0.1 --peers 10.0.0.1,10.0.0.2,10.0.0.3 --data ./data
                             a cluster member; run it on each machine, with
                             RINGLET_CLUSTER_SECRET and RINGLET_REQUIREPASS set
-  ringlet status            the health of the node or cluster
 `;
 }
 

@@ -4,10 +4,10 @@
  * can therefore continue an interrupted recovery.
  */
 import { RING_FORMAT } from "../../../base/ring-format.ts";
-import type { DocumentMember, StoredRecovery } from "../document.ts";
+import type { DocumentMember, StoredRecovery, TopologyDocument } from "../document.ts";
 import { changeText, refused } from "../edits.ts";
-import type { TopologyKeeper } from "../keeper.ts";
-import type { TopologyKeeperParts } from "../keeper-parts.ts";
+import type { ChangeUnderWay, TopologyKeeperParts } from "../keeper-parts.ts";
+import type { MemberRequests } from "../member-requests.ts";
 import { forcedDocument, settled } from "./forced-document.ts";
 import { addressesOf, addressOf, membersNamed, replacementsOf } from "./lost-members.ts";
 import { changeOf, planRecovery, type RecoveryPlan } from "./plan.ts";
@@ -31,8 +31,11 @@ export interface RecoveryResult {
   readonly text: string;
 }
 
-type CoordinatingKeeper = SurvivingKeeper &
-  Pick<TopologyKeeper, "memberRequests" | "take" | "underWay">;
+interface CoordinatingKeeper extends SurvivingKeeper {
+  readonly memberRequests: MemberRequests;
+  readonly underWay: ChangeUnderWay | undefined;
+  take(document: TopologyDocument): void;
+}
 
 export class Recovery {
   readonly #keeper: CoordinatingKeeper;
