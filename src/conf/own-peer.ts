@@ -68,6 +68,12 @@ export async function findOwnPeer(
     const unresolved = resolved.filter(({ ips }) => ips.length === 0);
     const self = duplicate ? undefined : await matchOf(resolved, own, lookup);
     if (self !== undefined) {
+      if (isShared(self, lookup)) {
+        const problem = `${self.address.host} in --peers stands for several machines (${self.ips.join(", ")}), and each of them would take itself for that one member, so they could form separate clusters. List each member by its own name or address. To find the members through a shared name, use --discover instead of --peers; in an application, joinCluster({ discover })`;
+        if (peers.length === 1) throw new RingletError("AMBIGUOUS_PEER", problem);
+        // In a list of members, the further address may be an outdated or a public one.
+        log.warn(`${problem}.`);
+      }
       if (unresolved.length > 0) {
         log.warn(
           "Names in --peers do not resolve yet. The node keeps trying, because containers get their names when they start. If a name is misspelled, correct --peers on all members.",
@@ -105,6 +111,20 @@ export async function findOwnPeer(
 /** Returns false for an IP address and for localhost, whose addresses cannot change. */
 const isInDns = ({ address: { host } }: ListedPeer): boolean =>
   !/^[\d.]+$|:|^localhost$/i.test(host);
+
+/**
+ * Returns true if a name has several addresses of one kind, and not all are on this machine's
+ * interfaces. The name of a single machine may have an IPv4, an IPv6 and Debian's loopback address.
+ */
+function isShared({ ips }: ResolvedPeer, lookup: HostLookup): boolean {
+  const distinct = [...new Set(ips)].filter((ip) => ip !== "127.0.1.1");
+  const kindOf = (ip: string) => `${ip.includes(":")} ${isLoopback(ip)}`;
+  return distinct.some(
+    (ip) =>
+      !includesHost(lookup.localAddresses(), ip) &&
+      distinct.some((other) => other !== ip && kindOf(other) === kindOf(ip)),
+  );
+}
 
 /** Finds two entries that resolve to the same address and port. */
 function duplicateIn(peers: readonly ResolvedPeer[]) {

@@ -9,6 +9,8 @@ const NAMES: Record<string, string[]> = {
   one: ["10.0.0.1"],
   alias: ["10.0.0.1"],
   two: ["10.0.0.2"],
+  service: ["10.0.0.1", "10.0.0.2", "10.0.0.3"],
+  dual: ["10.0.0.1", "fd00::1", "127.0.1.1"],
   debian: ["127.0.1.1"],
 };
 
@@ -51,6 +53,7 @@ const DEFAULT = "127.0.0.1:8101";
 
 it.each<[string, ListenSource, string, string | undefined, string]>([
   ["10.0.0.1,10.0.0.2", "bind", "10.0.0.1:8101", undefined, "10.0.0.1:8101 as 10.0.0.1:8101"],
+  ["dual", "bind", "10.0.0.1:8101", undefined, "10.0.0.1:8101 as dual:8101"],
   ["one:7000,two", "bind", "10.0.0.1:8101", undefined, "10.0.0.1:7000 as one:7000"],
   ["10.0.0.1,two", "bind", "one:8101", undefined, "one:8101 as 10.0.0.1:8101"],
   ["one,two", "bind", "0.0.0.0:8101", undefined, "0.0.0.0:8101 as one:8101"],
@@ -79,6 +82,7 @@ it.each<[string, ListenSource, string, string, RegExp]>([
   ["debian,two", "default", DEFAULT, "NOT_IN_PEERS", /listen on 127.0.1.1.*--bind 0.0.0.0/],
   ["one,alias", "default", DEFAULT, "DUPLICATE_PEER", /alias:8101 and one:8101 are both 10.0.0.1/],
   ["one:1,one:2", "bind", "10.0.0.1:8101", "AMBIGUOUS_PEER", /--dyn-listen one:1/],
+  ["service", "default", DEFAULT, "AMBIGUOUS_PEER", /several machines.*joinCluster/],
   ["127.0.0.1,127.0.0.2", "default", DEFAULT, "AMBIGUOUS_PEER", /--bind 127.0.0.1/],
   ["typo,two", "default", DEFAULT, "PEER_UNRESOLVED", /typo in --peers did not resolve within 60/],
 ])("a node rejects the peer list %s with %s %s", async (list, source, listen, code, message) => {
