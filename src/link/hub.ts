@@ -137,6 +137,7 @@ export class LinkHub {
     for (const peer of this.#peers.all()) {
       if (peer.address === undefined) peer.wait?.cancel();
     }
+    this.#peers.retain(new Set(peers.map(({ link }) => link)));
   }
 
   /** Changes the address at which a peer is dialled. An existing connection stays open. */

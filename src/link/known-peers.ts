@@ -91,6 +91,14 @@ export class KnownPeers {
     return peer;
   }
 
+  /** Forgets the disconnected peers that are not in `links`, such as visitors and former members. */
+  retain(links: ReadonlySet<number>): void {
+    for (const { link, session, dnode, isDialling } of this.all()) {
+      const isUsed = links.has(link) || isDialling || (session ?? dnode) !== undefined;
+      if (!isUsed) this.#byLink.delete(link);
+    }
+  }
+
   all(): IterableIterator<KnownPeer> {
     return this.#byLink.values();
   }

@@ -397,7 +397,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       });
     },
     leavesApart: async (member, inAllRanges) =>
-      typeof antiEntropy === "string" || inAllRanges ? undefined : antiEntropy.leavesApart(member),
+      typeof antiEntropy === "string" ? undefined : antiEntropy.leavesApart(member, inAllRanges),
     hasVersion: (member, version) => keeper.hasVersion(member, version),
     hasCopied: (member, version) => keeper.messenger.others.isReady(member, version),
     done: () => {

@@ -3,11 +3,11 @@ import { describe, expect, it } from "vitest";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
 import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import { encodeWrite } from "../../../../src/link/frame.ts";
-import type { TopologyDocument } from "../../../../src/ring/membership/document.ts";
+import { MAX_GONE, type TopologyDocument } from "../../../../src/ring/membership/document.ts";
 import { nextStep } from "../../../../src/ring/membership/edits.ts";
 import { foundingTopology } from "../../../../src/ring/membership/founding.ts";
 import { indexFor, RESTING_VERSIONS } from "../../../../src/ring/membership/indexes.ts";
-import { withMember } from "../../../../src/ring/membership/plans.ts";
+import { planned, withMember } from "../../../../src/ring/membership/plans.ts";
 import { readPeerList } from "../../../../src/ring/placement/peer-list.ts";
 import { MAX_MEMBERS } from "../../../../src/ring/placement/topology.ts";
 import { PEER_PORT, type SimNode } from "../../../../src/sim/cluster.ts";
@@ -110,12 +110,16 @@ describe("identity", () => {
       heir = await replace(ring, heir, `10.1.0.${n}`);
     }
     expect(ringOf(heir).topology.self.index).toBe(index);
-    const { keeper } = ringOf(heir);
-    await outcomeOf(
-      ring,
-      keeper.decide({ ...keeper.document, version: keeper.version + 1, gone: [] }),
-    );
+    // Later departures displace all of these members from `gone`, and from gossip.
+    const gone = Array.from({ length: MAX_GONE }, (_, n) => ({
+      id: `${n}`,
+      place: "",
+      version: 1,
+    }));
+    const { keeper, members } = ringOf(heir);
+    await outcomeOf(ring, keeper.decide({ ...keeper.document, version: keeper.version + 1, gone }));
     await ring.whole();
+    expect(members.membership.table.size).toBe(3);
     stale.hasLeft = false;
     stale.start();
     await ring.until(() => stale.served?.node.ring?.keeper.isOut === true);
@@ -143,7 +147,26 @@ describe("indexes", () => {
     expect(indexFor(exhausted, "dc1", true)).toBe(MAX_MEMBERS - 2);
   });
 
-  it("keeps the metadata and a counter bounded over 70 replacements", async () => {
-    await expectBoundedAfter(70);
+  it("plans 2,000 replacements with a bounded document, and never repeats a place or an id", () => {
+    let current = founded();
+    const names = new Set<string>();
+    for (let n = 1; n <= 2000; n++) {
+      const instead = current.members[0]!.index;
+      const comes = [{ address: at(`host${n}`), instead }];
+      current = planned(
+        current,
+        { comes, goes: [instead], mayReassign: true },
+        { id: `${n}`, since: 0 },
+      );
+      while (current.change !== undefined) current = nextStep(current);
+      names.add(current.members[0]!.place).add(current.members[0]!.id);
+    }
+    expect(names.size).toBe(4000);
+    expect(current.next).toBe(10);
+    expect(JSON.stringify(current).length).toBeLessThan(8000);
+  });
+
+  it("keeps the metadata and a counter bounded over 20 replacements", async () => {
+    await expectBoundedAfter(20);
   }, 120_000);
 });
