@@ -101,7 +101,7 @@ async function run(invocation: Invocation): Promise<number> {
       process.stdout.write(await group(invocation.options, note));
       return 0;
     case "member":
-      process.stdout.write(await member(invocation.options));
+      process.stdout.write(await member(invocation.options, note));
       return 0;
     case "recover":
       await recover(invocation.options, (text) => process.stdout.write(text));

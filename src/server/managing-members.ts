@@ -4,7 +4,8 @@ import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
-import { changeText } from "../ring/membership/edits.ts";
+import type { TopologyDocument } from "../ring/membership/document.ts";
+import { changeText, refused } from "../ring/membership/edits.ts";
 import type { TopologyKeeper } from "../ring/membership/keeper.ts";
 import type { AcceptedLosses } from "../ring/membership/messages.ts";
 import type { Arguments } from "../store/arguments.ts";
@@ -16,7 +17,7 @@ import type { ServingState } from "./serving-state.ts";
 /** The parts of the TopologyKeeper that the command uses. */
 export type ManagedMembers = Pick<
   TopologyKeeper,
-  "memberRequests" | "document" | "underWay" | "decisions" | "recovery"
+  "memberRequests" | "document" | "underWay" | "decisions" | "onChange" | "mayExit" | "recovery"
 >;
 
 interface MemberCall {
@@ -71,6 +72,9 @@ export function manageMembers(
     case "cancel":
       if (args.length !== 3) throw syntaxError();
       return replyWith(() => memberRequests[action]());
+    case "wait":
+      if (args.length !== 3) throw syntaxError();
+      return replyWith(() => endOfChange(keeper));
     default:
       if (action !== "status" || args.length !== 3) throw syntaxError();
       reply.bulk(statusOf(keeper));
@@ -99,6 +103,35 @@ function recover(args: Arguments, { recovery }: ManagedMembers): LaterReply {
       },
     errorReply,
   );
+}
+
+/**
+ * Resolves when the current change is complete, and rejects if it is cancelled. A leaving member
+ * replies as soon as the data has moved, because it then disconnects its clients.
+ */
+function endOfChange(keeper: ManagedMembers): Promise<string> {
+  const { change, members } = keeper.document;
+  if (change === undefined) return Promise.resolve("no change is under way");
+  const idsOf = (indexes: readonly number[]) =>
+    members.flatMap(({ index, id }) => (indexes.includes(index) ? id : []));
+  return new Promise((resolve, reject) => {
+    const check = (document: TopologyDocument) => {
+      const isOver = document.change?.id !== change.id;
+      if (!isOver && !keeper.mayExit) return;
+      unsubscribe();
+      const isMember = (id: string) => document.members.some((member) => member.id === id);
+      const isComplete = idsOf(change.comes).every(isMember) && !idsOf(change.goes).some(isMember);
+      if (isComplete || !isOver) resolve("the change is complete");
+      else
+        reject(
+          refused(
+            `the change was cancelled, and the members are as before: ${change.what}. See the logs of the members`,
+          ),
+        );
+    };
+    const unsubscribe = keeper.onChange(check);
+    check(keeper.document);
+  });
 }
 
 function statusOf({ document, underWay, decisions }: ManagedMembers): string {

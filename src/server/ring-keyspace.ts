@@ -80,7 +80,7 @@ export interface ClientsRing extends VotingRing, Pick<RingLinks, "tell"> {
   /** The tombstones of removed elements. */
   readonly tombstones?: TombstoneReport;
   /** Manages membership changes. */
-  readonly keeper?: ManagedMembers & { onChange(listener: () => void): unknown };
+  readonly keeper?: ManagedMembers;
 }
 
 /** The client state that affects commands on keys. */

@@ -6,18 +6,20 @@ import type { Flag } from "../../base/settings/flag.ts";
 import { LOSS_FLAGS, MEMBER_FLAGS, PLAN_FLAGS, STATS_FLAG } from "../arguments/flags.ts";
 import { type GivenFlags, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess } from "../connect/node-access.ts";
-import { askNode, replyText } from "../connect/node-session.ts";
+import { askNode, LoginRefusedError, NodeSession, replyText } from "../connect/node-session.ts";
 import { wrap } from "../output/wrap.ts";
 import { CannotManageError } from "../refusals.ts";
 
 export interface MemberOptions extends NodeAccess {
   /** Arguments of the RINGLET MEMBER command. */
   readonly words: readonly string[];
+  /** True if the command returns only when the change has ended. */
+  readonly waits?: boolean;
 }
 
 /** Reads the options of a valid subcommand, `action`. Throws UsageError. */
 export function readMember(action: string, given: GivenFlags): MemberOptions {
-  const [, member, by] = MEMBER_FLAGS;
+  const [, member, by, detach] = MEMBER_FLAGS;
   const who = given.last(member)?.value;
   const replacement = given.last(by)?.value;
   const isOnMember = ["leave", "remove", "replace"].includes(action);
@@ -37,7 +39,8 @@ export function readMember(action: string, given: GivenFlags): MemberOptions {
     );
   }
   const names = [who, replacement].flatMap((name) => name ?? []);
-  return asked(given, [action, ...names, ...lossesIn(given)]);
+  const waits = action === "leave" && given.last(detach) === undefined;
+  return { ...asked(given, [action, ...names, ...lossesIn(given)]), ...(waits && { waits }) };
 }
 
 /** Reads the options of `ringlet ring plan` and `ringlet ring commit`. Throws UsageError. */
@@ -94,8 +97,35 @@ const asked = (given: GivenFlags, words: readonly string[]): MemberOptions => ({
 /**
  * Runs the command and resolves to its output. Rejects with CannotManageError or CannotAskError.
  */
-export async function member(options: MemberOptions): Promise<string> {
-  const reply = await askNode(options, ["RINGLET", "MEMBER", ...options.words]);
+export async function member(
+  options: MemberOptions,
+  note: (text: string) => void,
+): Promise<string> {
+  const command = ["RINGLET", "MEMBER", ...options.words];
+  if (options.waits !== true) return outputOf(await askNode(options, command));
+  // Use one connection, because the members of a machine share their port.
+  const session = await NodeSession.open(options).catch((error: unknown) => {
+    if (!(error instanceof LoginRefusedError)) throw error;
+    throw new CannotManageError(error.reply.message, { cause: error.reply });
+  });
+  try {
+    const started = outputOf(await session.ask(command));
+    note(
+      "Waiting for the handover, which continues if you interrupt this command. ringlet member status shows its progress.",
+    );
+    const end = await session.ask(["RINGLET", "MEMBER", "WAIT"]);
+    const isOlder = end instanceof RingletError && end.message.includes("syntax error");
+    return started + outputOf(isOlder ? STILL_RUNNING : end);
+  } finally {
+    session.close();
+  }
+}
+
+const STILL_RUNNING =
+  "the node runs an older release, which cannot report the end of the change: do not stop the member before ringlet member status shows that no change is under way";
+
+/** Formats a reply. Throws CannotManageError for an error reply. */
+function outputOf(reply: unknown): string {
   if (reply instanceof RingletError) throw new CannotManageError(reply.message, { cause: reply });
   return wrapLines(replyText(reply));
 }

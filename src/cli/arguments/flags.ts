@@ -254,6 +254,14 @@ export const MEMBER_FLAGS = [
     default: "none",
     flagOnly: true,
   },
+  {
+    name: "detach",
+    value: "",
+    isSwitch: true,
+    description: "For leave: return when the handover has started, instead of when it has ended.",
+    default: "off",
+    flagOnly: true,
+  },
   ...LOSS_FLAGS,
   ...TLS_FLAGS,
 ] as const satisfies readonly Flag[];
