@@ -13,6 +13,7 @@ import type { Supervised } from "../../runtime/node/node-options.ts";
 import { unknownVariables } from "../arguments/environment.ts";
 import { cannotServe } from "./cannot-serve.ts";
 import { HangUp } from "./hang-up.ts";
+import { allowHeapGrowth } from "./heap-growth.ts";
 import { leaveFirst } from "./leave-first.ts";
 import { openLog } from "./log.ts";
 import { warnOfOpenListeners } from "./open-listeners.ts";
@@ -170,7 +171,7 @@ export async function start(
     ]),
   };
   try {
-    return await createNode(
+    const node = await createNode(
       {
         ...options.settings,
         ...options.listeners,
@@ -189,6 +190,8 @@ export async function start(
       supervised,
       true,
     );
+    if (node.served.node.ring !== undefined) allowHeapGrowth();
+    return node;
   } catch (error) {
     throw cannotServe(error);
   }
