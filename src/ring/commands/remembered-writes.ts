@@ -27,6 +27,8 @@ export class RememberedWrites {
   /** For each sender, the highest counter of a write that has been evicted. */
   readonly #forgotten = new Map<string, bigint>();
   #bytes = 0;
+  /** Yields the oldest results. A new iterator would first pass the slots of all evicted ones. */
+  #oldest: Iterator<[string, Remembered]> | undefined;
 
   /**
    * `most` returns the maximum number of cached writes. `maxBytes` limits the size of their
@@ -104,8 +106,9 @@ export class RememberedWrites {
 
   /** Evicts the oldest results until both limits are met. */
   #trim(): void {
-    for (const [id, { asker, counter, reply }] of this.#byId) {
-      if (this.#byId.size <= this.#most() && this.#bytes <= this.#maxBytes) return;
+    while (this.#byId.size > this.#most() || this.#bytes > this.#maxBytes) {
+      this.#oldest ??= this.#byId.entries();
+      const [id, { asker, counter, reply }]: [string, Remembered] = this.#oldest.next().value;
       this.#byId.delete(id);
       this.#bytes -= reply?.length ?? 0;
       if (counter > (this.#forgotten.get(asker) ?? -1n)) this.#forgotten.set(asker, counter);

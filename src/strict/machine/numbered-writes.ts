@@ -92,7 +92,8 @@ export class NumberedWrites {
   #use(name: string, series: Series): void {
     this.#series.delete(name);
     this.#series.set(name, series);
+    if (this.#series.size <= MAX_SERIES) return;
     const [oldest] = this.#series.keys();
-    if (this.#series.size > MAX_SERIES) this.#series.delete(oldest!);
+    this.#series.delete(oldest!);
   }
 }
