@@ -97,6 +97,10 @@ export class UserFastRules implements FastRules {
         at + 4,
       );
     }
+    for (const name of ["multi", "exec"]) {
+      const row = table.get(name);
+      if (row && selectors.some((one) => one.allows(row))) this.byName.set(name, UNLIMITED);
+    }
     this.bytes = bytes.slice(0, end);
   }
 }
@@ -122,6 +126,10 @@ function ruleOf(row: CommandRow, selector: Selector): FastRule | undefined {
   ].slice(0, MAX_PATTERNS);
   return { last: last < 0 ? Infinity : last, step, most: isPlain ? 3 : Infinity, patterns };
 }
+
+/** Returns true if a client with these rules may certainly run MULTI and EXEC. */
+export const allowsTransactions = (rules: FastRules | undefined): boolean =>
+  rules === undefined || (rules.byName.has("multi") && rules.byName.has("exec"));
 
 /** Returns true if a rule allows the key that is at `start` in `bytes`. */
 export function allowsKey(rule: FastRule, bytes: Uint8Array, start: number, length: number) {
