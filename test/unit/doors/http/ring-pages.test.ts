@@ -130,6 +130,15 @@ describe("/readyz of a node that reaches no quorum of any range", () => {
     expect(answer.status).toBe(status);
     expect(answer.body).toMatch(status === 200 ? /^ready$/m : /^cut off: /);
   });
+
+  it("is 200 if all databases are strict", async () => {
+    const ring = new RingViewUnderTest();
+    ring.isCutOff = true;
+    const { ask, settings } = door(ring);
+    settings.set("writeConsistency", "dc_quorum");
+    settings.impose("strictDatabases", "all");
+    expect((await ask("/readyz")).status).toBe(200);
+  });
 });
 
 describe("/ring", () => {
