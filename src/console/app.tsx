@@ -28,8 +28,10 @@ export function App() {
         </nav>
         {overview && (
           <p class="muted">
-            {self ? `${overview.ring?.cluster} · ${self.address}` : "standalone"} · v
-            {overview.info.ringlet_version}
+            {self
+              ? `${overview.ring?.cluster} · ${self.clientAddress ?? self.address}`
+              : "standalone"}{" "}
+            · v{overview.info.ringlet_version}
           </p>
         )}
       </header>

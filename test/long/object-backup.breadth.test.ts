@@ -28,7 +28,7 @@ it("a ring member imports, exports and reports its status", async (context) => {
   const backup = newFile();
   await snapshot("export", backup, url);
   expect(await contentsOfFile(backup)).toEqual(contents);
-  expect(await status([url])).toMatch(/^Healthy.*MEMBER/s);
+  await expect.poll(() => status([url])).toMatch(/^At risk: .* only one copy.*MEMBER/s);
 });
 
 it("https:// and wss:// verify the certificate of a proxy", async (context) => {

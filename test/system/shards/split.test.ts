@@ -74,9 +74,13 @@ it("a split gives a spare member half of the slots, with their keys and the shar
   ]);
 
   await atRest(old);
-  const status = await runRinglet(["status", "--node", `127.0.0.1:${added.port}`]);
-  expect(status.stdout).toMatch(/^At risk: both members are up, but shard 0 has only one voter/);
-  expect(status.stdout).toMatch(new RegExp(`\n1 +8192-16383 +127.0.0.1:${added.peerPort} +\\d+ `));
+  const status = async () =>
+    (await runRinglet(["status", "--node", `127.0.0.1:${added.port}`])).stdout;
+  // The health reports of the members travel by gossip.
+  await expect
+    .poll(status)
+    .toMatch(/^At risk: both members are up, but shard 0 has only one voter/);
+  expect(await status()).toMatch(new RegExp(`\n1 +8192-16383 +127.0.0.1:${added.peerPort} +\\d+ `));
 
   for (const member of cluster.members) await member.stop();
   await Promise.all(cluster.members.map((member) => member.start()));
