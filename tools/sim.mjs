@@ -70,6 +70,7 @@ const HELP = `npm run sim -- [options]
                     ${Object.keys(SCENARIOS).join(", ")}
   --pairs           race pairs of writes on a healthy ring, and compare with a standalone node
   --command NAME    like --pairs, but only with this command; can be repeated
+  --across          like --pairs, but with the two clients in different datacenters
   --linearizable    check the histories of a healthy ring. The seed selects 3 or 6 members and the level
   --ring-format N   hold the ring at an older format. With 3, --pairs and --linearizable must fail
   --trace FILE      write every event of the runs to FILE
@@ -95,6 +96,7 @@ const { values } = parseArgs({
     role: { type: "string", multiple: true },
     degraded: { type: "boolean", default: false },
     scenario: { type: "string", multiple: true },
+    across: { type: "boolean", default: false },
     pairs: { type: "boolean", default: false },
     command: { type: "string", multiple: true },
     linearizable: { type: "boolean", default: false },
@@ -121,7 +123,8 @@ for (const [flag, known] of Object.entries({ role: ROLES, scenario: SCENARIOS })
 }
 
 const expected = values.types ? TYPED_SITUATIONS : EXPECTED_SITUATIONS;
-const isRacing = values.pairs || values.linearizable || values.command !== undefined;
+const isRacing =
+  values.pairs || values.across || values.linearizable || values.command !== undefined;
 const isDegraded = values.degraded || values.scenario !== undefined;
 const ringFormat = values["ring-format"] && Number(values["ring-format"]);
 const kernels = [];
@@ -259,7 +262,7 @@ function race({ seed, record }) {
   const options = { seed, record, platform, settle, ringFormat, members: number % 2 ? 3 : 6 };
   if (!values.linearizable) {
     const only = values.command?.map((name) => name.toUpperCase());
-    return runPairs({ ...options, loadTypes, only });
+    return runPairs({ ...options, loadTypes, only, datacenters: values.across ? 2 : 1 });
   }
   const level = number % 4 < 2 ? "DC_QUORUM" : "DC_SAFE_QUORUM";
   return runHistories({ ...options, level, onlyWatch: number % 5 === 0 });
@@ -305,7 +308,7 @@ function printCommand(start) {
     (name) => values[name] !== undefined,
   );
   const others = options.map((name) => ` --${name} ${JSON.stringify(values[name])}`).join("");
-  const flags = ["changes", "short", "types", "degraded", "pairs", "linearizable"]
+  const flags = ["changes", "short", "types", "degraded", "pairs", "across", "linearizable"]
     .filter((name) => values[name])
     .map((name) => ` --${name}`);
   flags.push(...(values.role ?? []).map((role) => ` --role ${role}`));

@@ -4,8 +4,18 @@
 export let hasAllTypes: bool = false;
 /** From format 4 on, every write at a quorum level and every safe read runs at the executor. */
 export let ordersWrites: bool = false;
+/** From format 5 on, a change of an expiry never counts as a write to the value. */
+export let separatesExpiry: bool = false;
 
 export function setRingFormat(format: u32): void {
   hasAllTypes = format >= 2;
   ordersWrites = format >= 4;
+  separatesExpiry = format >= 5;
+}
+
+/** Overrides `separatesExpiry`, and returns its previous value. */
+export function overrideSeparatesExpiry(value: bool): bool {
+  const before = separatesExpiry;
+  separatesExpiry = value;
+  return before;
 }

@@ -18,7 +18,10 @@ export const RING_FORMAT = {
    * MDUMP, KEEPREF, DELREF and ACKED in XADD and XTRIM, and AGGREGATE COUNT for sorted sets.
    */
   orderedWrites: 4,
-  /** Members of a datacenter take turns to fetch missed writes from other datacenters. */
+  /**
+   * A change of expiry merges separately from the value, so it never undoes a deletion or a newer
+   * write. Members of a datacenter take turns to fetch missed writes from other datacenters.
+   */
   datacenters: 5,
 } as const;
 

@@ -10,6 +10,7 @@ import { sameBytes } from "../base/same-bytes.ts";
 import { decodeWrite, encodeWrite, FRAME, FRAME_FLAG, frameHead } from "../link/frame.ts";
 import { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
+import { TAG_BYTES } from "../store/kernel/kernel.ts";
 import { applyFrame } from "../store/replication/apply.ts";
 import { hasElements } from "../store/replication/element-frames.ts";
 import { elementFrame, recordStamp } from "../store/replication/record-frames.ts";
@@ -93,8 +94,17 @@ function plainFrames(store: EmbeddedStore, database: number, key: Uint8Array): U
   const content =
     entry === 0
       ? { flags: FRAME_FLAG.tombstone, expiry: 0n, value: NOTHING }
-      : { flags: 0, expiry: BigInt(table.expiry(entry)), value: table.value(entry) };
+      : { expiry: BigInt(table.expiry(entry)), ...withTag(table.value(entry), table.tag(entry)) };
   return [encodeWrite({ database, key, stamp: held.stamp, node: held.node, ...content })];
+}
+
+/** Returns the flags and the value of a string's frame. `tag` has its memcached flags. */
+function withTag(string: Uint8Array, tag: number): { flags: number; value: Uint8Array } {
+  if (tag === 0) return { flags: 0, value: string };
+  const value = new Uint8Array(string.length + TAG_BYTES);
+  value.set(string);
+  new DataView(value.buffer).setUint32(string.length, tag, true);
+  return { flags: FRAME_FLAG.tagged, value };
 }
 
 /** Wraps a sink that has no merge states, so that it accepts the snapshots of a ring. */

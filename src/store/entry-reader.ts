@@ -160,6 +160,7 @@ export class EntryReader {
    * Returns the 32-bit flags that a memcached client stored with a string, or 0 if there are none.
    */
   tag(entry: Entry): number {
+    if (this.isMerged(entry)) return this.store.kernel.counterTag(entry) >>> 0;
     if (!isTagged(this.store, entry)) return 0;
     return this.store.memory.data.getUint32(this.valuePointer(entry) + this.length(entry), true);
   }

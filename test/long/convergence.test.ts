@@ -4,7 +4,9 @@
  */
 import { describe, expect, test } from "vitest";
 import { fromLatin1 } from "../../src/base/latin1.ts";
+import { breadth } from "../breadth.ts";
 import type { Argument } from "../unit/store/harness.ts";
+import { MergeLaws } from "../unit/store/merge-laws.ts";
 import { RandomSource } from "../unit/store/random-source.ts";
 import { recordFrame } from "../unit/store/record-frame.ts";
 import { Replica } from "../unit/store/replica.ts";
@@ -155,6 +157,16 @@ describe("replicas that have received all effects", () => {
       cluster.deliverAll();
       cluster.expectEqual(seed);
     }
+  });
+
+  test("converge without repair if types, counters and expiries of keys and fields race", () => {
+    const laws = new MergeLaws();
+    for (let seed = 0; seed < breadth(2000, 50_000); seed++)
+      expect(laws.violation(seed)).toBeUndefined();
+  });
+
+  test("converge if a counter replaces a flushed hash whose expiry has changed", () => {
+    expect(new MergeLaws().violation(9615)).toBeUndefined();
   });
 
   test("converge after a full exchange if keys expire between the writes", () => {

@@ -50,6 +50,31 @@ describe("two racing writes at DC_QUORUM", () => {
     );
   });
 
+  describe("in two datacenters", () => {
+    it("give a serial order or follow the merge rules", async () => {
+      const some = [
+        "EXPIRE",
+        "PERSIST",
+        "GETEX",
+        "HEXPIRE",
+        "HPERSIST",
+        "HGETEX",
+        "MULTI",
+        "LMOVE",
+      ];
+      const report = await race({ seed: "1", datacenters: 2, only: breadth(some, names) });
+      expect(textsOf(report)).toBe("");
+      expect(report.sometimes.of("two writes were merged")).toBeGreaterThan(0);
+    });
+
+    it.each(["GETEX", "HGETEX"])("let %s undo a write in the format of 0.3.0", async (name) => {
+      const ringFormat = RING_FORMAT.orderedWrites;
+      await expectDetected("pairs", (seed) =>
+        race({ seed, datacenters: 2, ringFormat, only: [name] }),
+      );
+    });
+  });
+
   it.each(["key", ""])(
     "report a new command whose syntax %j gives no usable arguments",
     async (syntax) => {

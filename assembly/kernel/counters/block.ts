@@ -1,7 +1,8 @@
 // The block that makes a string, a hash field or a score a counter. It lies after the value that
 // clients see, so reads never look at it. Equal counters have equal blocks, byte for byte.
 //
-//   block    0 u8 form (amounts.ts) | HAS_HEADER   1 u16 number of shares   3 header, shares, sketches
+//   block    0 u8 form (amounts.ts) | flags   1 u16 number of shares   3 header, shares, sketches
+//            then, with HAS_UNSEEN: u16 Counter.unseen
 //   header   the first HEADER_BYTES of a Counter. It is omitted if it is all zeros.
 //   shares   ordered by the stamp and node with which they began
 //
@@ -17,7 +18,10 @@ import { DECIMAL, isAmount, SKETCH } from "./amounts";
 /** The kinds of base. Of two bases with the same stamp, the higher kind wins. */
 export const BASE_UNKNOWN: u8 = 0;
 export const BASE_NUMBER: u8 = 1;
-/** The base is not a number. It remains the value, as increments would have failed on it. */
+/**
+ * The base is not a number. It remains the value, as increments would have failed on it. A string with
+ * a tag has this kind too, and `baseHigh` is the tag.
+ */
 export const BASE_OTHER: u8 = 2;
 export const BASE_DELETED: u8 = 3;
 
@@ -36,6 +40,8 @@ export class Counter {
   expiryNode: u16;
   baseKind: u8;
 
+  /** In a hash field: the number of shares that began after the expiry's anchor, but before its stamp. */
+  unseen: u16;
   /** The newest stamp that the counter has seen, and its node. */
   stamp: u64;
   node: u32;
@@ -70,19 +76,46 @@ export const HEADER_BYTES: u32 = 45;
 export const SHARE_BYTES: u32 = 34;
 export const PREFIX_BYTES: u32 = 3;
 export const HAS_HEADER: u32 = 0x80;
+export const HAS_UNSEEN: u32 = 0x40;
+export const UNSEEN_BYTES: u32 = 2;
 
 /** Returns the form of a block, or 0 if there is no block or it has been cleared. */
 export function formOf(block: u32, length: u32): u32 {
-  return length == 0 ? 0 : <u32>load<u8>(block) & ~HAS_HEADER;
+  return length == 0 ? 0 : <u32>load<u8>(block) & ~(HAS_HEADER | HAS_UNSEEN);
+}
+
+const OMITTED_HEADER: usize = memory.data(HEADER_BYTES, 8);
+
+/** Returns the header of a block. Only the fields within HEADER_BYTES are valid. */
+export function headerOf(block: u32): Counter {
+  return changetype<Counter>(load<u8>(block) & HAS_HEADER ? block + PREFIX_BYTES : <u32>OMITTED_HEADER);
+}
+
+export function shareCount(block: u32): u32 {
+  return load<u16>(block, 1);
+}
+
+export function sharesOf(block: u32): u32 {
+  return block + PREFIX_BYTES + (load<u8>(block) & HAS_HEADER ? HEADER_BYTES : 0);
+}
+
+/**
+ * Marks a base as unknown if only the value could restore it, because the value has expired. Without
+ * shares, that includes numbers, whose amount does not distinguish "007" from "7".
+ */
+export function forgetBase(counter: Counter, shares: u32): void {
+  if (counter.baseKind != BASE_OTHER && (counter.baseKind != BASE_NUMBER || shares != 0)) return;
+  counter.baseKind = BASE_UNKNOWN;
+  counter.baseHigh = counter.baseLow = 0;
 }
 
 /** Reads the header and the location of the shares into a counter whose fields are zero. */
 export function unpack(counter: Counter, block: u32): void {
-  const header: u32 = load<u8>(block) & HAS_HEADER ? HEADER_BYTES : 0;
-  if (header != 0) memory.copy(changetype<u32>(counter), block + PREFIX_BYTES, HEADER_BYTES);
-  counter.count = load<u16>(block, 1);
-  counter.shares = block + PREFIX_BYTES + header;
+  if (load<u8>(block) & HAS_HEADER) memory.copy(changetype<u32>(counter), block + PREFIX_BYTES, HEADER_BYTES);
+  counter.count = shareCount(block);
+  counter.shares = sharesOf(block);
   counter.laterSketches = counter.shares + counter.count * SHARE_BYTES;
+  if (load<u8>(block) & HAS_UNSEEN) counter.unseen = load<u16>(counter.laterSketches);
 }
 
 /**
@@ -97,6 +130,7 @@ export function isValidBlock(block: u32, length: u32, valueLength: u32, stamp: u
   const hasHeader = (load<u8>(block) & HAS_HEADER) != 0;
   const first = PREFIX_BYTES + (hasHeader ? HEADER_BYTES : 0);
   let bytes = <u64>(first + count * SHARE_BYTES);
+  if (load<u8>(block) & HAS_UNSEEN) bytes += UNSEEN_BYTES;
   if (bytes > length) return false;
   if (hasHeader) {
     if (max(max(header.baseStamp, header.cutoff), header.expiryStamp) > stamp || header.baseKind > BASE_DELETED) return false;

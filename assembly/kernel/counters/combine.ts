@@ -1,7 +1,7 @@
 // Merges and increments counters, wherever they are stored. Callers load two versions into `held` and
 // `other`, and store `result`.
 //
-// - The newest base wins, and so does the newest expiry.
+// - The newest base wins, and so does the newest expiry. For the expiry of a field, see anchors.ts.
 // - Of two versions of a share, the later one wins. Versions of a sketch are united.
 // - A share is dropped if it began before the base, the cutoff or the floor.
 // - The value is the base plus all shares. It depends on nothing else, so replicas agree on it. An
@@ -11,7 +11,9 @@ import { nodeIndex } from "../clock";
 import { bufferClear, bufferInit, bufferTake } from "../memory/buffer";
 import { copyCalled, sameBytes } from "../memory/bytes";
 import { isNewer } from "../ring/links/frames";
+import { separatesExpiry } from "../ring-format";
 import { addAmount, AMOUNT_BYTES, isAmount, MAX_TEXT_BYTES, readAmount, SKETCH, writeAmount } from "./amounts";
+import { readAnchor, setAnchor } from "./anchors";
 import {
   BASE_DELETED,
   BASE_NUMBER,
@@ -19,12 +21,15 @@ import {
   BASE_UNKNOWN,
   Counter,
   HAS_HEADER,
+  HAS_UNSEEN,
   HEADER_BYTES,
   PREFIX_BYTES,
   Share,
   SHARE_BYTES,
   unpack,
+  UNSEEN_BYTES,
 } from "./block";
+import { LastWrite, STORED } from "./last-write";
 import { DENSE_BYTES, NO_SKETCH, NONE_RAISED, raiseRegisters, REGISTERS, writeDense } from "./sketches";
 
 /** A slot has space for a Counter, and for one share in addition to those in its block. */
@@ -51,6 +56,12 @@ const work: u32 = <u32>memory.data(12, 4);
 let form: u32 = 0;
 let floor: u64 = 0;
 let floorNode: u32 = 0;
+/** True for the elements of a collection, from ring format 5 on. */
+let isAnchored: bool = false;
+
+const heldAnchor = changetype<LastWrite>(memory.data(offsetof<LastWrite>(), 8));
+const otherAnchor = changetype<LastWrite>(memory.data(offsetof<LastWrite>(), 8));
+const newestKept = changetype<LastWrite>(memory.data(offsetof<LastWrite>(), 8));
 
 /** While sketches are merged: the registers, and the address for the next new sketch. */
 let registers: u32 = 0;
@@ -61,8 +72,9 @@ export function combineInit(): void {
 }
 
 /** Starts a merge or an increment. A write with the floor's own stamp and node survives. */
-export function beginCounter(ofForm: u32, floorStamp: u64, node: u32): void {
+export function beginCounter(ofForm: u32, floorStamp: u64, node: u32, isElement: bool): void {
   form = ofForm;
+  isAnchored = isElement && separatesExpiry;
   floor = floorStamp;
   floorNode = node;
   loadDeleted(held, 0, 0, 0);
@@ -133,7 +145,7 @@ function restart(counter: Counter, cutoff: u64): void {
   counter.baseHigh = counter.baseLow = counter.expiry = 0;
   counter.baseKind = form == SKETCH ? BASE_UNKNOWN : BASE_DELETED;
   counter.cutoff = counter.expiryStamp = cutoff;
-  counter.count = counter.expiryNode = 0;
+  counter.count = counter.expiryNode = counter.unseen = 0;
 }
 
 /**
@@ -157,6 +169,7 @@ export function expireCounter(expiry: u64, stamp: u64): bool {
   held.stamp = held.expiryStamp = stamp;
   held.node = held.expiryNode = <u16>nodeIndex;
   held.expiry = expiry;
+  held.unseen = 0;
   return combine();
 }
 
@@ -200,10 +213,26 @@ function sketchBytes(counter: Counter): u32 {
   return bytes;
 }
 
+/**
+ * Removes a deletion that only repeats the floor. A collection stores the floor of its database as its
+ * own, and passes it on to the string that replaces it.
+ */
+function dropRepeatedFloor(counter: Counter): void {
+  if (counter.baseStamp != floor || <u32>counter.baseNode != floorNode || hasBase(counter)) return;
+  if (form == SKETCH && counter.count != 0 && changetype<Share>(counter.shares).began == floor) return;
+  if (counter.expiryStamp == floor && <u32>counter.expiryNode == floorNode) counter.expiry = counter.expiryStamp = counter.expiryNode = 0;
+  counter.baseStamp = counter.baseNode = 0;
+  counter.baseKind = BASE_UNKNOWN;
+}
+
 function combine(): bool {
+  if (separatesExpiry && !isAnchored) {
+    dropRepeatedFloor(held);
+    dropRepeatedFloor(other);
+  }
   const most = held.count + other.count;
   const denseBytes = form == SKETCH ? 2 * most * DENSE_BYTES + 1 : 0;
-  let blockBytes = PREFIX_BYTES + HEADER_BYTES + most * SHARE_BYTES;
+  let blockBytes = PREFIX_BYTES + HEADER_BYTES + most * SHARE_BYTES + UNSEEN_BYTES;
   if (form == SKETCH) blockBytes += sketchBytes(held) + sketchBytes(other) + denseBytes;
   bufferClear(work);
   resultBlock = bufferTake(work, blockBytes + (form == SKETCH ? REGISTERS + denseBytes : held.length + other.length));
@@ -222,8 +251,47 @@ function combine(): bool {
   else if (form == SKETCH) end = packSketches(first, end);
   else if (result.baseKind != BASE_OTHER && (result.count != 0 || !keepsText)) sumShares(first, end);
   else keepBase(resultBlock + blockBytes);
+  if (isAnchored) end = completeElement(first, end);
   resultBlockLength = end - resultBlock;
   return true;
+}
+
+/**
+ * Gives the result its anchor, and the newest stamp of what it has kept, so that a dropped share or
+ * expiry leaves no trace. Takes the range of the shares, and returns the end of the block.
+ */
+function completeElement(first: u32, end: u32): u32 {
+  newestKept.readPlain(result.baseStamp, result.baseNode);
+  newestKept.note(result.expiryStamp, result.expiryNode, STORED);
+  for (let at = first; at < end; at += SHARE_BYTES) newestKept.note(changetype<Share>(at).last, changetype<Share>(at).node, STORED);
+  if (newestKept.stamp != 0) {
+    result.stamp = newestKept.stamp;
+    result.node = newestKept.node;
+  }
+  result.shares = first;
+  setAnchor(result, newerAnchor());
+  if (result.unseen == 0) return end;
+  store<u8>(resultBlock, load<u8>(resultBlock) | <u8>HAS_UNSEEN);
+  store<u16>(end, result.unseen);
+  return end + UNSEEN_BYTES;
+}
+
+function newerAnchor(): LastWrite {
+  return heldAnchor.precedes(otherAnchor) ? otherAnchor : heldAnchor;
+}
+
+/** Returns the counter whose expiry wins. This reads the anchors. */
+function withWinningExpiry(): Counter {
+  if (isAnchored) {
+    readAnchor(heldAnchor, held);
+    readAnchor(otherAnchor, other);
+    if (heldAnchor.precedes(otherAnchor)) return other;
+    if (otherAnchor.precedes(heldAnchor)) return held;
+  }
+  // An expiry that has passed through another type may have been postponed or cleared there.
+  const isSame = other.expiryStamp == held.expiryStamp && other.expiryNode == held.expiryNode;
+  if (isSame && separatesExpiry) return other.expiry - 1 > held.expiry - 1 ? other : held;
+  return isNewer(other.expiryStamp, other.expiryNode, held.expiryStamp, held.expiryNode) ? other : held;
 }
 
 /** Merges everything but the shares. Returns true if the result's value is the base as it was set. */
@@ -238,9 +306,9 @@ function combineHeaders(): bool {
   const cutoff = max(held.cutoff, other.cutoff);
   result.cutoff = cutoff > max(floor, result.baseStamp) ? cutoff : 0;
 
-  const expiring = isNewer(other.expiryStamp, other.expiryNode, held.expiryStamp, held.expiryNode) ? other : held;
+  const expiring = withWinningExpiry();
   if (expiring == other) oldestNews = min(oldestNews, other.expiryStamp);
-  const isDeleted = isBelowFloor(expiring.expiryStamp, expiring.expiryNode);
+  const isDeleted = isAnchored ? isBelowFloor(newerAnchor().stamp, newerAnchor().node) : isBelowFloor(expiring.expiryStamp, expiring.expiryNode);
   result.expiry = isDeleted ? 0 : expiring.expiry;
   result.expiryStamp = isDeleted ? 0 : expiring.expiryStamp;
   result.expiryNode = isDeleted ? 0 : expiring.expiryNode;

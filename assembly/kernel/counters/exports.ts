@@ -2,3 +2,4 @@
 
 export { writeCounterField } from "../types/counter-elements";
 export { writeCounterString, writesShares } from "../table/counter-strings";
+export { counterTag } from "./record";

@@ -11,6 +11,7 @@ import { copyCalled } from "../memory/bytes";
 import { FLAG_OBJECT, isMerged, recordFlags } from "../records/record";
 import { stateOf } from "../records/state";
 import { FRAME_OBJECT, frameFlags, frameValue, frameValueLength } from "../ring/links/frames";
+import { BASE_OTHER, headerOf } from "./block";
 
 export const COUNTER: u32 = 6;
 export const COUNTER_TAIL_BYTES: u32 = 12;
@@ -35,6 +36,13 @@ export function recordBlock(record: u32): u32 {
 
 export function recordBlockLength(record: u32): u32 {
   return load<u32>(stateOf(record), 8);
+}
+
+/** Returns the tag (FLAG_TAGGED) of the string from which a counter was made. Returns 0 for other records. */
+export function counterTag(record: u32): u32 {
+  if (!isCounterRecord(record)) return 0;
+  const header = headerOf(recordBlock(record));
+  return header.baseKind == BASE_OTHER ? <u32>header.baseHigh : 0;
 }
 
 /** Writes the value of a counter's frame. `hasValue` may also be true if the counter has expired. */

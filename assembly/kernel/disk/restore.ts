@@ -35,6 +35,7 @@ import {
   KEY_HEADER_BYTES,
 } from "../ring/links/frames";
 import { keyHash } from "../records/key-hash";
+import { overrideSeparatesExpiry } from "../ring-format";
 import { slotRecord, tableEntries, tableFind, tableHome } from "../table/table";
 import { AUX_EVICTED, AUX_FORGOTTEN, AUX_GONE } from "./changes";
 import { AUX_WHOLE } from "./elements";
@@ -145,7 +146,10 @@ function restoreWrite(frame: u32): u32 {
     return RESTORE_DONE;
   }
   const value = frameValue(frame);
+  // The ring's format is not known yet. States from older formats give the same result under either rule.
+  const before = overrideSeparatesExpiry(true);
   const applied = entryApply(database, hash, key, keyLength, value, frameValueLength(frame), frameStamp(frame), frameExpiryAndNode(frame), flags);
+  overrideSeparatesExpiry(before);
   if (applied == APPLY_OBJECT) return RESTORE_HOST;
   return applied == APPLY_NO_MEMORY ? RESTORE_NO_MEMORY : RESTORE_DONE;
 }

@@ -1,6 +1,7 @@
 // Merges hash fields and scores that are counters (types/counter-elements.ts).
 
-import { Counter } from "../counters/block";
+import { expiredUpTo } from "../clock";
+import { Counter, forgetBase, headerOf } from "../counters/block";
 import {
   hasValue,
   held,
@@ -13,6 +14,7 @@ import {
 } from "../counters/combine";
 import { sameBytes } from "../memory/bytes";
 import { MERGE_CHANGED, MERGE_EQUAL, MERGE_NO_MEMORY } from "../records/merge-results";
+import { separatesExpiry } from "../ring-format";
 import { beginElement, loadElement } from "../types/counter-elements";
 import { takeLiveItem, takeRemovedItem } from "./by-name";
 import {
@@ -48,6 +50,12 @@ export function mergeCounterItem(isLive: bool, isRemoved: bool): i32 {
   else if (isRemoved) takeRemovedItem();
   if (isLive || isRemoved) loadItem(held);
   if (!mergeCounters()) return MERGE_NO_MEMORY;
+  // A repeated frame must not restore a field that has expired here, or it would expire twice.
+  if (separatesExpiry && isRemoved && result.count == 0 && result.expiry == held.expiry && result.expiry - 1 < expiredUpTo) {
+    forgetBase(result, 0);
+    forgetBase(headerOf(resultBlock), 0);
+    result.length = 0;
+  }
   const isSameBlock = itemExtraLength == resultBlockLength && sameBytes(itemExtra, resultBlock, resultBlockLength);
   const isKnown = isSameBlock && result.stamp == held.stamp && result.node == held.node;
   setItem(result.stamp, result.node, hasValue(result), name, length, result.expiry);

@@ -2,15 +2,15 @@
 //
 // A plain write that is newer than everything in a counter replaces it like any other record. An
 // older string becomes the counter's base. An older tombstone, collection or counter of the other
-// form counts as a deletion at its newest stamp.
+// form counts as a deletion at its last write. A later change of its expiry applies to the result.
 
 import { noteChange } from "../clock";
+import { DECIMAL } from "../counters/amounts";
 import { Counter, formOf } from "../counters/block";
 import {
   hasValue,
   held,
   loadDeleted,
-  loadValue,
   mergeCounters,
   oldestNews,
   other,
@@ -18,15 +18,18 @@ import {
   resultBlock,
   resultBlockLength,
 } from "../counters/combine";
+import { LastWrite } from "../counters/last-write";
 import {
   COUNTER_STATE_BYTES,
   counterBlock,
   counterLength,
   counterValue,
   isCounterFrame,
+  isCounterRecord,
   putCounterState,
+  recordBlock,
 } from "../counters/record";
-import { MERGE_CHANGED, MERGE_NO_MEMORY } from "../records/merge-results";
+import { MERGE_CHANGED, MERGE_EQUAL, MERGE_NO_MEMORY } from "../records/merge-results";
 import {
   recordDatabase,
   recordHash,
@@ -44,13 +47,15 @@ import {
   frameExpiryAndNode,
   frameFlags,
   frameKeyLength,
+  frameNode,
   frameStamp,
   frameValue,
   frameValueLength,
   isNewer,
   KEY_HEADER_BYTES,
 } from "../ring/links/frames";
-import { beginString, formOfRecord, loadCounter, loadRecord, storeResult } from "../table/counter-strings";
+import { separatesExpiry } from "../ring-format";
+import { beginString, formOfRecord, loadCounter, loadLaterChanges, loadRecord, loadString, storeResult } from "../table/counter-strings";
 import { noteDeath, noteMerged } from "../table/graves";
 import { slotRecord, tableFind } from "../table/table";
 
@@ -58,7 +63,24 @@ import { slotRecord, tableFind } from "../table/table";
 function loadWrite(counter: Counter, value: u32, length: u32, stamp: u64, expiryAndNode: u64, flags: u32): void {
   loadDeleted(counter, stamp, <u32>expiryAndNode & 0xffff, expiryAndNode >> 16);
   if (flags & FRAME_OBJECT) loadCounter(counter, counterValue(value), counterLength(value), counterBlock(value));
-  else if (!(flags & FRAME_TOMBSTONE)) loadValue(counter, value, length - (flags & FRAME_TAGGED ? TAG_BYTES : 0));
+  else if (!(flags & FRAME_TOMBSTONE)) loadString(counter, value, length - (flags & FRAME_TAGGED ? TAG_BYTES : 0), (flags & FRAME_TAGGED) != 0);
+}
+
+const ofFirst = changetype<LastWrite>(memory.data(offsetof<LastWrite>(), 8));
+const ofSecond = changetype<LastWrite>(memory.data(offsetof<LastWrite>(), 8));
+
+/** Returns the form in which two strings merge, given the newest stamp of each, and its block or 0. */
+function commonForm(first: u32, firstStamp: u64, firstNode: u32, second: u32, secondStamp: u64, secondNode: u32): u32 {
+  if (!separatesExpiry) {
+    return formOf(first == 0 || (second != 0 && isNewer(secondStamp, secondNode, firstStamp, firstNode)) ? second : first, 1);
+  }
+  if (first == 0) ofFirst.readPlain(firstStamp, firstNode);
+  else ofFirst.readCounter(first, firstStamp, firstNode, 0);
+  if (second == 0) ofSecond.readPlain(secondStamp, secondNode);
+  else ofSecond.readCounter(second, secondStamp, secondNode, 0);
+  // The last write decides. A value without increments would fit either form.
+  if (ofFirst.incrementStamp != 0 && !ofFirst.precedes(ofSecond)) return formOf(first, 1);
+  return ofSecond.incrementStamp != 0 && !ofSecond.precedes(ofFirst) ? formOf(second, 1) : DECIMAL;
 }
 
 /**
@@ -78,16 +100,35 @@ export function mergeCounterString(
 ): i32 {
   const slot = tableFind(database, hash, key, keyLength);
   const record = slot == 0 ? 0 : slotRecord(slot);
-  const isNewest = record == 0 || isNewer(stamp, <u32>expiryAndNode & 0xffff, recordStamp(record), recordNode(record));
-  beginString(database, isNewest ? formOf(counterBlock(value), 1) : formOfRecord(record));
+  const heldBlock = record != 0 && isCounterRecord(record) ? recordBlock(record) : 0;
+  const heldStamp = record == 0 ? <u64>0 : recordStamp(record);
+  const heldNode = record == 0 ? 0 : recordNode(record);
+  const block = flags & FRAME_OBJECT ? counterBlock(value) : 0;
+  beginString(database, commonForm(heldBlock, heldStamp, heldNode, block, stamp, <u32>expiryAndNode & 0xffff));
   if (record != 0) loadRecord(record);
   loadWrite(other, value, length, stamp, expiryAndNode, flags);
+  return storeMerged(database, slot, hash, key, keyLength);
+}
+
+/** Merges `held` and `other`, and stores the result. */
+function storeMerged(database: u32, slot: u32, hash: u32, key: u32, keyLength: u32): i32 {
   const outcome = mergeCounters() ? storeResult(database, slot, hash, key, keyLength) : MERGE_NO_MEMORY;
   if (outcome != MERGE_CHANGED) return outcome;
   noteChange();
   noteMerged(key, keyLength, oldestNews);
-  if (!hasValue(result)) noteDeath(key, keyLength, stamp);
+  if (!hasValue(result)) noteDeath(key, keyLength, other.stamp);
   return outcome;
+}
+
+/** Merges the last write of a collection that a string has replaced, as a deletion, and its later expiry. */
+export function mergeReplacedIntoString(database: u32, slot: u32, key: u32, keyLength: u32, last: LastWrite): i32 {
+  const record = slotRecord(slot);
+  beginString(database, isCounterRecord(record) ? formOfRecord(record) : DECIMAL);
+  loadRecord(record);
+  loadDeleted(other, last.stamp, last.node, 0);
+  loadLaterChanges(other, last);
+  if (!isCounterRecord(record) && !isNewer(other.stamp, other.node, held.stamp, held.node)) return MERGE_EQUAL;
+  return storeMerged(database, slot, recordHash(record), key, keyLength);
 }
 
 /** Merges an older deletion into a counter, and drops what the floor of its database covers. */
@@ -106,7 +147,9 @@ function loadFrame(counter: Counter, frame: u32): void {
  * result. Returns the length of the frame that putMergedFrame() writes, or 0 if there is no memory.
  */
 export function mergeCounterFrames(newer: u32, older: u32): u32 {
-  beginString(frameDatabase(newer), formOf(counterBlock(frameValue(newer)), 1));
+  const block = counterBlock(frameValue(newer));
+  const olderBlock = isCounterFrame(older) ? counterBlock(frameValue(older)) : 0;
+  beginString(frameDatabase(newer), commonForm(block, frameStamp(newer), frameNode(newer), olderBlock, frameStamp(older), frameNode(older)));
   loadFrame(held, newer);
   loadFrame(other, older);
   return mergeCounters() ? KEY_HEADER_BYTES + frameKeyLength(newer) + COUNTER_STATE_BYTES + result.length + resultBlockLength : 0;

@@ -4,8 +4,8 @@
 // - For each element, the write or removal with the newest stamp wins.
 // - Everything older than the floor is deleted. The higher floor wins.
 // - The newest expiry wins. When it passes, it deletes the elements that are older than its time.
-// - If a key was written with two types, the type with the newest write wins, and the newest stamp
-//   of the other type becomes the floor.
+// - If a key was written with two types, the type with the newest write wins, and the newest write
+//   of the other type becomes the floor. A change of an expiry is not such a write (last-write.ts).
 // - Counters merge by their shares (counters/combine.ts).
 
 import { noteChange } from "../clock";
@@ -24,8 +24,10 @@ import {
 import { HASH, LIST, SORTED_SET, STREAM } from "../collections/kinds";
 import { addRemoved, clearRemoved, dropRemoved, findRemoved, openRemoved, removedCount } from "../collections/removed";
 import { kindOf, sizeAt } from "../collections/shape";
+import { headerOf, shareCount } from "../counters/block";
 import { hasLostNewest, oldestNews, result } from "../counters/combine";
-import { COUNTER, COUNTER_STATE_BYTES, isCounterRecord } from "../counters/record";
+import { LastWrite } from "../counters/last-write";
+import { COUNTER, COUNTER_STATE_BYTES, counterBlock, isCounterRecord } from "../counters/record";
 import { changesOn } from "../disk/changes";
 import { mergeAs, mergeName, mergeNameLength, setMerging } from "../disk/tracking";
 import { floorNode, floorStamp } from "../records/floors";
@@ -60,6 +62,7 @@ import {
   stateSetPassed,
 } from "../records/state";
 import { FRAME_OBJECT, isNewer } from "../ring/links/frames";
+import { separatesExpiry } from "../ring-format";
 import { isSettled, noteDeath, noteMerged, refusedBy } from "../table/graves";
 import { makeRoom, makeRoomInPlace } from "../table/room";
 import { completeWrite, raiseToDatabaseFloor, stateChanged, stateEmpty } from "../table/states";
@@ -71,9 +74,10 @@ import { ensureFacts } from "../types/streams";
 import { walkFrom, walkOn } from "../types/walk";
 import { findByName, openByAddress, putItem, removeFound } from "./by-name";
 import { mergeCounterItem } from "./counter-elements";
-import { mergeCounterDeletion, mergeCounterString } from "./counter-strings";
+import { mergeCounterDeletion, mergeCounterString, mergeReplacedIntoString } from "./counter-strings";
 import { flushJournal } from "./effects";
 import { encodedClear, encodedLength, encodedStart, encodedTake, encodedTruncate } from "./frame-writer";
+import { lastWriteOfElement, lastWriteOfFrame, lastWriteOfItem, lastWriteOfRecord } from "./last-write";
 import { noteRevived } from "./revived";
 import {
   COUNT_AT,
@@ -138,12 +142,89 @@ export function mergeState(
   const grave = refusedBy(key, keyLength, stamp);
   if (held == 0 && grave != 0) return lose(grave, 0);
   const areCounters = frameKind == COUNTER && held != 0 && isCounterRecord(held);
-  if (held != 0 && !isSameKind && !areCounters && !isNewer(stamp, node, recordStamp(held), recordNode(held))) {
+  const isOtherType = held != 0 && !isSameKind && !areCounters;
+  if (isOtherType && isContested(held, frameKind, stamp, node)) {
+    const ours = lastWriteOfRecord(held);
+    const theirs = lastWriteOfFrame(value, length, stamp, node, expiryAndNode >> 16);
+    // The last writes are equal if both sides know only of the same deletion. Any fixed rule will do.
+    const isTie = isMerged(held) && !ours.precedes(theirs) && !theirs.precedes(ours);
+    if (isTie ? frameKind < (isCounterRecord(held) ? COUNTER : kindOf(held)) : ours.precedes(theirs)) {
+      beginReplacing(held, ours);
+      return endReplacing(database, hash, key, keyLength, ours, mergeFrame(database, hash, key, keyLength, value, length, stamp, expiryAndNode, held, false, grave != 0));
+    }
+    const isOlder = isNewer(ours.newestStamp, ours.newestNode, stamp, node);
+    const outcome = mergeReplaced(database, slot, key, keyLength, theirs);
+    if (outcome == MERGE_NO_MEMORY) return outcome;
+    return isOlder ? lose(ours.newestStamp, ours.newestNode) : theirs.incrementStamp == stamp ? lose(stamp, node) : outcome;
+  }
+  if (isOtherType && !isNewer(stamp, node, recordStamp(held), recordNode(held))) {
     if (stamp == recordStamp(held) && node == recordNode(held)) return MERGE_EQUAL;
     lose(recordStamp(held), recordNode(held));
-    if (isMerged(held)) mergeFloor(database, held, stamp, node);
+    if (!isMerged(held)) return MERGE_STALE;
+    const last = lastWriteOfFrame(value, length, stamp, node, 0);
+    mergeFloor(database, held, separatesExpiry ? last.stamp : stamp, separatesExpiry ? last.node : node);
     return MERGE_STALE;
   }
+  return mergeFrame(database, hash, key, keyLength, value, length, stamp, expiryAndNode, held, isSameKind, grave != 0);
+}
+
+/**
+ * Returns true if the newest stamps cannot decide between a record and a frame of another type,
+ * because either may be the stamp of an expiry. A plain string counts as a frame of the kind COUNTER.
+ */
+export function isContested(held: u32, frameKind: u32, stamp: u64, node: u32): bool {
+  // Below the horizon, the tombstones that would show later writes may have been freed.
+  if (!separatesExpiry || isSettled(recordKey(held), recordKeyLength(held), stamp)) return false;
+  if (recordFlags(held) & FLAG_OBJECT) return !isBelowFloor(stateOf(held), stamp, node);
+  return frameKind != COUNTER && (isMerged(held) || !(recordFlags(held) & FLAG_TOMBSTONE));
+}
+
+/** Gives a record the stamp of its last write, so that the type that replaces it deletes nothing later. */
+export function beginReplacing(held: u32, last: LastWrite): void {
+  recordSetStamp(held, last.stamp, last.node);
+}
+
+/** Passes on what followed the last write to the replaced record. Takes and returns a MERGE_ result. */
+export function endReplacing(database: u32, hash: u32, key: u32, keyLength: u32, last: LastWrite, outcome: i32): i32 {
+  const slot = tableFind(database, hash, key, keyLength);
+  if (slot == 0) return outcome;
+  const held = slotRecord(slot);
+  if (outcome == MERGE_NO_MEMORY) {
+    if (recordStamp(held) == last.stamp && recordNode(held) == last.node) recordSetStamp(held, last.newestStamp, last.newestNode);
+    return outcome;
+  }
+  if (last.newestStamp == last.stamp && last.newestNode == last.node) return outcome;
+  return mergeReplaced(database, slot, key, keyLength, last) == MERGE_NO_MEMORY ? MERGE_NO_MEMORY : outcome;
+}
+
+/** Merges what remains of the type that has lost: its last write as a deletion, a later expiry, and its newest stamp. */
+function mergeReplaced(database: u32, slot: u32, key: u32, keyLength: u32, last: LastWrite): i32 {
+  const held = slotRecord(slot);
+  if (!(recordFlags(held) & FLAG_OBJECT)) return mergeReplacedIntoString(database, slot, key, keyLength, last);
+  beginMerge(held);
+  openRecord(held, database, recordHash(held), key, keyLength);
+  raiseFloor(database, last.stamp, last.node, true);
+  if (last.hasLaterExpiry()) mergeExpiry(database, last.expiry, last.expiryStamp, last.expiryNode, last.newestStamp, last.newestNode);
+  else mergeExpiry(database, 0, 0, 0, last.newestStamp, last.newestNode);
+  return endMerge(database) ? MERGE_CHANGED : MERGE_EQUAL;
+}
+
+/** Merges a frame into `held`, or replaces `held` if it has another type. For `isBuried`, see mergeItem(). */
+function mergeFrame(
+  database: u32,
+  hash: u32,
+  key: u32,
+  keyLength: u32,
+  value: u32,
+  length: u32,
+  stamp: u64,
+  expiryAndNode: u64,
+  held: u32,
+  isSameKind: bool,
+  isBuried: bool,
+): i32 {
+  const node = <u32>expiryAndNode & 0xffff;
+  const frameKind = <u32>load<u8>(value);
   if (frameKind == COUNTER) {
     const outcome = mergeCounterString(database, hash, key, keyLength, value, length, stamp, expiryAndNode, FRAME_OBJECT);
     return outcome != MERGE_NO_MEMORY && hasLostNewest ? lose(result.stamp, result.node) : outcome;
@@ -161,7 +242,7 @@ export function mergeState(
   for (let at = value + STATE_HEADER_BYTES; at < end && hasMemory; ) {
     at = readItem(at, end);
     const isNewest = itemStamp == stamp && itemNode == node;
-    const outcome = mergeItem(key, keyLength, grave != 0);
+    const outcome = mergeItem(key, keyLength, isBuried);
     hasMemory = outcome != MERGE_NO_MEMORY;
     if (outcome == MERGE_STALE && isNewest) isStale = true;
   }
@@ -223,6 +304,13 @@ function mergeHeader(database: u32, value: u32, stamp: u64, node: u32, expiry: u
   const expiryStamp = load<u64>(value, EXPIRY_STAMP_AT);
   const expiryNode = <u32>load<u16>(value, EXPIRY_NODE_AT);
   const isOvertaken = isNewer(stateExpiryStamp(state), stateExpiryNode(state), expiryStamp, expiryNode);
+  mergeExpiry(database, expiry, expiryStamp, expiryNode, stamp, node);
+  return !isBelowFloor(stateOf(record), stamp, node) && !(isOvertaken && expiryStamp == stamp && expiryNode == node);
+}
+
+/** Merges an expiry, and the newest stamp of the state that it comes from, into the open collection. */
+function mergeExpiry(database: u32, expiry: u64, expiryStamp: u64, expiryNode: u32, stamp: u64, node: u32): void {
+  const state = stateOf(record);
   const isNews = isNewer(expiryStamp, expiryNode, stateExpiryStamp(state), stateExpiryNode(state));
   if (isNews && !isBelowFloor(state, expiryStamp, expiryNode)) {
     stateSetExpiry(state, expiry, expiryStamp, expiryNode);
@@ -236,7 +324,6 @@ function mergeHeader(database: u32, value: u32, stamp: u64, node: u32, expiry: u
     stateSetPassed(state);
     dropOlder(database, stateExpiry(state) << 16, 0, newest);
   }
-  return !isBelowFloor(stateOf(record), stamp, node) && !(isOvertaken && expiryStamp == stamp && expiryNode == node);
 }
 
 function raiseFloor(database: u32, stamp: u64, node: u32, isDeletion: bool): void {
@@ -266,7 +353,7 @@ function dropOlder(database: u32, stamp: u64, node: u32, newest: u64): void {
   for (let rank = size(); rank != 0; rank--) {
     walkFrom(rank - 1);
     openByAddress(walkOn());
-    if (!isNewer(stamp, node, elementStamp(), elementNode())) continue;
+    if (!isWrittenBefore(stamp, node)) continue;
     const length = mergeNameLength(kind);
     const name = encodedTake(length);
     if (name == 0) break;
@@ -278,9 +365,15 @@ function dropOlder(database: u32, stamp: u64, node: u32, newest: u64): void {
   const state = stateOf(record);
   for (let rank = removedCount(state); rank != 0; rank--) {
     openRemoved(state, rank - 1);
-    if (isNewer(stamp, node, elementStamp(), elementNode())) dropRemoved(state);
+    if (isWrittenBefore(stamp, node)) dropRemoved(state);
   }
   if (kind == HASH || kind == SORTED_SET) trimCounters();
+}
+
+/** Returns true if all writes to the open element or tombstone are older than a stamp. */
+function isWrittenBefore(stamp: u64, node: u32): bool {
+  const last = lastWriteOfElement();
+  return isNewer(stamp, node, last.stamp, last.node);
 }
 
 /** Applies the floor to the bases and shares of the counters that are newer than the floor. */
@@ -313,6 +406,11 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
   const state = stateOf(record);
   if (isBelowFloor(state, itemStamp, itemNode)) return MERGE_STALE;
   if (stateHasPassed(state) && itemStamp >> 16 < stateExpiry(state)) return MERGE_EQUAL;
+  const bringsCounter = isCounterBlock(itemExtra, itemExtraLength);
+  if (bringsCounter) {
+    const last = lastWriteOfItem();
+    if (isBelowFloor(state, last.stamp, last.node) || (stateHasPassed(state) && last.stamp >> 16 < stateExpiry(state))) return dropCounterItem();
+  }
   let writtenAt = itemIsLive ? itemStamp : max(itemStamp, itemExpiry << 16);
   const isLive = findByName(itemName, itemNameLength);
   const isRemoved = !isLive && findRemoved(state, itemName, itemNameLength);
@@ -322,18 +420,22 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
   if (!exists && isBuried) return itemIsLive ? MERGE_STALE : MERGE_EQUAL;
   // This replica has freed the tombstone, and the sender will do so too.
   if (!exists && !itemIsLive && isSettled(key, keyLength, writtenAt)) return MERGE_EQUAL;
-  // A plain write that is newer than everything in a counter replaces it like any other element.
+  // A plain write that is newer than all writes to a counter replaces it like any other element.
   const holdsCounter = exists && isCounterBlock(extraAt(), extraLength());
-  const bringsCounter = isCounterBlock(itemExtra, itemExtraLength);
+  let combines = isOlder ? holdsCounter : bringsCounter && (holdsCounter || !isEqual);
+  if (separatesExpiry && exists && holdsCounter != bringsCounter) {
+    if (bringsCounter && lastWriteOfItem().precedes(lastWriteOfElement())) return isOlder ? MERGE_STALE : dropCounterItem();
+    combines = bringsCounter || !isWrittenBefore(itemStamp, itemNode);
+  }
   let hasLost = false;
-  if (isOlder ? holdsCounter : bringsCounter && (holdsCounter || !isEqual)) {
+  if (combines) {
     const stamp = itemStamp;
     const merged = mergeCounterItem(isLive, isRemoved);
     if (merged == MERGE_NO_MEMORY) return merged;
     hasLost = bringsCounter ? hasLostNewest : result.baseStamp != stamp;
     if (merged != MERGE_CHANGED) return hasLost ? MERGE_STALE : MERGE_EQUAL;
     writtenAt = oldestNews;
-  } else if (isOlder) {
+  } else if (isOlder && !holdsCounter) {
     return MERGE_STALE;
   } else if (isEqual && (isRemoved || (itemIsLive && !replacesEmptyFacts()))) {
     // The tombstone of an expired field has the same stamp as the field, and wins.
@@ -343,6 +445,14 @@ function mergeItem(key: u32, keyLength: u32, isBuried: bool): i32 {
   if (!storeItem(isLive, isRemoved)) return MERGE_NO_MEMORY;
   if (!itemIsLive) noteDeath(key, keyLength, writtenAt);
   return hasLost ? MERGE_STALE : MERGE_CHANGED;
+}
+
+/**
+ * Returns the MERGE_ result for a counter item whose writes have all been replaced. An increment is
+ * lost. A change of the expiry has succeeded, as if it had run before the replacement.
+ */
+function dropCounterItem(): i32 {
+  return lastWriteOfItem().incrementStamp == itemStamp ? MERGE_STALE : MERGE_EQUAL;
 }
 
 /**
@@ -370,11 +480,18 @@ function storeItem(isLive: bool, isRemoved: bool): bool {
   return true;
 }
 
-/** Estimates how many bytes a frame adds, so that removals are accepted when memory is full. */
+/** Returns true if a frame gives a new expiry to the plain string in a record, or to an older value. */
+function changesOnlyExpiry(held: u32, value: u32): bool {
+  if (isMerged(held) || <u32>load<u8>(value) != COUNTER) return false;
+  return shareCount(counterBlock(value)) == 0 && headerOf(counterBlock(value)).baseStamp <= recordStamp(held);
+}
+
+/** Estimates how many bytes a frame adds, so that removals and expiries are accepted when memory is full. */
 function growthBy(database: u32, hash: u32, key: u32, keyLength: u32, value: u32, length: u32): u32 {
   const slot = tableFind(database, hash, key, keyLength);
   const held = slot == 0 ? 0 : slotRecord(slot);
   const isSameKind = held != 0 && (recordFlags(held) & FLAG_OBJECT) != 0 && kindOf(held) == <u32>load<u8>(value);
+  if (held != 0 && changesOnlyExpiry(held, value)) return 0;
   if (!isSameKind) return held != 0 && isCounterRecord(held) && length <= recordSize(held) + COUNTER_STATE_BYTES ? 0 : keyLength + length;
   openRecord(held, database, hash, key, keyLength);
   let growth: i64 = 0;

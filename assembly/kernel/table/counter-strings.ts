@@ -1,8 +1,8 @@
 // Counter strings in the table (counters/record.ts): loading and storing them, increments, and expiry.
 
-import { expiredUpTo, mintStamp } from "../clock";
+import { expiredUpTo, lastStamp, mintStamp } from "../clock";
 import { DECIMAL, SKETCH } from "../counters/amounts";
-import { Counter, formOf } from "../counters/block";
+import { BASE_DELETED, BASE_NUMBER, BASE_OTHER, Counter, formOf, headerOf, shareCount } from "../counters/block";
 import {
   beginCounter,
   expireCounter,
@@ -16,6 +16,7 @@ import {
   resultBlock,
   resultBlockLength,
 } from "../counters/combine";
+import { LastWrite } from "../counters/last-write";
 import { COUNTER_TAIL_BYTES, isCounterRecord, recordBlock } from "../counters/record";
 import { copyCalled } from "../memory/bytes";
 import { floorNode, floorStamp } from "../records/floors";
@@ -43,13 +44,13 @@ import {
   recordValue,
   recordValueLength,
 } from "../records/record";
-import { DIGEST_AT, stateOf } from "../records/state";
-import { hasAllTypes } from "../ring-format";
+import { DIGEST_AT, STATE_BYTES, stateDigest, stateOf, stateRaiseFloor, stateSetExpiry } from "../records/state";
+import { hasAllTypes, separatesExpiry } from "../ring-format";
 import { countGone, recordDigestWith, recordWord } from "./digests";
 import { GONE, listingChanges } from "./listing";
 import { LISTS, observers } from "./observers";
 import { entryPutCalled, makePlain } from "./put";
-import { completeWrite, noteStates } from "./states";
+import { completeWrite, noteStates, raiseToDatabaseFloor } from "./states";
 import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotRecord, slotSet, tableFind } from "./table";
 import { MAX_WASTE_BYTES, written } from "./written";
 import { isLimitedAt } from "./max-memory";
@@ -65,17 +66,50 @@ export function writesShares(database: u32): bool {
 
 export function beginString(database: u32, ofForm: u32): void {
   form = ofForm;
-  beginCounter(ofForm, floorStamp(database), floorNode(database) + 1);
+  const next = floorNode(database) + 1;
+  beginCounter(ofForm, floorStamp(database) + (next >> 16), next & 0xffff, false);
 }
 
 export function formOfRecord(record: u32): u32 {
   return formOf(recordBlock(record), 1);
 }
 
-/** Loads a counter, or a deletion if the counter has the other form. */
+/** Loads a counter of either form, after loadDeleted() has loaded its stamp and its expiry. */
 export function loadCounter(counter: Counter, value: u32, length: u32, block: u32): void {
   if (formOf(block, 1) == form) loadBlock(counter, value, length, block);
+  else if (separatesExpiry) loadOtherForm(counter, value, length, block);
   else loadDeleted(counter, counter.stamp, counter.node, 0);
+}
+
+const ofOtherForm = changetype<LastWrite>(memory.data(offsetof<LastWrite>(), 8));
+
+/** Loads a counter of the other form: as a plain value if it has no increments, or else as a deletion. */
+function loadOtherForm(counter: Counter, value: u32, length: u32, block: u32): void {
+  const last = ofOtherForm.readCounter(block, counter.stamp, counter.node, counter.expiry);
+  const baseKind = headerOf(block).baseKind;
+  const isPlain = last.incrementStamp == 0 && (shareCount(block) != 0 || baseKind == BASE_NUMBER || baseKind == BASE_OTHER);
+  loadDeleted(counter, last.stamp, last.node, isPlain ? last.expiry : 0);
+  if (isPlain) loadValue(counter, value, length);
+  loadLaterChanges(counter, last);
+}
+
+/** Adds the newest stamp to the write that has been loaded, and the expiry if it was changed later. */
+export function loadLaterChanges(counter: Counter, last: LastWrite): void {
+  counter.stamp = last.newestStamp;
+  counter.node = last.newestNode;
+  if (!last.hasLaterExpiry()) return;
+  counter.expiryStamp = last.expiryStamp;
+  counter.expiryNode = <u16>last.expiryNode;
+  counter.expiry = last.expiry;
+}
+
+/** Like loadValue(), for a string that may be followed by a tag. */
+export function loadString(counter: Counter, value: u32, length: u32, isTagged: bool): void {
+  loadValue(counter, value, length);
+  if (!isTagged || !separatesExpiry || form == SKETCH) return;
+  counter.baseKind = BASE_OTHER;
+  counter.baseHigh = load<u32>(value + length);
+  counter.baseLow = 0;
 }
 
 /** Loads a record of any type into `held`. */
@@ -83,7 +117,27 @@ export function loadRecord(record: u32): void {
   const flags = recordFlags(record);
   loadDeleted(held, recordStamp(record), recordNode(record), flags & FLAG_OBJECT ? 0 : recordExpiry(record));
   if (isCounterRecord(record)) loadCounter(held, recordValue(record), recordValueLength(record), recordBlock(record));
-  else if (!(flags & (FLAG_OBJECT | FLAG_TOMBSTONE))) loadValue(held, recordValue(record), recordValueLength(record));
+  else if (!(flags & (FLAG_OBJECT | FLAG_TOMBSTONE))) loadString(held, recordValue(record), recordValueLength(record), (flags & FLAG_TAGGED) != 0);
+}
+
+const emptyState: u32 = <u32>memory.data(STATE_BYTES, 8);
+
+/**
+ * Returns the digest of `result`. A deleted key has no type, so a deleted counter has the digest of an
+ * empty collection. Which of the two a replica holds depends on the order of the frames.
+ */
+function digestOfResult(database: u32, expiryAndNode: u64): u64 {
+  const isDeleted = result.count == 0 && result.cutoff == 0 && (result.baseKind == BASE_DELETED || result.baseStamp == 0);
+  if (!isDeleted || !separatesExpiry) {
+    return hashBytes(result.value, result.length, hashBytes(resultBlock, resultBlockLength, mix(result.stamp) + expiryAndNode));
+  }
+  memory.fill(emptyState, 0, STATE_BYTES);
+  if (result.expiryStamp != result.baseStamp || result.expiryNode != result.baseNode) {
+    stateSetExpiry(emptyState, result.expiry, result.expiryStamp, result.expiryNode);
+  }
+  stateRaiseFloor(emptyState, result.baseStamp, result.baseNode);
+  raiseToDatabaseFloor(emptyState, database);
+  return stateDigest(emptyState);
 }
 
 /** Stores `result` in place of the record in a slot, which is 0 if the key has none. */
@@ -91,10 +145,10 @@ export function storeResult(database: u32, slot: u32, hash: u32, key: u32, keyLe
   const old = slot == 0 ? 0 : slotRecord(slot);
   const length = result.length;
   const expiryAndNode = (result.expiry << 16) | result.node;
-  const digest = hashBytes(result.value, length, hashBytes(resultBlock, resultBlockLength, mix(result.stamp) + expiryAndNode));
+  const digest = digestOfResult(database, expiryAndNode);
   const bodyLength = length + COUNTER_TAIL_BYTES + resultBlockLength;
   if (old != 0 && isCounterRecord(old)) {
-    if (recordWord(old) == digest) return MERGE_EQUAL;
+    if (recordWord(old) == digest && recordStamp(old) == result.stamp && recordNode(old) == result.node) return MERGE_EQUAL;
     // Only a plain record can be overwritten in place.
     if (recordSize(old) - recordBytes(keyLength, bodyLength) <= MAX_WASTE_BYTES) makePlain(old);
   }
@@ -133,26 +187,34 @@ export function writeCounterString(database: u32, key: u32, keyLength: u32, valu
   return increment(value, length, mintStamp(), hasExpired) && storeResult(database, slot, hash, key, keyLength) != MERGE_NO_MEMORY;
 }
 
-let isExpirySeparate: bool = false;
+/** The newest stamp when setSeparateExpiry() was enabled, or 0 if it is disabled. */
+let separateUpTo: u64 = 0;
 
 /**
- * Sets whether a plain string whose expiry changes becomes a counter without shares. A counter's
- * value keeps its old stamp, so a concurrent SET or DEL on another member still replaces the value.
+ * Sets whether a plain string or hash field whose expiry changes becomes a counter without shares. A
+ * counter's value keeps its old stamp, so a concurrent write or deletion on another member still
+ * replaces the value.
  */
 export function setSeparateExpiry(enabled: u32): void {
-  isExpirySeparate = enabled != 0;
+  separateUpTo = enabled != 0 ? lastStamp : 0;
+}
+
+/**
+ * Returns true if a value keeps its stamp when its expiry changes. A value that was written in the same
+ * step, as by HSETEX, need not: no other member has seen it, and a plain value takes less memory.
+ */
+export function keepsStamp(database: u32, stamp: u64): bool {
+  return stamp <= separateUpTo && writesShares(database);
 }
 
 /** More than a string grows when it becomes a counter without shares. */
 const SEPARATE_EXPIRY_BYTES: u32 = 128;
 
-/**
- * Returns true if a plain string gets its expiry from writeCounterExpiry(). A counter has no tag, and
- * replicas at their memory limit would refuse it.
- */
+/** Returns true if a plain string gets its expiry from writeCounterExpiry(). */
 export function getsSeparateExpiry(database: u32, record: u32): bool {
-  if (!isExpirySeparate || isLimitedAt(SEPARATE_EXPIRY_BYTES)) return false;
-  return writesShares(database) && (recordFlags(record) & (FLAG_OBJECT | FLAG_TAGGED)) == 0;
+  if (recordFlags(record) & FLAG_OBJECT || !keepsStamp(database, recordStamp(record))) return false;
+  // Members of 0.3.0 know no tag in a counter, and refuse a counter at their memory limit.
+  return separatesExpiry || !(recordFlags(record) & FLAG_TAGGED || isLimitedAt(SEPARATE_EXPIRY_BYTES));
 }
 
 /**

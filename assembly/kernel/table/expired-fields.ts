@@ -27,6 +27,7 @@ import { addRemoved, elementWord } from "../collections/removed";
 import { hasExpiringFields, MARK_AT, SCORES_AT, TREE_AT } from "../collections/shape";
 import { removeAt, seekEnd, seekHash } from "../collections/tree";
 import { expiredUpTo } from "../clock";
+import { forgetBase, formOf, headerOf, shareCount } from "../counters/block";
 import { changesOn, noteWritten } from "../disk/changes";
 import { tellGone } from "../disk/elements";
 import { addToSum } from "../disk/tracking";
@@ -36,6 +37,7 @@ import { elementHash } from "../records/key-hash";
 import { recordDatabase, recordHash, recordKey, recordKeyLength, recordValue } from "../records/record";
 import { stateOf } from "../records/state";
 import { keepsTombstones } from "../records/tombstones";
+import { separatesExpiry } from "../ring-format";
 import { queueFieldEvent } from "./field-events";
 import { stateChanged } from "./states";
 import { MARK_FIELDS, slotMarks, slotSet, tableFind } from "./table";
@@ -118,6 +120,7 @@ function removeField(record: u32, name: u32, length: u32): void {
   addToSum(record, 0 - elementWord());
   if (keepsTombstones()) {
     // A counter keeps its shares, because a newer expiry may still arrive.
+    if (separatesExpiry && formOf(extraAt(), extraLength()) != 0) forgetBase(headerOf(extraAt()), shareCount(extraAt()));
     setNewExtra(extraAt(), extraLength());
     addRemoved(stateOf(record), name, length, stamp, node, expiry);
     seekHash(tree, hash);

@@ -3,6 +3,7 @@
 import { countsFrequency } from "../clock";
 import { clearRemoved } from "../collections/removed";
 import { isLargeAt } from "../collections/shape";
+import { counterTag } from "../counters/record";
 import { noteWhole } from "../disk/changes";
 import { RING } from "../features";
 import {
@@ -36,7 +37,8 @@ import { recountFields, slotRecord, tableFind } from "./table";
  */
 export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32, key: u32, length: u32): bool {
   const from = slotRecord(slot);
-  const flags = recordFlags(from) & (FLAG_OBJECT | FLAG_RAW | FLAG_TAGGED);
+  const tag = counterTag(from);
+  const flags = (recordFlags(from) & (FLAG_OBJECT | FLAG_RAW | FLAG_TAGGED)) | (tag != 0 ? FLAG_TAGGED : 0);
   const isCollection = (flags & FLAG_OBJECT) != 0;
   const valueLength = recordValueLength(from);
   const to =
@@ -47,6 +49,7 @@ export function entryRename(database: u32, slot: u32, toDatabase: u32, hash: u32
   if (countsFrequency()) recordSetAccess(to, recordAccess(from), recordFlags(to));
   memory.copy(recordValue(to), recordValue(from), recordBodyLength(from));
   if (RING) {
+    if (tag != 0) store<u32>(recordValue(to) + valueLength, tag);
     if (isCollection) {
       stateAdopt(toDatabase, to, recordExpiry(from));
       clearRemoved(stateOf(from));

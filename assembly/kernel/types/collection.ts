@@ -33,7 +33,7 @@ import {
   setFlagsAt,
   TREE_AT,
 } from "../collections/shape";
-import { lastStamp, nodeIndex } from "../clock";
+import { expiredUpTo, lastStamp, nodeIndex } from "../clock";
 import { noteFreed, noteWhole } from "../disk/changes";
 import { beginWrite, isMerging, trackAdded, trackAllGone, trackGone } from "../disk/tracking";
 import { RING } from "../features";
@@ -48,13 +48,16 @@ import {
   recordFlags,
   recordKey,
   recordNode,
+  recordSetStamp,
   recordStamp,
   recordValue,
   recordValueLength,
 } from "../records/record";
-import { stateExpiry, stateOf, stateSetExpiry } from "../records/state";
+import { stateExpiry, stateOf, stateSetExpiry, stateSetPassed } from "../records/state";
+import { separatesExpiry } from "../ring-format";
 import { keepsTombstones } from "../records/tombstones";
 import { entryChanged, entryFind, entryRefresh, entryRemove, entryWrite, foundSlot } from "../table/entries";
+import { lastWriteWithoutElements } from "../table/last-write";
 import { completeWrite, stateEmpty, statePublish, stateReset, stateWrite, stateWrittenAt } from "../table/states";
 import { DATABASES, slotRecord, tableFind } from "../table/table";
 
@@ -149,12 +152,32 @@ export function create(ofKind: u32, count: u32, bytes: u32): bool {
   const old = RING ? replacedRecord() : 0;
   const wasVisible = old != 0 && !(recordFlags(old) & FLAG_TOMBSTONE);
   const wasOtherKind = old != 0 && isMerged(old) && (!(recordFlags(old) & FLAG_OBJECT) || kindOf(old) != ofKind);
-  if (!write(isWide ? live + count : live, 0, true)) return false;
+  const followsHidden = RING && separatesExpiry && wasOtherKind && !wasVisible && !isMerging;
+  const length = isWide ? live + count : live;
+  if (!(RING && followsHidden ? writeOverHidden(old, length) : write(length, 0, true))) return false;
   store<u32>(root, ofKind | (isWide ? WIDE : 0));
   kind = ofKind & KIND_MASK;
   if (kind == MODULE) hasCreatedModule = true;
   isLarge = false;
-  if (RING) beginState(wasVisible, wasOtherKind);
+  if (RING) beginState(wasVisible, wasOtherKind && !followsHidden);
+  return true;
+}
+
+/**
+ * Like write(), over a hidden record of another type. Its last write becomes the floor, as in a merge.
+ * A later expiry is inherited, so that beginState() clears it on all replicas.
+ */
+function writeOverHidden(old: u32, wanted: u32): bool {
+  const last = lastWriteWithoutElements(old);
+  recordSetStamp(old, last.stamp, last.node);
+  const isWritten = write(wanted, 0, true);
+  recordSetStamp(isWritten ? record : old, last.newestStamp, last.newestNode);
+  if (!isWritten) return false;
+  const state = stateOf(record);
+  stateReset(state, last.stamp, last.node);
+  if (!last.hasLaterExpiry()) return true;
+  stateSetExpiry(state, last.expiry, last.expiryStamp, last.expiryNode);
+  if (stateExpiry(state) - 1 < expiredUpTo) stateSetPassed(state);
   return true;
 }
 

@@ -16,7 +16,7 @@ import {
 import { HASH, SORTED_SET } from "../collections/kinds";
 import { findRemoved, removedExpiry } from "../collections/removed";
 import { DECIMAL, DOUBLE } from "../counters/amounts";
-import { BASE_OTHER, BASE_UNKNOWN, Counter, formOf } from "../counters/block";
+import { BASE_OTHER, Counter, forgetBase, formOf } from "../counters/block";
 import {
   beginCounter,
   expireCounter,
@@ -30,9 +30,10 @@ import {
 } from "../counters/combine";
 import { beginWrite } from "../disk/tracking";
 import { keyHash } from "../records/key-hash";
-import { recordDatabase } from "../records/record";
+import { isStaging, recordDatabase } from "../records/record";
 import { stateExpiry, stateFloor, stateFloorNode, stateHasPassed, stateOf } from "../records/state";
-import { writesShares } from "../table/counter-strings";
+import { separatesExpiry } from "../ring-format";
+import { keepsStamp, writesShares } from "../table/counter-strings";
 import { entryFind } from "../table/entries";
 import { create, kind, openRecord, record, settle } from "./collection";
 import { noteAdded } from "./encoding";
@@ -49,15 +50,14 @@ export function beginElement(): void {
   const state = stateOf(record);
   const expired = stateHasPassed(state) ? stateExpiry(state) << 16 : 0;
   const isExpired = expired > stateFloor(state);
-  beginCounter(kind == HASH ? DECIMAL : DOUBLE, isExpired ? expired : stateFloor(state), isExpired ? 0 : stateFloorNode(state));
+  beginCounter(kind == HASH ? DECIMAL : DOUBLE, isExpired ? expired : stateFloor(state), isExpired ? 0 : stateFloorNode(state), true);
 }
 
 /** Completes what loadDeleted() has loaded with the value and the extra bytes of an element or a tombstone. */
 export function loadElement(counter: Counter, isLive: bool, value: u32, length: u32, extra: u32, extraBytes: u32): void {
   if (isCounterBlock(extra, extraBytes)) {
     loadBlock(counter, value, length, extra);
-    // The tombstone of an expired field has lost a base that was not a number.
-    if (!isLive && counter.baseKind == BASE_OTHER) counter.baseKind = BASE_UNKNOWN;
+    if (!isLive && (separatesExpiry || counter.baseKind == BASE_OTHER)) forgetBase(counter, counter.count);
   } else if (isLive) {
     loadValue(counter, value, length);
   }
@@ -87,9 +87,11 @@ export function prepareIncrement(name: u32, length: u32, value: u32, newLength: 
   if (increment(value, newLength, beginWrite(record), held.expiry != 0 && !isLive)) setNewExtra(resultBlock, resultBlockLength);
 }
 
-/** Prepares the block with which a field that is a counter keeps its shares under a new expiry. */
+/** Prepares the block with which a field keeps the stamp of its value, and any shares, under a new expiry. */
 export function prepareExpiry(name: u32, length: u32, expiry: u64): void {
-  if (!loadHeld(name, length) || !isCounterBlock(extraAt(), extraLength())) return;
+  if (!loadHeld(name, length)) return;
+  const isSeparate = separatesExpiry && !isStaging(record) && keepsStamp(recordDatabase(record), held.stamp);
+  if (!isSeparate && !isCounterBlock(extraAt(), extraLength())) return;
   if (expireCounter(expiry, beginWrite(record))) setNewExtra(resultBlock, resultBlockLength);
 }
 

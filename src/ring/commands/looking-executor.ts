@@ -2,6 +2,7 @@
 // claim. Batches of kernel commands, host commands, transactions and scripts all go through here
 // once the cluster has switched to the current format.
 
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import { executorOrder } from "../placement/executors.ts";
 import { besideOf, type ReplicaSet, receiversOf, withinDatacenter } from "../placement/topology.ts";
 import { type ExecutedHeader, executedFrames, NO_BALLOT } from "../quorum/executed-frames.ts";
@@ -94,7 +95,7 @@ export class LookingExecutor {
       const set = this.#currentSet(keys, reach.set);
       const header = { ballot: NO_BALLOT, since: nextStamp(store, runtime.now()) };
       const { result, sent } = this.#commit({ set, level, deadline }, header, () =>
-        this.#withoutClaim(work),
+        this.#withSeparateExpiry(RING_FORMAT.orderedWrites, work),
       );
       await this.claims.track(Promise.all(sent));
       return result;
@@ -126,7 +127,8 @@ export class LookingExecutor {
       const { result, sent } = this.#commit(
         { set, level, deadline },
         { ballot: claim.ballot, since },
-        () => this.#belowLimit(limit, work),
+        () =>
+          this.#belowLimit(limit, () => this.#withSeparateExpiry(RING_FORMAT.datacenters, work)),
       );
       await this.#replicated(port.sets[groupsOfKeys(store, entryAt(keys, 0))[0]!]!, sent);
       return result;
@@ -167,12 +169,14 @@ export class LookingExecutor {
   }
 
   /**
-   * Runs work at DC_ONE, where SET and DEL bypass the executor. A change of an expiry must therefore
-   * not give the value a new stamp, or it would bring back what they have replaced.
+   * Runs work in which a change of an expiry does not give the value a new stamp, provided that the
+   * ring has reached `format`. Writes at DC_ONE and in other datacenters bypass this executor, so a new
+   * stamp would bring back what they have replaced.
    */
-  #withoutClaim<T>(work: () => T): T {
+  #withSeparateExpiry<T>(format: number, work: () => T): T {
     const { port, store } = this.#context;
-    store.kernel.setSeparateExpiry(store.ordersWrites && port.topology.members.length > 1 ? 1 : 0);
+    const isSeparate = store.ringFormat >= format && port.topology.members.length > 1;
+    store.kernel.setSeparateExpiry(isSeparate ? 1 : 0);
     try {
       return work();
     } finally {

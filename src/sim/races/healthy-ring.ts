@@ -1,5 +1,5 @@
 /**
- * A simulated ring in one datacenter in which nothing fails. The seed determines the network delays
+ * A simulated ring in which nothing fails. The seed determines the network delays
  * and the clock skew, which stay far below every timeout and limit.
  */
 import { LATEST_RING_FORMAT } from "../../base/ring-format.ts";
@@ -17,7 +17,7 @@ import { Connection } from "./connection.ts";
 
 export interface RaceOptions extends WorldOptions {
   readonly platform: SimPlatform;
-  /** Three racks have one member each, or two members that split the rack's keys. */
+  /** A datacenter's three racks have one member each, or two that split the rack's keys. */
   readonly members: 3 | 6;
   /** Holds the ring at this format. Formats without ordered writes are the negative control. */
   readonly ringFormat?: number | undefined;
@@ -36,12 +36,16 @@ export interface RaceReport {
 
 /** The time after which a run counts as stuck, in simulated ms. */
 const RUN_LIMIT_MS = 3_600_000;
+/** The delay between datacenters in each direction, in ms. */
+export const FAR_MS = 40;
 const CLIENT_HOST = "10.8.0.1";
 const STANDALONE_HOST = "10.7.0.1";
 
 export class HealthyRing {
   readonly world: World;
   readonly hosts: readonly string[];
+  /** The hosts of the second datacenter, if there is one. */
+  readonly westHosts: readonly string[];
   /** The typical time that a message between two members takes, in ms. */
   readonly hopMs: number;
   readonly #options: RaceOptions;
@@ -51,13 +55,14 @@ export class HealthyRing {
   #connections = 0;
 
   /** `level` is the level of all reads and writes, also for memcached clients. */
-  constructor(options: RaceOptions, level: ConsistencyLevel) {
+  constructor(options: RaceOptions, level: ConsistencyLevel, datacenters: 1 | 2 = 1) {
     this.#options = options;
     this.world = new World(options);
     const random = this.world.random.fork("ring");
-    const racks = places({ east: 3 });
+    const racks = places(datacenters === 1 ? { east: 3 } : { east: 3, west: 3 });
     const at = options.members === 6 ? twoInEachRack(racks) : racks;
     this.hosts = at.map(({ host }) => host);
+    this.westHosts = at.filter(({ datacenter }) => datacenter === "west").map(({ host }) => host);
     const jitterMs = random.pick([0.05, 0.5, 2]);
     const tails = { tailChance: random.pick([0, 0.02, 0.1]), tailMs: 10 };
     this.hopMs = 0.5 + jitterMs;
@@ -65,7 +70,8 @@ export class HealthyRing {
     const paths = new Map<string, PathModel>();
     for (const from of this.hosts) {
       for (const to of this.hosts) {
-        const latencyMs = random.pick([0.05, 0.3, 0.3, 2]);
+        const isFar = this.westHosts.includes(from) !== this.westHosts.includes(to);
+        const latencyMs = random.pick([0.05, 0.3, 0.3, 2]) + (isFar ? FAR_MS : 0);
         paths.set(`${from} ${to}`, { ...CALM_PATH, ...tails, latencyMs, jitterMs });
       }
     }

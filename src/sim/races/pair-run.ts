@@ -1,24 +1,29 @@
 /**
  * Races pairs of writes on a healthy ring at DC_QUORUM. Two clients on different members send one
  * request each at about the same time. The replies and the final contents of the keys must be those
- * that a standalone node gives for one of the two serial orders.
+ * that a standalone node gives for one of the two serial orders. If the clients are in different
+ * datacenters, the outcome may also follow from the merge rules (merge-rules.ts).
  */
 
 import { commands } from "../../commands/commands.ts";
 import type { Command } from "../../store/command.ts";
 import type { KernelExports } from "../../store/kernel/kernel.ts";
+import type { KeyContents } from "../checkers/types/contents.ts";
 import { isError, type Reply } from "../client/replies.ts";
 import { START_MS } from "../process.ts";
 import type { Random } from "../random.ts";
 import { readContents } from "../typed-audit.ts";
 import { EXPIRY_STEP_MS, initialContents, LIBRARY, SCRIPT, TYPED_GROUPS } from "./arguments.ts";
 import type { Connection, Words } from "./connection.ts";
-import { HealthyRing, type RaceOptions, type RaceReport } from "./healthy-ring.ts";
-import { allRacers, OVERWRITES, type Racer, type Request } from "./racers.ts";
+import { FAR_MS, HealthyRing, type RaceOptions, type RaceReport } from "./healthy-ring.ts";
+import { brokenRule, type Outcome, type References } from "./merge-rules.ts";
+import { allRacers, isExpiry, OVERWRITES, type Racer, type Request } from "./racers.ts";
 
 export interface PairOptions extends RaceOptions {
   /** Returns the kernel of the standalone node. */
   readonly loadTypes: () => KernelExports;
+  /** With 2, the clients of each race are in different datacenters. Defaults to 1. */
+  readonly datacenters?: 1 | 2 | undefined;
   /** The command table. Defaults to all commands. */
   readonly table?: readonly Command[] | undefined;
   /** Races only the commands with these upper-case names, against any other. */
@@ -46,6 +51,8 @@ interface Client {
 const USABLE_TRIES = 200;
 /** How often the serial orders are repeated to find the choice of a command such as SPOP. */
 const RANDOM_TRIES = 40;
+/** The time in ms after which a write has reached every replica in both datacenters. */
+const REPLICATED_MS = 8 * FAR_MS;
 
 class PairRun {
   readonly #options: PairOptions;
@@ -60,7 +67,7 @@ class PairRun {
 
   constructor(options: PairOptions) {
     this.#options = options;
-    this.#ring = new HealthyRing(options, "DC_QUORUM");
+    this.#ring = new HealthyRing(options, "DC_QUORUM", options.datacenters);
     this.#random = this.#ring.world.random.fork("pairs");
   }
 
@@ -105,7 +112,8 @@ class PairRun {
       const group = this.#groupFor(racer);
       const fitting = all.filter((other) => [group, "generic"].includes(typeOf(other.group)));
       for (const rival of [...OVERWRITES, this.#random.pick(fitting)]) {
-        await this.#check(this.#draw(group, [racer, rival]));
+        const race = this.#draw(group, [racer, rival]);
+        await (this.#options.datacenters === 2 ? this.#checkMerge(race) : this.#check(race));
         checked += 2;
       }
     }
@@ -184,7 +192,7 @@ class PairRun {
       if (serial.has(found)) return;
     }
     const lines = [
-      `before: ${race.setUp.map((words) => words.join(" ")).join("; ") || "no keys"}`,
+      setUpOf(race),
       ...results.map(({ beginMs, endMs }, i) => {
         const time = `${beginMs.toFixed(1)} to ${endMs.toFixed(1)} ms`;
         return `${time} at ${clients[i]!.main.host}: ${race.requests[i]!.text}`;
@@ -195,9 +203,64 @@ class PairRun {
     ring.report("pairs", `no serial order gives this outcome:\n    ${lines.join("\n    ")}`);
   }
 
+  async #checkMerge(race: Race): Promise<void> {
+    const ring = this.#ring;
+    const random = this.#random;
+    const clients = random
+      .shuffled([false, true])
+      .map((isWest) =>
+        random.pick(
+          this.#members.filter(({ main }) => ring.westHosts.includes(main.host) === isWest),
+        ),
+      );
+    await random.pick(clients).main.pipeline(race.setUp);
+    await ring.sleep(REPLICATED_MS);
+    const before = await contentsOf(clients[0]!, race);
+    const sends = await Promise.all(race.requests.map((one, i) => one.prepare(clients[i]!.main)));
+    const replies = await Promise.all(
+      sends.map((send) => ring.sleep(random.between(0, FAR_MS / 2)).then(send)),
+    );
+    await ring.sleep(REPLICATED_MS);
+    const [here, there] = await Promise.all(clients.map((client) => contentsOf(client, race)));
+    const [found, other] = [outcomeOf(replies, here!), outcomeOf(replies, there!)];
+    const rule =
+      found === other
+        ? await this.#brokenRule(race, before, found)
+        : `the other datacenter has the same outcome, not ${other}`;
+    if (rule === undefined) return;
+    const lines = [setUpOf(race), ...race.requests.map(({ text }) => text), `ring: ${found}`];
+    ring.report("pairs", `this outcome breaks the rule that ${rule}:\n    ${lines.join("\n    ")}`);
+  }
+
+  async #brokenRule(
+    race: Race,
+    before: readonly KeyContents[],
+    found: string,
+  ): Promise<string | undefined> {
+    const references: References = {
+      before: parse(outcomeOf([], before)).keys,
+      alone: [[], []],
+      serial: [],
+      isExpiry: race.requests.map(isExpiry),
+    };
+    let rule: string | undefined;
+    for (let i = 0; i < RANDOM_TRIES; i++) {
+      for (const first of [0, 1] as const) {
+        const serial = await this.#serially(race, first);
+        if (serial === found) return undefined;
+        references.serial.push(parse(serial));
+        references.alone[first].push(parse(await this.#serially(race, first, true)));
+      }
+      rule = brokenRule(parse(found), references);
+      if (rule === undefined) break;
+    }
+    this.#ring.world.sometimes.hit("two writes were merged");
+    return rule;
+  }
+
   /**
    * Returns the outcome on the standalone node if the request with the index `first` runs first. If
-   * `abortsSecond` is true, the other request is a transaction that does not run.
+   * `abortsSecond` is true, the other request does not run.
    */
   async #serially(race: Race, first: number, abortsSecond = false): Promise<string> {
     const clients = this.#standalone;
@@ -231,17 +294,25 @@ function deletedBy([name, ...words]: readonly string[]): readonly string[] {
 const typeOf = (group: string): string =>
   group === "bitmap" || group === "scripting" ? "string" : group;
 
-async function contentsOf({ main, second }: Client, { keys, requests }: Race): Promise<unknown[]> {
+async function contentsOf(
+  { main, second }: Client,
+  { keys, requests }: Race,
+): Promise<KeyContents[]> {
   const usesSecond = requests.some(({ text }) => /^(MOVE|COPY) /.test(text));
   const databases = usesSecond ? [main, second] : [main];
   const all = await Promise.all(databases.map(({ pipeline }) => readContents(pipeline, keys)));
   return all.flatMap((contents) => [...contents.values()]);
 }
 
-/** Describes an outcome. Times, also in generated stream IDs, are rounded to hide the clock skew. */
-function outcomeOf(replies: readonly Reply[], contents: readonly unknown[]): string {
+const setUpOf = ({ setUp }: Race): string =>
+  `before: ${setUp.map((words) => words.join(" ")).join("; ") || "no keys"}`;
+
+const parse = (outcome: string): Outcome => JSON.parse(outcome);
+
+/** Returns an outcome as JSON. Times, also in generated stream IDs, are rounded to hide clock skew. */
+function outcomeOf(replies: readonly Reply[], keys: readonly KeyContents[]): string {
   const rounded = (_: string, ms: string) =>
-    `T+${Math.round((Number(ms) - START_MS) / EXPIRY_STEP_MS)}`;
-  const text = `replies ${JSON.stringify(replies)}, keys ${JSON.stringify(contents)}`;
+    String(START_MS + Math.round((Number(ms) - START_MS) / EXPIRY_STEP_MS) * EXPIRY_STEP_MS);
+  const text = JSON.stringify({ replies, keys });
   return text.replaceAll(/\b(1[78]\d{11})(?:-\d+)?\b/g, rounded);
 }

@@ -48,6 +48,14 @@ export const OVERWRITES: readonly Racer[] = [
   plain("SET", "generic", ({ keys }) => ["SET", keys[0], "50"]),
 ];
 
+const EXPIRY_COMMAND = /^H?(P?EXPIRE(AT)?|PERSIST|GETEX)$/;
+
+/** Returns true if a request consists of commands that change an expiry. */
+export function isExpiry({ commands, text }: Request): boolean {
+  if (commands.length === 0) return /^memcached: (touch|gats?|mg) /.test(text);
+  return commands.every(([name]) => EXPIRY_COMMAND.test(name!));
+}
+
 function plain(name: string, group: string, choose: (side: Side) => Words): Racer {
   const draw = (side: Side): Request => {
     const words = choose(side);
@@ -83,6 +91,7 @@ function transaction(isWatching: boolean, choose: (keys: Side["keys"]) => Words[
 const TRANSACTIONS: readonly Racer[] = [false, true].flatMap((isWatching) => [
   transaction(isWatching, ([key]) => [["SET", key, "60"]]),
   transaction(isWatching, ([key]) => [["DEL", key]]),
+  transaction(isWatching, ([key]) => [["PERSIST", key]]),
   transaction(isWatching, ([, other]) => [["INCR", other]]),
   transaction(isWatching, ([key, other]) => [
     ["GET", key],

@@ -4,8 +4,10 @@ export interface MergeKernelExports {
   setRingFormat(format: number): void;
   /** Keeps the clock from advancing new stamps beyond `limit`. 0n removes the limit. */
   limitStamps(limit: bigint): void;
-  /** Sets whether a string's new expiry is stamped separately from its value (1) or not (0). */
+  /** Sets whether the new expiry of a string or a field is stamped separately (1) or not (0). */
   setSeparateExpiry(enabled: number): void;
+  /** Returns the memcached flags of a record with a merge state, or 0. */
+  counterTag(record: number): number;
   /** Starts to journal all writes. */
   effectsBegin(): void;
   /** Encodes the writes since effectsBegin(). Returns 0 if there was no memory for some of them. */

@@ -28,10 +28,11 @@ export class PartitionedCluster {
   static async start(
     places: readonly Place[],
     flags: readonly string[],
+    flagsOf: (index: number) => readonly string[] = () => [],
   ): Promise<PartitionedCluster> {
     const partitioned = new PartitionedCluster(places.map(({ rack }) => rack));
     const proxyOf = (member: number, port: number) => partitioned.#listen(member, port);
-    partitioned.#cluster = await startCluster({ places, flags, proxyOf });
+    partitioned.#cluster = await startCluster({ places, flags, flagsOf, proxyOf });
     await partitioned.heal();
     return partitioned;
   }

@@ -3,11 +3,13 @@
 // Collections and counters are merged (merge/merge.ts).
 
 import { noteChange, now } from "../../clock";
-import { isCounterRecord } from "../../counters/record";
+import { STORED } from "../../counters/last-write";
+import { COUNTER, isCounterRecord } from "../../counters/record";
 import { RING } from "../../features";
 import { copyBytes } from "../../memory/bytes";
 import { mergeCounterString } from "../../merge/counter-strings";
-import { mergeFloor, mergeState, winnerNode, winnerStamp } from "../../merge/merge";
+import { lastWriteOfRecord } from "../../merge/last-write";
+import { beginReplacing, endReplacing, isContested, mergeFloor, mergeState, winnerNode, winnerStamp } from "../../merge/merge";
 import { isValidState } from "../../merge/state-format";
 import { arenaHasRoom } from "../../records/arena";
 import { floorNode, floorStamp } from "../../records/floors";
@@ -23,7 +25,6 @@ import {
   recordExpiry,
   recordFlags,
   recordHash,
-  recordKey,
   recordKeyLength,
   recordNode,
   recordStamp,
@@ -35,6 +36,7 @@ import { entryBury, entryOverwrite } from "../../table/entries";
 import { newestGrave, noteDeath, refusedBy } from "../../table/graves";
 import { entryPut, entryPutCalled } from "../../table/put";
 import { hasRoom, makeRoom, makeRoomInPlace } from "../../table/room";
+import { completeWrite } from "../../table/states";
 import { MARK_TOMBSTONE, MARK_VOLATILE, slotMarks, slotRecord, tableFind, tableFindAt } from "../../table/table";
 import { bytesOf } from "../../types/copy";
 import { FRAME_OBJECT, FRAME_TAGGED, FRAME_TOMBSTONE, isNewer } from "../links/frames";
@@ -114,7 +116,7 @@ export function entryApplyAt(
       if (stamp == beforeStamp && node == beforeNode) return APPLY_EQUAL;
       const wasAlive = (recordFlags(record) & FLAG_TOMBSTONE) == 0 && recordExpiry(record) - 1 >= now;
       const deletesMerged = RING && (flags & FRAME_TOMBSTONE) != 0 && isMerged(record) && wasAlive;
-      if (isMerged(record) && !mergeOlder(record, value, valueLength, stamp, expiryAndNode, flags)) return APPLY_NO_MEMORY;
+      if (RING && isMerged(record) && !mergeOlder(record, key, keyLength, value, valueLength, stamp, expiryAndNode, flags)) return APPLY_NO_MEMORY;
       stale(beforeStamp, beforeNode);
       // A deletion that has removed every element or share has succeeded, despite the newer stamp. If
       // it were refused, its next attempt would find nothing, and DEL would reply 0.
@@ -164,13 +166,21 @@ function growthOf(record: u32, bytes: u32, value: u32, valueLength: u32, frameFl
 }
 
 /** Merges a plain write that is older than a collection or a counter. Returns false if there is no memory. */
-function mergeOlder(record: u32, value: u32, length: u32, stamp: u64, expiryAndNode: u64, flags: u32): bool {
+function mergeOlder(record: u32, key: u32, keyLength: u32, value: u32, length: u32, stamp: u64, expiryAndNode: u64, flags: u32): bool {
   const database = recordDatabase(record);
-  if (isCounterRecord(record)) {
-    const key = recordKey(record);
-    return mergeCounterString(database, recordHash(record), key, recordKeyLength(record), value, length, stamp, expiryAndNode, flags) != APPLY_NO_MEMORY;
+  const hash = recordHash(record);
+  const node = <u32>expiryAndNode & 0xffff;
+  if (isCounterRecord(record)) return mergeCounterString(database, hash, key, keyLength, value, length, stamp, expiryAndNode, flags) != APPLY_NO_MEMORY;
+  if (!(flags & FRAME_TOMBSTONE) && isContested(record, COUNTER, stamp, node)) {
+    completeWrite();
+    const last = lastWriteOfRecord(record);
+    if (last.isBefore(stamp, node, STORED)) {
+      beginReplacing(record, last);
+      const outcome = entryApply(database, hash, key, keyLength, value, length, stamp, expiryAndNode, flags);
+      return endReplacing(database, hash, key, keyLength, last, outcome) != APPLY_NO_MEMORY;
+    }
   }
-  mergeFloor(database, record, stamp, <u32>expiryAndNode & 0xffff);
+  mergeFloor(database, record, stamp, node);
   return true;
 }
 

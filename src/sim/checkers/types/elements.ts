@@ -186,9 +186,9 @@ export class ElementHistory {
       case "HPEXPIRE":
       case "HPEXPIREAT":
       case "HPERSIST": {
-        // A field's expiry is part of its value, so these commands write the field again.
+        // The final read reports a field's expiry in place of its value.
         const value = { HPEXPIRE: null, HPEXPIREAT: `expires at ${time}`, HPERSIST: undefined };
-        this.#write(step, `hash/${step.command.at(-1)}`, value[name]);
+        this.#write(step, `hash/${step.command.at(-1)}`, value[name], { isFieldExpiry: true });
       }
     }
   }

@@ -1,0 +1,74 @@
+/**
+ * Judges a race between two datacenters by the rules of "Concurrent writes in a ring". Neither request
+ * need have seen the other, so the result can combine what each of them does alone.
+ */
+import { itemsOf, type KeyContents, pairsOf } from "../checkers/types/contents.ts";
+import type { Reply } from "../client/replies.ts";
+
+export interface Outcome {
+  readonly replies: readonly Reply[];
+  readonly keys: readonly KeyContents[];
+}
+
+/** The results of a race's requests on a standalone node. */
+export interface References {
+  readonly before: readonly KeyContents[];
+  /** For each request, its outcomes without the other request. A command such as SPOP has several. */
+  readonly alone: readonly [Outcome[], Outcome[]];
+  readonly serial: Outcome[];
+  /** For each request, true if it has no writes but expiry commands. */
+  readonly isExpiry: readonly boolean[];
+}
+
+/** Returns the rule that an outcome breaks, or undefined if it follows from the rules. */
+export function brokenRule(found: Outcome, references: References): string | undefined {
+  const { before, alone, serial, isExpiry } = references;
+  for (const [i, reply] of found.replies.entries()) {
+    if (!serial.some(({ replies }) => isEqual(replies[i], reply)))
+      return "a request replies as if it ran first or second";
+  }
+  for (const [at, key] of found.keys.entries()) {
+    const keysOf = (outcomes: readonly Outcome[]) => outcomes.map(({ keys }) => keys[at]!);
+    const hasValueOf = (other: KeyContents) => isSameValue(key, other);
+    const all = keysOf([...alone.flat(), ...serial]);
+    // An expiry in the past changes the value, and counts as a deletion.
+    const expiring = alone.findIndex(
+      (outcomes, i) => isExpiry[i] && isSameValue(keysOf(outcomes)[0]!, before[at]!),
+    );
+    if (expiring >= 0 && !keysOf([...alone[1 - expiring]!, ...serial]).some(hasValueOf))
+      return "a change of expiry leaves the value to the other request";
+    if (!all.some(hasValueOf) && !isMergeOf(key, all))
+      return "the last write wins, for the whole value or for each element";
+    if (key.type !== "none" && !all.some((other) => expiryOf(other) === expiryOf(key)))
+      return "the last expiry wins";
+  }
+  return undefined;
+}
+
+const isEqual = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
+
+const isSameValue = (one: KeyContents, other: KeyContents) =>
+  isEqual([one.type, one.value, one.groups], [other.type, other.value, other.groups]);
+
+/** A deletion clears the expiry, also for the elements that survive it. */
+const expiryOf = ({ type, expiresAt }: KeyContents) => (type === "none" ? -1 : expiresAt);
+
+/** Returns true if each element of a collection is present or missing as in one of the candidates. */
+function isMergeOf(key: KeyContents, candidates: readonly KeyContents[]): boolean {
+  const isMissing = key.type === "none";
+  if (!isMissing && !Array.isArray(key.value)) return false;
+  const own = elementsOf(key);
+  const others = candidates.map(elementsOf);
+  const names = [own, ...others].flatMap((elements) => [...elements.keys()]);
+  return names.every((name) => others.some((other) => isEqual(other.get(name), own.get(name))));
+}
+
+/** Returns the values of a key's elements by their names, which include the type. */
+function elementsOf({ type, value }: KeyContents): Map<string, Reply> {
+  if (!Array.isArray(value)) return new Map(type === "none" ? [] : [[type, value]]);
+  if (type === "hash" || type === "zset")
+    return new Map(pairsOf(value).map(([name, each]) => [`${type} ${name}`, each]));
+  // Both sides can push or move the same element, so repetitions in a list are not counted.
+  const nameOf = (item: Reply) => (type === "stream" ? itemsOf(item)[0] : item);
+  return new Map(value.map((item) => [`${type} ${nameOf(item)}`, item]));
+}
