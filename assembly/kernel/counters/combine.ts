@@ -12,7 +12,7 @@ import { bufferClear, bufferInit, bufferTake } from "../memory/buffer";
 import { copyCalled, sameBytes } from "../memory/bytes";
 import { isNewer } from "../ring/links/frames";
 import { separatesExpiry } from "../ring-format";
-import { addAmount, AMOUNT_BYTES, isAmount, MAX_TEXT_BYTES, readAmount, SKETCH, writeAmount } from "./amounts";
+import { addAmount, AMOUNT_BYTES, DECIMAL, isAmount, MAX_TEXT_BYTES, readAmount, SKETCH, writeAmount } from "./amounts";
 import { readAnchor, setAnchor } from "./anchors";
 import {
   BASE_DELETED,
@@ -252,6 +252,7 @@ function combine(): bool {
   else if (result.baseKind != BASE_OTHER && (result.count != 0 || !keepsText)) sumShares(first, end);
   else keepBase(resultBlock + blockBytes);
   if (isAnchored) end = completeElement(first, end);
+  else if (separatesExpiry && floor != 0 && floor <= result.stamp && result.count == 0 && (result.baseStamp | result.cutoff) == 0) end = deleteAtFloor();
   resultBlockLength = end - resultBlock;
   return true;
 }
@@ -274,6 +275,20 @@ function completeElement(first: u32, end: u32): u32 {
   store<u8>(resultBlock, load<u8>(resultBlock) | <u8>HAS_UNSEEN);
   store<u16>(end, result.unseen);
   return end + UNSEEN_BYTES;
+}
+
+/** Stores the floor in a string that it has deleted, as a collection does. Returns the end of the block. */
+function deleteAtFloor(): u32 {
+  result.baseKind = BASE_DELETED;
+  result.baseStamp = floor;
+  result.baseNode = <u16>floorNode;
+  if (result.expiryStamp == 0) {
+    result.expiryStamp = floor;
+    result.expiryNode = <u16>floorNode;
+  }
+  store<u8>(resultBlock, <u8>(DECIMAL | HAS_HEADER));
+  memory.copy(resultBlock + PREFIX_BYTES, changetype<u32>(result), HEADER_BYTES);
+  return resultBlock + PREFIX_BYTES + HEADER_BYTES;
 }
 
 function newerAnchor(): LastWrite {

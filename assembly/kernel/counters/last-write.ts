@@ -4,7 +4,8 @@
 // that, so no merge makes the last write older, and the order of merges does not matter.
 
 import { isNewer } from "../ring/links/frames";
-import { BASE_DELETED, headerOf, Share, SHARE_BYTES, shareCount, sharesOf } from "./block";
+import { SKETCH } from "./amounts";
+import { BASE_DELETED, formOf, headerOf, Share, SHARE_BYTES, shareCount, sharesOf } from "./block";
 
 /**
  * What a write has done. At the same stamp, a deletion beats the value that it has replaced. RENAME and
@@ -72,7 +73,8 @@ export class LastWrite {
       const share = changetype<Share>(sharesOf(block) + index * SHARE_BYTES);
       this.note(share.began, share.node, STORED);
       // The base of a HyperLogLog is a share too.
-      if (share.last != header.baseStamp || share.node != header.baseNode) this.incrementStamp = max(this.incrementStamp, share.last);
+      const isBase = formOf(block, 1) == SKETCH && share.last == header.baseStamp && share.lastNode == <u32>header.baseNode;
+      if (!isBase) this.incrementStamp = max(this.incrementStamp, share.last);
     }
   }
 

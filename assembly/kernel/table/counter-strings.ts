@@ -50,7 +50,7 @@ import { countGone, recordDigestWith, recordWord } from "./digests";
 import { GONE, listingChanges } from "./listing";
 import { LISTS, observers } from "./observers";
 import { entryPutCalled, makePlain } from "./put";
-import { completeWrite, noteStates, raiseToDatabaseFloor } from "./states";
+import { completeWrite, noteStates } from "./states";
 import { DATABASES, MARK_TOMBSTONE, MARK_VOLATILE, slotRecord, slotSet, tableFind } from "./table";
 import { MAX_WASTE_BYTES, written } from "./written";
 import { isLimitedAt } from "./max-memory";
@@ -126,7 +126,7 @@ const emptyState: u32 = <u32>memory.data(STATE_BYTES, 8);
  * Returns the digest of `result`. A deleted key has no type, so a deleted counter has the digest of an
  * empty collection. Which of the two a replica holds depends on the order of the frames.
  */
-function digestOfResult(database: u32, expiryAndNode: u64): u64 {
+function digestOfResult(expiryAndNode: u64): u64 {
   const isDeleted = result.count == 0 && result.cutoff == 0 && (result.baseKind == BASE_DELETED || result.baseStamp == 0);
   if (!isDeleted || !separatesExpiry) {
     return hashBytes(result.value, result.length, hashBytes(resultBlock, resultBlockLength, mix(result.stamp) + expiryAndNode));
@@ -136,7 +136,6 @@ function digestOfResult(database: u32, expiryAndNode: u64): u64 {
     stateSetExpiry(emptyState, result.expiry, result.expiryStamp, result.expiryNode);
   }
   stateRaiseFloor(emptyState, result.baseStamp, result.baseNode);
-  raiseToDatabaseFloor(emptyState, database);
   return stateDigest(emptyState);
 }
 
@@ -145,7 +144,7 @@ export function storeResult(database: u32, slot: u32, hash: u32, key: u32, keyLe
   const old = slot == 0 ? 0 : slotRecord(slot);
   const length = result.length;
   const expiryAndNode = (result.expiry << 16) | result.node;
-  const digest = digestOfResult(database, expiryAndNode);
+  const digest = digestOfResult(expiryAndNode);
   const bodyLength = length + COUNTER_TAIL_BYTES + resultBlockLength;
   if (old != 0 && isCounterRecord(old)) {
     if (recordWord(old) == digest && recordStamp(old) == result.stamp && recordNode(old) == result.node) return MERGE_EQUAL;
@@ -184,7 +183,10 @@ export function writeCounterString(database: u32, key: u32, keyLength: u32, valu
   beginString(database, ofForm);
   if (slot != 0) loadRecord(slotRecord(slot));
   const hasExpired = held.expiry != 0 && (held.expiry <= expiredUpTo || !hasValue(held));
-  return increment(value, length, mintStamp(), hasExpired) && storeResult(database, slot, hash, key, keyLength) != MERGE_NO_MEMORY;
+  const stamp = mintStamp();
+  // A sketch with the stamp of its base cannot be distinguished from a plain value.
+  if (separatesExpiry && ofForm == SKETCH && stamp == held.baseStamp) return false;
+  return increment(value, length, stamp, hasExpired) && storeResult(database, slot, hash, key, keyLength) != MERGE_NO_MEMORY;
 }
 
 /** The newest stamp when setSeparateExpiry() was enabled, or 0 if it is disabled. */
