@@ -6,8 +6,9 @@
 // --offline, runs offline pages against a standalone node, or with --strict against a cluster. With
 // --users, changes ACL users while members restart. With --shards, splits a strict shard under load,
 // with a fault at one step of the split. With --autopilot, deploys, scales and kills the instances
-// of a self-managing cluster; --log prints their logs. Exits with code 1 if a history was not
-// linearizable, lost data, or did not finish cleanly.
+// of a self-managing cluster. With --bootstrap, only lets them compete to create the cluster. --log
+// prints the logs of those instances. Exits with code 1 if a history was not linearizable,
+// lost data, or did not finish cleanly.
 import { parseArgs } from "node:util";
 import { CrossDatabaseGuard } from "../dist/engine/cross-database-guard.js";
 import { nodeLinkCrypto } from "../dist/runtime/node/cluster/link-crypto.js";
@@ -16,6 +17,7 @@ import { eventLoopTurns } from "../dist/runtime/node/turns.js";
 import { loadKernel, loadTypes } from "../dist/runtime/node/wasm/kernel.js";
 import { loadLua } from "../dist/runtime/node/wasm/lua.js";
 import { runAutopilot } from "../dist/sim/autopilot/autopilot-run.js";
+import { runBootstrap } from "../dist/sim/autopilot/bootstrap-run.js";
 import { runOffline } from "../dist/sim/offline/offline-run.js";
 import { shardsRunner } from "../dist/sim/shards/shards-run.js";
 import { runGroup, runGroupInMemory } from "../dist/sim/sim.js";
@@ -30,6 +32,7 @@ const { values } = parseArgs({
     ms: { type: "string" },
     "keep-going": { type: "boolean", default: false },
     autopilot: { type: "boolean", default: false },
+    bootstrap: { type: "boolean", default: false },
     log: { type: "boolean", default: false },
     offline: { type: "boolean", default: false },
     shards: { type: "boolean", default: false },
@@ -86,7 +89,8 @@ const autopilotPlatform = {
   strict: { makeKernel: loadTypes, lua: loadLua },
 };
 async function autopilotHistory(seed) {
-  const report = await runAutopilot({ seed, platform: autopilotPlatform, settle });
+  const run = values.bootstrap ? runBootstrap : runAutopilot;
+  const report = await run({ seed, platform: autopilotPlatform, settle });
   for (const { atMs, node, level, message, fields = {} } of values.log ? report.log : []) {
     console.log(`${atMs.toFixed(0)} ${node} ${level}: ${message} ${JSON.stringify(fields)}`);
   }
@@ -105,7 +109,7 @@ async function shardsHistory(seed) {
 }
 
 async function historiesOf(seed) {
-  if (values.autopilot) return [await autopilotHistory(seed)];
+  if (values.autopilot || values.bootstrap) return [await autopilotHistory(seed)];
   if (values.shards) return [await shardsHistory(seed)];
   if (values.users) return [await usersHistory(seed)];
   if (values.offline) return [await offlineHistory(seed)];
@@ -135,7 +139,7 @@ while (runs < most && (values.ms === undefined || Date.now() - begin < Number(va
   if (problems.length === 0) continue;
   failed++;
   console.log(`failed: seed ${seed}\n${problems.join("\n")}`);
-  const modes = ["autopilot", "offline", "shards", "strict", "users"]
+  const modes = ["autopilot", "bootstrap", "offline", "shards", "strict", "users"]
     .filter((name) => values[name])
     .map((name) => `--${name} `);
   console.log(`to reproduce: npm run histories -- ${modes.join("")}--seed ${seed} --runs 1`);

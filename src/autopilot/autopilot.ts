@@ -72,6 +72,8 @@ export class Autopilot<Node extends Owner = Owner> {
   /** The id of the last member that ran here. It must not start again without its data. */
   #formerMember: string | undefined;
   #failure: (Wait & { readonly until: number }) | undefined;
+  /** How the options of this standby differ from those of the cluster. */
+  #difference: Wait | undefined;
   #isAvailable = false;
   #wasReady = false;
   #isStopping = false;
@@ -293,8 +295,8 @@ export class Autopilot<Node extends Owner = Owner> {
   /** Offers this instance for promotion, and starts its member once the document names it. */
   #standBy(document: TopologyDocument, view: MemberView | undefined): Wait | undefined {
     if (view === undefined) return undefined;
-    const difference = otherOptions(this.#parts, this.#settings, view);
-    if (difference !== undefined) return difference;
+    this.#difference = otherOptions(this.#parts, this.#settings, view);
+    if (this.#difference !== undefined) return this.#difference;
     const self = document.members.find(({ instance }) => instance === this.id);
     if (self === undefined) this.#isAvailable = true;
     else if (self.id !== this.#formerMember) {
@@ -359,7 +361,7 @@ export class Autopilot<Node extends Owner = Owner> {
     };
     this.#log.note(state, conflict ?? wrongSecretIn(this.#survey) ?? this.#discovery.failure);
     // An instance with other options might expect guarantees that the cluster does not give.
-    const usable = wait?.code === "OPTIONS_DIFFER" ? [] : members;
+    const usable = this.#difference === undefined ? members : [];
     const owners = usable.filter(({ view }) => view?.isServing).sort(byPreference);
     this.#announce(
       state,

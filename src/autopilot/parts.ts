@@ -2,6 +2,8 @@
 import { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
+import { Settings } from "../base/settings/settings.ts";
+import { refusalOfRacks } from "../ring/membership/eviction.ts";
 import type { ServedNode } from "../doors/served-node.ts";
 import type { LinkHubOptions } from "../link/hub-options.ts";
 import type { Joined } from "../ring/membership/joiner.ts";
@@ -107,6 +109,10 @@ export function checkOptions({ bootstrap, replicas, replaceAfterMs, given }: Aut
   checkInteger("bootstrap.expect", expect, MAX_INSTANCES);
   checkInteger("replicas", replicas, MAX_REPLICAS);
   checkInteger("replaceAfterMs", replaceAfterMs, 2 ** 31 - 1);
+  const refusal = replicas === 1 ? undefined : refusalOfRacks(new Settings(given));
+  if (refusal !== undefined) {
+    throw new RingletError("BAD_OPTION", `every owner is a rack of its own; ${refusal}`);
+  }
   if (given.strictShards === true) {
     throw new RingletError(
       "BAD_OPTION",

@@ -4,6 +4,7 @@
  */
 import type { HostPort } from "../base/host-port.ts";
 import type { Runtime } from "../base/runtime.ts";
+import { concat } from "../codec/concat.ts";
 import { LINK_LIMITS } from "../link/limits.ts";
 import { afterTurns } from "../link/timeout-factor.ts";
 import { ForwardingStream } from "../transport/forwarding-stream.ts";
@@ -14,13 +15,19 @@ import { MAX_INSTANCES } from "./parts.ts";
 /** No link between members begins with this byte. */
 const MARKER = 0xa7;
 
+/**
+ * How long a member's connection waits for the local member to start, in ms. The other members learn
+ * of a promotion before the promoted instance does.
+ */
+const HOLD_MS = 1500;
+
 type Accept = (stream: ByteStream) => void;
 
 export class SharedPort {
   readonly #runtime: Runtime;
   readonly #transport: Transport;
-  /** The accepted connections that have sent nothing yet. */
-  readonly #silent = new Set<ByteStream>();
+  /** The accepted connections that nobody has taken yet, each with a function that offers it again. */
+  readonly #waiting = new Map<ByteStream, () => void>();
   #listener: Listener | undefined;
   #member: { accept: Accept; refused: ((one: RefusedStream) => void) | undefined } | undefined;
 
@@ -35,6 +42,7 @@ export class SharedPort {
     listen: async (_address, accept, refused) => {
       const { host, port } = this.#listener!;
       this.#member = { accept, refused };
+      for (const offer of this.#waiting.values()) offer();
       const close = async () => {
         if (this.#member?.accept === accept) this.#member = undefined;
       };
@@ -58,34 +66,44 @@ export class SharedPort {
   }
 
   async close(): Promise<void> {
-    for (const stream of this.#silent) stream.destroy();
+    for (const stream of this.#waiting.keys()) stream.destroy();
     await this.#listener?.close();
   }
 
   #route(stream: ByteStream, acceptInstance: Accept): void {
-    if (this.#silent.size >= MAX_INSTANCES) {
+    if (this.#waiting.size >= MAX_INSTANCES) {
       stream.destroy();
       return;
     }
-    this.#silent.add(stream);
     const routed = new StartedStream(stream);
-    const timer = afterTurns(this.#runtime, LINK_LIMITS.handshakeTimeoutMs, () => stream.destroy());
-    const receivedFirst = (bytes: Uint8Array) => {
-      if (!this.#silent.delete(stream)) return;
-      timer.cancel();
-      const isInstance = bytes[0] === MARKER;
+    const closeAfter = (ms: number) => afterTurns(this.#runtime, ms, () => stream.destroy());
+    let timer = closeAfter(LINK_LIMITS.handshakeTimeoutMs);
+    let opening: Uint8Array = new Uint8Array(0);
+    const offer = () => {
+      const isInstance = opening[0] === MARKER;
       const accept = isInstance ? acceptInstance : this.#member?.accept;
-      if (accept === undefined) stream.destroy();
-      else accept(routed);
-      routed.handler?.received(isInstance ? bytes.subarray(1) : bytes);
+      if (opening.length === 0 || accept === undefined || !this.#waiting.delete(stream)) return;
+      timer.cancel();
+      accept(routed);
+      routed.handler?.received(isInstance ? opening.subarray(1) : opening);
     };
+    const hold = (bytes: Uint8Array) => {
+      if (opening.length === 0) {
+        timer.cancel();
+        timer = closeAfter(HOLD_MS);
+      }
+      opening = concat([opening, bytes]);
+      offer();
+      if (!routed.handler && opening.length > LINK_LIMITS.maxOpeningBytes) stream.destroy();
+    };
+    this.#waiting.set(stream, offer);
     stream.start({
-      received: (bytes) => (routed.handler ? routed.handler.received(bytes) : receivedFirst(bytes)),
+      received: (bytes) => (routed.handler ? routed.handler.received(bytes) : hold(bytes)),
       ended: () => (routed.handler ? routed.handler.ended() : stream.destroy()),
       drained: () => routed.handler?.drained(),
       closed: (error) => {
         timer.cancel();
-        this.#silent.delete(stream);
+        this.#waiting.delete(stream);
         routed.handler?.closed(error);
       },
     });

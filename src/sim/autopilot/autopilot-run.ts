@@ -33,7 +33,7 @@ export interface AutopilotRunReport {
 }
 
 /** The interval between the requests of the clients, in ms. */
-const WRITE_MS = 70;
+const WRITE_MS = 130;
 /** How long clients compete for one lock, in ms. */
 const LOCK_MS = 1000;
 /** The time in which the cluster must settle after an episode, in ms. */

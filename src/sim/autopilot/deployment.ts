@@ -24,6 +24,11 @@ export const SETTINGS: Partial<SettingValues> = {
   reconnectMaxMs: 300,
   requestTimeoutMs: 500,
   drainTimeoutMs: 1000,
+  groupHeartbeatMs: 100,
+  groupElectionMs: 400,
+  memberGossipMs: 500,
+  // Anti-entropy could hide a handover that copies too little.
+  repairIntervalMs: 0,
 };
 
 export class Deployment implements Surroundings {

@@ -39,6 +39,8 @@ export type InstanceOptions = Omit<
   "runtime" | "log" | "transport" | "codec" | "crypto" | "listen" | "advertise" | "host"
 > & {
   readonly host: string;
+  /** If false, the start of a node is recorded, and never completes. */
+  readonly runsNodes?: boolean;
   readonly volume?: Volume | undefined;
   readonly sabotage?: Pick<NodeSabotage, "ring"> | undefined;
 };
@@ -119,6 +121,8 @@ export class SimInstance {
     const { platform, network, origins } = this.#around;
     const { process, host } = this;
     const { volume, given, secret, sabotage } = this.options;
+    if (joined !== undefined) origins.add(joined.topology.document.origin);
+    if (this.options.runsNodes === false) return new Promise(() => {});
     const persistence = volume && new DiskInTime(volume.records, process);
     if (persistence !== undefined && joined !== undefined) {
       await keepSharedSettings(persistence, joined.settings);
@@ -142,7 +146,6 @@ export class SimInstance {
       groups: collections,
       persistence,
     });
-    origins.add(topology.document.origin);
     sabotage?.ring?.(node.ring!);
     const storage = disk && persistence && { disk, persistence, fsync: given.fsync };
     const strict = openStrict({ node, disk: storage, ...platform.strict! });

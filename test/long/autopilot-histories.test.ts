@@ -1,0 +1,48 @@
+// The negative controls of the autopilot's histories, which tools/histories.mjs --autopilot runs.
+import { expect, it, onTestFinished, vi } from "vitest";
+import { Bootstrapper } from "../../src/autopilot/bootstrap.ts";
+import { runBootstrap } from "../../src/sim/autopilot/bootstrap-run.ts";
+import { type AutopilotRunOptions, runAutopilot } from "../../src/sim/autopilot/autopilot-run.ts";
+import type { NodeSabotage } from "../../src/sim/cluster.ts";
+import { platformUnderTest } from "../unit/sim/platform.ts";
+import { settle } from "../unit/sim/settle.ts";
+
+const parts = { seed: "1", platform: platformUnderTest(), settle };
+
+async function failingCheckers(options: Partial<AutopilotRunOptions>): Promise<string[]> {
+  const { problems } = await runAutopilot({ ...parts, ...options });
+  return problems.map(({ checker }) => checker);
+}
+
+it("detects the second cluster that expect allows after the first deployment", async () => {
+  const episodes = ["new instances start behind a partition"] as const;
+  expect(await failingCheckers({ episodes })).toEqual([]);
+  const override = { bootstrap: { expect: 1 } };
+  expect(await failingCheckers({ episodes, override })).toContain("second cluster");
+});
+
+it("detects the second cluster of a proposer that waits for no pledges", async () => {
+  const { decide } = Bootstrapper.prototype;
+  const spy = vi.spyOn(Bootstrapper.prototype, "decide");
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: Bootstrapper, survey) {
+    const decision = decide.call(this, survey);
+    return this.proposal ?? decision;
+  });
+  const found: string[] = [];
+  for (let seed = 1; seed <= 200 && found.length === 0; seed++) {
+    const { problems } = await runBootstrap({ ...parts, seed: String(seed) });
+    found.push(...problems.map(({ checker }) => checker));
+  }
+  expect(found).toEqual(["second cluster"]);
+});
+
+it("detects the writes that are lost if successors copy nothing", async () => {
+  const episodes = ["all owners stop together"] as const;
+  expect(await failingCheckers({ episodes })).toEqual([]);
+  const sabotage: NodeSabotage = {
+    ring: ({ keeper }) =>
+      Object.defineProperties(keeper.copies, { isDone: { value: true }, tick: { value() {} } }),
+  };
+  expect(await failingCheckers({ episodes, override: { sabotage } })).toContain("loss");
+});
