@@ -13,6 +13,7 @@ import type { Joined } from "../ring/membership/joiner.ts";
 import { sharedAmong } from "../ring/membership/shared-settings.ts";
 import { Bootstrapper, newCluster } from "./bootstrap.ts";
 import { Discovery } from "./discovery.ts";
+import { type InstanceHealth, readHealth, serveHealth } from "./health.ts";
 import { InstanceLinks } from "./instance-links.ts";
 import { hasMember, LocalMember, memberIdOf } from "./local-member.ts";
 import {
@@ -103,6 +104,7 @@ export class Autopilot<Node extends Owner = Owner> {
     this.#survey = new Survey(runtime, this.links);
     this.#bootstrapper = new Bootstrapper(parts, this.id);
     this.#log = new StateLog(parts);
+    serveHealth(this);
   }
 
   /** Reads the data directory and opens the peer port. It does not wait for a cluster. */
@@ -122,6 +124,11 @@ export class Autopilot<Node extends Owner = Owner> {
   /** The local node, while it accepts clients. */
   get owner(): Node | undefined {
     return this.#member?.owner;
+  }
+
+  /** Resolves to the verdict of an owner, and the number of standbys. */
+  health(): Promise<InstanceHealth> {
+    return readHealth(this);
   }
 
   /** Calls `listener` when `state`, `owner` or `owners` changes. Returns a function that unsubscribes. */
@@ -208,7 +215,7 @@ export class Autopilot<Node extends Owner = Owner> {
       if (document.version > this.#document!.version) this.#document = document;
     }
     this.#reach(reports, mates);
-    this.#member?.tick([...mates, before], this.#document!);
+    this.#member?.tick([...mates, before], this.#document!, conflict?.reason);
     this.#isAvailable = false;
     const wait = this.#advance(mates, conflict);
     const own = this.#report();

@@ -56,11 +56,11 @@ export class LocalMember<Node extends Owner> {
   }
 
   /** `newest` is the newest document that any instance of the cluster has reported. */
-  tick(reports: readonly Report[], newest: TopologyDocument): void {
+  tick(reports: readonly Report[], newest: TopologyDocument, conflict: string | undefined): void {
     if (this.#running === undefined) return;
     const { node, loop } = this.#running;
     if (node.served.node.ring!.isClosed) this.#end("closed");
-    else if (hasMember(newest, this.id)) loop.tick(reports);
+    else if (hasMember(newest, this.id)) loop.tick(reports, conflict);
     else this.#leave(node);
   }
 

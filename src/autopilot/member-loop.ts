@@ -51,10 +51,12 @@ export class MemberLoop {
   }
 
   /** `reports` are those of the cluster's instances, including this one. */
-  tick(reports: readonly Report[]): void {
+  tick(reports: readonly Report[], conflict: string | undefined): void {
     const { keeper, topology } = this.#ring;
     const document = keeper.memberRequests.present;
     this.#standbys = reports.filter(({ isAvailable }) => isAvailable);
+    const standbys = this.#standbys.map(({ address }) => formatHostPort(address));
+    this.#served.ring!.autopilot = { standbys, conflict };
     this.#watched = document.members.map((member) => this.#watch(member, reports));
     this.hasStarted ||= this.#isReady;
     if (keeper.leader !== topology.self || keeper.isOut || this.#isRequesting) return;

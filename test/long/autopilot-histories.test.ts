@@ -1,8 +1,8 @@
 // The negative controls of the autopilot's histories, which tools/histories.mjs --autopilot runs.
 import { expect, it, onTestFinished, vi } from "vitest";
 import { Bootstrapper } from "../../src/autopilot/bootstrap.ts";
-import { runBootstrap } from "../../src/sim/autopilot/bootstrap-run.ts";
 import { type AutopilotRunOptions, runAutopilot } from "../../src/sim/autopilot/autopilot-run.ts";
+import { runBootstrap } from "../../src/sim/autopilot/bootstrap-run.ts";
 import type { NodeSabotage } from "../../src/sim/cluster.ts";
 import { platformUnderTest } from "../unit/sim/platform.ts";
 import { settle } from "../unit/sim/settle.ts";

@@ -7,7 +7,7 @@ import type { DescribedGroup, DescribedGroupMember } from "../../group/status/de
 import type { DescribedShards, DescribedSplit } from "../../group/status/described-shards.ts";
 import type { ChangeUnderWay } from "../../ring/membership/keeper-parts.ts";
 import { isSilent } from "../../ring/report/health.ts";
-import type { MemberDescription } from "../../ring/report/view.ts";
+import type { AutopilotDescription, MemberDescription } from "../../ring/report/view.ts";
 import { count } from "./member-cells.ts";
 
 /** Describes a membership change in progress. `now` is in ms since the epoch. */
@@ -18,6 +18,15 @@ export function changeNote(change: ChangeUnderWay, now: number): string {
   const left = leftMs === undefined ? "" : ` About ${age(leftMs)} remaining.`;
   const wait = waitsFor === undefined ? "" : ` ${capitalised(waitsFor)}.`;
   return `${what}: ${STEP_TEXTS[step]}, for ${age(now - since)}${copied}.${left}${wait}`;
+}
+
+/** Lists the standbys, and reports a second cluster. */
+export function autopilotNote({ standbys, conflict }: AutopilotDescription): string {
+  const note =
+    standbys.length === 0
+      ? "No standbys: a failed member is replaced only when another instance starts."
+      : `${count(standbys.length, "standby")} can replace a member: ${standbys.join(", ")}.`;
+  return conflict === undefined ? note : `${note} ${capitalised(conflict)}.`;
 }
 
 const STEP_TEXTS = {

@@ -15,7 +15,7 @@ import { wrap } from "../output/wrap.ts";
 import { LAG_LEGEND, lagNotes, membersUp } from "./datacenters.ts";
 import { healthText, toleranceTexts } from "./health.ts";
 import { nameOf, painted } from "./member-cells.ts";
-import { changeNote, memberNote, shardOf } from "./notes.ts";
+import { autopilotNote, changeNote, memberNote, shardOf } from "./notes.ts";
 import { shardedText } from "./objects.ts";
 import { shardsText } from "./shards.ts";
 import { standaloneText } from "./standalone.ts";
@@ -63,6 +63,7 @@ export function statusText(
     datacentersText(ring, paint),
     `\n${table}`,
     notes && `\n${notes}`,
+    ring.autopilot === undefined ? "" : `\n${wrap(autopilotNote(ring.autopilot))}\n`,
   ];
   return [
     ...texts,

@@ -147,6 +147,7 @@ function degraded(ring: RingDescription): Health | undefined {
     ...(refusing > 0
       ? [`${share(refusing, members.length, "backend")} refusing commands`]
       : failures.map(({ member, text }) => `${member} ${text}`)),
+    ring.autopilot?.conflict !== undefined && "discovery has found a second cluster",
     writeRefusal !== "" && "this member is not accepting writes",
     servingState !== "normal" && "an operator has restricted this member to writes",
   ].filter(Boolean);

@@ -26,6 +26,14 @@ import type { FormatBlocker, FormatView } from "../ring-api.ts";
 import { publishedAddresses } from "./published-addresses.ts";
 import { type ToleranceReport, tolerancesOf, unknownTolerance } from "./tolerance.ts";
 
+/** What the autopilot knows about the instances outside the topology. */
+export interface AutopilotDescription {
+  /** The peer addresses of the instances that can replace a member. */
+  readonly standbys: readonly string[];
+  /** Describes another cluster that discovery has found. */
+  readonly conflict?: string | undefined;
+}
+
 /**
  * The states of a member:
  * - "up": connected and current.
@@ -117,6 +125,8 @@ export interface TroubledServer extends ServerTrouble {
 }
 
 export interface RingView {
+  /** Set by the autopilot, if it runs this member. */
+  autopilot?: AutopilotDescription | undefined;
   readonly placement: Placement;
   /** The reason why the node does not coordinate requests. Undefined if it does. */
   readonly refusal: string | undefined;
@@ -201,6 +211,8 @@ export interface RingDescription {
    * The fraction of keys, from 0 to 1, for which the node cannot reach a quorum in its datacenter.
    */
   readonly withoutQuorum: number;
+  /** Omitted unless the autopilot runs the member. */
+  readonly autopilot?: AutopilotDescription | undefined;
   /** The failures that the cluster survives. Omitted by older releases. */
   readonly tolerance?: ToleranceReport | undefined;
   /** The index of the reporting node. */
@@ -342,6 +354,7 @@ export function describeRing(view: RingView): RingDescription {
     tolerance: view.isFounding
       ? unknownTolerance("the cluster has not formed yet")
       : tolerancesOf(view, members),
+    ...(view.autopilot && { autopilot: view.autopilot }),
     self: topology.self.index,
     members: members.map(
       ({

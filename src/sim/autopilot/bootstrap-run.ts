@@ -36,7 +36,7 @@ export async function runBootstrap(
     if (random.chance(0.5) && unstarted-- > 0) deployment.start();
     if (isNew) injectFault(deployment, founder()!);
     else if (random.chance(0.3)) injectFault(deployment, random.pick(deployment.instances));
-    else if (random.chance(0.3)) deployment.heal();
+    else if (random.chance(0.4)) deployment.heal();
   }
   deployment.end();
   const errors = checkErrors([], { failures, log, lossExpected: false, clocksAreOff: false });
@@ -47,7 +47,8 @@ function injectFault(deployment: Deployment, victim: SimInstance): void {
   const { world, instances } = deployment;
   const { random } = world;
   if (random.chance(0.25)) victim.crash(random.pick(["process", "power"] as const));
-  else if (random.chance(0.7)) deployment.cut([victim, ...instances.filter(() => random.chance(0.2))]);
+  else if (random.chance(0.7))
+    deployment.cut([victim, ...instances.filter(() => random.chance(0.2))]);
   else {
     victim.process.pause();
     world.schedule(random.below(2000), "resume", () => victim.process.resume());

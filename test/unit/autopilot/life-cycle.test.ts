@@ -1,6 +1,7 @@
 // The life cycle of instances on the simulated network, and what they report when they cannot go on.
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Bootstrap } from "../../../src/autopilot/parts.ts";
+import { autopilotNote } from "../../../src/cli/status/notes.ts";
 import { Deployment, SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
 import { GRACE_MS, untilExited } from "../../../src/sim/autopilot/episodes.ts";
 import type { InstanceOptions, SimInstance } from "../../../src/sim/autopilot/instance.ts";
@@ -60,6 +61,7 @@ async function expectWait(instance: SimInstance, code: string, words: RegExp): P
   await until(() => instance.pilot.state.code === code);
   await advance(4000);
   expect(instance.pilot.state).toMatchObject({ isReady: false, code });
+  expect((await instance.pilot.health()).status).toBe("unknown");
   expect(instance.ring).toBeUndefined();
   expect(instance.pilot.owners).toEqual([]);
   expect(warningsOf(instance)).toEqual([expect.stringMatching(words)]);
@@ -114,6 +116,18 @@ describe("an instance without a cluster", () => {
 });
 
 describe("an instance beside a running cluster", () => {
+  it("reports the health of the owners, and appears as a standby in their status", async () => {
+    const [owner] = await cluster(3);
+    const { pilot } = deployment.start();
+    await advance(2000);
+    const health = pilot.health();
+    await advance(100);
+    expect(await health).toMatchObject({ standbys: 1, availability: { members: 1 } });
+    const [described] = (await deployment.ask(owner!, 0, [["RINGLET", "DESCRIBE"]]))!;
+    const { autopilot } = JSON.parse(String(described));
+    expect(autopilotNote(autopilot)).toBe("1 standby can replace a member: 10.0.0.4:8101.");
+  });
+
   it("reports a wrong secret, and creates no cluster of its own", async () => {
     await cluster(1, { secret: "the secret of the cluster" });
     const wrong = deployment.start({ secret: "another long secret", bootstrap: { expect: 1 } });
@@ -150,6 +164,7 @@ describe("an instance beside a running cluster", () => {
     deployment.heal();
     await expectWait(deployment.start(), "CLUSTER_CONFLICT", /Two separate clusters have met/);
     await until(() => [first!, second].every(({ pilot }) => pilot.state.conflict !== undefined));
+    expect((await second.pilot.health()).summary).toMatch(/^Degraded: .*a second cluster/);
     expect(await deployment.ask(first!, 0, [["GET", "key"]])).toEqual(["value"]);
     expect(await deployment.ask(second, 0, [["GET", "key"]])).toEqual([null]);
   });

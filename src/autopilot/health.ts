@@ -1,0 +1,63 @@
+/** The health of the cluster as an instance reports it. A standby asks an owner. */
+import { messageOf } from "../base/errors.ts";
+import { formatHostPort, type HostPort } from "../base/host-port.ts";
+import { parseObject } from "../link/host-frame.ts";
+import { encodeMessage } from "../ring/membership/messages.ts";
+import { type ClusterHealth, summarized } from "../ring/report/health.ts";
+import { unknownTolerance } from "../ring/report/tolerance.ts";
+import { type InstanceLinks, sendMessage } from "./instance-links.ts";
+import type { InstanceState, Owner } from "./parts.ts";
+
+export interface InstanceHealth extends ClusterHealth {
+  /** The number of instances that can replace an owner. They add no failure tolerance until then. */
+  readonly standbys: number;
+}
+
+interface Instance {
+  readonly links: InstanceLinks;
+  readonly state: InstanceState;
+  readonly owner: Owner | undefined;
+  readonly owners: readonly HostPort[];
+}
+
+const PURPOSE = "health";
+
+/** Answers each session with one message, and closes it. */
+export function serveHealth(instance: Instance): void {
+  instance.links.serve(PURPOSE, (session) => {
+    const { owner } = instance;
+    if (owner !== undefined) sendMessage(session, encodeMessage(healthAt(owner)));
+    session.close(owner === undefined ? "it is no longer an owner" : "done");
+    return { received() {}, closed() {} };
+  });
+}
+
+/** Never rejects. The status is "unknown" if no owner answers. */
+export async function readHealth(instance: Instance): Promise<InstanceHealth> {
+  if (instance.owner !== undefined) return healthAt(instance.owner);
+  let reason = instance.state.reason ?? "no owner accepts clients";
+  for (const address of instance.owners) {
+    try {
+      return await ask(instance.links, address);
+    } catch (error) {
+      reason = `the owner ${formatHostPort(address)} did not answer (${messageOf(error)})`;
+    }
+  }
+  return { ...summarized(["Unknown", reason], unknownTolerance(reason)), standbys: 0 };
+}
+
+const healthAt = ({ served }: Owner): InstanceHealth => ({
+  ...served.clusterHealth!(),
+  standbys: served.ring!.autopilot?.standbys.length ?? 0,
+});
+
+function ask(links: InstanceLinks, address: HostPort): Promise<InstanceHealth> {
+  return new Promise((resolve, reject) => {
+    const received = (body: Uint8Array) => {
+      const health: unknown = parseObject(body);
+      if (health !== undefined) resolve(health as InstanceHealth);
+    };
+    const closed = (reason: string) => reject(new Error(reason));
+    links.dial(address, PURPOSE, {}, () => ({ received, closed })).catch(reject);
+  });
+}
