@@ -35,6 +35,7 @@ export { earliestExpiry } from "./table/sweep";
 export { setLogVersion } from "./log-version";
 export { setPacked } from "./types/encoding";
 export { nestedGet, nestedPut, nestedRun, ranLarge, ranLargeLength, ranLength, runFor, unreadKind, unreadNumber } from "./run";
+export { handedCommand, runHanded, scannedArgc, scannedArgv, scannedEnd, scanOn, scanTransaction } from "./handed";
 export { randomSeed, randomState, replicatedRandomBelow } from "./random";
 export { awaitHash, readyKeys, takeReady } from "./table/awaited";
 export { hashOfKey, hostNode, hostObserve, hostPeek } from "./host";

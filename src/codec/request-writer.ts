@@ -2,8 +2,10 @@
  * Encodes commands as arrays of bulk strings (RESP specification, "Sending commands to a Redis
  * server").
  */
+
 import { typeName } from "../base/type-name.ts";
 import { CodecError } from "./codec-error.ts";
+import { ARRAY, BULK, endLine, headLength, writeHead } from "./resp-lengths.ts";
 
 /**
  * An argument of a command. Strings are encoded as UTF-8, numbers and booleans are converted to
@@ -67,9 +69,7 @@ export function writeRequest(
     at = writeHead(request, at, BULK, item.length);
     if (typeof item === "string") writeAscii(request, at, item);
     else request.set(item, at);
-    at += item.length;
-    request[at++] = CR;
-    request[at++] = LF;
+    at = endLine(request, at + item.length);
   }
   if (at !== length) throw badArgument("an argument changed while it was being encoded");
   return request;
@@ -117,11 +117,8 @@ export function checkRequest(request: Uint8Array, limits: RequestLimits, ahead =
   }
 }
 
-const ARRAY = 42;
-const BULK = 36;
 const ZERO = 48;
 const CR = 13;
-const LF = 10;
 const ASCII = /^[\0-\x7f]*$/;
 const TEXT = new TextEncoder();
 
@@ -177,27 +174,6 @@ function bytesOf(arg: object | null, index: number): Uint8Array {
  */
 const allOf = ({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array =>
   new Uint8Array(buffer, byteOffset, byteLength);
-
-/** Returns the size of a header line: the type byte, the decimal length and CRLF. */
-function headLength(length: number): number {
-  let digits = 1;
-  for (let rest = length; rest >= 10; rest = Math.floor(rest / 10)) digits++;
-  return digits + 3;
-}
-
-/** Writes a header line and returns the offset after it. */
-function writeHead(bytes: Uint8Array, at: number, type: number, length: number): number {
-  bytes[at] = type;
-  const end = at + headLength(length);
-  bytes[end - 1] = LF;
-  bytes[end - 2] = CR;
-  let rest = length;
-  for (let digit = end - 3; digit > at; digit--) {
-    bytes[digit] = ZERO + (rest % 10);
-    rest = Math.floor(rest / 10);
-  }
-  return end;
-}
 
 /** Parses a header line. Returns the length that it states and the offset after the line. */
 function readHead(bytes: Uint8Array, at: number): readonly [length: number, end: number] {

@@ -13,6 +13,7 @@ const LF = 10;
 /** Capacity that clear() shrinks a larger buffer to, in bytes. */
 const RETAINED_BYTES = 64 * 1024;
 const SHORT_BYTES = 48;
+const ASCII = /^[\0-\x7f]*$/;
 
 /**
  * Thrown with the code REPLY_TOO_LONG when a reply exceeds the writer's limit. The caller must
@@ -51,6 +52,11 @@ export class RespWriter {
   /** Returns a view of the output, which is valid until the next write or clear(). */
   view(): Uint8Array<ArrayBuffer> {
     return this.#bytes.subarray(0, this.#length);
+  }
+
+  /** Returns true if an error reply starts at offset `at`. */
+  hasErrorAt(at: number): boolean {
+    return at < this.#length && this.#bytes[at] === 45;
   }
 
   /** Copies the output to `target` at offset `at`. */
@@ -123,6 +129,11 @@ export class RespWriter {
   }
 
   bulk(value: Uint8Array | string): void {
+    // TextEncoder allocates a buffer, which takes longer than most commands.
+    if (typeof value === "string" && value.length <= SHORT_BYTES && ASCII.test(value)) {
+      this.latin1(value);
+      return;
+    }
     const bytes = typeof value === "string" ? TEXT.encode(value) : value;
     this.#line(36, String(bytes.length));
     this.#reserve(bytes.length + 2);
@@ -242,6 +253,27 @@ export class RespWriter {
     const grown = new Uint8Array(Math.max(needed, doubled));
     grown.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = grown;
+  }
+}
+
+/** Caches one writer for short-lived replies, because creating a writer allocates a buffer. */
+export class SpareWriter {
+  #spare: RespWriter | undefined;
+
+  /** Returns an empty writer. A writer that is never given back is garbage collected. */
+  take(protocol: 2 | 3, limitBytes = Number.POSITIVE_INFINITY): RespWriter {
+    const writer = this.#spare ?? new RespWriter();
+    this.#spare = undefined;
+    writer.protocol = protocol;
+    writer.limitBytes = limitBytes;
+    writer.keepsAll = false;
+    return writer;
+  }
+
+  /** Takes a writer back. Views of its output stay valid until the next take(). */
+  give(writer: RespWriter): void {
+    writer.clear();
+    this.#spare = writer;
   }
 }
 

@@ -2,7 +2,6 @@
 // run again when that data may have arrived.
 
 import { latin1 } from "../base/latin1.ts";
-import { RespWriter } from "../codec/resp-writer.ts";
 import { Arguments } from "../store/arguments.ts";
 import { type Call, type Command, CommandError, wrongType } from "../store/command.ts";
 import type { Reply } from "../store/reply.ts";
@@ -16,12 +15,17 @@ export function replyNothing(reply: Reply, { isOfOne }: WaitRequest): void {
   else reply.nullArray();
 }
 
+/** Matches the timeouts for which a double is precise enough. */
+const PLAIN_SECONDS = /^\d{1,9}(?:\.\d{1,3})?$/;
+
 /**
  * Parses a timeout in seconds, which may be fractional, and returns it in ms. Throws CommandError.
  */
 export function readSeconds({ args }: Pick<Call, "args">, index: number): number {
   const isShort = args.size(index) <= MAX_FLOAT_CHARACTERS;
-  const value = isShort ? parseLongDouble(args.text(index)) : undefined;
+  const text = isShort ? args.text(index) : "";
+  if (PLAIN_SECONDS.test(text)) return Math.ceil(Number(text) * 1000);
+  const value = isShort ? parseLongDouble(text) : undefined;
   if (value === undefined) throw new CommandError("ERR timeout is not a float or out of range");
   const ms = Math.ceil(Number(value.mantissa) * 2 ** value.exponent * 1000);
   if (ms < 0) throw new CommandError("ERR timeout is negative");
@@ -38,12 +42,12 @@ export const popFirst =
   (call) => {
     const { args, database, reply } = call;
     const timeoutMs = readSeconds(call, args.length - 1);
-    const keys = Array.from({ length: args.length - 2 }, (_, i) => i + 1);
+    const keys = indexes(1, args.length - 1);
     for (const index of keys) {
       const entry = database.find(call.key(index));
       if (entry === 0) continue;
       if (database.type(entry) !== type) throw wrongType();
-      const popped = replyOf(call, pop, [pop.name, index]);
+      const popped = borrowReply(call, pop, [pop.name, index]);
       reply.array(items + 1);
       reply.bulk(args.view(index));
       reply.raw(items === 1 ? popped : popped.subarray(popped.indexOf(LF) + 1));
@@ -59,7 +63,7 @@ export function runOrWait(
   words: readonly (string | number)[],
   waitRequest: WaitRequest,
 ): void {
-  const reply = replyOf(call, command, words);
+  const reply = borrowReply(call, command, words);
   if (isNothing(reply)) call.waitFor(waitRequest);
   else call.reply.raw(reply);
 }
@@ -73,11 +77,17 @@ export const popSeveralOrWait =
   (call) => {
     const { args } = call;
     const timeoutMs = readSeconds(call, 1);
-    const rest = Array.from({ length: args.length - 2 }, (_, i) => i + 2);
+    const rest = indexes(2, args.length);
     // An invalid number of keys is reported by the inner command.
     const keys = rest.slice(1, 1 + Number(args.text(2)));
     runOrWait(call, command, [command.name, ...rest], { type, keys, timeoutMs });
   };
+
+function indexes(from: number, to: number): number[] {
+  const all: number[] = [];
+  for (let index = from; index < to; index++) all.push(index);
+  return all;
+}
 
 /** Matches every form of null in RESP2 and RESP3. */
 const NOTHING = /^(?:[$*]-1|_)\r/;
@@ -90,7 +100,11 @@ export const isNothing = (reply: Uint8Array): boolean =>
  * Runs another command as a part of this one, and returns its reply. `words` are its arguments,
  * including its name. A number stands for this command's argument at that index.
  */
-export function replyOf(
+export const replyOf: typeof borrowReply = (call, command, words) =>
+  borrowReply(call, command, words).slice();
+
+/** Like replyOf(), but the reply is valid only until the next call. */
+function borrowReply(
   call: Call,
   command: Pick<Command, "run">,
   words: readonly (string | number)[],
@@ -104,17 +118,21 @@ export function replyOf(
   if (area === 0) throw store.outOfMemory();
   try {
     let at = area + words.length * 8;
-    for (const [i, word] of words.entries()) {
+    for (let i = 0; i < words.length; i++) {
+      const word = words[i]!;
       const place = (area >>> 2) + i * 2;
       memory.words[place] = isText(word) ? at : args.pointer(word);
       memory.words[place + 1] = isText(word) ? word.length : args.size(word);
-      if (isText(word)) for (const letter of word) memory.bytes[at++] = letter.charCodeAt(0);
+      if (!isText(word)) continue;
+      for (let letter = 0; letter < word.length; letter++)
+        memory.bytes[at++] = word.charCodeAt(letter);
     }
     const own = new Arguments(memory).point(area, words.length);
-    const reply = new RespWriter();
-    reply.protocol = call.reply.protocol;
-    call.runInner(command, own, reply);
-    return reply.view();
+    const writer = store.writers.take(call.reply.protocol);
+    call.runInner(command, own, writer);
+    const reply = writer.view();
+    store.writers.give(writer);
+    return reply;
   } finally {
     kernel.freePages(area, pages);
   }

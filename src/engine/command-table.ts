@@ -50,7 +50,7 @@ const MAX_NAME_BYTES = 64;
 const SHOWN_CHARACTERS = 128;
 
 /** The number of slots in the cache of command names. Must be a power of two. */
-const RECENT = 512;
+const RECENT = 2048;
 
 export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> {
   /**
@@ -58,10 +58,13 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
    */
   readonly #makers = new Map<string, () => CommandRow<Session>>();
   readonly #rows = new Map<string, CommandRow<Session>>();
+  readonly #byKernelNumber: (CommandRow<Session> | undefined)[] = KERNEL_COMMANDS.map(
+    () => undefined,
+  );
   /** If set, the table is incomplete, and unknown commands fail with this error, which says why. */
   refusal: CommandError | undefined;
   /**
-   * Caches names as clients spell them, indexed by first letter and length. Converting a name to a
+   * Caches names as clients spell them, indexed by a hash of their bytes. Converting a name to a
    * string takes longer than running many commands.
    */
   readonly #recent = new Array<{ letters: Uint8Array; row: CommandRow<Session> } | undefined>(
@@ -100,6 +103,13 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
     return this.#row(fullName.slice(0, bar))?.subcommands?.get(fullName.slice(bar + 1));
   }
 
+  /** Returns the row of a kernel command. Undefined for 0, or if it has not been loaded yet. */
+  ofKernel(number: number): CommandRow<Session> | undefined {
+    if (number === 0) return undefined;
+    this.#byKernelNumber[number] ??= this.#row(KERNEL_COMMANDS[number]!);
+    return this.#byKernelNumber[number];
+  }
+
   /** Returns the command that the first argument names, ignoring any subcommand. */
   commandOf(args: Arguments): CommandRow<Session> | undefined {
     return this.#named(args, 0);
@@ -131,7 +141,7 @@ export class CommandTable<Session extends SessionFacts<Session> = CommandFacts> 
   ): CommandRow<Session> | undefined {
     if (args.size(index) > MAX_NAME_BYTES) return undefined;
     if (parent !== undefined) return parent.subcommands?.get(args.word(index));
-    const place = (args.firstByte(index) + args.size(index) * 27) & (RECENT - 1);
+    const place = args.hash(index) & (RECENT - 1);
     const recent = this.#recent[place];
     if (recent !== undefined && args.is(index, recent.letters)) return recent.row;
     const row = this.#row(args.word(index));

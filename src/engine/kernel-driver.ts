@@ -2,13 +2,13 @@
 // host. This is the loop around the kernel's feed() and resume().
 
 import { Views } from "../base/views.ts";
+import { ARRAY, BULK, endLine, headLength, writeHead } from "../codec/resp-lengths.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
 import { Arguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { CONNECTION, CONTEXT, type KernelExports, STATUS } from "../store/kernel/kernel.ts";
 import type { KernelMemory } from "../store/kernel/memory.ts";
-
-const TEXT = new TextEncoder();
+import { replyTooLong } from "../store/reply.ts";
 
 /** The word of a connection that has its consistency levels, and their value outside a ring. */
 const LEVELS_WORD = 4;
@@ -97,6 +97,11 @@ export interface FeedClient {
   readonly protocol: 2 | 3;
   /** Runs one command. Writes its reply, returns a promise of it, or returns ComesAgain. */
   execute(args: Arguments, reply: RespWriter): Outcome;
+  /**
+   * Called before execute(). Returns true if it has given the command back to the kernel, with
+   * runHanded() or runTransaction().
+   */
+  giveBack?(driver: KernelDriver): boolean;
   /** Forwards a run and returns its replies. Required for the clients of a ring. */
   forward?(run: ForwardedRun): LaterReply;
   /** Returns a pipeline if the commands after this host command need not wait for its reply. */
@@ -173,6 +178,8 @@ export class KernelDriver {
     again: undefined,
     broken: false,
   };
+  /** The output of the running transaction that did not fit into the output region. */
+  #withheld: Uint8Array[] | undefined;
   /** The number of commands that ran on the host. */
   hostCommands = 0;
 
@@ -227,6 +234,11 @@ export class KernelDriver {
       switch (status) {
         case STATUS.host:
           if (client.mustWait && this.#holdsBack(client)) return this.#finish(client, input);
+          if (client.giveBack?.(this) === true) {
+            this.#store.afterCommand();
+            if (client.closing) return this.#finish(client, input);
+            break;
+          }
           if (this.#runsPipeline(client)) return this.#finish(client, input);
           this.#runOnHost(client);
           if (outcome.later !== undefined || client.closing) return this.#finish(client, input);
@@ -263,6 +275,105 @@ export class KernelDriver {
       this.#loadRules(client);
       status = kernel.resume(this.#context);
     }
+  }
+
+  /** The arguments of the command that the kernel has handed over. */
+  get handedArgs(): Arguments {
+    return this.#command();
+  }
+
+  /** The kernel's number of that command if runHanded() may be called, and otherwise 0. */
+  get handedNumber(): number {
+    return this.#store.types.handedCommand(this.#context);
+  }
+
+  /** Has the kernel run that command. Returns false if the host must run it after all. */
+  readonly runHanded = (): boolean => this.#store.types.runHanded(this.#context) !== 0;
+
+  /** Appends the output of `write` to the replies so far. */
+  append(client: FeedClient, write: (reply: RespWriter) => void): void {
+    this.#reply(client, write);
+  }
+
+  /**
+   * If the handed-over command is the MULTI of a transaction that runTransaction() can run, returns
+   * its number of commands. Otherwise returns 0. `admits` checks the commands that need the host.
+   */
+  scanTransaction(admits: (args: Arguments) => boolean): number {
+    if (this.#field(CONTEXT.argc) !== 1) return 0;
+    const { types } = this.#store;
+    let commands = types.scanTransaction(this.#context);
+    while (commands < 0) {
+      if (!admits(this.#args.point(types.scannedArgv(), types.scannedArgc()))) return 0;
+      commands = types.scanOn(this.#context);
+    }
+    return commands;
+  }
+
+  /**
+   * Runs the transaction that has just been scanned from the input, without queueing its commands.
+   * Nothing is sent before its end, so no reply can precede a part of its writes.
+   */
+  runTransaction(client: FeedClient, commands: number): void {
+    const end = this.#store.types.scannedEnd() >>> 0;
+    const flagsAt = client.kernelConnection >>> 2;
+    const wasOnHost = (this.#memory.words[flagsAt]! & CONNECTION.host) !== 0;
+    this.hostCommands += 2;
+    const withheld: Uint8Array[] = [];
+    this.#withheld = withheld;
+    try {
+      this.#reply(client, (reply) => {
+        writeQueued(reply, commands);
+        reply.array(commands);
+      });
+      this.#runUntil(client, end);
+    } finally {
+      this.#withheld = undefined;
+      if (!wasOnHost && !client.closing) this.#memory.words[flagsAt]! &= ~CONNECTION.host;
+    }
+    for (const bytes of withheld) client.send(bytes);
+  }
+
+  /** Runs commands up to the EXEC that ends at `end`. A reply over the limit becomes an error. */
+  #runUntil(client: FeedClient, end: number): void {
+    const limitBytes = this.#store.replyLimitBytes;
+    const start = this.#outputPosition;
+    for (;;) {
+      // The kernel knows no limit, so the host runs the commands that could reach it.
+      const isNearLimit = limitBytes - ((this.#outputPosition - start) >>> 0) < this.#outputBytes;
+      if (isNearLimit && !client.closing)
+        this.#memory.words[client.kernelConnection >>> 2]! |= CONNECTION.host;
+      const status = this.#kernel.resume(this.#context);
+      const leftBytes = limitBytes - ((this.#outputPosition - start) >>> 0);
+      if (status === STATUS.outputFull) this.#sendOutput(client);
+      else if (status === STATUS.ready) this.#store.waits.serve();
+      else if (status === STATUS.large) {
+        if (this.#field(CONTEXT.largeLength) < leftBytes) this.#sendLarge(client);
+        else this.#reply(client, (reply) => reply.error(replyTooLong({ limitBytes })));
+      } else if (status !== STATUS.host) {
+        throw new Error(`the kernel stopped inside a transaction with status ${status}`);
+      } else if (this.#field(CONTEXT.consumed) >= end) return;
+      else {
+        if (isNearLimit || client.giveBack?.(this) !== true) this.#runLimited(client, leftBytes);
+        this.#store.afterCommand();
+      }
+    }
+  }
+
+  /** Runs a command of a transaction on the host. */
+  #runLimited(client: FeedClient, leftBytes: number): void {
+    this.hostCommands++;
+    this.#reply(client, (reply) => {
+      client.execute(this.#command(), reply);
+      if (reply.length <= leftBytes) return;
+      const text = replyTooLong({ limitBytes: this.#store.replyLimitBytes });
+      if (reply.length > text.length) reply.errorInstead(0, text);
+    });
+  }
+
+  /** The number of bytes that this driver has output, modulo 2^32. */
+  get #outputPosition(): number {
+    return this.#field(CONTEXT.taken) + this.#field(CONTEXT.outLength);
   }
 
   /** The kernel holds the rules of one client, and the host may have changed them or fed others. */
@@ -464,7 +575,8 @@ export class KernelDriver {
 
   #send(client: FeedClient, bytes: Uint8Array): void {
     this.#memory.words[this.#fields + CONTEXT.taken]! += bytes.length;
-    client.send(bytes);
+    if (this.#withheld === undefined) client.send(bytes);
+    else this.#withheld.push(bytes.slice());
   }
 
   #outputView(length: number): Uint8Array {
@@ -490,24 +602,24 @@ const untilRetry = ({ when }: ComesAgain): LaterReply => when.then(() => () => {
 
 const requestOf = (args: Arguments): Uint8Array => encodeRequest(args.views());
 
+/** Writes the replies to MULTI and to its queued commands. */
+export function writeQueued(reply: RespWriter, commands: number): void {
+  // These are many replies, so the limit of a single reply does not apply.
+  reply.limitBytes = Number.POSITIVE_INFINITY;
+  reply.ok();
+  for (let left = commands; left > 0; left--) reply.simple("QUEUED");
+}
+
 /** Encodes a command as a RESP array of bulk strings. */
 export function encodeRequest(command: readonly Uint8Array[]): Uint8Array {
-  const headers = command.map((argument) => TEXT.encode(`$${argument.length}\r\n`));
-  const count = TEXT.encode(`*${command.length}\r\n`);
-  let length = count.length;
-  for (const [i, argument] of command.entries()) {
-    length += headers[i]!.length + argument.length + 2;
-  }
+  let length = headLength(command.length);
+  for (const word of command) length += headLength(word.length) + word.length + 2;
   const request = new Uint8Array(length);
-  request.set(count);
-  let at = count.length;
-  for (const [i, argument] of command.entries()) {
-    request.set(headers[i]!, at);
-    at += headers[i]!.length;
-    request.set(argument, at);
-    at += argument.length;
-    request[at++] = 13;
-    request[at++] = 10;
+  let at = writeHead(request, 0, ARRAY, command.length);
+  for (const word of command) {
+    at = writeHead(request, at, BULK, word.length);
+    request.set(word, at);
+    at = endLine(request, at + word.length);
   }
   return request;
 }

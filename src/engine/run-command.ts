@@ -12,7 +12,7 @@ import type { LongReply } from "../store/slices/steps.ts";
 import { type LongWork, runNow } from "../store/slices/steps.ts";
 import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { CommandRow } from "./command-table.ts";
-import type { LaterReply } from "./kernel-driver.ts";
+import type { KernelDriver, LaterReply } from "./kernel-driver.ts";
 
 /** The parts of a command's row that are needed to run it. `keyspace` must be set. */
 export type RunnableRow = Pick<CommandRow, "keyspace" | "fullName" | "reads">;
@@ -71,6 +71,23 @@ export function runCommand(
     store.countsHits = false;
   }
   return undefined;
+}
+
+/**
+ * Has the kernel run the command that it has handed to `driver`, with keyspace notifications. Returns
+ * false if the command must be passed to runCommand() instead.
+ */
+export function runHandedCommand(
+  store: EmbeddedStore,
+  { keyspace: command, reads }: RunnableRow,
+  driver: KernelDriver,
+  database: number,
+): boolean {
+  const { watch } = store;
+  if (watch === undefined || command === undefined) return driver.runHanded();
+  // A read that the kernel cannot finish would report its missing keys twice.
+  if (reads) return !watch.reportsMisses && driver.runHanded();
+  return watch.around({ store, command, args: driver.handedArgs, database }, driver.runHanded);
 }
 
 class CommandCall implements Call {

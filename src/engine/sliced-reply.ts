@@ -2,7 +2,7 @@
  * Produces and sends the reply of a long-running command in parts, so that other clients are served
  * in between.
  */
-import { RespWriter } from "../codec/resp-writer.ts";
+import type { RespWriter } from "../codec/resp-writer.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
 import type { LongWork, Steps } from "../store/slices/steps.ts";
 import type { LaterReply, LateWrite, RestOfReply } from "./kernel-driver.ts";
@@ -21,7 +21,7 @@ export interface SlicedReplyParts {
 
 export class SlicedReply implements RestOfReply {
   readonly #parts: SlicedReplyParts;
-  readonly #writer = new RespWriter();
+  readonly #writer: RespWriter;
   readonly #steps: Steps;
   readonly #isEnough = () => this.#writer.length >= PART_BYTES;
   /** Whether a part has been sent. */
@@ -29,8 +29,7 @@ export class SlicedReply implements RestOfReply {
 
   constructor(parts: SlicedReplyParts) {
     this.#parts = parts;
-    this.#writer.protocol = parts.reply.protocol;
-    this.#writer.limitBytes = parts.reply.limitBytes;
+    this.#writer = parts.slicer.writers.take(parts.reply.protocol, parts.reply.limitBytes);
     this.#steps = parts.work.steps(this.#writer);
   }
 
@@ -49,6 +48,7 @@ export class SlicedReply implements RestOfReply {
   begin(reply: RespWriter): LaterReply | undefined {
     if (this.#parts.slicer.run(this.#steps, this.#isEnough) !== true) return this.next();
     reply.raw(this.#writer.view());
+    this.#parts.slicer.writers.give(this.#writer);
     return undefined;
   }
 

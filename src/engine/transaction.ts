@@ -1,13 +1,22 @@
 // The commands that MULTI queues, and the keys that WATCH observes.
 
-import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { GrowingBytes } from "../base/growing-bytes.ts";
+import { fromLatin1, keywordOf, latin1 } from "../base/latin1.ts";
+import {
+  ARRAY,
+  BULK,
+  endLine,
+  headLength,
+  requestWords,
+  writeHead,
+} from "../codec/resp-lengths.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError } from "../store/command.ts";
 import type { Key } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { CommandRow } from "./command-table.ts";
-import type { LateWrite } from "./kernel-driver.ts";
+import { encodeRequest, type LateWrite } from "./kernel-driver.ts";
 
 /** A queued command on keys, with the database that is selected when it runs. */
 export interface QueuedCommand {
@@ -35,8 +44,19 @@ export interface EndedTransaction {
   readonly owner: KeyOwner | undefined;
 }
 
+/** A command as an array of bulk strings, with its name in lower case. */
+export interface EncodedCommand {
+  readonly name: string;
+  readonly request: Uint8Array;
+}
+
+export const encodedCommand = (words: readonly Uint8Array[]): EncodedCommand => ({
+  name: keywordOf(words[0]),
+  request: encodeRequest(words),
+});
+
 /** Runs a queued command on this node and writes its reply. */
-export type RunQueued = (command: readonly Uint8Array[], reply: RespWriter) => void;
+export type RunQueued = (command: EncodedCommand, reply: RespWriter) => void;
 
 /** A transaction whose commands on keys run elsewhere, and whose other commands run afterwards. */
 export interface SplitTransaction {
@@ -53,8 +73,10 @@ export const transactionTooLong = (limit: number): CommandError =>
 
 /** The commands that a client has queued since MULTI. */
 export class Transaction {
-  /** The arguments of each command, as received. */
-  readonly commands: Uint8Array[][] = [];
+  /** The queued requests, one after the other, and the offset at which each ends. */
+  #requests: GrowingBytes;
+  readonly #ends: number[] = [];
+  readonly #commands: Uint8Array[][] = [];
   /** The full name of each command, in lower case. */
   readonly names: string[] = [];
   /** The database of each queued SELECT that will succeed. */
@@ -72,16 +94,53 @@ export class Transaction {
   denyOom = false;
   runsScripts = false;
 
+  /** `buffer` must be empty. */
+  constructor(buffer = new GrowingBytes()) {
+    this.#requests = buffer;
+  }
+
+  /** The buffer of the requests. Reusing it invalidates all views of the commands. */
+  get buffer(): GrowingBytes {
+    return this.#requests;
+  }
+
+  /** Views of the arguments of each command. They are created on first use. */
+  get commands(): readonly Uint8Array[][] {
+    const commands = this.#commands;
+    while (commands.length < this.#ends.length) {
+      commands.push(requestWords(this.encoded(commands.length).request));
+    }
+    return commands;
+  }
+
+  encoded(index: number): EncodedCommand {
+    const start = index === 0 ? 0 : this.#ends[index - 1]!;
+    const request = this.#requests.bytes.subarray(start, this.#ends[index]);
+    return { name: this.names[index]!, request };
+  }
+
   add(row: CommandRow, args: Arguments): void {
     if (this.broken) return;
-    this.commands.push(args.copy());
+    this.#append(args);
     this.names.push(row.fullName);
-    const selected = selectedBy(row.fullName, this.commands.at(-1)!);
+    const selected = row.fullName === "select" ? selectedBy("select", args.views()) : undefined;
     if (selected !== undefined) this.selected.push(selected);
     this.bytes += args.totalBytes;
     if (row.write) this.writes = true;
     if (row.denyOom) this.denyOom = true;
     if (row.facts.group === "scripting") this.runsScripts = true;
+  }
+
+  #append(args: Arguments): void {
+    let length = headLength(args.length);
+    for (let i = 0; i < args.length; i++) length += headLength(args.size(i)) + args.size(i) + 2;
+    let at = this.#requests.take(length);
+    const { bytes } = this.#requests;
+    at = writeHead(bytes, at, ARRAY, args.length);
+    for (let i = 0; i < args.length; i++) {
+      at = endLine(bytes, args.copyTo(i, bytes, writeHead(bytes, at, BULK, args.size(i))));
+    }
+    this.#ends.push(at);
   }
 
   /** Separates the commands on keys from the others. `database` is selected at the start. */
@@ -99,7 +158,7 @@ export class Transaction {
       if (replies === undefined) return reply.nullArray();
       reply.array(places.length);
       for (const [index, place] of places.entries()) {
-        if (place === undefined) runQueued(this.commands[index]!, reply);
+        if (place === undefined) runQueued(this.encoded(index), reply);
         else reply.raw(replies[place]!);
       }
     };
@@ -109,7 +168,9 @@ export class Transaction {
   /** Marks the transaction as failed and frees its commands. */
   break(): void {
     this.broken = true;
-    this.commands.length = 0;
+    this.#requests = new GrowingBytes(0);
+    this.#ends.length = 0;
+    this.#commands.length = 0;
     this.names.length = 0;
     this.selected.length = 0;
     this.bytes = 0;
@@ -154,7 +215,7 @@ export class WatchedKeys {
 
   /** The watched keys of ring or strict databases. */
   get remote(): readonly WatchedKey[] {
-    return [...this.#remote.values()];
+    return this.#remote.size === 0 ? [] : [...this.#remote.values()];
   }
 
   /** The replica set of the watched keys in a ring. Undefined if no such key is watched. */

@@ -3,7 +3,7 @@
 
 import type { Runtime } from "../base/runtime.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
-import type { LaterReply } from "../engine/kernel-driver.ts";
+import { encodeRequest, type LaterReply } from "../engine/kernel-driver.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KeyWait } from "../store/waits/key-waits.ts";
@@ -31,13 +31,13 @@ export function block(
   waitRequest: WaitRequest,
   runAgain: RunAgain,
 ): LaterReply {
-  const command = waitRequest.args ?? args.copy();
+  const request = encodeRequest(waitRequest.args ?? args.views());
   session.onBlocked?.(waitRequest);
   const retry = () => {
     const reply = new RespWriter();
     reply.protocol = session.protocol;
     let waits = false;
-    queued.run(session, command, reply, (again, writer) => {
+    queued.run(session, request, reply, (again, writer) => {
       waits = runAgain(again, writer);
       return undefined;
     });

@@ -28,7 +28,7 @@ export function clientLine(
     ["sub", session.subscriber?.names.channel.size ?? 0],
     ["psub", session.subscriber?.names.pattern.size ?? 0],
     ["ssub", session.subscriber?.names.shard.size ?? 0],
-    ["multi", transaction === undefined ? -1 : transaction.commands.length],
+    ["multi", transaction === undefined ? -1 : transaction.names.length],
     ["qbuf", input],
     ["qbuf-free", 0],
     ["argv-mem", current.args],

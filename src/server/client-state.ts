@@ -221,7 +221,16 @@ export class ClientState implements Client {
 
   /** True if the selected database is strict and nothing else requires special handling. */
   get isPlainAndStrict(): boolean {
-    return this.#hostReasons === HOST_REASONS.strict && this.#authenticated;
+    // The state machine produces the keyspace notifications of strict databases.
+    return (
+      (this.#hostReasons & ~HOST_REASONS.events) === HOST_REASONS.strict && this.#authenticated
+    );
+  }
+
+  /** True if the kernel may run the client's commands, although the host may have to observe them. */
+  get mayUseKernel(): boolean {
+    const observing = HOST_REASONS.events | HOST_REASONS.tracking;
+    return (this.#hostReasons & ~observing) === 0 && this.#authenticated;
   }
 
   /** True if the client may run commands. Its permissions may still restrict which commands. */
@@ -497,7 +506,7 @@ export interface SessionLevels {
  * - fenced: the selected database is being made strict.
  * - draining: a database is being made strict, and that waits for this client's commands.
  * - busy: a script has been running for too long.
- * - events: keyspace notifications are enabled.
+ * - events: keyspace notifications are enabled, and may have a subscriber.
  * - monitors: a client is running MONITOR.
  * - logged: a command log has the threshold 0, and takes every command.
  */

@@ -3,10 +3,10 @@
 
 import type { Backend } from "../backend/backend.ts";
 import { toHex } from "../base/hex.ts";
-import { latin1 } from "../base/latin1.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
+import { requestWords } from "../codec/resp-lengths.ts";
 import { RespWriter } from "../codec/resp-writer.ts";
 import { CommandTable, fitsArity } from "../engine/command-table.ts";
 import { errorText } from "../engine/error-text.ts";
@@ -14,6 +14,7 @@ import { ComesAgain, type LaterReply, type Outcome, writeWhole } from "../engine
 import { Keyspaces } from "../engine/keyspace.ts";
 import { RequestReader } from "../engine/request-reader.ts";
 import { followStoreSettings } from "../engine/store-settings.ts";
+import { type EncodedCommand, encodedCommand, type Transaction } from "../engine/transaction.ts";
 import type { GroupsOfNode } from "../group/groups.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { EntropyChannel } from "../snapshot/channel.ts";
@@ -34,6 +35,7 @@ import type { CommandSet, LazyCommands } from "./command-set.ts";
 import type { DatabaseFence } from "./conversion/fence.ts";
 import type { DispatcherParts } from "./dispatcher-parts.ts";
 import { followRefusals } from "./host-only.ts";
+import { KernelShortcuts } from "./kernel-shortcuts.ts";
 import { CommandTimings } from "./latency/command-timings.ts";
 import { DeferredCommand } from "./latency/deferred-command.ts";
 import { listedWords } from "./latency/logged-words.ts";
@@ -103,6 +105,8 @@ export class Dispatcher implements CommandHost {
   scripts: Scripts | undefined;
   readonly hasSearch: boolean;
   readonly migrate: Migrate | undefined;
+  /** Undefined in a ring and in proxy mode. */
+  readonly shortcuts: KernelShortcuts | undefined;
   readonly #late: LazyCommands | undefined;
   readonly #changeStrictIndex: CommandSet["changeStrictIndex"];
   readonly #queued: QueuedCommands;
@@ -165,6 +169,8 @@ export class Dispatcher implements CommandHost {
     this.membersNews = new MembersNews(parts.members);
     this.writeSeries = new WriteSeriesTable(parts.runtime);
     this.#queued = new QueuedCommands(parts.store);
+    const isStandalone = !parts.store.hasRingKernel && !parts.ring && !parts.backend;
+    this.shortcuts = isStandalone ? new KernelShortcuts(this) : undefined;
     this.slicer = new Slicer(runtime, parts.store);
     const own = this.#keyspaceParts();
     this.ring = parts.ring?.(own);
@@ -279,6 +285,8 @@ export class Dispatcher implements CommandHost {
    * version or a change that the client tracks, or if the database is being made strict.
    */
   execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome {
+    // The kernel has left a command to the host in a transaction that runs from the input.
+    if (this.#inTransaction) return this.#perform(session, args, reply);
     const missing =
       this.#late?.awaits(args) ??
       this.#untilInformed(session, args) ??
@@ -332,10 +340,19 @@ export class Dispatcher implements CommandHost {
     return row?.fullName === "exec" || (row?.keyspace !== undefined && !row.write);
   }
 
-  runQueued(session: ClientState, command: readonly Uint8Array[], reply: RespWriter): void {
+  newTransaction(): Transaction {
+    return this.#queued.begin();
+  }
+
+  runQueued(session: ClientState, command: EncodedCommand, reply: RespWriter): void {
+    this.asTransaction(() => this.#runQueuedCommand(session, command, reply));
+  }
+
+  /** Calls `run`, during which commands neither wait nor block. */
+  asTransaction(run: () => void): void {
     this.#inTransaction = true;
     try {
-      this.#runQueuedCommand(session, command, reply);
+      run();
     } finally {
       this.#inTransaction = false;
     }
@@ -344,7 +361,7 @@ export class Dispatcher implements CommandHost {
   async runWithin(session: ClientState, command: readonly Uint8Array[]): Promise<Uint8Array> {
     const reply = new RespWriter();
     reply.protocol = session.protocol;
-    const later = this.#runQueuedCommand(session, command, reply);
+    const later = this.#runQueuedCommand(session, encodedCommand(command), reply);
     if (later !== undefined) await writeWhole(later, reply);
     return reply.view().slice();
   }
@@ -355,7 +372,7 @@ export class Dispatcher implements CommandHost {
    */
   #runQueuedCommand(
     session: ClientState,
-    command: readonly Uint8Array[],
+    { name, request }: EncodedCommand,
     reply: RespWriter,
   ): LaterReply | undefined {
     const inRing = this.ring !== undefined;
@@ -364,14 +381,16 @@ export class Dispatcher implements CommandHost {
     const start = this.runtime.monotonic();
     let isOnHost = false;
     try {
-      const later = this.#queued.run(session, command, reply, (args, writer) => {
+      const later = this.#queued.run(session, request, reply, (args, writer) => {
         isOnHost = true;
         return this.#perform(session, args, writer);
       });
       if (!isOnHost) {
         const ms = this.runtime.monotonic() - start;
-        const name = latin1(command[0]!).toLowerCase();
-        this.timings.record(session, name, listedWords(command), ms, reply.length - before);
+        const replyBytes = reply.length - before;
+        if (this.timings.isNotable(ms, request.length, replyBytes)) {
+          this.timings.record(session, name, listedWords(requestWords(request)), ms, replyBytes);
+        } else this.timings.count(name, ms);
       }
       return later;
     } finally {
@@ -456,7 +475,7 @@ export class Dispatcher implements CommandHost {
       // If a wrapped command is waiting instead, only that command knows whether it is blocked.
       session.awaited = new DeferredCommand(this, session, row, args, ms);
     }
-    if (reply.length !== before) this.statistics.countFailure(row, reply.view(), before);
+    if (reply.hasErrorAt(before)) this.statistics.countFailure(row, reply.view(), before);
     if (later !== undefined && row.facts.flags.includes("blocking"))
       session.noteBlocked(row, args, later);
     return later;

@@ -154,13 +154,14 @@ export class LocalKeyspace implements Keyspace<ClientState> {
     runQueued: RunQueued,
     reply: RespWriter,
   ): LaterReply | undefined {
-    reply.array(queue.commands.length);
+    reply.array(queue.names.length);
     runTransaction(this.store, () => {
-      for (const [index, command] of queue.commands.entries()) {
+      for (let index = 0; index < queue.names.length; index++) {
         tracker?.beforeQueued(queue, index);
-        runQueued(command, reply);
+        runQueued(queue.encoded(index), reply);
       }
     });
+    this.#parts.queued.recycle(queue);
     return undefined;
   }
 

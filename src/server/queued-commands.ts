@@ -1,20 +1,40 @@
 // Runs commands that were queued by MULTI or delayed by CLIENT PAUSE. They go through separate
 // KernelDrivers, so that the kernel can still run the commands that it implements.
 
+import type { GrowingBytes } from "../base/growing-bytes.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { errorText } from "../engine/error-text.ts";
-import { encodeRequest, KernelDriver, type LaterReply } from "../engine/kernel-driver.ts";
+import { KernelDriver, type LaterReply } from "../engine/kernel-driver.ts";
+import { Transaction } from "../engine/transaction.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { replyTooLong } from "../store/reply.ts";
 import type { ClientState } from "./client-state.ts";
 
+/** The largest buffer of a transaction that is cached for the next transaction. */
+const MAX_SPARE_BYTES = 64 * 1024;
+
 export class QueuedCommands {
   readonly #store: EmbeddedStore;
   readonly #free: KernelDriver[] = [];
+  #spare: GrowingBytes | undefined;
 
   constructor(store: EmbeddedStore) {
     this.#store = store;
+  }
+
+  /** Returns an empty transaction. */
+  begin(): Transaction {
+    const transaction = new Transaction(this.#spare);
+    this.#spare = undefined;
+    return transaction;
+  }
+
+  /** Reuses the memory of a transaction whose commands are no longer needed. */
+  recycle({ buffer }: Transaction): void {
+    if (buffer.bytes.length > MAX_SPARE_BYTES) return;
+    buffer.length = 0;
+    this.#spare = buffer;
   }
 
   /**
@@ -23,21 +43,16 @@ export class QueuedCommands {
    */
   run(
     session: ClientState,
-    command: readonly Uint8Array[],
+    request: Uint8Array,
     reply: RespWriter,
     execute: (args: Arguments, reply: RespWriter) => LaterReply | undefined,
   ): LaterReply | undefined {
-    const request = encodeRequest(command);
     const before = reply.length;
     const driver = this.#free.pop() ?? new KernelDriver(this.#store);
     const client = {
       kernelConnection: session.kernelConnection,
-      get protocol() {
-        return session.protocol;
-      },
-      get fastRules() {
-        return session.fastRules;
-      },
+      protocol: session.protocol,
+      fastRules: session.fastRules,
       closing: false,
       mustWait: false,
       mayReplyMuch: () => false,

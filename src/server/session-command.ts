@@ -11,6 +11,7 @@ import { usageOf } from "../commands/syntax.ts";
 import type { CommandRow, CommandTable } from "../engine/command-table.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
 import type { Keyspaces } from "../engine/keyspace.ts";
+import type { EncodedCommand, Transaction } from "../engine/transaction.ts";
 import type { GroupsOfNode } from "../group/groups.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { EntropyChannel } from "../snapshot/channel.ts";
@@ -125,8 +126,9 @@ export interface CommandHost {
   readonly startedAt: number;
   /** Starts closing the node. Undefined if clients may not shut it down. */
   readonly shutdown: (() => void) | undefined;
+  newTransaction(): Transaction;
   /** Runs one command of a transaction on this node. */
-  runQueued(session: ClientState, command: readonly Uint8Array[], reply: RespWriter): void;
+  runQueued(session: ClientState, command: EncodedCommand, reply: RespWriter): void;
   /** Runs a command that is wrapped in another command, and resolves to its reply. */
   runWithin(session: ClientState, command: readonly Uint8Array[]): Promise<Uint8Array>;
 }

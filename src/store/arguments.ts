@@ -49,6 +49,25 @@ export class Arguments {
     return this.#memory.bytes[this.pointer(index)]!;
   }
 
+  /** Returns a hash of a short argument. It is not safe against chosen input. */
+  hash(index: number): number {
+    const { bytes } = this.#memory;
+    const end = this.pointer(index) + this.size(index);
+    let hash = 0;
+    for (let at = this.pointer(index); at < end; at++) hash = (hash * 37 + bytes[at]!) | 0;
+    return hash;
+  }
+
+  /** Copies an argument to `target` at offset `at`, and returns the offset after it. */
+  copyTo(index: number, target: Uint8Array, at: number): number {
+    const { bytes } = this.#memory;
+    const start = this.pointer(index);
+    const size = this.size(index);
+    if (size > SHORT_BYTES) target.set(this.view(index), at);
+    else for (let done = 0; done < size; done++) target[at + done] = bytes[start + done]!;
+    return at + size;
+  }
+
   /** Returns true if an argument equals `wanted`. */
   is(index: number, wanted: Uint8Array): boolean {
     const { length } = wanted;
@@ -132,6 +151,10 @@ export class ListedArguments implements ArgumentReader {
     return this.#list[index]!.slice();
   }
 
+  views(): readonly Uint8Array[] {
+    return this.#list;
+  }
+
   text(index: number): string {
     return latin1(this.#list[index]!, 0, this.size(index));
   }
@@ -143,3 +166,5 @@ export class ListedArguments implements ArgumentReader {
 
 /** The maximum length of a command or option name, in bytes. */
 const LONGEST_WORD = 64;
+/** Up to this size, copying in a loop is faster than creating a view. */
+const SHORT_BYTES = 32;

@@ -17,6 +17,8 @@ export interface WatchedCommand<Store> {
 }
 
 export interface CommandWatch<Store> {
+  /** False if around() ignores read-only commands. */
+  readonly reportsMisses: boolean;
   /** Runs a command by calling `run`, and observes its effects. */
   around<T>(watched: WatchedCommand<Store>, run: () => T): T;
   /** Reports a deleted key that is not among the arguments of its command. */

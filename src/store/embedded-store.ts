@@ -5,6 +5,7 @@ import { LATEST_LOG_VERSION, LOG_VERSION } from "../base/log-version.ts";
 import { UNKNOWN } from "../base/outcome-texts.ts";
 import { LATEST_RING_FORMAT, RING_FORMAT } from "../base/ring-format.ts";
 import type { MemoryShare } from "../base/shared-memory.ts";
+import { SpareWriter } from "../codec/resp-writer.ts";
 import type { DeviceTable } from "./changes/devices.ts";
 import { ChangeFeed } from "./changes/feed.ts";
 import type { CommandWatch } from "./command-watch.ts";
@@ -125,6 +126,8 @@ export class EmbeddedStore implements Table {
    * Hidden keys, for collections that are being built or taken apart. See slices/staging-key.ts.
    */
   readonly staging: Database;
+  /** The writer for the reply of a command that runs as a part of another command. */
+  readonly writers = new SpareWriter();
   /** The number of staging keys created so far. */
   stagingKeys = 0;
   /** The clients that are blocked on keys. */

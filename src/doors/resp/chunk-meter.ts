@@ -111,11 +111,13 @@ export class ChunkMeter {
     byName: ReadonlyMap<string, Calls>,
     cost: { ms: number; replyBytes: number },
   ): void {
-    const rarestFirst = [...byName].sort(([, one], [, other]) => one.count - other.count);
+    const rarestFirst = [...byName]
+      .filter(([name]) => name !== "multi" && name !== "exec")
+      .sort(([, one], [, other]) => one.count - other.count);
     const rarest = rarestFirst[0]?.[1];
     if (rarest === undefined) return;
     const words = new ChunkRequests(chunk.parts, chunk.readableBytes).wordsOf(rarest.first);
-    if (byName.size > 1 || rarest.count > 1) {
+    if (rarestFirst.length > 1 || rarest.count > 1) {
       const names = rarestFirst.map(([name, { count }]) => `${count} ${name}`);
       if (names.length > MAX_PIPELINE_NAMES) names.splice(MAX_PIPELINE_NAMES, names.length, "...");
       words.push(`... (pipeline of ${names.join(", ")})`);

@@ -1,9 +1,11 @@
 /** The interface between a RESP connection and its door. */
+
 import type { Runtime } from "../../base/runtime.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { RequestDriver } from "../../engine/client.ts";
 import type { Outcome } from "../../engine/kernel-driver.ts";
 import type { ClientState } from "../../server/client-state.ts";
+import type { KernelShortcuts } from "../../server/kernel-shortcuts.ts";
 import type { Channels } from "../../server/messages/channels.ts";
 import type { RingKeyspace } from "../../server/ring-keyspace.ts";
 import type { Arguments } from "../../store/arguments.ts";
@@ -23,6 +25,8 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>,
   readonly dispatcher: {
     execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome;
     mayReplyMuch(args: Arguments): boolean;
+    readonly isInTransaction?: boolean;
+    readonly shortcuts?: KernelShortcuts | undefined;
     readonly store: Pick<EmbeddedStore, "search" | "types" | "isSmall" | "estimatedWorkMs">;
     readonly runtime: Pick<Runtime, "after" | "monotonic" | "nextTurn">;
     readonly channels: Pick<Channels, "sendBuffered">;

@@ -6,6 +6,7 @@ import type { SessionClient } from "../../engine/client.ts";
 import type {
   FeedOutcome,
   ForwardedRun,
+  KernelDriver,
   LaterReply,
   LateWrite,
   Outcome,
@@ -208,16 +209,21 @@ export class RespConnection
   }
 
   execute(args: Arguments, reply: RespWriter): Outcome {
-    const nextSlice = this.#slice.admit();
+    const { driver, dispatcher } = this.#door;
+    const nextSlice = this.#slice.admit(dispatcher.isInTransaction);
     if (nextSlice !== undefined) return new ComesAgain(nextSlice);
     const before = reply.length;
-    const { driver, dispatcher } = this.#door;
     const { bytesAfterCommand } = driver;
     this.session.isPipelined = this.#hasMoreCommands || bytesAfterCommand !== 0;
     this.#hasMoreCommands = bytesAfterCommand !== 0;
     const outcome = dispatcher.execute(this.session, args, reply);
     this.#meter.ranOnHost(bytesAfterCommand, reply.length - before);
     return outcome;
+  }
+
+  giveBack(driver: KernelDriver): boolean {
+    const { shortcuts } = this.#door.dispatcher;
+    return shortcuts !== undefined && !this.#slice.isUsedUp && shortcuts.giveBack(this, driver);
   }
 
   forward(run: ForwardedRun): LaterReply {

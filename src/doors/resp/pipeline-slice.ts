@@ -40,22 +40,28 @@ export class PipelineSlice {
     return runtime.monotonic() - startMs < SLICE_MS ? undefined : nextTurn(runtime);
   }
 
+  /** True if the commands on the host have used up this slice. */
+  get isUsedUp(): boolean {
+    if (this.#commands === 0) return false;
+    // The clock of a Worker stands still within a turn, so only the estimate grows there.
+    const usedMs =
+      this.#session.hostMs - this.#hostMs ||
+      this.#host.store.estimatedWorkMs - this.#estimatedMs + this.#commands * COMMAND_MS;
+    return usedMs >= SLICE_MS;
+  }
+
   /**
    * Call it before each command on the host. Returns undefined if the command may run now, and
-   * otherwise a promise of the next slice.
+   * otherwise a promise of the next slice. A command of a running transaction never waits.
    */
-  admit(): Promise<void> | undefined {
+  admit(isInTransaction = false): Promise<void> | undefined {
     const { runtime, store } = this.#host;
     if (this.#commands++ === 0) {
       this.#hostMs = this.#session.hostMs;
       this.#estimatedMs = store.estimatedWorkMs;
       return undefined;
     }
-    // The clock of a Worker stands still within a turn, so only the estimate grows there.
-    const usedMs =
-      this.#session.hostMs - this.#hostMs ||
-      store.estimatedWorkMs - this.#estimatedMs + this.#commands * COMMAND_MS;
-    if (usedMs < SLICE_MS) return undefined;
+    if (isInTransaction || !this.isUsedUp) return undefined;
     this.begin();
     return nextTurn(runtime);
   }

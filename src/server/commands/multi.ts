@@ -1,6 +1,5 @@
 // MULTI: starts a transaction. Subsequent commands are queued until EXEC.
 
-import { Transaction } from "../../engine/transaction.ts";
 import { CommandError, NO_KEYS } from "../../store/command.ts";
 import type { SessionCommand } from "../session-command.ts";
 
@@ -17,11 +16,11 @@ export const multi: SessionCommand = {
   isForAnyTicket: true,
   isRunInMulti: true,
   redisServer: { way: "multi" },
-  run({ session, reply }) {
+  run({ host, session, reply }) {
     if (session.transaction !== undefined) {
       throw new CommandError("ERR MULTI calls can not be nested");
     }
-    session.transaction = new Transaction();
+    session.transaction = host.newTransaction();
     session.setHostOnly("transaction", true);
     reply.ok();
   },

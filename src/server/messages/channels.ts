@@ -3,11 +3,13 @@
  * turn and then sent in one write per client. The cost of publishing depends only on the
  * subscribers.
  */
+
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { SUBSCRIPTION_KINDS, type SubscriptionKind } from "../../ring/messages/audience.ts";
 import type { MessageLinks } from "../../ring/messages/message-links.ts";
 import { Glob } from "../../store/glob.ts";
+import { EventAudience } from "./event-audience.ts";
 import type { Subscriber } from "./subscriber.ts";
 import { Tape } from "./tape.ts";
 
@@ -59,6 +61,7 @@ export class Channels {
   #isScheduled = false;
   /** The monotonic time until which messages are buffered. */
   #restsUntil = 0;
+  readonly eventAudience = new EventAudience();
   readonly counters = { published: 0, delivered: 0, subscribers: 0 };
 
   constructor(parts: ChannelsParts) {
@@ -90,6 +93,7 @@ export class Channels {
     if (subscription === undefined) {
       subscription = { name: fromLatin1(name), subscribers: new Set() };
       all.set(name, subscription);
+      this.eventAudience.count(kind, name, 1);
     }
     subscription.subscribers.add(subscriber);
     this.#note(kind, subscription);
@@ -106,7 +110,10 @@ export class Channels {
     this.sendBuffered(subscriber);
     const subscription = this.#all[kind].get(name)!;
     subscription.subscribers.delete(subscriber);
-    if (subscription.subscribers.size === 0) this.#all[kind].delete(name);
+    if (subscription.subscribers.size === 0) {
+      this.#all[kind].delete(name);
+      this.eventAudience.count(kind, name, -1);
+    }
     this.#note(kind, subscription);
     if (subscriber.isActive || subscriber.leave === undefined) return;
     this.counters.subscribers--;
@@ -156,7 +163,8 @@ export class Channels {
 
   /** Delivers a message to the subscribers on this node and returns their number. */
   deliver(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): number {
-    const subscription = this.#all[kind].get(latin1(channel));
+    const named = this.#all[kind];
+    const subscription = named.size === 0 ? undefined : named.get(latin1(channel));
     let count = 0;
     if (subscription !== undefined) {
       count += this.#write(kind, undefined, subscription.subscribers, channel, text);

@@ -227,6 +227,10 @@ const BY_OPTIONS: Readonly<Record<string, EventsOf>> = {
   bzmpop: zmpop,
 };
 
+/** Returns true if the events of a command, or the databases of its keys, depend on its words. */
+export const needsWords = (name: string): boolean =>
+  name in BY_OPTIONS || name === "copy" || name === "move";
+
 /**
  * Returns the events of a write command, or undefined if it has none. `name` is in lower case, and
  * is "parent|subcommand" for a subcommand.

@@ -1,18 +1,22 @@
 /**
  * Sends keyspace notifications for commands, as configured by notify-keyspace-events. While they
- * are enabled, the host runs all commands and compares their keys before and after. An unchanged
+ * are enabled, the host compares the keys of each command before and after it runs. An unchanged
  * key produces no event.
  */
+
 import { latin1 } from "../../base/latin1.ts";
 import type { Keyspace } from "../../engine/keyspace.ts";
-import { keyIndexes } from "../../ring/commands/command-keys.ts";
+import { keyIndexes, rangeOf } from "../../ring/commands/command-keys.ts";
+import type { Arguments } from "../../store/arguments.ts";
 import type { CommandWatch, WatchedCommand } from "../../store/command-watch.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { wantsCommands } from "./event-classes.ts";
 import {
+  type EventsOf,
   eventsOf,
   LAST_FIRST,
   NEW_FIRST,
+  needsWords,
   ONLY_GONE,
   PER_ARGUMENT,
   SAYS_GONE,
@@ -24,8 +28,17 @@ import { ObservedKey } from "./observed-key.ts";
 /** The maximum length of a command option. */
 const MAX_WORD_BYTES = 16;
 
+/** What is known about the events of a command without looking at its arguments. */
+interface EventPlan {
+  readonly name: string;
+  readonly events: EventsOf | undefined;
+  readonly needsWords: boolean;
+}
+
 export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
   readonly #notifier: Notifier;
+  /** The plans by command. */
+  readonly #plans = new WeakMap<object, EventPlan>();
 
   constructor(keyspace: Pick<Keyspace, "notifyWith">, notifier: Notifier) {
     this.#notifier = notifier;
@@ -34,15 +47,18 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
     notifier.onChange(follow);
   }
 
+  get reportsMisses(): boolean {
+    return this.#notifier.wanted.classes.has("m");
+  }
+
   around<T>(watched: WatchedCommand<EmbeddedStore>, run: () => T): T {
     const { command, args, store } = watched;
     if (MAKE_CONSUMERS.has(command.name)) return this.#aroundConsumer(watched, run);
-    const isMissing = this.#notifier.wanted.classes.has("m") && command.flags.includes("readonly");
-    const events = isMissing ? undefined : eventsOf(nameOf(watched));
+    const isMissing = this.reportsMisses && command.flags.includes("readonly");
+    const plan = this.#planOf(watched);
+    const { name, events } = plan;
     if (events === undefined && !isMissing) return run();
-    const words = Array.from({ length: args.length }, (_, index) =>
-      args.size(index) > MAX_WORD_BYTES ? "" : args.word(index),
-    );
+    const words = plan.needsWords ? wordsOf(name, args) : [];
     const seen = this.#look(watched, words);
     // Looking at the keys has removed their expired fields, and those events come first.
     store.fieldEvents.deliver();
@@ -51,11 +67,15 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
       for (const one of seen) if (!one.existed) this.#publish("mkeymiss", one);
       return result;
     }
+    if (seen.length === 1) {
+      const names = events(words, 0, store.now);
+      if (names.length > 0 && seen[0]!.hasChanged) this.#publishChange(name, seen[0]!, names);
+      return result;
+    }
     const perKey = seen.map((one, position) => ({
       one,
       names: events(words, position, store.now),
     }));
-    const name = words[0]!;
     if (LAST_FIRST.has(name)) perKey.reverse();
     if (NEW_FIRST.has(name)) for (const { one } of perKey) this.#publishNew(one);
     const changed = perKey.filter(({ one, names }) => names.length > 0 && one.hasChanged);
@@ -67,6 +87,16 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
 
   deleted(database: number, key: Uint8Array): void {
     this.#publish("gdel", { database, key });
+  }
+
+  #planOf(watched: WatchedCommand<EmbeddedStore>): EventPlan {
+    let plan = this.#plans.get(watched.command);
+    if (plan === undefined) {
+      const name = nameOf(watched);
+      plan = { name, events: eventsOf(name), needsWords: needsWords(name) };
+      this.#plans.set(watched.command, plan);
+    }
+    return plan;
   }
 
   #aroundConsumer<T>(watched: WatchedCommand<EmbeddedStore>, run: () => T): T {
@@ -81,15 +111,17 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
 
   #look(watched: WatchedCommand<EmbeddedStore>, words: readonly string[]): ObservedKey[] {
     const { command, args, database } = watched;
-    const views = args.views();
-    const indexes = keyIndexes(command, views);
+    const indexes =
+      command.findKeys === undefined
+        ? rangeOf(command.keys, args.length)
+        : keyIndexes(command, args.views());
     const [name] = words;
     const target = name === "copy" ? numberAfter(words, "db") : undefined;
     const keys = indexes.map((index, position) => ({
       database: position === 1 ? (target ?? database) : database,
-      key: args.bytes(index),
+      index,
     }));
-    if (name === "move") keys.push({ database: Number(words[2]), key: keys[0]!.key });
+    if (name === "move") keys.push({ database: Number(words[2]), index: indexes[0]! });
     return keys.map((one, position) => new ObservedKey(watched, one, position, keys.length));
   }
 
@@ -128,6 +160,15 @@ function withoutRepeats(all: readonly KeyEvents[]): Iterable<KeyEvents> {
 function nameOf({ command, args }: WatchedCommand<EmbeddedStore>): string {
   const parent = args.word(0);
   return command.name === parent ? parent : `${parent}|${command.name}`;
+}
+
+/** Returns the arguments in lower case. Long arguments are left empty. */
+function wordsOf(name: string, args: Arguments): string[] {
+  const words = [name];
+  for (let index = 1; index < args.length; index++) {
+    words.push(args.size(index) > MAX_WORD_BYTES ? "" : args.word(index));
+  }
+  return words;
 }
 
 function numberAfter(words: readonly string[], option: string): number | undefined {

@@ -4,8 +4,10 @@
  *   __keyspace@DATABASE__:KEY     the message is the event
  *   __keyevent@DATABASE__:EVENT   the message is the key
  */
-import { fromLatin1, latin1 } from "../../base/latin1.ts";
+
+import { fromLatin1 } from "../../base/latin1.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import { concat } from "../../codec/concat.ts";
 import type { Channels } from "./channels.ts";
 import { type WantedEvents, wantedEvents } from "./event-classes.ts";
 
@@ -22,24 +24,29 @@ export interface Notifier {
 
 /**
  * Notifies only this node's clients, as its own setting asks. That suits a standalone node, and
- * strict databases, where every member applies every write.
+ * strict databases, where every member applies every write. While no client could receive a
+ * notification, none is wanted, so that the setting alone does not slow commands down.
  */
 export class LocalNotifier implements Notifier {
-  wanted: WantedEvents;
-  readonly #settings: Settings;
+  wanted: WantedEvents = wantedEvents("");
   readonly #channels: Pick<Channels, "deliver">;
+  readonly #listeners: (() => void)[] = [];
 
-  constructor(settings: Settings, channels: Pick<Channels, "deliver">) {
-    this.#settings = settings;
+  constructor(settings: Settings, channels: Pick<Channels, "deliver" | "eventAudience">) {
     this.#channels = channels;
-    this.wanted = wantedEvents(settings.get("keyspaceEvents"));
-    this.onChange(() => {
-      this.wanted = wantedEvents(settings.get("keyspaceEvents"));
-    });
+    const { eventAudience } = channels;
+    const update = () => {
+      const enabled = wantedEvents(settings.get("keyspaceEvents"));
+      this.wanted = eventAudience.isEmpty ? wantedEvents("") : enabled;
+      for (const listener of this.#listeners) listener();
+    };
+    update();
+    settings.onChange("keyspaceEvents", update);
+    eventAudience.onChange(update);
   }
 
   onChange(listener: () => void): void {
-    this.#settings.onChange("keyspaceEvents", listener);
+    this.#listeners.push(listener);
   }
 
   reportsExpiry(): boolean {
@@ -59,6 +66,6 @@ export function publishKeyEvent(
 ): void {
   const { byKey, byEvent } = notifier.wanted;
   if (byKey)
-    notifier.send(fromLatin1(`__keyspace@${database}__:${latin1(key)}`), fromLatin1(event));
+    notifier.send(concat([fromLatin1(`__keyspace@${database}__:`), key]), fromLatin1(event));
   if (byEvent) notifier.send(fromLatin1(`__keyevent@${database}__:${event}`), key);
 }

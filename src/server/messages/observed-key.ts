@@ -7,6 +7,7 @@
 
 import { StreamValue } from "../../commands/stream/stream-value.ts";
 import type { WatchedCommand } from "../../store/command-watch.ts";
+import type { Key } from "../../store/database.ts";
 import { Elements } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 
@@ -19,32 +20,41 @@ const ACKNOWLEDGING: ReadonlySet<string> = new Set(["xackdel", "xdelex"]);
 /** A key of a command that is about to run. */
 export class ObservedKey {
   readonly database: number;
-  readonly key: Uint8Array;
   readonly existed: boolean;
   readonly #watched: WatchedCommand<EmbeddedStore>;
+  /** The key's place among the arguments, in the kernel's memory. */
+  readonly #placed: Key;
+  #key: Uint8Array | undefined;
   readonly #before: bigint | string | undefined;
   /** The store's number of writes, if any further write means that this key was written. */
   readonly #writes: number | undefined;
 
-  /** `position` is that of the key among the command's `count` keys. */
+  /** `index` is that of the argument. `position` is that of the key among the command's `count` keys. */
   constructor(
     watched: WatchedCommand<EmbeddedStore>,
-    { database, key }: { readonly database: number; readonly key: Uint8Array },
+    { database, index }: { readonly database: number; readonly index: number },
     position: number,
     count: number,
   ) {
-    const { store, command } = watched;
+    const { store, command, args } = watched;
     this.database = database;
-    this.key = key;
+    this.#placed = { pointer: args.pointer(index), length: args.size(index) };
     this.#watched = watched;
     this.#before = this.#state();
     this.existed = this.#before !== undefined;
+    if (!store.replicated) return;
     const flags = command.keyFlags?.[position] ?? command.keyFlags?.at(-1) ?? [];
     // A pop or a deletion with several keys may leave some of them alone.
     const isTarget = !flags.includes("RO") && (count === 1 || !flags.includes("delete"));
     const writesSilently = RESTAMPING.has(command.name) || ACKNOWLEDGING.has(command.name);
-    const counts = store.replicated && isTarget && !writesSilently;
+    const counts = isTarget && !writesSilently;
     this.#writes = counts ? store.counter("changes") : undefined;
+  }
+
+  get key(): Uint8Array {
+    const { pointer, length } = this.#placed;
+    this.#key ??= this.#watched.store.memory.bytes.slice(pointer, pointer + length);
+    return this.#key;
   }
 
   get exists(): boolean {
@@ -59,7 +69,7 @@ export class ObservedKey {
 
   #entry(): number {
     const { store } = this.#watched;
-    return store.databases[this.database]?.peek(store.place(this.key)) ?? 0;
+    return store.databases[this.database]?.peek(this.#placed) ?? 0;
   }
 
   /** Returns a value that differs after a change, or undefined if the key does not exist. */
@@ -71,7 +81,7 @@ export class ObservedKey {
       return String(StreamValue.peek(store, this.database, this.key)?.length);
     }
     if (!store.replicated) return store.databases[this.database]!.stamp(entry);
-    const placed = store.place(this.key);
+    const placed = this.#placed;
     if (!RESTAMPING.has(command.name)) {
       return store.kernel.keyVersion(this.database, placed.pointer, placed.length, 0);
     }

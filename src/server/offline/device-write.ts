@@ -4,6 +4,7 @@ import { latin1 } from "../../base/latin1.ts";
 import { whyNotReplayable } from "../../commands/replayable.ts";
 import { fitsArity } from "../../engine/command-table.ts";
 import { type LaterReply, laterBytes } from "../../engine/kernel-driver.ts";
+import { encodedCommand } from "../../engine/transaction.ts";
 import { Arguments } from "../../store/arguments.ts";
 import { type DeviceStep, devicesOf } from "../../store/changes/devices.ts";
 import { CommandError, syntaxError, wrongArity } from "../../store/command.ts";
@@ -104,7 +105,7 @@ function runHere(
     const errors: Uint8Array[] = [];
     for (const command of commands) {
       const start = reply.length;
-      host.runQueued(session, command, reply);
+      host.runQueued(session, encodedCommand(command), reply);
       const written = reply.view().subarray(start);
       const error = written[0] === MINUS ? written.slice() : NOTHING;
       // Nothing has changed yet, so the write can wait for free memory.

@@ -1,5 +1,5 @@
 // The tracking state of one client: its options, and the keys that its commands read. The kernel
-// hands all commands of such a client to the host.
+// shows each command of such a client to the host before it runs.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
@@ -8,8 +8,8 @@ import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
 import type { Keyspace, Keyspaces } from "../../engine/keyspace.ts";
 import type { Transaction } from "../../engine/transaction.ts";
 import { VISIBLE_TO, type Visibility } from "../../ring/changes/visibility.ts";
-import { keyIndexes } from "../../ring/commands/command-keys.ts";
-import type { Arguments } from "../../store/arguments.ts";
+import { keyIndexes, rangeOf } from "../../ring/commands/command-keys.ts";
+import { type Arguments, ListedArguments } from "../../store/arguments.ts";
 import type { ScriptReads } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { Invalidations, type InvalidationsHost } from "./invalidations.ts";
@@ -154,7 +154,7 @@ export class Tracker implements ScriptReads {
     // Earlier invalidations precede the reply, so that they do not discard the value in it.
     const isNext = this.#isStandalone || (this.#isInRing && this.#unanswered === 0);
     if (isNext && replies === "on" && !this.pending.isHeld) this.pending.release(reply);
-    if (transaction === undefined) this.#track(row, viewsOf(args));
+    if (transaction === undefined) this.#track(row, args);
     else if (row.fullName === "exec") this.#beforeExec(transaction);
   }
 
@@ -181,7 +181,7 @@ export class Tracker implements ScriptReads {
   }
 
   beforeScriptRead(fullName: string, args: Arguments): void {
-    this.#track(this.#host.table.get(fullName)!, viewsOf(args));
+    this.#track(this.#host.table.get(fullName)!, args);
   }
 
   /**
@@ -296,7 +296,7 @@ export class Tracker implements ScriptReads {
         ? keyIndexes(facts, words).map((index) => latin1(words[index]!))
         : [];
     if (row === undefined || !fitsArity(row.facts, args.length)) return [];
-    if (transaction === undefined) return keysOf(row, viewsOf(args));
+    if (transaction === undefined) return keysOf(row, args.views());
     if (row.fullName !== "exec") return [];
     const { names, commands } = transaction;
     return names.flatMap((name, index) => keysOf(this.#host.table.get(name)!, commands[index]!));
@@ -305,13 +305,15 @@ export class Tracker implements ScriptReads {
   #trackQueued({ names, commands }: Transaction, index: number): void {
     const name = names[index]!;
     if (name === "client|caching" && this.options.mode === "optin") this.isChosen = true;
-    this.#track(this.#host.table.get(name)!, commands[index]!);
+    this.#track(this.#host.table.get(name)!, new ListedArguments(commands[index]!));
   }
 
-  #track({ facts, write }: CommandRow, args: readonly Uint8Array[]): void {
+  #track(
+    { facts, findKeys, write, reads: isReadOnly }: CommandRow,
+    args: Arguments | ListedArguments,
+  ): void {
     const { mode } = this.options;
     const { tracking } = this.#host;
-    const isReadOnly = facts.flags.includes("readonly");
     const isScript = facts.group === "scripting";
     // A standalone node reports the reads of a script. Otherwise the declared keys stand for them.
     const readsKeys = isScript ? !this.#isStandalone : isReadOnly;
@@ -322,8 +324,10 @@ export class Tracker implements ScriptReads {
     if (isRemoteWrite) this.#written ??= [];
     if ((isReadOnly || isScript) && !facts.flags.includes("blocking")) this.pending.isHeld = true;
     if (!isTracked && !isRemoteWrite) return;
-    for (const index of keyIndexes(facts, args)) {
-      const key = latin1(args[index]!);
+    const indexes =
+      findKeys === undefined ? rangeOf(facts.keys, args.length) : keyIndexes(facts, args.views());
+    for (const index of indexes) {
+      const key = args.text(index);
       if (isTracked) tracking.addKey(this, key);
       if (isRemoteWrite) this.#written!.push(key);
     }
@@ -332,7 +336,3 @@ export class Tracker implements ScriptReads {
 
 const hasOne = (levels: Levels | undefined): boolean =>
   levels?.read === "DC_ONE" || levels?.write === "DC_ONE";
-
-function viewsOf(args: Arguments): Uint8Array[] {
-  return Array.from({ length: args.length }, (_, index) => args.view(index));
-}

@@ -35,6 +35,14 @@ export interface TypesKernelExports extends StreamKernelExports {
    * ceiling.
    */
   tableDeepen(database: number, hash: number): number;
+  /** See assembly/kernel/handed.ts. */
+  handedCommand(context: number): number;
+  runHanded(context: number): number;
+  scanTransaction(context: number): number;
+  scanOn(context: number): number;
+  scannedArgv(): number;
+  scannedArgc(): number;
+  scannedEnd(): number;
   /** Runs a command for the host and writes its reply to `out`. Returns one of RAN. */
   runFor(
     database: number,

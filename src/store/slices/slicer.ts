@@ -2,8 +2,10 @@
  * Schedules long work in time slices. Only one slice runs per event loop turn, however much work is
  * queued, so that other clients are served between slices.
  */
+
 import { inNextTurn } from "../../base/next-turn.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { SpareWriter } from "../../codec/resp-writer.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import type { Steps, Unfinished } from "./steps.ts";
 
@@ -18,6 +20,8 @@ const MAX_STEPS = 64;
 const STEP_MS = 0.2;
 
 export class Slicer {
+  /** The writer for work that ends in its first slice. */
+  readonly writers = new SpareWriter();
   readonly #runtime: Pick<Runtime, "now" | "monotonic" | "after" | "nextTurn">;
   readonly #store: Pick<EmbeddedStore, "setNow" | "afterCommand" | "estimatedWorkMs">;
   readonly #waiting: (() => void)[] = [];

@@ -62,6 +62,13 @@ describe("the slow log", () => {
     expect(logged()).toEqual(["INCR n", "TIME"]);
   });
 
+  it("logs a transaction that arrives whole like a pipeline, without MULTI and EXEC", () => {
+    const { client, logged, slowly } = start();
+    client.run("SET", "k", "v");
+    slowly(10, () => client.send(["MULTI"], ["LREM", "l", 0, "x"], ["GET", "k"], ["EXEC"]));
+    expect(logged()).toEqual(["LREM l 0 x ... (pipeline of 1 lrem, 1 get)"]);
+  });
+
   it("logs a blocking command when it ends, without the time that it was blocked", async () => {
     const { node, client, admin, entries } = start({ slowlogMicroseconds: 0 });
     client.send(["BLPOP", "l", 0]);
