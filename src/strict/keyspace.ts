@@ -9,6 +9,7 @@ import { LOG_VERSION, SHARD_LOG_VERSION } from "../base/log-version.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { joined } from "../codec/concat.ts";
+import type { RespWriter } from "../codec/resp-writer.ts";
 import { commands } from "../commands/commands.ts";
 import type { CodeOf } from "../commands/scripting/by-digest.ts";
 import type { BlockedClients, Client, NumberedWrite, RequestDriver } from "../engine/client.ts";
@@ -29,9 +30,15 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
 import { BlockedClient } from "./clients/blocked-client.ts";
 import { ClientTransactions, MIXED_KINDS } from "./clients/client-transactions.ts";
+import { FramedRuns } from "./clients/framed-runs.ts";
 import type { Freshness } from "./clients/freshness.ts";
 import { type Done, Proposals } from "./clients/proposals.ts";
-import { RequestScanner, type SlotFilter, scannedKeysOf } from "./clients/request-scanner.ts";
+import {
+  blockingOf,
+  RequestScanner,
+  type SlotFilter,
+  scannedKeysOf,
+} from "./clients/request-scanner.ts";
 import { type ProposalClient, proposalOf, StrictDriver } from "./clients/strict-driver.ts";
 import { VersionWait } from "./clients/version-wait.ts";
 import type { DescribingHost } from "./describe.ts";
@@ -93,6 +100,9 @@ const OWN_WAY: ReadonlySet<string> = new Set(["migrate", "watch"]);
 /** Commands that access the node's own table although they declare no key argument. */
 const ON_OWN_TABLE: ReadonlySet<string> = new Set(["debug object", "debug populate"]);
 const NOBODY: ProposalClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
+/** A longer reply to a dispatched read is deferred, so that it can be written in parts. */
+const MAX_IMMEDIATE_BYTES = 64 * 1024;
+const MINUS = 45;
 const NEEDS_ALL_KEYS =
   "NOPERM until all members are upgraded, scripts in strict databases need permission for all keys and commands; nothing was run";
 
@@ -123,6 +133,7 @@ export class StrictKeyspace implements Keyspace {
   readonly #router: SlotRouter | undefined;
   readonly #proposals: Proposals;
   readonly #transactions: ClientTransactions;
+  readonly #framed: FramedRuns;
   readonly #lines: WaitingLines;
   #server: ServerHooks | undefined;
   #watch: CommandWatch<EmbeddedStore> | undefined;
@@ -178,11 +189,10 @@ export class StrictKeyspace implements Keyspace {
     });
     const guard = new CrossDatabaseGuard(parts.databases);
     const plain = commands.filter(
-      ({ name, subcommands, flags, group, keys }) =>
+      ({ name, subcommands, group, keys }) =>
         subcommands === undefined &&
         // Commands on indexes have no keys. They are dispatched, so that queries run in slices.
         (group !== "search" || keys.first !== 0) &&
-        !flags.includes("blocking") &&
         !guard.concerns(name),
     );
     this.scanner = new RequestScanner(
@@ -196,9 +206,13 @@ export class StrictKeyspace implements Keyspace {
             ? undefined
             : () => machine.logVersion >= command.logVersion!,
         keys: scannedKeysOf(command),
+        arity: command.flags.includes("no_multi") ? undefined : command.arity,
+        blocks: blockingOf(command),
         calls: this.counters.counterFor(command.name),
       })),
     );
+    const { scanner, counters } = this;
+    this.#framed = new FramedRuns({ proposals: this.#proposals, scanner, counters, runtime });
   }
 
   covers(database: number): boolean {
@@ -275,7 +289,12 @@ export class StrictKeyspace implements Keyspace {
   }
 
   inFrontOf(driver: RequestDriver, narrow?: (slots: OwnedSlots) => SlotFilter): RequestDriver {
-    return new StrictDriver(this.#proposals, driver, this.scanner, narrow);
+    return new StrictDriver(this.#proposals, driver, this.scanner, narrow, this.#framed);
+  }
+
+  /** Like inFrontOf(), but `driver` gets all transactions and blocking commands. */
+  plainInFrontOf(driver: RequestDriver): RequestDriver {
+    return new StrictDriver(this.#proposals, driver, this.scanner);
   }
 
   admit(session: Client, row: CommandRow, args: Arguments): void {
@@ -311,7 +330,28 @@ export class StrictKeyspace implements Keyspace {
     }
   }
 
-  run(session: Client, row: CommandRow, args: Arguments): LaterReply {
+  run(
+    session: Client,
+    row: CommandRow,
+    args: Arguments,
+    reply: RespWriter,
+  ): LaterReply | undefined {
+    // After a deferred reply, a plain client returns to the fast path. Other clients only lose time.
+    if (session.isPlainAndStrict || !row.reads || row.kernelNumber === 0 || session.numbered) {
+      return this.runLater(session, row, args);
+    }
+    const read = this.#perform(session, args.views(), true, row.facts.readsClock);
+    const mostBytes = Math.min(MAX_IMMEDIATE_BYTES, reply.limitBytes - reply.length);
+    // The dispatcher would count an immediate error a second time.
+    if (!(read instanceof Uint8Array) || read.length > mostBytes || read[0] === MINUS) {
+      return laterBytes(Promise.resolve(read));
+    }
+    reply.raw(read);
+    return undefined;
+  }
+
+  /** Like run(), but always defers the reply. */
+  runLater(session: Client, row: CommandRow, args: Arguments): LaterReply {
     const words = args.copy();
     if (row.facts.flags.includes("blocking")) {
       const parts = {

@@ -68,7 +68,7 @@ export class ShardServer {
 
   constructor(parts: ShardServerParts) {
     this.#parts = parts;
-    this.#driver = parts.strict.inFrontOf(NO_DRIVER);
+    this.#driver = parts.strict.plainInFrontOf(NO_DRIVER);
     // The next attempt of a blocked command would otherwise find the copy of a key that has moved.
     parts.shards.onSlots(() => {
       for (const { served } of this.#blocking.values()) {
@@ -187,7 +187,7 @@ export class ShardServer {
     if (!fitsArity(row.facts, words.length)) throw wrongArity(row.fullName);
     strict.admit(standIn, row, args);
     if (!row.facts.flags.includes("blocking")) {
-      return done(await bytesOf(strict.run(standIn, row, args), standIn));
+      return done(await bytesOf(strict.runLater(standIn, row, args), standIn));
     }
     if (served.cancelledBy !== undefined) return NOT_RUN;
     this.#blocking.set(standIn.id, { served });
@@ -198,7 +198,7 @@ export class ShardServer {
         bytes: encodeWait({ timeoutMs, request: encodeRequest(again) }),
       });
     try {
-      const reply = await bytesOf(strict.run(standIn, row, args), standIn);
+      const reply = await bytesOf(strict.runLater(standIn, row, args), standIn);
       return served.cancelledBy !== undefined && isNull(reply) ? NOT_RUN : done(reply);
     } finally {
       this.#blocking.delete(standIn.id);

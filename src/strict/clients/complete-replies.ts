@@ -1,24 +1,34 @@
-/** Counts the replies of a proposal, which may have been cut off at a limit. */
-import { latin1 } from "../../base/latin1.ts";
+/** Finds the ends of the replies of a proposal, which may have been cut off at a limit. */
 
-const CR = 13;
+const [CR, ZERO, MINUS] = [13, 48, 45];
+const [BULK, VERBATIM, ARRAY, SET, MAP] = [36, 61, 42, 126, 37];
 
 /** Returns the number of complete replies at the start of `bytes`, and their total length. */
 export function completeReplies(bytes: Uint8Array): { count: number; length: number } {
   const complete = { count: 0, length: 0 };
-  for (let at = 0, missing = 1; ; ) {
-    const lineEnd = bytes.indexOf(CR, at);
-    if (lineEnd < 0) return complete;
-    const type = String.fromCharCode(bytes[at]!);
-    const size = "$=*~%".includes(type) ? Number(latin1(bytes, at + 1, lineEnd - at - 1)) : -1;
-    at = lineEnd + 2;
-    missing--;
-    if (size >= 0 && "$=".includes(type)) at += size + 2;
-    else if (size > 0) missing += type === "%" ? 2 * size : size;
-    if (at > bytes.length) return complete;
-    if (missing !== 0) continue;
+  for (let end = repliesEnd(bytes, 0, 1); end >= 0; end = repliesEnd(bytes, end, 1)) {
     complete.count++;
-    complete.length = at;
-    missing = 1;
+    complete.length = end;
   }
+  return complete;
+}
+
+/** Returns the offset after the `count` replies at `start`, or -1 if they are incomplete. */
+export function repliesEnd(bytes: Uint8Array, start: number, count: number): number {
+  const { length } = bytes;
+  let at = start;
+  for (let missing = count; missing > 0; missing--) {
+    if (at + 2 >= length) return -1;
+    const type = bytes[at++];
+    const isNull = bytes[at] === MINUS;
+    // The number is meaningless for the types that have no size.
+    let size = 0;
+    for (; at < length && bytes[at] !== CR; at++) size = (size * 10 + bytes[at]! - ZERO) | 0;
+    at += 2;
+    if (isNull) continue;
+    if (type === BULK || type === VERBATIM) at += size + 2;
+    else if (type === ARRAY || type === SET) missing += size;
+    else if (type === MAP) missing += 2 * size;
+  }
+  return at <= length ? at : -1;
 }

@@ -50,7 +50,7 @@ export class PipelineWindow {
 }
 
 /** Returns the size of the value at a key, or 0 if there is none or no memory for the lookup. */
-function valueBytes(store: EmbeddedStore, database: number, key: Uint8Array): number {
+export function valueBytes(store: EmbeddedStore, database: number, key: Uint8Array): number {
   const table = store.databases[database]!;
   try {
     const entry = table.peek(store.place(key));

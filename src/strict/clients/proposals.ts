@@ -2,6 +2,7 @@
  * Routes the requests of this member's clients. Reads run on the local table where that is safe,
  * and everything else goes through the Raft log.
  */
+
 import { inNextTurn, nextTurn } from "../../base/next-turn.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
@@ -9,6 +10,7 @@ import { concat } from "../../codec/concat.ts";
 import type { SessionClient } from "../../engine/client.ts";
 import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { MAX_REPLY_BYTES } from "../../store/reply.ts";
 import { Slicer } from "../../store/slices/slicer.ts";
 import type { WaitRequest } from "../../store/waits/wait-request.ts";
 import { isSlotsMoved, notRun, replyDropped, StrictError, slotsMoved } from "../error.ts";
@@ -33,6 +35,12 @@ export interface Done {
   readonly waitRequest: WaitRequest | undefined;
 }
 
+/** Receives the result of pipelined requests. See Requester. */
+export interface Recipient {
+  answer(replies: Uint8Array): void;
+  fail(error: unknown, unrun?: Proposal): void;
+}
+
 export interface ProposalsParts {
   readonly member: StrictMember;
   readonly machine: StrictMachine;
@@ -45,7 +53,13 @@ export interface ProposalsParts {
     | undefined;
 }
 
-const LIMITS = ["maxBulkBytes", "maxMemoryBytes", "ceilingBytes", "requestTimeoutMs"] as const;
+const LIMITS = [
+  "maxBulkBytes",
+  "maxRequestBytes",
+  "maxMemoryBytes",
+  "ceilingBytes",
+  "requestTimeoutMs",
+] as const;
 /** The maximum age of the log's time for a local read that depends on the time, in ms. */
 const FRESH_MS = 5;
 const TEXT = new TextEncoder();
@@ -79,6 +93,7 @@ export class Proposals implements ProposalTaker {
     const of = (name: (typeof LIMITS)[number]) => settings.get(name);
     this.#limits = {
       maxBulkBytes: of("maxBulkBytes"),
+      maxRequestBytes: of("maxRequestBytes"),
       maxMemoryBytes: of("maxMemoryBytes"),
       ceilingBytes: of("ceilingBytes"),
       requestTimeoutMs: of("requestTimeoutMs"),
@@ -92,6 +107,14 @@ export class Proposals implements ProposalTaker {
 
   get maxBulkBytes(): number {
     return this.#limits.maxBulkBytes;
+  }
+
+  get maxRequestBytes(): number {
+    return this.#limits.maxRequestBytes;
+  }
+
+  get replyLimitBytes(): number {
+    return this.#parts.machine.store?.replyLimitBytes ?? MAX_REPLY_BYTES;
   }
 
   get settledStore(): EmbeddedStore | undefined {
@@ -174,19 +197,75 @@ export class Proposals implements ProposalTaker {
       client.awaitAnswer();
       // The socket's buffer is valid only during this turn.
       const copy = { ...proposal, bytes: proposal.bytes.slice() };
-      // Only a cheap read enters the log and supplies the time, because an entry cannot stop early.
-      const recent = needsLog
-        ? this.propose({ ...copy, bytes: this.#barrier, runsLua: false })
-        : this.catchUp();
-      void this.#answerLater(client, copy, count, recent);
+      void this.#answerLater(client, copy, count, this.#untilRecent(copy, needsLog));
       return false;
     }
     return this.#order(client, proposal, count, share);
   }
 
+  /** Resolves when the local table is recent enough for a read. Rejects with StrictError. */
+  #untilRecent(read: Proposal, needsLog: boolean): Promise<unknown> {
+    // Only a cheap read enters the log and supplies the time, because an entry cannot stop early.
+    return needsLog
+      ? this.propose({ ...read, bytes: this.#barrier, runsLua: false })
+      : this.catchUp();
+  }
+
+  /**
+   * Runs a proposal without scripts on one state of the table. A read gets a single slice, so its last
+   * replies may be missing. The proposal's bytes must stay valid. May call `to` before it returns.
+   */
+  serveOnce(
+    proposal: Proposal,
+    count: number,
+    share: WindowShare | undefined,
+    to: Recipient,
+  ): void {
+    const { member, machine } = this.#parts;
+    proposal.routedBy = machine.slots?.version;
+    if (this.#isLocal(proposal)) to.answer(this.#readOneSlice(proposal));
+    else if (member.outageReason !== undefined) to.fail(notRun(member.outageReason));
+    else if (proposal.isRead && proposal.reads !== "logged") this.#readOnce(proposal, to);
+    else {
+      const requester = new ClientAsker(this, to, count, !proposal.isRead, share);
+      const refusal = member.order(proposal, requester, this.#limits.requestTimeoutMs);
+      if (refusal !== undefined) to.fail(refusal);
+    }
+  }
+
+  #readOnce(proposal: Proposal, to: Recipient): void {
+    const { member } = this.#parts;
+    const needsLog = !this.#needsNoLog(proposal);
+    const replies = needsLog ? undefined : this.#readNow(proposal, this.#sliceNow());
+    if (replies !== undefined) {
+      this.#abandonLong();
+      to.answer(replies);
+      return;
+    }
+    const read = () => this.#readOneSlice(proposal).slice();
+    this.#untilRecent(proposal, needsLog)
+      .then(() => member.whenSettled(read, this.#limits.requestTimeoutMs))
+      .then(to.answer, to.fail);
+  }
+
+  #readOneSlice(proposal: Proposal): Uint8Array {
+    const replies = this.#read(proposal, this.#sliceNow());
+    this.#abandonLong();
+    return replies;
+  }
+
+  /** Discards the rest of the last local read, if it is unfinished. */
+  #abandonLong(): void {
+    this.#long?.later.then((write) => write.rest?.abandon());
+  }
+
   /** Sends a client's proposal to the log. Returns true if it was refused, and has been answered. */
   #order(client: SessionClient, proposal: Proposal, count: number, share?: WindowShare): boolean {
-    const requester = new ClientAsker(this, client, count, !proposal.isRead, share);
+    const to: Recipient = {
+      answer: (replies) => client.answer(replies),
+      fail: (error, unrun) => this.#answerFailed(client, count, error, unrun),
+    };
+    const requester = new ClientAsker(this, to, count, !proposal.isRead, share);
     const refusal = this.#parts.member.order(proposal, requester, this.#limits.requestTimeoutMs);
     if (refusal === undefined) client.awaitAnswer();
     else client.send(this.errorReplies(refusal, count));
@@ -208,7 +287,7 @@ export class Proposals implements ProposalTaker {
    * Answers a client's pipeline that has failed. If it was not run because the slots have changed,
    * its commands are routed again.
    */
-  answerFailed(client: SessionClient, count: number, error: unknown, unrun?: Proposal): void {
+  #answerFailed(client: SessionClient, count: number, error: unknown, unrun?: Proposal): void {
     const { router } = this.#parts;
     if (!unrun || !router || !isSlotsMoved(error)) {
       client.answer(this.errorReplies(error, count));
@@ -354,7 +433,7 @@ export class Proposals implements ProposalTaker {
     // Check the lease again: the process may have paused, and another member may have become
     // leader. The remaining parts of a long read also reflect this moment.
     if (member.isLinearizable) return replies;
-    this.#long?.later.then((write) => write.rest?.abandon());
+    this.#abandonLong();
     return undefined;
   }
 
@@ -376,7 +455,7 @@ export class Proposals implements ProposalTaker {
         return read;
       }, this.#limits.requestTimeoutMs);
     } catch (error) {
-      if (!(error instanceof NeedsLog)) this.answerFailed(client, count, error, proposal);
+      if (!(error instanceof NeedsLog)) this.#answerFailed(client, count, error, proposal);
       else if (this.#order(client, throughLog(proposal, error), count)) client.answer(NOTHING);
       return;
     }
@@ -496,7 +575,7 @@ const mayRouteAgain = ({ slot }: Proposal, error: unknown): boolean =>
 /** Delivers the result of `count` pipelined requests to their client. */
 class ClientAsker implements Requester {
   readonly #proposals: Proposals;
-  readonly #client: SessionClient;
+  readonly #to: Recipient;
   readonly #count: number;
   readonly #share: WindowShare | undefined;
   #isCutOff = false;
@@ -505,13 +584,13 @@ class ClientAsker implements Requester {
 
   constructor(
     proposals: Proposals,
-    client: SessionClient,
+    to: Recipient,
     count: number,
     writes: boolean,
     share: WindowShare | undefined,
   ) {
     this.#proposals = proposals;
-    this.#client = client;
+    this.#to = to;
     this.#count = count;
     this.#share = share;
     this.writes = writes;
@@ -526,7 +605,7 @@ class ClientAsker implements Requester {
   answer(replies: Uint8Array): void {
     const bytes = this.#isCutOff ? Number.POSITIVE_INFINITY : replies.length;
     this.#share?.window.applied(this.#share.commands, bytes, this.#proposals.entryMs);
-    this.#client.answer(this.#isCutOff ? this.#completed(replies) : replies);
+    this.#to.answer(this.#isCutOff ? this.#completed(replies) : replies);
   }
 
   /** Replaces the incomplete and the missing replies with errors. */
@@ -540,6 +619,6 @@ class ClientAsker implements Requester {
   }
 
   fail(error: StrictError, unrun?: Proposal): void {
-    this.#proposals.answerFailed(this.#client, this.#count, error, unrun);
+    this.#to.fail(error, unrun);
   }
 }

@@ -7,6 +7,7 @@
 
 import { SLOTS, slotAt } from "../../base/key-slot.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
+import { fitsArity } from "../../engine/command-table.ts";
 import { allowsKey, type FastRule, type FastRules } from "../../engine/permissions/fast-rules.ts";
 import type { Command, KeyRange } from "../../store/command.ts";
 import { LUA_COMMANDS } from "../scripts/lua-commands.ts";
@@ -22,6 +23,7 @@ interface Known extends Omit<PlainCommand, "name"> {
   readonly isCostly: boolean;
   readonly readsWholeValue: boolean;
   readonly hasOneKey: boolean;
+  readonly arity: number;
   readonly next: Known | undefined;
 }
 
@@ -36,6 +38,7 @@ const MAX_DIGITS = 9;
 const MAX_ARGUMENTS = 1024 * 1024;
 /** The index of the number of keys in EVAL and FCALL. */
 const SCRIPT_KEY_COUNT = 2;
+const BLOCK = fromLatin1("block");
 
 export interface PlainCommand {
   readonly name: string;
@@ -50,6 +53,10 @@ export interface PlainCommand {
    * command to the dispatcher.
    */
   readonly keys?: KeyRange | "script" | undefined;
+  /** See CommandFacts.arity. If omitted, a transaction with the command is left to the dispatcher. */
+  readonly arity?: number | undefined;
+  /** Whether the command blocks if it finds no data: always, or only with the option BLOCK. */
+  readonly blocks?: "always" | "option" | undefined;
   /** See RequestScanner.tally(). */
   readonly calls: { total: number };
 }
@@ -58,6 +65,12 @@ export interface PlainCommand {
 export function scannedKeysOf({ name, keys, findKeys }: Command): PlainCommand["keys"] {
   if (LUA_COMMANDS.has(name)) return "script";
   return findKeys === undefined && keys.first !== 0 && name !== "sort_ro" ? keys : undefined;
+}
+
+/** See PlainCommand.blocks. */
+export function blockingOf({ flags, group }: Command): PlainCommand["blocks"] {
+  if (!flags.includes("blocking")) return undefined;
+  return group === "stream" ? "option" : "always";
 }
 
 /** Selects the commands that a scan accepts in strict shards. */
@@ -84,6 +97,11 @@ export class RequestScanner {
   writes = false;
   readsClock = false;
   runsLua = false;
+  /** Whether MULTI would certainly queue all of those commands. */
+  areQueueable = false;
+  /** The command at `end` and the offset after it, if the scan stopped only because it may block. */
+  blocking: Pick<PlainCommand, "keys" | "calls"> | undefined;
+  blockingEnd = 0;
   /** The number of costly commands in the last scan (see PipelineWindow), and their offsets. */
   costly = 0;
   readonly #costlyAt: number[] = [];
@@ -109,7 +127,8 @@ export class RequestScanner {
   readonly #head = new RequestHead<Known>();
 
   constructor(commands: Iterable<PlainCommand>) {
-    for (const { name, writes, readsClock, runsLua, isEnabled, keys, calls } of commands) {
+    for (const command of commands) {
+      const { name, writes, readsClock, runsLua, isEnabled, keys, calls } = command;
       const bytes = fromLatin1(name);
       const hash = hashOf(bytes, 0, bytes.length);
       this.#known.set(hash, {
@@ -124,6 +143,8 @@ export class RequestScanner {
         runsLua,
         isEnabled,
         calls,
+        arity: command.arity ?? MAX_ARGUMENTS + 1,
+        blocks: command.blocks,
         next: this.#known.get(hash),
       });
     }
@@ -158,6 +179,9 @@ export class RequestScanner {
     let costly = 0;
     this.readsClock = false;
     this.runsLua = false;
+    this.areQueueable = true;
+    this.blocking = undefined;
+    this.#firstWriteAt = from;
     const head = this.#head;
     const ownsAll = slots?.count === SLOTS;
     let running: Known | undefined;
@@ -195,6 +219,7 @@ export class RequestScanner {
         this.#runs[runs] = known;
         this.#before[runs++] = count;
       }
+      const argumentsAt = at;
       for (let index = 1; index < argc; index++) {
         const next =
           at + SHORTEST_ARGUMENT <= length ? at + shortArgumentBytes(view, offset + at) : at;
@@ -203,6 +228,12 @@ export class RequestScanner {
         else at = this.#endOfArgument(bytes, at, maxBulkBytes);
         if (at < 0) break commands;
       }
+      if (known.blocks !== undefined && this.#mayBlock(known, bytes, argumentsAt, argc)) {
+        if (fitsArity(known, argc)) this.blocking = known;
+        this.blockingEnd = at;
+        break;
+      }
+      if (!fitsArity(known, argc)) this.areQueueable = false;
       if (known.isCostly) this.#costlyAt[costly++] = end;
       if (known.writes && !anyWrites) {
         anyWrites = true;
@@ -216,6 +247,16 @@ export class RequestScanner {
     this.costly = costly;
     this.writes = anyWrites;
     this.#runCount = runs;
+  }
+
+  /** Any argument that reads BLOCK counts as the option. `argc` is 0 for an inline command. */
+  #mayBlock({ blocks }: Known, bytes: Uint8Array, from: number, argc: number): boolean {
+    if (blocks === "always" || argc === 0) return true;
+    for (let index = 1, at = from; index < argc; index++) {
+      at = this.#endOfArgument(bytes, at, bytes.length);
+      if (isWord(BLOCK, bytes, this.#at, at - 2 - this.#at)) return true;
+    }
+    return false;
   }
 
   /** Checks the keys of a command whose arguments start at `from`. `argc` is 0 if it is inline. */
@@ -275,11 +316,11 @@ export class RequestScanner {
     return bytes.subarray(this.#at, end - 2);
   }
 
-  /** Adds the commands of the last scan to their call counters. */
-  tally(): void {
+  /** Adds the commands of the last scan to their call counters, or subtracts them. */
+  tally(sign: 1 | -1 = 1): void {
     for (let run = this.#runCount - 1, end = this.count; run >= 0; run--) {
       const before = this.#before[run]!;
-      this.#runs[run]!.calls.total += end - before;
+      this.#runs[run]!.calls.total += sign * (end - before);
       end = before;
     }
   }
@@ -316,15 +357,17 @@ export class RequestScanner {
 
   #find(bytes: Uint8Array, start: number, length: number): Known | undefined {
     let known = this.#known.get(hashOf(bytes, start, length));
-    for (; known !== undefined; known = known.next) {
-      const { name } = known;
-      if (name.length !== length) continue;
-      let index = 0;
-      while (index < length && (bytes[start + index]! | LOWER) === (name[index]! | LOWER)) index++;
-      if (index === length) return known;
-    }
-    return undefined;
+    while (known !== undefined && !isWord(known.name, bytes, start, length)) known = known.next;
+    return known;
   }
+}
+
+/** Returns true if the `length` bytes at `start` spell `word` in any letter case. */
+function isWord(word: Uint8Array, bytes: Uint8Array, start: number, length: number): boolean {
+  if (word.length !== length) return false;
+  let index = 0;
+  while (index < length && (bytes[start + index]! | LOWER) === (word[index]! | LOWER)) index++;
+  return index === length;
 }
 
 /** Returns the encoded size of an argument whose length has one or two digits, and otherwise 0. */

@@ -1,6 +1,7 @@
 /**
  * The fast path for strict databases, which wraps a listener's KernelDriver. The plain commands of
- * an input chunk become one proposal, without being dispatched. All other requests, such as
+ * an input chunk become one proposal, without being dispatched. So do whole transactions, and
+ * blocking commands that are likely to find data (see FramedRun). All other requests, such as
  * connection commands, go to the wrapped driver.
  */
 
@@ -10,13 +11,17 @@ import type { FeedOutcome, KernelDriver, LaterReply } from "../../engine/kernel-
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Proposal } from "../log/entry.ts";
 import type { OwnedSlots } from "../shards/owned-slots.ts";
+import { FramedRun } from "./framed-run.ts";
 import { PipelineWindow } from "./pipeline-window.ts";
 import type { RequestScanner, SlotFilter } from "./request-scanner.ts";
+import { UnitScanner } from "./unit-scanner.ts";
 
 /** Runs the proposals that a StrictDriver creates. */
 export interface ProposalTaker {
   /** The maximum length of an argument. */
   readonly maxBulkBytes: number;
+  /** The maximum size of a transaction. */
+  readonly maxRequestBytes: number;
   /** Returns true if there is enough free memory for a write of this size. */
   hasFreeMemory(bytes: number): boolean;
   /** The table, unless it is missing or must not be read now. */
@@ -30,6 +35,17 @@ export interface ProposalTaker {
     count: number,
     share?: WindowShare,
   ): boolean | LongRead;
+}
+
+/** Runs the FramedRuns that a StrictDriver creates. */
+export interface FramedRunTaker {
+  /** Returns true, once, if the client's next unit has been tried and must not be framed again. */
+  declines(client: SessionClient): boolean;
+  /**
+   * Runs the proposal of a run whose body the scanner has just scanned. Returns false if the client
+   * must wait for the replies.
+   */
+  serve(client: SessionClient, run: FramedRun, proposal: Proposal, share?: WindowShare): boolean;
 }
 
 /** The number of costly commands in a proposal, and the window that admitted them. */
@@ -77,6 +93,8 @@ export class StrictDriver implements RequestDriver {
   readonly #driver: RequestDriver;
   readonly #narrow: ((slots: OwnedSlots) => SlotFilter) | undefined;
   readonly #scanner: RequestScanner;
+  readonly #framed: FramedRunTaker | undefined;
+  readonly #units: UnitScanner;
   readonly #outcome: FeedOutcome = {
     consumed: 0,
     later: undefined,
@@ -88,13 +106,19 @@ export class StrictDriver implements RequestDriver {
   readonly #windows = new WeakMap<SessionClient, PipelineWindow>();
   #requests = 0;
 
-  /** `narrow` can leave more commands of a shard to the wrapped driver. */
+  /**
+   * `narrow` can leave more commands of a shard to the wrapped driver. Without `framed`, that driver
+   * gets all transactions and blocking commands.
+   */
   constructor(
     databases: ProposalTaker,
     driver: RequestDriver,
     scanner: RequestScanner,
     narrow?: (slots: OwnedSlots) => SlotFilter,
+    framed?: FramedRunTaker,
   ) {
+    this.#framed = framed;
+    this.#units = new UnitScanner(scanner, databases);
     this.#narrow = narrow;
     this.#databases = databases;
     this.#driver = driver;
@@ -129,6 +153,16 @@ export class StrictDriver implements RequestDriver {
       if (slots === "none") break;
       const filter = slots && (this.#narrow?.(slots) ?? slots);
       scanner.scan(bytes, at, databases.maxBulkBytes, session.fastRules, filter);
+      if (this.#units.isAtUnit(bytes) && this.#framed?.declines(client) === false) {
+        const framed = this.#serveFramed(client, bytes, at, filter);
+        if (framed !== undefined) {
+          at = framed.end;
+          if (framed.isAnswered && at !== total) continue;
+          this.#outcome.consumed = at;
+          return this.#outcome;
+        }
+        scanner.scan(bytes, at, databases.maxBulkBytes, session.fastRules, filter);
+      }
       const isLogged = scanner.writes || session.reads === "logged";
       const share =
         isLogged && scanner.costly !== 0 && scanner.count > 1
@@ -161,6 +195,40 @@ export class StrictDriver implements RequestDriver {
     const outcome = this.#driver.feed(client, at === 0 ? parts : [bytes.subarray(at)], total - at);
     outcome.consumed += at;
     return outcome;
+  }
+
+  /** Runs the units from offset `from` on. Returns undefined if they must take another path. */
+  #serveFramed(
+    client: SessionClient,
+    bytes: Uint8Array,
+    from: number,
+    slots: SlotFilter | undefined,
+  ): { readonly end: number; readonly isAnswered: boolean } | undefined {
+    const { session } = client;
+    const databases = this.#databases;
+    const scanner = this.#scanner;
+    const units = this.#units.scan(session, bytes, from, slots);
+    if (units.every(({ kind }) => kind === "plain")) return undefined;
+    let run = new FramedRun(bytes, units);
+    scanner.scan(run.body, 0, databases.maxBulkBytes);
+    const mayWrite = () => scanner.writes || scanner.blocking !== undefined;
+    let share: WindowShare | undefined;
+    if ((mayWrite() || session.reads === "logged") && scanner.costly !== 0) {
+      const { costly } = scanner;
+      const { window, commands } = this.#fit(client, run.body, 0);
+      if (commands < costly) {
+        run = new FramedRun(bytes, run.unitsWithin(scanner.end));
+        scanner.scan(run.body, 0, databases.maxBulkBytes);
+      }
+      if (scanner.costly !== 0) share = { window, commands: scanner.costly };
+    }
+    const writes = mayWrite();
+    if (writes && (session.isMoved || !databases.hasFreeMemory(run.body.length))) return undefined;
+    for (const { kind, commands } of run.units) {
+      this.#requests += kind === "transaction" ? commands + 2 : commands;
+    }
+    const proposal = proposalOf(session, run.body, !writes, scanner.readsClock, false);
+    return { end: run.inputEnd, isAnswered: this.#framed!.serve(client, run, proposal, share) };
   }
 
   /** Shortens the last scan, which began at `from`, to the client's window. */

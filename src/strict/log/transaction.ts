@@ -70,16 +70,19 @@ export function encodeTransaction({
 
 export function decodeTransaction(bytes: Uint8Array): StrictTransaction {
   const reader = new FieldReader(bytes);
-  const several = <T>(read: () => T): T[] => Array.from({ length: reader.u32() }, read);
-  const placed = () => ({ database: reader.u8(), key: reader.bytes() });
-  const all = {
-    watched: several(() => ({ ...placed(), version: reader.text() })),
-    commands: several(() => ({ database: reader.u8(), request: reader.bytes() })),
-    watch: several(placed),
-    release: several(placed),
+  const several = <T>(read: () => T): T[] => {
+    const items: T[] = [];
+    for (let left = reader.u32(); left > 0; left--) items.push(read());
+    return items;
   };
-  const extra = readExtra(reader);
-  return { ...all, ...extra, ...(!reader.isAtEnd && { permissions: reader.text() }) };
+  const placed = () => ({ database: reader.u8(), key: reader.bytes() });
+  const watched = several(() => ({ ...placed(), version: reader.text() }));
+  const commands = several(() => ({ database: reader.u8(), request: reader.bytes() }));
+  const watch = several(placed);
+  const release = several(placed);
+  const { once, resume, waiter, device } = readExtra(reader);
+  const permissions = reader.isAtEnd ? undefined : reader.text();
+  return { watched, commands, watch, release, once, resume, waiter, device, permissions };
 }
 
 function readExtra(reader: FieldReader): Partial<StrictTransaction> {

@@ -7,7 +7,7 @@ import type { CommandRow, CommandTable } from "../../engine/command-table.ts";
 import { fitsArity } from "../../engine/command-table.ts";
 import { errorText } from "../../engine/error-text.ts";
 import { type FeedOutcome, KernelDriver, type LaterReply } from "../../engine/kernel-driver.ts";
-import { runCommand } from "../../engine/run-command.ts";
+import { runCommand, runHandedCommand } from "../../engine/run-command.ts";
 import { SlicedReply } from "../../engine/sliced-reply.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { devicesOf } from "../../store/changes/devices.ts";
@@ -121,6 +121,7 @@ export class ProposalRunner {
       mayReplyMuch: () => false,
       execute: (args: Arguments, reply: RespWriter) =>
         this.#execute(args, reply) ?? this.#interruption(reply),
+      giveBack: () => this.#runsObserved(),
       send: IGNORED,
     };
   }
@@ -240,6 +241,11 @@ export class ProposalRunner {
       take(encodeReplies(undefined));
       return;
     }
+    // Nobody needs the replies of another member's client, unless they are remembered.
+    if (!this.#isHeard && !once && !device && this.#scripts === undefined) {
+      for (const one of commands) yield* this.#feedAll(proposal, one.database, one.request, take);
+      return;
+    }
     // A remembered reply is part of the state, so it must not depend on this member's settings.
     const limitBytes = once || device ? MAX_REPLY_BYTES : this.#store.replyLimitBytes;
     const collector = new ReplyCollector(limitBytes);
@@ -340,6 +346,15 @@ export class ProposalRunner {
     }
   }
 
+  /** Gives a command back to the kernel, which hands all commands over for keyspace notifications. */
+  #runsObserved(): boolean {
+    if (this.#store.watch === undefined) return false;
+    const row = this.#table.ofKernel(this.#driver.handedNumber);
+    return (
+      row !== undefined && runHandedCommand(this.#store, row, this.#driver, this.#client.database)
+    );
+  }
+
   #execute(args: Arguments, reply: RespWriter): LaterReply | undefined {
     const store = this.#store;
     const before = reply.length;
@@ -368,8 +383,8 @@ export class ProposalRunner {
       store.countsAccesses = true;
       if (name === BY_DIGEST) this.#noteScript();
     }
-    const written = this.#isHeard ? reply.view() : undefined;
-    if (written?.[before] === MINUS) this.onError(written.subarray(before), name);
+    if (this.#isHeard && reply.hasErrorAt(before))
+      this.onError(reply.view().subarray(before), name);
     return undefined;
   }
 

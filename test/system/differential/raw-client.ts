@@ -35,7 +35,12 @@ export class RawClient {
 
   /** Sends commands as a pipeline. */
   begin(commands: readonly (readonly Argument[])[]): void {
-    this.#socket.write(commands.map(encodeRequest).join(""), "latin1");
+    this.write(commands.map(encodeRequest).join(""));
+  }
+
+  /** Sends bytes, which need not end with a whole command. */
+  write(bytes: string): void {
+    this.#socket.write(bytes, "latin1");
   }
 
   /** Returns the next `count` replies or pushes. */

@@ -1,7 +1,7 @@
 /** Tests commands that are under way when their shard loses the upper half of its slots. */
 import { expect, it, onTestFinished, vi } from "vitest";
 import { createNode } from "../../../../src/runtime/node/create-node.ts";
-import { SLOTS_MOVED } from "../../../../src/strict/error.ts";
+import { notRun, SLOTS_MOVED } from "../../../../src/strict/error.ts";
 import { OwnedSlots } from "../../../../src/strict/shards/owned-slots.ts";
 import { Shards } from "../../../../src/strict/shards/shards.ts";
 import { RawClient } from "../../../system/differential/raw-client.ts";
@@ -73,8 +73,28 @@ it.each([
 ])("a stale transaction on %s is routed again", async (key, reply, keys) => {
   const { client, overtakeNext, size } = await start();
   overtakeNext();
-  expect((await client.send([["MULTI"], ["INCR", key], ["EXEC"]]))[2]).toBe(reply);
+  await client.send([["MULTI"], ["INCR", key]]);
+  expect(await client.send([["EXEC"]])).toEqual([reply]);
   expect(size()).toBe(keys);
+});
+
+it("stale transactions that arrived whole are admitted again, and none runs in part", async () => {
+  const { client, overtakeNext, size } = await start();
+  overtakeNext();
+  const twice = (key: string) => [["MULTI"], ["INCR", key], ["INCR", key], ["EXEC"]];
+  const replies = await client.send([LOW, HIGH].flatMap(twice));
+  expect(replies[3]).toBe("*2\r\n:1\r\n:2\r\n");
+  expect(replies.slice(5)).toEqual([MOVED, MOVED, expect.stringMatching(/^-EXECABORT/)]);
+  expect(size()).toBe(1);
+});
+
+it("a failed proposal of whole transactions has one error for each EXEC", async () => {
+  const { client, member } = await start();
+  const error = notRun("the test refuses it");
+  vi.spyOn(member, "order").mockReturnValueOnce(error);
+  const commands = [["MULTI"], ["INCR", LOW], ["INCR", LOW], ["EXEC"]];
+  const replies = ["+OK\r\n", "+QUEUED\r\n", "+QUEUED\r\n", `-${error.message}\r\n`];
+  expect(await client.send([...commands, ...commands])).toEqual([...replies, ...replies]);
 });
 
 it("a stale command without keys runs under the new version", async () => {
@@ -89,8 +109,8 @@ it("a stale transaction of a forwarded client fails, so that its sender routes i
   const { client, shards, overtakeNext, size } = await start();
   shards.isForwarded = () => true;
   overtakeNext();
-  const replies = await client.send([["MULTI"], ["INCR", LOW], ["EXEC"]]);
-  expect(replies[2]).toBe(`-${SLOTS_MOVED}\r\n`);
+  await client.send([["MULTI"], ["INCR", LOW]]);
+  expect(await client.send([["EXEC"]])).toEqual([`-${SLOTS_MOVED}\r\n`]);
   expect(size()).toBe(0);
 });
 

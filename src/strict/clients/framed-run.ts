@@ -1,0 +1,114 @@
+/**
+ * A part of a client's pipeline that enters the log as plain commands, although it has transactions
+ * or ends with a blocking command. A proposal is atomic, so MULTI and EXEC are left out, and their
+ * replies are added afterwards. A blocking command in a proposal replies with null if it finds no data.
+ */
+import { fromLatin1 } from "../../base/latin1.ts";
+import { concat } from "../../codec/concat.ts";
+import type { RespWriter } from "../../codec/resp-writer.ts";
+import { isNothing } from "../../commands/waiting.ts";
+import { writeQueued } from "../../engine/kernel-driver.ts";
+import { replyTooLong } from "../../store/reply.ts";
+import { repliesEnd } from "./complete-replies.ts";
+
+export const MULTI = fromLatin1("*1\r\n$5\r\nmulti\r\n");
+export const EXEC = fromLatin1("*1\r\n$4\r\nexec\r\n");
+
+/** Commands that are answered together or not at all. */
+export interface Unit {
+  readonly kind: "plain" | "transaction" | "blocking";
+  readonly commands: number;
+  /** The offsets of the commands in the client's input, without MULTI and EXEC. */
+  readonly start: number;
+  readonly end: number;
+}
+
+export class FramedRun {
+  readonly units: readonly Unit[];
+  /** A copy of the commands of all units, and their number. */
+  readonly body: Uint8Array;
+  readonly commands: number;
+
+  constructor(input: Uint8Array, units: readonly Unit[]) {
+    this.units = units;
+    this.body = concat(units.map(({ start, end }) => input.subarray(start, end)));
+    this.commands = units.reduce((sum, { commands }) => sum + commands, 0);
+  }
+
+  /** The offset after the run in the client's input. */
+  get inputEnd(): number {
+    const { kind, end } = this.units.at(-1)!;
+    return kind === "transaction" ? end + EXEC.length : end;
+  }
+
+  /** Returns the units that end within the first `bytes` of the body, and at least one unit. */
+  unitsWithin(bytes: number): readonly Unit[] {
+    let left = bytes;
+    return this.units.filter(({ start, end }, index) => {
+      left -= end - start;
+      return left >= 0 || index === 0;
+    });
+  }
+
+  /**
+   * Writes the client's replies from those of the body. Returns the number of answered units, which
+   * excludes those with missing replies, and a blocking command that has found no data.
+   */
+  answer(replies: Uint8Array, to: RespWriter, limitBytes: number): number {
+    let at = 0;
+    let answered = 0;
+    for (const { kind, commands } of this.units) {
+      const end = repliesEnd(replies, at, commands);
+      if (end < 0) break;
+      const own = replies.subarray(at, end);
+      if (kind === "blocking" && isNothing(own)) break;
+      if (kind === "transaction") {
+        writeQueued(to, commands);
+        to.array(commands);
+      }
+      if (kind === "transaction" && own.length > limitBytes) writeLimited(own, to, limitBytes);
+      else to.raw(own);
+      at = end;
+      answered++;
+    }
+    return answered;
+  }
+
+  /** Writes an error for each EXEC, and for each command outside a transaction. */
+  fail(errors: (count: number) => Uint8Array, to: RespWriter): void {
+    for (const { kind, commands } of this.units) {
+      if (kind === "transaction") writeQueued(to, commands);
+      to.raw(errors(kind === "transaction" ? 1 : commands));
+    }
+  }
+
+  /** Returns the part of the body from the unit at `index` on. */
+  bodyFrom(index: number): Uint8Array {
+    const before = this.units.slice(0, index);
+    return this.body.subarray(before.reduce((sum, { start, end }) => sum + end - start, 0));
+  }
+
+  /** Returns the client's requests from the unit at `index` on. */
+  requestsFrom(index: number): Uint8Array {
+    let rest = this.bodyFrom(index);
+    const parts = this.units.slice(index).flatMap(({ kind, start, end }) => {
+      const own = rest.subarray(0, end - start);
+      rest = rest.subarray(own.length);
+      return kind === "transaction" ? [MULTI, own, EXEC] : [own];
+    });
+    return concat(parts);
+  }
+}
+
+/** Writes the replies of a transaction. A reply that takes them over the limit becomes an error. */
+function writeLimited(replies: Uint8Array, to: RespWriter, limitBytes: number): void {
+  for (let at = 0, leftBytes = limitBytes; at < replies.length; ) {
+    const end = repliesEnd(replies, at, 1);
+    if (end - at > leftBytes) to.error(replyTooLong({ limitBytes }));
+    else {
+      to.raw(replies.subarray(at, end));
+      leftBytes -= end - at;
+    }
+    at = end;
+  }
+}

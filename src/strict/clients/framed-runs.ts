@@ -1,0 +1,87 @@
+/** Runs the FramedRuns of this member's clients, and delivers their replies. */
+import { nextTurn } from "../../base/next-turn.ts";
+import type { Runtime } from "../../base/runtime.ts";
+import { type RespWriter, SpareWriter } from "../../codec/resp-writer.ts";
+import type { SessionClient } from "../../engine/client.ts";
+import { isSlotsMoved } from "../error.ts";
+import type { Proposal } from "../log/entry.ts";
+import type { TableCounters } from "../table-counters.ts";
+import type { FramedRun } from "./framed-run.ts";
+import type { Proposals } from "./proposals.ts";
+import type { RequestScanner } from "./request-scanner.ts";
+import type { FramedRunTaker, WindowShare } from "./strict-driver.ts";
+
+export interface FramedRunsParts {
+  readonly proposals: Proposals;
+  readonly scanner: RequestScanner;
+  readonly counters: Pick<TableCounters, "counterFor">;
+  readonly runtime: Pick<Runtime, "after" | "nextTurn">;
+}
+
+export class FramedRuns implements FramedRunTaker {
+  readonly #parts: FramedRunsParts;
+  readonly #writers = new SpareWriter();
+  /** The call counters of MULTI and EXEC. */
+  readonly #calls: readonly { total: number }[];
+  /** The clients whose next unit has just been tried without success. */
+  readonly #declined = new WeakSet<SessionClient>();
+
+  constructor(parts: FramedRunsParts) {
+    this.#parts = parts;
+    this.#calls = ["multi", "exec"].map((name) => parts.counters.counterFor(name));
+  }
+
+  declines(client: SessionClient): boolean {
+    return this.#declined.delete(client);
+  }
+
+  serve(client: SessionClient, run: FramedRun, proposal: Proposal, share?: WindowShare): boolean {
+    const { proposals } = this.#parts;
+    let isAwaited = false;
+    let isAnswered = false;
+    const deliver = (write: (to: RespWriter) => number): void => {
+      const writer = this.#writers.take(proposal.protocol);
+      const answered = write(writer);
+      isAnswered = answered === run.units.length;
+      if (isAnswered && isAwaited) client.answer(writer.view());
+      else if (writer.length !== 0) client.send(writer.view());
+      this.#writers.give(writer);
+      if (!isAnswered) this.#feedAgain(client, run, answered);
+    };
+    this.#tally(run, 0, 1);
+    proposals.serveOnce(proposal, run.commands, share, {
+      answer: (replies) => deliver((to) => run.answer(replies, to, proposals.replyLimitBytes)),
+      fail: (error) =>
+        deliver((to) => {
+          if (isSlotsMoved(error)) return 0;
+          run.fail((count) => proposals.errorReplies(error, count), to);
+          return run.units.length;
+        }),
+    });
+    isAwaited = !isAnswered;
+    if (isAwaited) client.awaitAnswer();
+    return isAnswered;
+  }
+
+  /** Returns the units from `index` on to the client's input. They have changed no data. */
+  #feedAgain(client: SessionClient, run: FramedRun, index: number): void {
+    const { proposals, scanner, runtime } = this.#parts;
+    scanner.scan(run.bodyFrom(index), 0, proposals.maxBulkBytes);
+    this.#tally(run, index, -1);
+    const mustBlock = run.units[index]!.kind === "blocking";
+    if (index === 0 || mustBlock) this.#declined.add(client);
+    const write = Object.assign(() => {}, { unrun: () => run.requestsFrom(index) });
+    // A read that has used up its slice yields to other clients.
+    client.answerInPart(mustBlock ? Promise.resolve(write) : nextTurn(runtime).then(() => write));
+  }
+
+  /** Counts the calls of the units from `index` on, whose body the scanner has just scanned. */
+  #tally({ units }: FramedRun, index: number, sign: 1 | -1): void {
+    const { scanner } = this.#parts;
+    scanner.tally(sign);
+    if (scanner.blocking !== undefined) scanner.blocking.calls.total += sign;
+    for (let at = index; at < units.length; at++) {
+      if (units[at]!.kind === "transaction") for (const calls of this.#calls) calls.total += sign;
+    }
+  }
+}
