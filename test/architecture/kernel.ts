@@ -56,6 +56,7 @@ export const KERNEL_ORDER: FolderOrder = {
     "host.ts",
     "run.ts",
     "feed.ts",
+    "handed.ts",
     "counters/exports.ts",
     "type-exports.ts",
   ],
