@@ -9,7 +9,6 @@ import { LOG_VERSION, SHARD_LOG_VERSION } from "../base/log-version.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { joined } from "../codec/concat.ts";
-import type { RespWriter } from "../codec/resp-writer.ts";
 import { commands } from "../commands/commands.ts";
 import type { CodeOf } from "../commands/scripting/by-digest.ts";
 import type { BlockedClients, Client, NumberedWrite, RequestDriver } from "../engine/client.ts";
@@ -100,9 +99,6 @@ const OWN_WAY: ReadonlySet<string> = new Set(["migrate", "watch"]);
 /** Commands that access the node's own table although they declare no key argument. */
 const ON_OWN_TABLE: ReadonlySet<string> = new Set(["debug object", "debug populate"]);
 const NOBODY: ProposalClient = { database: 0, protocol: 2, noTouch: true, reads: "newest" };
-/** A longer reply to a dispatched read is deferred, so that it can be written in parts. */
-const MAX_IMMEDIATE_BYTES = 64 * 1024;
-const MINUS = 45;
 const NEEDS_ALL_KEYS =
   "NOPERM until all members are upgraded, scripts in strict databases need permission for all keys and commands; nothing was run";
 
@@ -330,28 +326,7 @@ export class StrictKeyspace implements Keyspace {
     }
   }
 
-  run(
-    session: Client,
-    row: CommandRow,
-    args: Arguments,
-    reply: RespWriter,
-  ): LaterReply | undefined {
-    // After a deferred reply, a plain client returns to the fast path. Other clients only lose time.
-    if (session.isPlainAndStrict || !row.reads || row.kernelNumber === 0 || session.numbered) {
-      return this.runLater(session, row, args);
-    }
-    const read = this.#perform(session, args.views(), true, row.facts.readsClock);
-    const mostBytes = Math.min(MAX_IMMEDIATE_BYTES, reply.limitBytes - reply.length);
-    // The dispatcher would count an immediate error a second time.
-    if (!(read instanceof Uint8Array) || read.length > mostBytes || read[0] === MINUS) {
-      return laterBytes(Promise.resolve(read));
-    }
-    reply.raw(read);
-    return undefined;
-  }
-
-  /** Like run(), but always defers the reply. */
-  runLater(session: Client, row: CommandRow, args: Arguments): LaterReply {
+  run(session: Client, row: CommandRow, args: Arguments): LaterReply {
     const words = args.copy();
     if (row.facts.flags.includes("blocking")) {
       const parts = {

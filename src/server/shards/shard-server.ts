@@ -187,7 +187,7 @@ export class ShardServer {
     if (!fitsArity(row.facts, words.length)) throw wrongArity(row.fullName);
     strict.admit(standIn, row, args);
     if (!row.facts.flags.includes("blocking")) {
-      return done(await bytesOf(strict.runLater(standIn, row, args), standIn));
+      return done(await bytesOf(strict.run(standIn, row, args), standIn));
     }
     if (served.cancelledBy !== undefined) return NOT_RUN;
     this.#blocking.set(standIn.id, { served });

@@ -117,7 +117,7 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     const { host, strict, router, isRouted } = this.#parts;
     if (isOnIndexes(row)) return this.#search.run(session, row, args, reply);
     const spansShards = this.#spansShards(session, row);
-    if (!spansShards && !isRouted(session)) return strict.runLater(session, row, args);
+    if (!spansShards && !isRouted(session)) return strict.run(session, row, args);
     const words = args.copy();
     const { numbered } = session;
     session.numbered = undefined;

@@ -23,7 +23,7 @@ export function changeStrictIndex(
   args: Arguments,
 ): LaterReply {
   const mayChange = session.permissions!.indexCheckOf(row.keyspace!, args);
-  if (mayChange([""])) return strict.runLater(session, row, args);
+  if (mayChange([""])) return strict.run(session, row, args);
   refuseDeletingDocuments(row, args);
   const words = args.copy();
   const { database, protocol, noTouch } = session;
@@ -36,7 +36,7 @@ export function changeStrictIndex(
     const target = catalog.entries(database, "alias").get(name) ?? name;
     const json = catalog.entries(database, "index").get(target);
     if (json !== undefined && mayChange((JSON.parse(json) as IndexDefinition).prefixes)) {
-      return strict.runLater(session, row, { copy: () => words } as Arguments);
+      return strict.run(session, row, { copy: () => words } as Arguments);
     }
     const { message } = json === undefined ? unknownIndex() : changeDenied();
     return (reply) => reply.error(message);
