@@ -1,0 +1,207 @@
+/** The node's end of a channel. The RESP door sees it as the stream of an ordinary client. */
+import type { Timer } from "../../base/runtime.ts";
+import { concat } from "../../codec/concat.ts";
+import type { RespConnection } from "../../doors/resp/connection.ts";
+import type { ServedNode } from "../../doors/served-node.ts";
+import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
+import { Channel, MESSAGE, type Moved, type Opening, pack, unpack } from "./channel.ts";
+import { isMovable, restoreState, takeState, withTimeout } from "./moved-state.ts";
+
+/** How long a connection that must move may continue with its WATCH or WAIT, in ms. */
+const GRACE_MS = 1000;
+/** The interval at which a moving connection is checked for commands in progress, in ms. */
+const CHECK_MS = 5;
+
+export class HostedClient implements ByteStream {
+  remoteAddress = "";
+  localAddress = "";
+  readonly #served: ServedNode;
+  readonly #channel: Channel;
+  #handler: StreamHandler | undefined;
+  #connection: RespConnection | undefined;
+  #phase: "opening" | "serving" | "halted" | "has-all-input" | "moved" = "opening";
+  #wantsToMove = false;
+  /** The monotonic time from which the connection moves even if the client can notice it. */
+  #graceEndsAt = Number.POSITIVE_INFINITY;
+  #timer: Timer | undefined;
+  /** The input that has arrived since the connection was halted. */
+  readonly #lateInput: Uint8Array[] = [];
+  /** The last blocking command that had to wait. `args` has the IDs that XREAD found for "$". */
+  #wait: { args: readonly Uint8Array[] | undefined; endsAt: number | undefined } | undefined;
+
+  constructor(served: ServedNode, stream: ByteStream, closed: () => void) {
+    this.#served = served;
+    this.#channel = new Channel(stream, {
+      received: (type, body) => this.#received(type, body),
+      drained: () => this.#handler?.drained(),
+      closed: () => {
+        this.#timer?.cancel();
+        this.#handler?.closed();
+        closed();
+      },
+    });
+  }
+
+  get hasMoved(): boolean {
+    return this.#phase === "moved";
+  }
+
+  /** Returns the connection to its relay. Unless `isRequired`, only when the client cannot notice. */
+  move(isRequired: boolean): void {
+    this.#wantsToMove = true;
+    if (isRequired) this.#graceEndsAt = Math.min(this.#graceEndsAt, this.#now + GRACE_MS);
+    this.#checkSoon();
+  }
+
+  /** Sends the remaining output, and closes the connection. */
+  finish(): void {
+    this.#connection?.session.subscriber?.flush();
+    this.#connection?.kill(true);
+  }
+
+  get #now(): number {
+    return this.#served.node.runtime.monotonic();
+  }
+
+  #received(type: number, body: Uint8Array): void {
+    switch (type) {
+      case MESSAGE.open:
+        this.#open(unpack(body)).catch(() => this.#refuse());
+        return;
+      case MESSAGE.data:
+        if (this.#wantsToMove && this.#phase === "serving") this.#tryToHalt();
+        if (this.#phase === "serving") this.#handler!.received(body);
+        else this.#lateInput.push(new Uint8Array(body));
+        return;
+      case MESSAGE.end:
+        // The relay repeats the message to the next node.
+        if (this.#phase === "serving") this.#handler!.ended();
+        return;
+      case MESSAGE.mayMove:
+      case MESSAGE.mustMove:
+        this.move(type === MESSAGE.mustMove);
+        return;
+      case MESSAGE.lastInput:
+        this.#phase = "has-all-input";
+        this.#checkSoon();
+    }
+  }
+
+  async #open({ remoteAddress, localAddress, isTrusted, state }: Opening): Promise<void> {
+    this.remoteAddress = remoteAddress;
+    this.localAddress = localAddress;
+    if (this.#served.isDraining) return this.destroy();
+    const connection = this.#served.accept(this, isTrusted);
+    if (connection === undefined) return;
+    this.#connection = connection;
+    connection.session.onBlocked = ({ args, timeoutMs }) => {
+      this.#wait = { args, endsAt: timeoutMs === 0 ? undefined : this.#now + timeoutMs };
+    };
+    const { dispatcher } = this.#served;
+    if (state && !(await restoreState(dispatcher, connection, unpack(state))))
+      return this.#refuse();
+    this.#phase = "serving";
+    this.#channel.send(MESSAGE.accepted);
+    if (this.#wantsToMove) this.#checkSoon();
+  }
+
+  #refuse(): void {
+    this.#served.node.log.warn(
+      "A client was disconnected, because its login or state is not valid on this instance.",
+      { client: this.remoteAddress },
+    );
+    this.end();
+  }
+
+  #checkSoon(): void {
+    if (this.#channel.isClosed) return;
+    this.#timer ??= this.#served.node.runtime.after(CHECK_MS, () => {
+      this.#timer = undefined;
+      if (this.#phase === "serving") this.#tryToHalt();
+      else if (this.#phase === "has-all-input") this.#tryToReturn();
+    });
+  }
+
+  #tryToHalt(): void {
+    const connection = this.#connection!;
+    if (connection.closing || connection.isFinishing) return;
+    const { watched, lastCommand } = connection.session;
+    const isWatching = watched.size !== 0 || (lastCommand === "watch" && connection.awaitsReply);
+    const isRequired = Number.isFinite(this.#graceEndsAt);
+    if (!isMovable(connection)) {
+      if (isRequired) connection.stop();
+    } else if (isWatching && this.#now < this.#graceEndsAt) {
+      if (isRequired) this.#checkSoon();
+    } else {
+      this.#phase = "halted";
+      connection.suspend();
+      this.#channel.stream.resume();
+      this.#channel.send(MESSAGE.halted);
+    }
+  }
+
+  /** Sends `moved` once all commands that have started are answered. */
+  #tryToReturn(): void {
+    const connection = this.#connection!;
+    if (connection.closing) return;
+    if (connection.waiting || connection.awaitsReply || connection.unsentBytes !== 0) {
+      this.#endWait(connection);
+      this.#checkSoon();
+      return;
+    }
+    if (!isMovable(connection)) {
+      this.finish();
+      return;
+    }
+    this.#phase = "moved";
+    const moved: Moved = {
+      state: pack(takeState(this.#served.dispatcher, connection)),
+      input: concat([connection.takeInput(), ...this.#lateInput.splice(0)]),
+      isSubscribed: connection.session.subscriber?.isActive === true,
+    };
+    this.#channel.send(MESSAGE.moved, pack(moved));
+  }
+
+  /** Takes back a blocking command, so that the next node waits for the rest of its timeout. */
+  #endWait(connection: RespConnection): void {
+    const { blockedCommand, id } = connection.session;
+    if (blockedCommand !== undefined && this.#wait !== undefined) {
+      const { args = blockedCommand, endsAt } = this.#wait;
+      const leftMs = endsAt === undefined ? 0 : Math.max(1, Math.ceil(endsAt - this.#now));
+      connection.requeueBlocked(withTimeout(args, leftMs));
+    } else if (this.#now >= this.#graceEndsAt) {
+      this.#served.dispatcher.clients.release(id, "timeout");
+    }
+  }
+
+  // ---- ByteStream, called by the door -----------------------------------------------------------
+
+  get bufferedBytes(): number {
+    return this.#channel.stream.bufferedBytes;
+  }
+
+  start(handler: StreamHandler): void {
+    this.#handler = handler;
+  }
+
+  write(bytes: Uint8Array): void {
+    this.#channel.sendData(bytes);
+  }
+
+  pause(): void {
+    if (this.#phase === "serving") this.#channel.stream.pause();
+  }
+
+  resume(): void {
+    this.#channel.stream.resume();
+  }
+
+  end(): void {
+    this.resume();
+    this.#channel.send(MESSAGE.end);
+  }
+
+  destroy(): void {
+    this.#channel.close();
+  }
+}

@@ -1,0 +1,243 @@
+/**
+ * Holds a client's connection, and passes its bytes to whichever node serves it now. If that node
+ * crashes, the connection is closed, because nobody knows which of its commands have run.
+ */
+import type { Runtime, Timer } from "../../base/runtime.ts";
+import { concat } from "../../codec/concat.ts";
+import type { ByteStream } from "../../transport/stream.ts";
+import {
+  Channel,
+  MAX_UNSENT_BYTES,
+  MESSAGE,
+  type Moved,
+  type Opening,
+  pack,
+  unpack,
+} from "./channel.ts";
+import { MessageOverlap } from "./message-overlap.ts";
+
+/** The way to a node that serves clients. */
+export interface Route {
+  /** Opens a channel. `attempt` counts the failures so far. Rejects if no node is available now. */
+  open(attempt: number): Promise<ByteStream>;
+  /** Returns the reason why no node is available. */
+  whyNot(): string;
+}
+
+export interface RelayParts {
+  readonly runtime: Runtime;
+  readonly route: Route;
+  readonly client: ByteStream;
+  readonly isTrusted: boolean;
+}
+
+/** A connection waits this many ms for a node. */
+const CONNECT_TIMEOUT_MS = 30_000;
+const RETRY_STEP_MS = 5;
+const MAX_RETRY_MS = 200;
+/** How much later than one member another member may receive a Pub/Sub message, in ms. */
+const OVERLAP_MS = 250;
+
+export class Relay {
+  readonly #parts: RelayParts;
+  #channel: Channel | undefined;
+  /** The channel to a subscriber's previous node, and the merge of both nodes' messages. */
+  #previous: Channel | undefined;
+  #overlap: MessageOverlap | undefined;
+  #phase: "connecting" | "overlapping" | "serving" | "halted" | "closed" = "connecting";
+  #state: Uint8Array | undefined;
+  /** The input that waits for the next node. */
+  readonly #input: Uint8Array[] = [];
+  #inputBytes = 0;
+  #hasEnded = false;
+  /** True if the new node has asked for the next move during the overlap. */
+  #isHaltDue = false;
+  #attempt = 0;
+  #givesUpAt = 0;
+  #timer: Timer | undefined;
+
+  constructor(parts: RelayParts) {
+    this.#parts = parts;
+  }
+
+  /** `closed` is called when the client's connection has closed. */
+  start(closed: () => void): void {
+    this.#findNode();
+    this.#parts.client.start({
+      received: (bytes) => this.#fromClient(bytes),
+      ended: () => this.endInput(),
+      drained: () => this.#channel?.stream.resume(),
+      closed: () => {
+        this.#close();
+        closed();
+      },
+    });
+  }
+
+  /** Moves the connection to the route's current node, as soon as the client cannot notice it. */
+  reroute(): void {
+    this.#channel?.send(MESSAGE.mayMove);
+  }
+
+  /** Discards further input. The node answers the earlier commands, and closes the connection. */
+  endInput(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    if (this.#phase === "serving") this.#channel!.send(MESSAGE.end);
+    else if (this.#phase === "connecting" && this.#inputBytes === 0) this.#end();
+  }
+
+  destroy(): void {
+    this.#close();
+    this.#parts.client.destroy();
+  }
+
+  #fromClient(bytes: Uint8Array): void {
+    if (this.#hasEnded || this.#phase === "closed") return;
+    if (this.#phase === "serving") this.#channel!.sendData(bytes);
+    else {
+      this.#input.push(new Uint8Array(bytes));
+      this.#inputBytes += bytes.length;
+    }
+    if (this.#inputBytes > MAX_UNSENT_BYTES || this.#channel?.isFull) this.#parts.client.pause();
+  }
+
+  readonly #toClient = (bytes: Uint8Array): void => {
+    const { client } = this.#parts;
+    client.write(bytes);
+    if (client.bufferedBytes > MAX_UNSENT_BYTES) this.#channel?.stream.pause();
+  };
+
+  #findNode(): void {
+    this.#phase = "connecting";
+    this.#attempt = 0;
+    this.#givesUpAt = this.#parts.runtime.monotonic() + CONNECT_TIMEOUT_MS;
+    this.#connect();
+  }
+
+  #connect(): void {
+    this.#parts.route.open(this.#attempt++).then(
+      (stream) => (this.#phase === "closed" ? stream.destroy() : this.#open(stream)),
+      () => this.#retry(),
+    );
+  }
+
+  #retry(): void {
+    if (this.#phase === "closed") return;
+    const { runtime, client, route } = this.#parts;
+    this.#channel = undefined;
+    if (runtime.monotonic() < this.#givesUpAt) {
+      const delayMs = Math.min(this.#attempt * RETRY_STEP_MS, MAX_RETRY_MS);
+      this.#timer = runtime.after(delayMs, () => this.#connect());
+      return;
+    }
+    const reason = route.whyNot().replace(/\s+/g, " ");
+    const reply = `-CLUSTERDOWN the command was not run, because no owner is available: ${reason}\r\n`;
+    if (this.#inputBytes !== 0) client.write(new TextEncoder().encode(reply));
+    this.#end();
+  }
+
+  #open(stream: ByteStream): void {
+    const { client, isTrusted } = this.#parts;
+    const { remoteAddress, localAddress } = client;
+    this.#channel = new Channel(stream, {
+      received: (type, body) => this.#fromNode(type, body),
+      drained: () => this.#phase === "serving" && client.resume(),
+      closed: () => (this.#phase === "connecting" ? this.#retry() : this.#end()),
+    });
+    const opening: Opening = { remoteAddress, localAddress, isTrusted, state: this.#state };
+    this.#channel.send(MESSAGE.open, pack(opening));
+  }
+
+  #fromNode(type: number, body: Uint8Array): void {
+    switch (type) {
+      case MESSAGE.data:
+        if (this.#overlap === undefined) this.#toClient(body);
+        else this.#overlap.fromNew(body);
+        return;
+      case MESSAGE.accepted:
+        this.#state = undefined;
+        if (this.#overlap === undefined) this.#serve();
+        else this.#endOverlapSoon(this.#overlap);
+        return;
+      case MESSAGE.halted:
+        if (this.#phase === "overlapping") this.#isHaltDue = true;
+        else this.#halt();
+        return;
+      case MESSAGE.moved:
+        this.#moved(unpack(body));
+        return;
+      case MESSAGE.end:
+        this.#end();
+    }
+  }
+
+  #serve(): void {
+    const channel = this.#channel!;
+    const input = concat(this.#input.splice(0));
+    this.#phase = "serving";
+    this.#inputBytes = 0;
+    channel.sendData(input);
+    if (this.#hasEnded) channel.send(MESSAGE.end);
+    if (!channel.isFull) this.#parts.client.resume();
+  }
+
+  #halt(): void {
+    const channel = this.#channel!;
+    this.#phase = "halted";
+    this.#isHaltDue = false;
+    // A node in this process may halt in the middle of a write, whose rest must arrive first.
+    void Promise.resolve().then(() => channel.send(MESSAGE.lastInput));
+  }
+
+  #moved({ state, input, isSubscribed }: Moved): void {
+    const previous = this.#channel!;
+    const overlap = isSubscribed ? new MessageOverlap(this.#toClient) : undefined;
+    previous.handler = {
+      received(type, body) {
+        if (type === MESSAGE.data) overlap?.fromOld(body);
+        if (type === MESSAGE.end || overlap?.isFull) previous.close();
+      },
+      closed() {},
+    };
+    if (isSubscribed) previous.stream.resume();
+    else previous.close();
+    this.#previous = previous;
+    this.#overlap = overlap;
+    this.#channel = undefined;
+    this.#state = state;
+    this.#input.unshift(input);
+    this.#inputBytes += input.length;
+    this.#findNode();
+  }
+
+  #endOverlapSoon(overlap: MessageOverlap): void {
+    const { runtime } = this.#parts;
+    this.#phase = "overlapping";
+    this.#timer = runtime.after(OVERLAP_MS, () => {
+      this.#previous!.close();
+      this.#timer = runtime.after(OVERLAP_MS, () => {
+        this.#overlap = undefined;
+        overlap.finish();
+        if (this.#isHaltDue) this.#halt();
+        else this.#serve();
+      });
+      overlap.takeOver();
+    });
+  }
+
+  /** Closes the client's connection after its remaining replies. */
+  #end(): void {
+    if (this.#phase === "closed") return;
+    this.#close();
+    this.#parts.client.resume();
+    this.#parts.client.end();
+  }
+
+  #close(): void {
+    this.#phase = "closed";
+    this.#timer?.cancel();
+    this.#channel?.close();
+    this.#previous?.close();
+  }
+}
