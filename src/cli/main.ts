@@ -73,9 +73,11 @@ async function run(invocation: Invocation): Promise<number> {
       return 0;
     case "serve": {
       const { options } = invocation;
-      const start = options.settings.members
-        ? (await import("./members/supervise.ts")).supervise
-        : serve;
+      const start = options.autopilot
+        ? (await import("./serve/serve-instance.ts")).serveInstance
+        : options.settings.members
+          ? (await import("./members/supervise.ts")).supervise
+          : serve;
       // Exit explicitly, so that open handles such as HTTP keep-alive connections cannot keep the
       // process alive.
       process.exit(await start(options));

@@ -176,3 +176,39 @@ export type ClusterFlagOptions = {
     Row["name"]
   >]?: ClusterSettings[Row["option"]];
 };
+
+/** The limits of `bootstrap` and `replaceAfterMs`. */
+export const MAX_EXPECTED = 100;
+export const REPLACE_AFTER_MS = { min: 1000, max: 86_400_000 } as const;
+
+/** The flags that match the options of joinCluster(). */
+export const AUTOPILOT_FLAGS = [
+  {
+    name: "discover",
+    value: "name[:port],…",
+    description:
+      "A DNS name that resolves to all instances, or their addresses. Turns on the autopilot: up to --replicas instances store the data, the others forward commands, and SIGTERM hands the data over.",
+    default: "none",
+    repeats: true,
+  },
+  {
+    name: "bootstrap",
+    value: "number|no",
+    description:
+      "Number of instances that must find each other to create a cluster. Set it to no after the first deployment, so that no second cluster can be created.",
+    default: "none (required with --discover)",
+  },
+  {
+    name: "replace-after-ms",
+    value: "ms",
+    description: "With --discover, how long an owner must be down before a standby replaces it.",
+    default: "30000",
+  },
+  {
+    name: "machine",
+    value: "name",
+    description:
+      "With --discover, the machine that runs this instance. Owners are spread over machines.",
+    default: "the instance's address",
+  },
+] as const satisfies readonly Flag[];

@@ -3,7 +3,7 @@
 import { ownValue } from "../base/own-value.ts";
 import { LISTEN_FLAGS } from "../base/settings/listen-flags.ts";
 import { FixedParameter, type SettableParameter } from "../server/config-parameters.ts";
-import { CLUSTER_FLAGS } from "./cluster-settings.ts";
+import { AUTOPILOT_FLAGS, CLUSTER_FLAGS } from "./cluster-settings.ts";
 import { isModuleTuning } from "./redis/modules.ts";
 import { DIRECTIVE_NAMES } from "./redis/names.ts";
 import { TUNING, UNSUPPORTED } from "./redis/unsupported.ts";
@@ -29,7 +29,9 @@ function whyFixed(name: string): string | undefined {
     return "it has no effect in Ringlet, which does not have the part of Redis that it tunes";
   }
   if (name === "user") return "use ACL SETUSER to change a user";
-  const isFlag = [...LISTEN_FLAGS, ...CLUSTER_FLAGS].some((flag) => flag.name === name);
+  const isFlag = [...LISTEN_FLAGS, ...CLUSTER_FLAGS, ...AUTOPILOT_FLAGS].some(
+    (flag) => flag.name === name,
+  );
   if (isFlag || DIRECTIVE_NAMES.has(name)) return "it can only be set when the node starts";
   return undefined;
 }

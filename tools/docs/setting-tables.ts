@@ -25,7 +25,7 @@ import {
   SHARD_FLAGS,
   STATUS_FLAGS,
 } from "../../src/cli/arguments/flags.ts";
-import { CLUSTER_FLAGS } from "../../src/conf/cluster-settings.ts";
+import { AUTOPILOT_FLAGS, CLUSTER_FLAGS } from "../../src/conf/cluster-settings.ts";
 import { markdownTable } from "./table.ts";
 
 /** Flags that apply only to the CLI and have no createNode() option. */
@@ -35,6 +35,7 @@ const OF_THE_COMMAND: readonly string[] = ["test-conf", "logfile"];
 const OF_SERVE: Readonly<Record<string, readonly Flag[]>> = {
   doors: SERVE_FLAGS,
   cluster: CLUSTER_FLAGS,
+  autopilot: AUTOPILOT_FLAGS,
   clients: flagsOf(CLIENT_SETTINGS),
   data: flagsOf(DATA_SETTINGS),
   scripts: flagsOf(SCRIPT_SETTINGS),

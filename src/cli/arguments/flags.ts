@@ -5,7 +5,7 @@ import type { Flag } from "../../base/settings/flag.ts";
 import { LISTEN_FLAGS, LOG_LEVEL, REDIS_LISTEN_FLAGS } from "../../base/settings/listen-flags.ts";
 import type { Setting } from "../../base/settings/setting.ts";
 import { SETTINGS, type SettingName, settingNames } from "../../base/settings/setting-table.ts";
-import { CLUSTER_FLAGS } from "../../conf/cluster-settings.ts";
+import { AUTOPILOT_FLAGS, CLUSTER_FLAGS } from "../../conf/cluster-settings.ts";
 import { REDIS_FLAGS } from "../serve/redis-flags.ts";
 
 /** Flags of `ringlet serve` that are neither cluster flags nor settings. */
@@ -439,6 +439,7 @@ export const SNAPSHOT_FLAGS = [
 export const FLAGS: readonly Flag[] = [
   ...SERVE_FLAGS,
   ...CLUSTER_FLAGS,
+  ...AUTOPILOT_FLAGS,
   ...settingNames.flatMap(settingFlag),
 ];
 

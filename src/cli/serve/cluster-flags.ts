@@ -5,7 +5,7 @@ import { type HostPort, parseHostPort } from "../../base/host-port.ts";
 import type { HashName } from "../../codec/hash.ts";
 import { advertisedHost } from "../../conf/advertised-host.ts";
 import { peerHostOf } from "../../conf/client-listeners.ts";
-import { CLUSTER_FLAGS } from "../../conf/cluster-settings.ts";
+import { AUTOPILOT_FLAGS, CLUSTER_FLAGS } from "../../conf/cluster-settings.ts";
 import type {
   Configuration,
   MemberConfiguration,
@@ -58,12 +58,25 @@ export function readCluster(
   const secret = given.variable(SECRET_VARIABLE);
   const join = given.all(flag("join")).flatMap(({ value }) => splitAddresses(value));
   const hasPeers = (last("peers") ?? member.peers) !== undefined;
+  const discover = given.last(AUTOPILOT_FLAGS[0]);
+  const placement = last("tokens") ?? last("dyn-seed-provider");
+  if (discover !== undefined && placement !== undefined) {
+    throw new UsageError(
+      `${discover.from} and ${placement.from} cannot be combined; leave one out`,
+    );
+  }
   const replicas = last("replicas");
-  if (replicas !== undefined && !hasPeers) {
+  if (replicas !== undefined && !hasPeers && !discover) {
     throw new UsageError(`${replicas.from} applies only with --peers: give --peers too`);
   }
   // Tokens are derived from --peers, or assigned by the cluster that the node joins.
-  const placeholder = hasPeers ? [] : join.length > 0 ? "0" : hasMembers ? [] : undefined;
+  const placeholder = hasPeers
+    ? []
+    : join.length > 0 || discover
+      ? "0"
+      : hasMembers
+        ? []
+        : undefined;
   const tokens = last("tokens")?.value ?? member.tokens ?? placeholder;
   if (tokens === undefined) {
     const first = CLUSTER_FLAGS.flatMap(({ name }) => last(name) ?? []).concat(secret ?? [])[0];
@@ -130,7 +143,7 @@ export function readCluster(
   const hasListen = last("dyn-listen") !== undefined || member.listen !== undefined;
   return {
     options,
-    ...((hasPeers || hasMembers) && {
+    ...((hasPeers || hasMembers || discover) && {
       listenSource: hasListen ? "dyn-listen" : host ? "bind" : "default",
     }),
     secretFile: secretFile?.value ?? (secret === undefined ? member.secretFile : undefined),

@@ -10,7 +10,7 @@ import type { ServeOptions } from "./serve-options.ts";
 export type Addresses = Pick<Node, Extract<keyof Node, "address" | `${string}Address`>>;
 
 export function readyLine(
-  node: Addresses,
+  node: Pick<Addresses, "address"> & Partial<Addresses>,
   options: ServeOptions,
   store = storeOf(options),
 ): string {
@@ -44,7 +44,10 @@ export function readyLine(
 const REDIS_READY = "Ready to accept connections";
 
 /** Returns a shell command that reaches the node. */
-function attemptOf(node: Addresses, { listeners, settings, backend }: ServeOptions): string {
+function attemptOf(
+  node: Pick<Addresses, "address">,
+  { listeners, settings, backend }: ServeOptions,
+): string {
   const { ports, unixSocket } = clientListenersOf(listeners);
   const password = settings.password ? " --askpass" : "";
   if (ports[0] === undefined) return `redis-cli -s ${unixSocket!.path}${password} ping`;

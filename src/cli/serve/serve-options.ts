@@ -32,6 +32,7 @@ import {
   readHostPort,
   UsageError,
 } from "../arguments/given.ts";
+import { type AutopilotFlags, readAutopilot } from "./autopilot-flags.ts";
 import { readCluster } from "./cluster-flags.ts";
 import { ConfFileError, loadConfiguration, type ReadFile } from "./conf-file.ts";
 import { readListeners } from "./listener-flags.ts";
@@ -59,6 +60,8 @@ export interface ServeOptions {
   readonly warnings: readonly Diagnostic[];
   /** The node's cluster. Undefined for a standalone node. */
   readonly cluster: IncompleteCluster | undefined;
+  /** Set with --discover. */
+  readonly autopilot?: AutopilotFlags | undefined;
   /** The backend in proxy mode. Undefined if the node stores the data itself. */
   readonly backend: BackendOptions | undefined;
   /** The settings that differ from their defaults. */
@@ -114,6 +117,7 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
   // In a YAML file, `dyn_listen` takes precedence over `bind`.
   const isPeerHostSet = conf?.member.listen !== undefined && !overridden.has("bind");
   const bind = isPeerHostSet ? undefined : listeners.bind;
+  const autopilot = readAutopilot(given);
   const cluster = readCluster(given, conf, bind, Boolean(settings.members));
   if (conf !== undefined && cluster !== undefined) checkCluster(cluster, path!, conf, overridden);
   const logLevel = isFromFlag(loaded, "log_level")
@@ -137,6 +141,7 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
     redisFiles: loaded.redisFiles,
     warnings: loaded.diagnostics,
     cluster,
+    autopilot,
     backend: conf?.backend,
     settings,
     confFile:

@@ -8,7 +8,7 @@ import { confKeyOf } from "../../base/settings/setting.ts";
 import { SETTINGS, type SettingValues, settingNames } from "../../base/settings/setting-table.ts";
 import { shown } from "../../ring/placement/seed.ts";
 import type { ListenerChoice } from "../client-listeners.ts";
-import { CLUSTER_FLAGS } from "../cluster-settings.ts";
+import { AUTOPILOT_FLAGS, CLUSTER_FLAGS } from "../cluster-settings.ts";
 import type { ConfiguredEntry } from "../configuration.ts";
 import {
   BEGINNING,
@@ -282,7 +282,7 @@ function spelled(name: string, { file }: Position): string {
 }
 
 function unknown(name: string): string {
-  if ([...LISTEN_FLAGS, ...CLUSTER_FLAGS].some((flag) => flag.name === name)) {
+  if ([...LISTEN_FLAGS, ...CLUSTER_FLAGS, ...AUTOPILOT_FLAGS].some((flag) => flag.name === name)) {
     return `${name} is not a directive of redis.conf: pass the flag --${name} after the file`;
   }
   // The rest of a word such as requirepass=… is omitted, because it may be a password.

@@ -200,7 +200,8 @@ export async function createNode(
   );
 }
 
-async function startNode(given: NodeOptions, supervised?: Supervised): Promise<Node> {
+/** Starts a node with validated options. */
+export async function startNode(given: NodeOptions, supervised?: Supervised): Promise<Node> {
   const { listeners, memcachedListen, gossipJsonListen, webListen, statsListen } = given;
   const { entropyListen, backend, log, shutdown, settings } = given;
   if (backend !== undefined) checkBackend(backend, given);

@@ -58,6 +58,14 @@ export type { CreateEdgeNodeOptions } from "../web/create-node.ts";
 export { createNode } from "./create-any-node.ts";
 export type { Node } from "./create-node.ts";
 export { loadPemKey } from "./files/pem-key.ts";
+export type {
+  ClusterInstance,
+  InstanceCloseOptions,
+  InstanceHealth,
+  InstanceStatus,
+  JoinClusterOptions,
+} from "./instance/instance-api.ts";
+export { joinCluster } from "./instance/join-cluster.ts";
 export { ListenError } from "./net/listen-error.ts";
 export { type CreateNodeOptions, DEFAULT_LISTEN, type ListenAddress } from "./node-options.ts";
 export { sharedNode } from "./shared-node.ts";

@@ -14,7 +14,7 @@ export function warnOfIneffectiveSettings(given: NodeOptions, settings: Settings
     isMember: given.cluster !== undefined,
     hasBackend: given.backend !== undefined,
     hasWeb: given.webListen !== undefined,
-    hasStats: given.statsListen !== undefined || isSupervised,
+    hasStats: given.statsListen !== undefined || given.hasInstanceStats === true || isSupervised,
     hasGossipJson: given.gossipJsonListen !== undefined || isSupervised,
     hasEntropy: given.entropyListen !== undefined,
   };

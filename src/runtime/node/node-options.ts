@@ -148,6 +148,8 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly confFile?: UsedConfFile | undefined;
   /** True for `ringlet serve`. */
   readonly isCommand?: boolean;
+  /** True if an instance of joinCluster() serves the node's HTTP endpoints. */
+  readonly hasInstanceStats?: boolean;
 }
 
 /** The configuration file that a node was started with. */
@@ -243,6 +245,8 @@ const READERS: OptionTable = {
     );
   },
 };
+
+export const NODE_OPTION_NAMES: readonly string[] = Object.keys(READERS);
 
 const NAMING = {
   alsoCalled: {

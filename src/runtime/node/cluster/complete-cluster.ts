@@ -2,6 +2,7 @@
  * Completes cluster options from external sources: the secret and key files, the seed provider,
  * and the name service.
  */
+import type { OwnerStart } from "../../../autopilot/parts.ts";
 import { RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { askSeeds } from "../../../conf/ask-seeds.ts";
@@ -30,6 +31,8 @@ export interface IncompleteCluster {
   readonly listenSource?: ListenSource;
   /** With `peers`, the hooks of startWithPeers(). */
   readonly peersStart?: PeersStart;
+  /** Set for a member that the autopilot starts. */
+  readonly piloted?: Pick<OwnerStart, "transport" | "joined"> & { readonly hasOthers: boolean };
 }
 
 export interface SecurityFile extends Omit<PeerSecurity, "key"> {

@@ -66,13 +66,14 @@ export async function meetCluster(parts: MeetClusterParts): Promise<MetCluster> 
   const { options, persistence } = parts;
   const votes = persistence && (await readVotes(persistence));
   const stored = persistence && (await storedTopology(persistence, options));
-  if (stored === undefined && (options.join ?? options.peers) !== undefined) {
+  if (stored === undefined && (parts.joined ?? options.join ?? options.peers) !== undefined) {
     const met: MetPeers =
-      options.join === undefined
+      parts.joined ??
+      (options.join === undefined
         ? await meetPeers(parts, (joining, through) =>
             join({ ...parts, options: joining }, through),
           )
-        : await join(parts, options.join.map(addressOf));
+        : await join(parts, options.join.map(addressOf)));
     const { topology, settings, founding } = met;
     if (founding !== undefined) parts.peersStart!.onFounding(founding);
     else if (persistence !== undefined) {

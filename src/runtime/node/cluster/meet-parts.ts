@@ -2,6 +2,7 @@
 import type { Logger } from "../../../base/logger.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import type { ClusterParts } from "../../../node/membership.ts";
+import type { Joined } from "../../../ring/membership/joiner.ts";
 import type { Ring } from "../../../ring/ring.ts";
 import type { Persistence } from "../../../store/persistence.ts";
 
@@ -11,6 +12,8 @@ export interface MeetClusterParts extends Omit<ClusterParts, "persisted"> {
   readonly log: Logger;
   readonly persistence: Persistence | undefined;
   readonly peersStart?: PeersStart | undefined;
+  /** The membership that the autopilot has obtained, if any. */
+  readonly joined?: Joined | undefined;
 }
 
 /** Connects the start of a node with `--peers` to the code that may restart the node. */

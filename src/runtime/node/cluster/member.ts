@@ -73,7 +73,8 @@ export async function memberOf(
   const options = await completeCluster(cluster, log);
   if (options.peers !== undefined) requireSecret(options, settings);
   const tls = peerTls(settings, log);
-  const transport = await transportOf(settings, tls);
+  const { piloted } = cluster;
+  const transport = piloted?.transport ?? (await transportOf(settings, tls));
   let persisted: ClusterParts["persisted"];
   let undo: (() => Promise<void>) | undefined;
   const common = { options, transport, crypto: nodeLinkCrypto, codec };
@@ -86,23 +87,34 @@ export async function memberOf(
     doors: memberDoors,
     Conversions,
     meet: async (persistence, explicit) => {
-      const isFromSeeds = (options.join ?? options.peers ?? persistence) === undefined;
+      const isFromSeeds = (piloted ?? options.join ?? options.peers ?? persistence) === undefined;
       if (isFromSeeds) return {};
       const { meetCluster } = await import("./meet-cluster.ts");
       const { peersStart } = cluster;
-      const met = await meetCluster({ ...common, given: explicit, log, persistence, peersStart });
+      const met = await meetCluster({
+        ...common,
+        given: explicit,
+        log,
+        persistence,
+        peersStart,
+        joined: piloted?.joined,
+      });
       ({ persisted, undo } = met);
       if (persisted?.topology !== undefined) audiences[0] = persisted.topology.document.cluster;
       return met.defaults;
     },
     undoMeet: async () => undo?.(),
     hasOthers: () =>
-      options.join !== undefined || (options.peers ?? buildTopology(options).members).length > 1,
+      piloted?.hasOthers ??
+      (options.join !== undefined || (options.peers ?? buildTopology(options).members).length > 1),
   };
 }
 
 /** Returns the transport for links between members: TCP, TLS or WebSockets. */
-async function transportOf(settings: Settings, tls: TlsOptions | undefined): Promise<Transport> {
+export async function transportOf(
+  settings: Settings,
+  tls: TlsOptions | undefined,
+): Promise<Transport> {
   const isWebSocket = settings.get("peerTransport") === "websocket";
   if (tls === undefined) {
     if (!isWebSocket) return tcpTransport();

@@ -1,0 +1,76 @@
+// Implements `ringlet serve --discover`, which runs an instance of a cluster with the autopilot.
+
+import { capitalised } from "../../base/capitalised.ts";
+import { RingletError } from "../../base/errors.ts";
+import type { Logger } from "../../base/logger.ts";
+import { DEFAULT_PORT } from "../../conf/client-listeners.ts";
+import { logDiagnostic } from "../../conf/diagnostic.ts";
+import { startInstance } from "../../runtime/node/instance/instance.ts";
+import type { ClusterInstance } from "../../runtime/node/instance/instance-api.ts";
+import { unknownVariables } from "../arguments/environment.ts";
+import { cannotServe } from "./cannot-serve.ts";
+import { openLog } from "./log.ts";
+import { warnOfOpenListeners } from "./open-listeners.ts";
+import { readyLine } from "./ready-line.ts";
+import type { ServeOptions } from "./serve-options.ts";
+import { StopRequest } from "./stop-request.ts";
+
+/** Resolves to the exit code once the instance has stopped. Throws CannotServeError. */
+export async function serveInstance(options: ServeOptions): Promise<number> {
+  const log = openLog(options.logLevel, options.logFile);
+  const stop = new StopRequest();
+  process.on("SIGHUP", () =>
+    log.warn("SIGHUP has no effect with --discover. Deploy new instances to apply changed files."),
+  );
+  for (const sentence of unknownVariables(process.env, "serve")) log.warn(sentence);
+  for (const warning of options.warnings) logDiagnostic(log, options.confFile?.path ?? "", warning);
+  const instance = await start(options, log).catch((error) => {
+    throw cannotServe(error);
+  });
+  warnOfOpenListeners(options, log);
+  instance.ready().then(
+    () =>
+      process.stdout.write(readyLine(instance, options, `autopilot (${instance.status().role})`)),
+    () => {},
+  );
+  const reason = await Promise.race([stop.requested, instance.closed]);
+  // The instance has logged why it closed.
+  if (typeof reason !== "string") return 1;
+  log.info("Handing over before shutdown. Send another signal to exit immediately.", { reason });
+  try {
+    await instance.close();
+  } catch (error) {
+    if (!(error instanceof RingletError)) throw error;
+    log.error(`${capitalised(error.message)}.`, { code: error.code });
+    return 1;
+  }
+  log.info("Stopped.");
+  return 0;
+}
+
+function start(options: ServeOptions, log: Logger): Promise<ClusterInstance> {
+  const { listeners, cluster } = options;
+  const { listen, ...member } = cluster!.options;
+  return startInstance(
+    {
+      ...options.settings,
+      ...options.autopilot,
+      ...listeners,
+      port: listeners.port ?? (listeners.tlsPort ? 0 : DEFAULT_PORT),
+      memcachedListen: options.memcached,
+      gossipJsonListen: options.gossipJson,
+      webListen: options.web,
+      statsListen: options.stats,
+      entropyListen: options.entropy,
+      backend: options.backend,
+      redisFiles: options.redisFiles,
+      cluster: {
+        ...member,
+        listen: cluster!.listenSource === "default" ? undefined : listen,
+        secretFile: cluster!.secretFile,
+      },
+      log,
+    },
+    true,
+  );
+}

@@ -1,0 +1,175 @@
+/** Runs the autopilot on Node.js, and routes clients to this instance's node or to another owner. */
+import { Autopilot } from "../../../autopilot/autopilot.ts";
+import { SessionStream } from "../../../autopilot/forwarding/session-stream.ts";
+import { messageOf } from "../../../base/errors.ts";
+import { addressKey, type HostPort, isAnywhere } from "../../../base/host-port.ts";
+import type { Timer } from "../../../base/runtime.ts";
+import { Settings } from "../../../base/settings/settings.ts";
+import type { ByteStream } from "../../../transport/stream.ts";
+import { nodeLinkCrypto } from "../cluster/link-crypto.ts";
+import { transportOf } from "../cluster/member.ts";
+import type { Node } from "../create-node.ts";
+import { localHostTowards } from "../net/own-address.ts";
+import type { NodeOptions } from "../node-options.ts";
+import { nodeRuntime } from "../node-runtime.ts";
+import { peerTls } from "../tls/settings.ts";
+import { loadCodec } from "../wasm/whole-codec.ts";
+import { type HostingNode, startHostingNode } from "./hosting-node.ts";
+import type { InstanceHealth, InstanceStatus } from "./instance-api.ts";
+import type { AutopilotOptions } from "./instance-options.ts";
+import { discardMember, readMembership } from "./member-folder.ts";
+import { notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";
+
+/** The kind of the sessions that carry a client's channel. */
+const CLIENT = "client";
+/** The interval between attempts to find this instance's own address, in ms. */
+const RETRY_MS = 1000;
+
+export class ClusterSource implements Source {
+  readonly #options: NodeOptions;
+  readonly #autopilot: AutopilotOptions;
+  readonly #events: SourceEvents;
+  #pilot: Autopilot<HostingNode> | undefined;
+  /** Why the autopilot has not started yet. */
+  #reason = "";
+  #retry: Timer | undefined;
+  #starting: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(options: NodeOptions, autopilot: AutopilotOptions, events: SourceEvents) {
+    this.#options = options;
+    this.#autopilot = autopilot;
+    this.#events = events;
+  }
+
+  /** Starts the autopilot. If the own address is still unknown, continues in the background. */
+  async start(): Promise<this> {
+    const advertise = await this.#ownAddress();
+    if (this.#isClosed) return this;
+    if (advertise === undefined) {
+      this.#retry = nodeRuntime.after(RETRY_MS, () => this.start().catch(this.#events.failed));
+    } else this.#starting = this.#startPilot(advertise);
+    await this.#starting;
+    return this;
+  }
+
+  get node(): Node | undefined {
+    return this.#pilot?.owner?.node;
+  }
+
+  get status(): InstanceStatus {
+    if (this.#pilot === undefined) return waitingFor(this.#reason);
+    const { role, isReady, reason, conflict } = this.#pilot.state;
+    return { role, isReady, reason: conflict ?? reason };
+  }
+
+  async health(): Promise<InstanceHealth> {
+    if (this.#pilot === undefined) throw notReady(this.status);
+    return this.#pilot.health();
+  }
+
+  async open(attempt: number): Promise<ByteStream> {
+    const { owner, owners = [], links } = this.#pilot ?? {};
+    if (owner?.clients.isAccepting) return owner.clients.connect();
+    if (owners.length === 0) throw notReady(this.status);
+    let stream!: SessionStream;
+    await links!.dial(owners[attempt % owners.length]!, CLIENT, {}, (session) => {
+      stream = new SessionStream(session);
+      return stream;
+    });
+    return stream;
+  }
+
+  async close(handoverMs: number | undefined): Promise<void> {
+    this.#isClosed = true;
+    this.#retry?.cancel();
+    await this.#starting?.catch(() => {});
+    try {
+      if (handoverMs !== undefined) await this.#pilot?.handOver(handoverMs);
+    } finally {
+      await this.#pilot?.close();
+    }
+  }
+
+  /** Returns the address at which other instances reach this one, or undefined if it is unknown. */
+  async #ownAddress(): Promise<HostPort | undefined> {
+    const { cluster, discover } = this.#autopilot;
+    const address = cluster.advertise ?? cluster.listen;
+    if (!isAnywhere(address.host)) return address;
+    let reason = "discover has returned no address that this machine can reach";
+    try {
+      const host = await localHostTowards(await discover(), address.host);
+      if (host !== undefined) return { host, port: address.port };
+    } catch (error) {
+      reason = messageOf(error);
+    }
+    if (reason !== this.#reason) this.#options.log.warn(`The instance is waiting: ${reason}.`);
+    this.#reason = reason;
+    return undefined;
+  }
+
+  async #startPilot(advertise: HostPort): Promise<void> {
+    const { log, settings: given } = this.#options;
+    const { cluster, ...options } = this.#autopilot;
+    const { replicas, ...member } = cluster;
+    const settings = new Settings(given);
+    const folder = settings.get("dataFolder");
+    let storedMembers = 0;
+    const pilot = new Autopilot<HostingNode>({
+      ...options,
+      runtime: nodeRuntime,
+      log,
+      transport: await transportOf(settings, peerTls(settings, log)),
+      codec: loadCodec(),
+      crypto: nodeLinkCrypto,
+      secret: cluster.secret,
+      listen: cluster.listen,
+      advertise,
+      cluster,
+      replicas,
+      given,
+      host: {
+        stored: async () => {
+          if (folder === "") return undefined;
+          const stored = await readMembership(folder, log, settings.get("acceptDataLoss"));
+          storedMembers = stored?.document.members.length ?? 0;
+          return stored;
+        },
+        start: ({ transport, address, joined }) => {
+          const hasOthers = (joined?.topology.document.members.length ?? storedMembers) > 1;
+          const piloted = {
+            options: { ...member, listen: address, advertise: address },
+            secretFile: undefined,
+            security: undefined,
+            seedSource: undefined,
+            piloted: { transport, joined, hasOthers },
+          };
+          return startHostingNode({ ...this.#options, cluster: piloted }, this.#events);
+        },
+        discard: async (why) => {
+          if (folder !== "") discardMember(folder, why);
+        },
+      },
+    });
+    pilot.links.serve(CLIENT, (session) => {
+      const stream = new SessionStream(session);
+      if (pilot.owner === undefined) session.close("this instance is not an owner");
+      else pilot.owner.clients.accept(stream);
+      return stream;
+    });
+    let known: HostingNode | string | undefined;
+    pilot.onChange(() => {
+      const best = pilot.owner ?? pilot.owners.map(addressKey)[0];
+      if (best === undefined || best === known) return;
+      known = best;
+      this.#events.routeChanged();
+    });
+    try {
+      await pilot.start();
+    } catch (error) {
+      await pilot.close();
+      throw error;
+    }
+    this.#pilot = pilot;
+  }
+}

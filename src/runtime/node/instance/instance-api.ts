@@ -1,0 +1,80 @@
+/** The public types of joinCluster(). */
+
+import type { InstanceHealth } from "../../../autopilot/health.ts";
+import type { RingletError } from "../../../base/errors.ts";
+import type { HostPort } from "../../../base/host-port.ts";
+import type { CommandMethods } from "../../../client/command-client.ts";
+import type { Node } from "../create-node.ts";
+import type { CreateNodeOptions } from "../node-options.ts";
+import type { NodeReadyOptions } from "../until-ready.ts";
+
+/** Names or addresses, each as `host`, `host:port` or `{ host, port }`. A string may be a list. */
+export type Discovered = string | readonly (string | HostPort)[];
+
+/** The options of joinCluster(). Give every instance the same options. */
+export interface JoinClusterOptions extends CreateNodeOptions {
+  /**
+   * A DNS name that resolves to all instances, including those that are not ready, or a function
+   * that returns their addresses. The port defaults to that of `dynListen`. Without this option, the
+   * processes that have the same `data` directory share a standalone node.
+   */
+  readonly discover?: Discovered | (() => Discovered | Promise<Discovered>) | undefined;
+  /** The cluster secret: at least 16 random characters. */
+  readonly secret?: string | undefined;
+  /**
+   * When instances that find no cluster may create one. Required with `discover`.
+   * - `{ expect }`: once this many instances have found each other.
+   * - `{ claim }`: if the function returns true. It must atomically store `origin` outside Ringlet
+   *   unless a value is stored, and return whether the stored value equals `origin`.
+   * - `false`: never.
+   */
+  readonly bootstrap?:
+    | { readonly expect: number }
+    | { claim(origin: string): boolean | Promise<boolean> }
+    | false
+    | undefined;
+  /** How long an owner must be down before a standby replaces it, in ms. Default: 30,000. */
+  readonly replaceAfterMs?: number | undefined;
+  /** The machine that runs this instance. Owners are spread over machines. Default: its address. */
+  readonly machine?: string | undefined;
+}
+
+export interface InstanceStatus {
+  /** An owner stores a copy of the data. A standby forwards commands to an owner. */
+  readonly role: "waiting" | "standby" | "joining" | "owner" | "stopped";
+  /** The result for a readiness probe. */
+  readonly isReady: boolean;
+  /** What the instance is waiting for, if anything. */
+  readonly reason: string | undefined;
+}
+
+export type { InstanceHealth };
+
+export interface InstanceCloseOptions {
+  /** The time for the handover, in ms. Default: `leaveTimeoutMs` if it is set, or else 25,000. */
+  readonly timeoutMs?: number;
+}
+
+/** An application instance in a cluster. Its methods and connections work in every role. */
+export interface ClusterInstance
+  extends CommandMethods,
+    Pick<Node, "changes" | "subscribe" | "address" | "url" | "statsAddress"> {
+  /** The connection point of `ringlet/adapters`. It is not part of the stable API. */
+  readonly served: object;
+  status(): InstanceStatus;
+  /**
+   * Resolves when the instance can serve commands, and a deployment may continue. Rejects with the
+   * reason of `signal`, with RingletError NOT_READY after `timeoutMs`, or with CLOSED.
+   */
+  ready(options?: NodeReadyOptions): Promise<void>;
+  /** Reports how many more owners can fail. Rejects with NOT_READY while a node is being opened. */
+  health(): Promise<InstanceHealth>;
+  /** Resolves when the instance has closed: to the error if it has failed. Never rejects. */
+  readonly closed: Promise<RingletError | undefined>;
+  /**
+   * Closes this instance's connections, and hands its data and vote over to other instances. Rejects
+   * with RingletError HANDOVER_TIMEOUT if the time runs out. The instance is closed in either case.
+   */
+  close(options?: InstanceCloseOptions): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}

@@ -1,0 +1,211 @@
+/** Assembles an instance for joinCluster() and `ringlet serve --discover`. */
+import cluster from "node:cluster";
+import { setTimeout as sleep } from "node:timers/promises";
+import { InstanceClients } from "../../../autopilot/forwarding/instance-clients.ts";
+import { messageOf, RingletError } from "../../../base/errors.ts";
+import { SILENT } from "../../../base/logger.ts";
+import { SettingError, Settings } from "../../../base/settings/settings.ts";
+import { READY_OPTIONS, readNumber, readOptions } from "../../../client/call-options.ts";
+import { refuseClient } from "../../../doors/open-connections.ts";
+import type { ByteStream, Listener, RefusedStream } from "../../../transport/stream.ts";
+import { withClientAddress } from "../net/client-address.ts";
+import { checkTlsPort, listenOnPorts } from "../net/client-ports.ts";
+import { listenUnix } from "../net/unix-socket.ts";
+import { nodeRuntime } from "../node-runtime.ts";
+import { doorTls } from "../tls/settings.ts";
+import type { NodeReadyOptions } from "../until-ready.ts";
+import { warnVisibly } from "../visible-warning.ts";
+import { loadClientCodec } from "../wasm/client-codec.ts";
+import { ClusterSource } from "./cluster-source.ts";
+import { startStandalone } from "./hosting-node.ts";
+import type {
+  ClusterInstance,
+  InstanceCloseOptions,
+  InstanceStatus,
+  JoinClusterOptions,
+} from "./instance-api.ts";
+import { type InstanceOptions, readInstanceOptions } from "./instance-options.ts";
+import { SharedSource, type StartSource } from "./shared-source.ts";
+import { notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";
+
+/** The interval at which ready() checks the status, in ms. */
+const CHECK_MS = 25;
+/** Without a logger, ready() emits a warning when a reason has lasted this many ms. */
+const WARN_AFTER_MS = 7000;
+/** The largest share of the time for close() that goes to this instance's own clients. */
+const DRAIN_SHARE = 0.2;
+
+/** Starts an instance. `isCommand` is true for `ringlet serve`. Rejects like joinCluster(). */
+export async function startInstance(
+  given: JoinClusterOptions,
+  isCommand = false,
+): Promise<ClusterInstance> {
+  const options = readInstanceOptions(given);
+  const instance = new Instance({ ...options, node: { ...options.node, isCommand } });
+  try {
+    return await instance.start();
+  } catch (error) {
+    await instance.close();
+    throw error;
+  }
+}
+
+class Instance {
+  readonly #options: InstanceOptions;
+  readonly #settings: Settings;
+  readonly #clients: InstanceClients;
+  readonly #listeners: Listener[] = [];
+  #source: Source | undefined;
+  #failure: RingletError | undefined;
+  #closing: Promise<void> | undefined;
+  #hasClosed: (failure: RingletError | undefined) => void = () => {};
+
+  constructor(options: InstanceOptions) {
+    this.#options = options;
+    this.#settings = new Settings(options.node.settings);
+    this.#clients = new InstanceClients({
+      runtime: nodeRuntime,
+      settings: this.#settings,
+      codec: loadClientCodec(),
+      log: options.node.log,
+      route: {
+        open: (attempt) => this.#source?.open(attempt) ?? Promise.reject(notReady(this.#status)),
+        whyNot: () => this.#status.reason ?? "all owners are down or unreachable",
+      },
+    });
+  }
+
+  async start(): Promise<ClusterInstance> {
+    const closed = new Promise<RingletError | undefined>((resolve) => {
+      this.#hasClosed = resolve;
+    });
+    // Listen first, so that a port in use does not interrupt a promotion.
+    const { scheme, redis, stats } = await this.#listen();
+    const source = await this.#startSource({
+      routeChanged: () => this.#clients.reroute(),
+      failed: (error) => this.#fail(error),
+    });
+    this.#source = source;
+    const { client } = this.#clients;
+    // This connection brings the cached scripts along at a promotion, even without other clients.
+    client.execute(["PING"]).catch(() => {});
+    return withClientAddress<Omit<ClusterInstance, "address" | "url">>(scheme, redis, {
+      get: client.get.bind(client),
+      set: client.set.bind(client),
+      del: client.del.bind(client),
+      execute: client.execute.bind(client),
+      transaction: client.transaction.bind(client),
+      changes: client.changes.bind(client),
+      subscribe: client.subscribe.bind(client),
+      served: this.#clients,
+      statsAddress: stats && { host: stats.host, port: stats.port },
+      status: () => this.#status,
+      ready: (options) => this.#ready(options),
+      health: () => source.health(),
+      closed,
+      close: (options) => this.close(options),
+      [Symbol.asyncDispose]: () => this.close(),
+    });
+  }
+
+  async close(options?: InstanceCloseOptions): Promise<void> {
+    const { timeoutMs } = readOptions(options, { timeoutMs: readNumber });
+    this.#closing ??= this.#close(timeoutMs ?? this.#options.closeTimeoutMs);
+    return this.#closing;
+  }
+
+  get #status(): InstanceStatus {
+    if (this.#closing === undefined) return this.#source?.status ?? waitingFor("it is starting");
+    return { role: "stopped", isReady: false, reason: this.#failure?.message ?? "it is stopping" };
+  }
+
+  async #listen() {
+    const settings = this.#settings;
+    const { listeners, statsListen, log } = this.#options.node;
+    const { ports, unixSocket } = listeners;
+    const tls = doorTls(settings, log);
+    checkTlsPort(listeners, tls);
+    const accept = (stream: ByteStream) => this.#clients.accept(stream);
+    const refused = ({ stream, reason }: RefusedStream) =>
+      stream && refuseClient(stream, { text: `-ERR TLS: ${reason}\r\n`, why: "denied" });
+    const add = (listener: Listener) => {
+      this.#listeners.push(listener);
+      return listener;
+    };
+    const listen = listenOnPorts(ports, {
+      tls,
+      log,
+      keepAlive: () => settings.get("tcpKeepalive"),
+    });
+    const redis = ports.length === 0 ? undefined : add(await listen(accept, refused));
+    if (unixSocket !== undefined) add(await listenUnix(unixSocket, accept));
+    const parts = { settings, tls, status: () => this.#status, node: () => this.#source?.node };
+    const stats =
+      statsListen && add(await (await import("./probes.ts")).listenForProbes(statsListen, parts));
+    const scheme = tls === undefined || ports[0]?.tls === false ? "redis" : "rediss";
+    return { scheme, redis, stats };
+  }
+
+  #startSource(events: SourceEvents): Promise<Source> {
+    const { node, autopilot } = this.#options;
+    const data = this.#settings.get("dataFolder");
+    const startOwn: StartSource = (own) =>
+      autopilot ? new ClusterSource(node, autopilot, own).start() : startStandalone(node, own);
+    if (data === "" && cluster.isWorker) {
+      throw new SettingError(
+        "data",
+        "required in a worker of PM2 or node:cluster, because the workers of a machine share one node: give all of them the same directory",
+      );
+    }
+    // Windows has no Unix sockets in Node.js.
+    if (data === "" || process.platform === "win32") return startOwn(events);
+    return new SharedSource(data, startOwn, events).start();
+  }
+
+  async #ready(options: NodeReadyOptions | undefined): Promise<void> {
+    const readers = { ...READY_OPTIONS, timeoutMs: readNumber };
+    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = readOptions(options, readers);
+    const startedAt = performance.now();
+    let warnsAt = startedAt + WARN_AFTER_MS;
+    let warned: string | undefined;
+    for (let status = this.#status; !status.isReady; status = this.#status) {
+      const now = performance.now();
+      signal?.throwIfAborted();
+      if (this.#closing !== undefined) {
+        // An unhandled rejection would end the process in the middle of the handover.
+        await this.#closing.catch(() => {});
+        throw (
+          this.#failure ?? new RingletError("CLOSED", "the node was closed before it was ready")
+        );
+      }
+      if (now - startedAt >= timeoutMs) throw notReady(status);
+      if (now >= warnsAt && status.reason !== warned && this.#options.node.log === SILENT) {
+        warnVisibly(SILENT, "RINGLET_NOT_READY", notReady(status).message);
+        warned = status.reason;
+        warnsAt = now + WARN_AFTER_MS;
+      }
+      await sleep(CHECK_MS);
+    }
+  }
+
+  #fail(cause: unknown): void {
+    const reason = messageOf(cause);
+    this.#failure ??=
+      cause instanceof RingletError ? cause : new RingletError("CLOSED", reason, { cause });
+    warnVisibly(this.#options.node.log, "RINGLET_FAILED", `The instance has stopped: ${reason}.`);
+    this.close().catch(() => {});
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    const startedAt = performance.now();
+    const drainMs = Math.min(this.#settings.get("drainTimeoutMs"), timeoutMs * DRAIN_SHARE);
+    try {
+      await this.#clients.close(this.#source?.status.role === "waiting" ? 0 : drainMs);
+      const leftMs = Math.max(0, Math.round(startedAt + timeoutMs - performance.now()));
+      await this.#source?.close(this.#failure === undefined ? leftMs : undefined);
+    } finally {
+      await Promise.all(this.#listeners.map((listener) => listener.close()));
+      this.#hasClosed(this.#failure);
+    }
+  }
+}

@@ -1,0 +1,44 @@
+/** The data directory of an instance, which may become a different member several times. */
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { RingletError } from "../../../base/errors.ts";
+import type { Logger } from "../../../base/logger.ts";
+import { type PersistedTopology, readTopology } from "../../../ring/membership/persisted.ts";
+import { persistedFiles } from "../../../store/disk/files.ts";
+import { OURS, openDataFolder } from "../disk/data-folder.ts";
+
+/** Exists while files are being discarded, so that the next start can finish after a crash. */
+const DISCARDING = ".discarding";
+/** Holds the files of the last member that the cluster removed while it was down. */
+const STALE = ".stale";
+
+/** Reads the stored membership. Rejects with DATA_FOREIGN, or any error of openDataFolder(). */
+export async function readMembership(
+  folder: string,
+  log: Logger,
+  acceptsLoss: boolean,
+): Promise<PersistedTopology | undefined> {
+  if (existsSync(join(folder, DISCARDING))) discardMember(folder, "stale");
+  const data = await openDataFolder(folder, { log, hasOthers: true, acceptsLoss });
+  try {
+    const stored = await readTopology(data.persistence);
+    if (stored !== undefined || persistedFiles(data.disk.names()).length === 0) return stored;
+    throw new RingletError(
+      "DATA_FOREIGN",
+      `${folder} holds keys but no cluster membership; nothing was changed. Use an empty directory with discover, and copy existing data with ringlet snapshot`,
+    );
+  } finally {
+    await data.close();
+  }
+}
+
+/** Deletes the files of a member that has left, or sets those of a stale member aside. */
+export function discardMember(folder: string, why: "left" | "stale"): void {
+  const discarding = join(folder, DISCARDING);
+  mkdirSync(discarding, { recursive: true, mode: 0o700 });
+  for (const name of readdirSync(folder)) {
+    if (OURS.test(name)) renameSync(join(folder, name), join(discarding, name));
+  }
+  rmSync(why === "left" ? discarding : join(folder, STALE), { recursive: true, force: true });
+  if (why === "stale") renameSync(discarding, join(folder, STALE));
+}

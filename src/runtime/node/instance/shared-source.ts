@@ -1,0 +1,186 @@
+/**
+ * Lets the processes of one machine share a data directory, as under PM2 and node:cluster. The
+ * process that holds the lock runs the node, and the others follow it through a Unix socket. When
+ * that process exits, a follower takes the lock and opens the directory again.
+ */
+import { closeSync, openSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Channel, MESSAGE, unpack } from "../../../autopilot/forwarding/channel.ts";
+import { pollUntil } from "../../../autopilot/forwarding/poll-until.ts";
+import { RingletError } from "../../../base/errors.ts";
+import type { ByteStream, Listener } from "../../../transport/stream.ts";
+import type { Node } from "../create-node.ts";
+import { makeFolder, unusable } from "../disk/data-folder.ts";
+import { type DirectoryLock, lockDirectory } from "../disk/directory-lock.ts";
+import { MAX_SOCKET_PATH_BYTES } from "../disk/lock-socket.ts";
+import { dialBackend } from "../net/tcp-transport.ts";
+import { listenUnix } from "../net/unix-socket.ts";
+import { nodeRuntime } from "../node-runtime.ts";
+import type { InstanceHealth, InstanceStatus } from "./instance-api.ts";
+import { ProcessServer } from "./process-server.ts";
+import { notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";
+
+/** The subdirectory with the lock and the socket. Only its user can enter it. */
+const FOLDER = ".instance";
+const SOCKET = "clients.sock";
+const RETRY_MS = 20;
+const DIAL_MS = 2000;
+/** The followers get this many ms to reconnect, so that subscribers return before publishers run. */
+const GATHER_MS = 200;
+/** If all followers stop within this many ms, the machine is stopping, and its owner hands over. */
+const ALL_STOP_MS = 2000;
+
+export type StartSource = (events: SourceEvents) => Promise<Source>;
+
+export class SharedSource implements Source {
+  readonly #folder: string;
+  readonly #socket: { readonly path: string };
+  /** A descriptor of the subdirectory, if its path is too long for a socket. */
+  readonly #descriptor: number | undefined;
+  readonly #startOwn: StartSource;
+  readonly #events: SourceEvents;
+  readonly #dial = dialBackend();
+  /** Set in the process that holds the lock. */
+  #lock: DirectoryLock | undefined;
+  #listener: Listener | undefined;
+  #server: ProcessServer | undefined;
+  #opening: Promise<Source> | undefined;
+  #own: Source | undefined;
+  /** Set in a follower: the channel on which the status arrives. */
+  #following: Channel | undefined;
+  #status = waitingFor("another process is opening or closing the data directory");
+  #finding: Promise<void> | undefined;
+  #isClosed = false;
+
+  /** Throws RingletError DISK_FAILED. */
+  constructor(data: string, startOwn: StartSource, events: SourceEvents) {
+    this.#folder = resolve(data, FOLDER);
+    this.#startOwn = startOwn;
+    this.#events = events;
+    const path = join(this.#folder, SOCKET);
+    const isLong = process.platform === "linux" && Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES;
+    try {
+      makeFolder(data, 0o700);
+      makeFolder(this.#folder, 0o700);
+      this.#descriptor = isLong ? openSync(this.#folder, "r") : undefined;
+    } catch (error) {
+      throw unusable(data, error);
+    }
+    this.#socket = { path: isLong ? `/proc/self/fd/${this.#descriptor}/${SOCKET}` : path };
+  }
+
+  async start(): Promise<this> {
+    try {
+      if (!(await this.#followOrHold())) this.#findAgain();
+      return this;
+    } catch (error) {
+      await this.close(undefined);
+      throw error;
+    }
+  }
+
+  get node(): Node | undefined {
+    return this.#own?.node;
+  }
+
+  /** While the lock passes to another process, commands wait and the last status still applies. */
+  get status(): InstanceStatus {
+    return this.#own?.status ?? this.#status;
+  }
+
+  async open(attempt: number): Promise<ByteStream> {
+    const own = await this.#ownIfHolder();
+    return own === undefined ? this.#dial(this.#socket, DIAL_MS) : own.open(attempt);
+  }
+
+  async health(): Promise<InstanceHealth> {
+    const own = await this.#ownIfHolder();
+    if (own !== undefined) return own.health();
+    const stream = await this.#dial(this.#socket, DIAL_MS).catch(() => undefined);
+    if (stream === undefined) throw notReady(this.status);
+    return new Promise((answered, reject) => {
+      const channel = new Channel(stream, {
+        received(_, body) {
+          answered(unpack(body));
+          channel.close();
+        },
+        closed: () => reject(notReady(this.status)),
+      });
+      channel.send(MESSAGE.health);
+    });
+  }
+
+  async close(handoverMs: number | undefined): Promise<void> {
+    this.#isClosed = true;
+    await this.#finding;
+    this.#following?.close();
+    if (this.node?.peerAddress !== undefined) {
+      await pollUntil(nodeRuntime, ALL_STOP_MS, () => !this.#server!.hasFollowers);
+    }
+    const hasSuccessor = this.#server?.hasFollowers === true;
+    const unlistened = this.#listener?.close();
+    try {
+      await this.#server?.moveAway();
+      await this.#own?.close(hasSuccessor ? undefined : handoverMs);
+    } finally {
+      this.#server?.close();
+      await unlistened;
+      await this.#lock?.release();
+      if (this.#descriptor !== undefined) closeSync(this.#descriptor);
+    }
+  }
+
+  /** Waits until some process holds the lock. Resolves to the source if this process does. */
+  async #ownIfHolder(): Promise<Source | undefined> {
+    const isSettled = () => this.#isClosed || (this.#opening ?? this.#following) !== undefined;
+    await pollUntil(nodeRuntime, DIAL_MS, isSettled);
+    return this.#opening;
+  }
+
+  #findAgain(): void {
+    const find = async () => {
+      while (!this.#isClosed && !(await this.#followOrHold())) await sleep(RETRY_MS);
+    };
+    this.#following = undefined;
+    this.#finding = find().catch(this.#events.failed);
+  }
+
+  /** Resolves to false if another process holds the lock, but does not listen. */
+  async #followOrHold(): Promise<boolean> {
+    const stream = await this.#dial(this.#socket, DIAL_MS).catch(() => undefined);
+    if (stream !== undefined) {
+      this.#following = new Channel(stream, {
+        received: (_, body) => {
+          this.#status = unpack(body);
+        },
+        closed: () => this.#findAgain(),
+      });
+      this.#following.send(MESSAGE.status);
+      return true;
+    }
+    try {
+      this.#lock = await lockDirectory(this.#folder);
+    } catch (error) {
+      if (error instanceof RingletError && error.code === "DATA_IN_USE") return false;
+      throw unusable(this.#folder, error);
+    }
+    if (!this.#isClosed) await this.#hold();
+    return true;
+  }
+
+  async #hold(): Promise<void> {
+    const server = new ProcessServer(this);
+    this.#server = server;
+    this.#listener = await listenUnix({ ...this.#socket, mode: 0o600 }, (stream) =>
+      server.accept(stream),
+    );
+    const routeChanged = () => {
+      server.reroute();
+      this.#events.routeChanged();
+    };
+    const starting = this.#startOwn({ ...this.#events, routeChanged });
+    this.#opening = Promise.all([starting, sleep(GATHER_MS)]).then(() => starting);
+    this.#own = await this.#opening;
+  }
+}

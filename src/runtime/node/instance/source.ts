@@ -1,0 +1,30 @@
+/** The interface between an instance's clients and whatever provides their data. */
+import type { Route } from "../../../autopilot/forwarding/relay.ts";
+import { RingletError } from "../../../base/errors.ts";
+import type { Node } from "../create-node.ts";
+import type { InstanceHealth, InstanceStatus } from "./instance-api.ts";
+
+export interface Source extends Pick<Route, "open"> {
+  /** The node that runs in this process and serves clients, if any. */
+  readonly node: Node | undefined;
+  readonly status: InstanceStatus;
+  health(): Promise<InstanceHealth>;
+  /** `handoverMs` is undefined if another process will continue with the data directory. */
+  close(handoverMs: number | undefined): Promise<void>;
+}
+
+export interface SourceEvents {
+  /** Called when another node has become the best one for clients. */
+  routeChanged(): void;
+  /** Called when the source cannot continue. */
+  failed(error: unknown): void;
+}
+
+export const waitingFor = (reason: string): InstanceStatus => ({
+  role: "waiting",
+  isReady: false,
+  reason,
+});
+
+export const notReady = ({ reason = "no owner accepts clients" }: InstanceStatus): RingletError =>
+  new RingletError("NOT_READY", `the instance is not ready: ${reason}`);
