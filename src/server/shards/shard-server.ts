@@ -198,7 +198,7 @@ export class ShardServer {
         bytes: encodeWait({ timeoutMs, request: encodeRequest(again) }),
       });
     try {
-      const reply = await bytesOf(strict.runLater(standIn, row, args), standIn);
+      const reply = await bytesOf(strict.run(standIn, row, args), standIn);
       return served.cancelledBy !== undefined && isNull(reply) ? NOT_RUN : done(reply);
     } finally {
       this.#blocking.delete(standIn.id);
