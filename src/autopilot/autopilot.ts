@@ -383,7 +383,7 @@ export class Autopilot<Node extends Owner = Owner> {
     if (!used.some(({ hasMajority }) => hasMajority)) {
       return wrongSecretIn(this.#survey) ?? { code: "NO_MAJORITY", reason: used[0]!.pending! };
     }
-    if (this.#wasReady) return undefined;
+    if (this.#wasReady && views.some(({ isServing }) => isServing)) return undefined;
     return unsettled(
       own,
       views.filter(({ hasMajority }) => hasMajority),

@@ -6,7 +6,11 @@ import { messageOf } from "../base/errors.ts";
 import { addressKey, formatHostPort } from "../base/host-port.ts";
 import { requiresAuth } from "../base/settings/requires-auth.ts";
 import type { ServedNode } from "../doors/served-node.ts";
-import type { DocumentMember, TopologyDocument } from "../ring/membership/document.ts";
+import type {
+  DocumentMember,
+  TopologyChange,
+  TopologyDocument,
+} from "../ring/membership/document.ts";
 import { sharedSettingsOf } from "../ring/membership/shared-settings.ts";
 import { moveMember } from "../ring/placement/member.ts";
 import { isMajority } from "../ring/quorum/levels.ts";
@@ -17,8 +21,8 @@ import { nextChange, type OwnerState } from "./rules.ts";
 
 /** How long a change must be due before it is requested, in ms. Instances often stop together. */
 const GATHER_MS = 200;
-/** How long a joining instance may be out of reach before its change is cancelled, in ms. */
-const JOINER_MS = 1000;
+/** How long a member that a change needs may be out of reach before it is cancelled, in ms. */
+const ABSENT_MS = 1000;
 
 /** What is known about a member. */
 interface Watched extends OwnerState {
@@ -125,12 +129,24 @@ export class MemberLoop {
     if (change === undefined) {
       // The first member must start its Raft groups before others join.
       if (!this.hasStarted && this.#watched.length === 1) return undefined;
+      // A group without a leader cannot pass its log on, so every copy of the log must stay.
+      if (this.#served.dispatcher.strict?.group.isReady === false) return undefined;
       const wanted = nextChange(this.#watched, this.#standbys, this.#replicas);
       return wanted && (() => memberRequests.change({ ...wanted, version }));
     }
     if (change.step === "reading" || change.step === "settling") return undefined;
     const joiners = this.#watched.filter(({ member }) => change.comes.includes(member.index));
-    return joiners.some((one) => this.#hasFailed(one)) ? () => memberRequests.cancel() : undefined;
+    const isStuck = joiners.some((one) => this.#hasFailed(one)) || this.#waitsForAbsent(change);
+    return isStuck ? () => memberRequests.cancel() : undefined;
+  }
+
+  /** Returns true if the change removes a rack, and so needs an owner that has gone down since. */
+  #waitsForAbsent({ comes, goes }: TopologyChange): boolean {
+    const now = this.#parts.runtime.monotonic();
+    const staying = this.#watched.filter(
+      ({ member }) => ![...comes, ...goes].includes(member.index),
+    );
+    return goes.length > comes.length && staying.some(({ upAt }) => now - upAt > ABSENT_MS);
   }
 
   /** Returns true if a promoted standby will not complete its join. */
@@ -138,7 +154,7 @@ export class MemberLoop {
     // A member without an instance was added by an operator.
     if (member.instance === undefined || condition === "up") return false;
     if (condition !== "down") return true;
-    if (report === undefined) return this.#parts.runtime.monotonic() - reportedAt > JOINER_MS;
+    if (report === undefined) return this.#parts.runtime.monotonic() - reportedAt > ABSENT_MS;
     return report.member === undefined && !report.isAvailable;
   }
 
@@ -190,16 +206,16 @@ export class MemberLoop {
         .flat()
         .join(": ");
     }
+    if (!this.#isReady) {
+      const reason = this.#ring.refusal ?? this.#served.dispatcher.strict?.group.unavailableReason;
+      return reason ?? "an owner is still copying data";
+    }
     if (this.#refusal !== undefined) return `the owners cannot change yet: ${this.#refusal}`;
     const stopping = this.#watched.filter(({ condition }) => condition === "stopping");
     if (stopping.length > 0) return `the data of ${namesOf(stopping)} has not been handed over yet`;
     if (this.#standbys.length > 0) {
       if (absent.length > 0) return `a standby will replace ${namesOf(absent)}, which is down`;
       if (this.#hasVacancy) return "a standby is about to become an owner";
-    }
-    if (!this.#isReady) {
-      const reason = this.#ring.refusal ?? this.#served.dispatcher.strict?.group.unavailableReason;
-      return reason ?? "an owner is still copying data";
     }
     return this.#lacksVoters ? "a new owner does not vote in the strict databases yet" : undefined;
   }

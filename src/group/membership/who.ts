@@ -18,7 +18,7 @@ export interface GroupPlaces {
    */
   readonly coming?: readonly string[] | undefined;
   readonly going?: readonly string[] | undefined;
-  /** True if the joining nodes may not have started yet, so groups must not rely on them. */
+  /** True if the joining nodes may not have started, or may be removed again. They get no votes. */
   readonly isWaiting?: boolean | undefined;
   /**
    * True if nodes have ever joined or left the cluster. Groups then manage their voters

@@ -67,6 +67,11 @@ export interface TopologyChange {
    * it holds their former tokens instead. Members whose tokens do not change are omitted.
    */
   readonly beside: Readonly<Record<string, readonly string[]>>;
+  /**
+   * True if Raft votes move in the "reading" step, when the change can no longer be cancelled.
+   * Otherwise they move together with the data.
+   */
+  readonly movesVotesLate?: boolean | undefined;
   /** The racks to which the tokens in `beside` belong, for members that move to another rack. */
   readonly racks?: Readonly<Record<string, string>> | undefined;
 }
@@ -193,6 +198,15 @@ export interface TopologyDocument {
   readonly epoch?: number | undefined;
   /** The most recent recovery. */
   readonly recovery?: StoredRecovery | undefined;
+}
+
+/** Returns the step that a change completes only when no leaving member has a Raft vote. */
+export const votingStepOf = (change: TopologyChange | undefined): Step =>
+  change?.movesVotesLate === true ? "reading" : "copying";
+
+/** Returns true if Raft groups must not begin to replace their voters yet. */
+export function holdsVotes({ step, movesVotesLate }: TopologyChange): boolean {
+  return STEPS.indexOf(step) < STEPS.indexOf(movesVotesLate === true ? "reading" : "writing");
 }
 
 /** The maximum number of former members that a document records. */

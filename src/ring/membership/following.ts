@@ -3,7 +3,7 @@
  * the members vote. Before a member leaves, all members are asked whether anything would be lost.
  * The change then proceeds only when nothing depends on the leaving member any longer.
  */
-import type { TopologyDocument } from "./document.ts";
+import { type TopologyDocument, votingStepOf } from "./document.ts";
 
 /** The members that leave in one change, identified by their places. */
 export interface Departure {
@@ -56,12 +56,12 @@ export class Followers {
   }
 
   /**
-   * Returns a description of what the components are waiting for in the "copying" step, or
+   * Returns a description of what the components are waiting for while the votes move, or
    * undefined if they are not waiting.
    */
   waitFor(document: TopologyDocument): string | undefined {
     const { step, lost = [] } = document.change ?? {};
-    if (step !== "copying") return undefined;
+    if (step !== votingStepOf(document.change)) return undefined;
     const waits = this.#goingIn(document).flatMap((place) =>
       this.#all.flatMap((one) => one.waitsFor(place, lost) ?? []),
     );

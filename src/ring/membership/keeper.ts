@@ -11,7 +11,7 @@
 import type { Member } from "../placement/topology.ts";
 import { AwaitedDocument } from "./awaited.ts";
 import { Decisions } from "./decisions.ts";
-import type { StoredShard, TopologyDocument } from "./document.ts";
+import { holdsVotes, type StoredShard, type TopologyDocument } from "./document.ts";
 import { changeText, firstDocuments, nextStep, withoutChange } from "./edits.ts";
 import { Followers } from "./following.ts";
 import { isSameRing } from "./from-document.ts";
@@ -173,6 +173,9 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     const { change } = this.document;
     const goes = change?.goes.includes(this.#parts.ring.topology.self.index) === true;
     if (goes && change!.step === "settling") return this.#hasLetGo;
+    if (change?.movesVotesLate === true) {
+      return holdsVotes(change) ? this.copies.isDone : this.followers.haveLetGo(this.document);
+    }
     return this.copies.isDone && this.followers.haveLetGo(this.document);
   }
 

@@ -50,7 +50,7 @@ export interface MemberPlan {
   readonly patienceMs?: number | undefined;
   /** See WantedChange. */
   readonly refillsRack?: boolean | undefined;
-  /** True if all members support reused indexes, and members that move to another rack. */
+  /** True if all members support reused indexes, moves to another rack, and `movesVotesLate`. */
   readonly mayReassign?: boolean | undefined;
 }
 
@@ -81,6 +81,7 @@ export function planned(
     what: describeChange(come, going, heirs),
     comes: come.map(({ index }) => index),
     goes,
+    ...(plan.mayReassign && movesVotesLate(document, come, going) && { movesVotesLate: true }),
     ...(lost.length > 0 && { lost }),
     ...(givenUp.length > 0 && { givenUp }),
     ...(patienceMs !== undefined && { patienceMs }),
@@ -90,6 +91,20 @@ export function planned(
     ),
     ...(spare && moveOf(document, spare, going[0]!)),
   });
+}
+
+/**
+ * Returns true if a cancellation could remove a majority of a Raft group's voters, or if the
+ * autopilot may cancel the change because of a further failure.
+ */
+function movesVotesLate(
+  { members, shards }: TopologyDocument,
+  come: readonly DocumentMember[],
+  going: readonly DocumentMember[],
+): boolean {
+  if (shards !== undefined) return false;
+  if ([...come, ...going].some(({ instance }) => instance !== undefined)) return true;
+  return come.length >= (members.length < 3 ? 1 : 2);
 }
 
 /** Adds a member to a document, and marks its index as used. */

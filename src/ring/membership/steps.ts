@@ -4,6 +4,7 @@
  */
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
 import { isMajority, neededToWrite } from "../quorum/levels.ts";
+import { votingStepOf } from "./document.ts";
 import type { DecidingKeeper, TopologyKeeperParts } from "./keeper-parts.ts";
 import { repairingIn } from "./rack-changes.ts";
 
@@ -47,6 +48,9 @@ export class Steps {
     if (!this.#areAllHeard && !ring.sets.every((set) => this.#isHeard(set))) return false;
     if (change.step === "waiting") return this.isLinked && this.#othersAreLinked;
     if (change.step === "copying") return this.#concerned.every((member) => this.#isReady(member));
+    if (change.step === votingStepOf(change) && change.goes.length > 0) {
+      return ring.topology.members.every((one) => !this.#isUp(one.index) || this.#isReady(one));
+    }
     if (change.step !== "settling") return true;
     // A leaving member accepts writes until the others stop sending them, because any write may
     // need its acknowledgement.

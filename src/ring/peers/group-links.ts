@@ -2,6 +2,7 @@
  * Carries the packets of Raft groups over the ring's links. All packets that are flushed together
  * for one member are sent in a single request, which has no response.
  */
+
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { KnownNames } from "../../base/known-names.ts";
 import type { GroupLinks, WritePacket } from "../../group/links/links.ts";
@@ -9,6 +10,7 @@ import type { GroupPlaces } from "../../group/membership/who.ts";
 import type { LinkCrypto } from "../../link/crypto.ts";
 import { FRAME_BYTES } from "../../link/frame.ts";
 import { writeRequestHead } from "../../link/host-frame.ts";
+import { holdsVotes, type TopologyChange } from "../membership/document.ts";
 import { type Member, placeName } from "../placement/member.ts";
 import type { Topology } from "../placement/topology.ts";
 import { REQUEST_KIND, type RequestHandler } from "../ring-api.ts";
@@ -168,13 +170,7 @@ export interface ChangingMembers {
   readonly keeper: {
     readonly document: {
       readonly version: number;
-      readonly change?:
-        | {
-            readonly step: string;
-            readonly comes: readonly number[];
-            readonly goes: readonly number[];
-          }
-        | undefined;
+      readonly change?: TopologyChange | undefined;
     };
     onChange(listener: () => void): unknown;
   };
@@ -201,7 +197,7 @@ export function groupPlaces({ keeper, topology }: ChangingMembers): () => GroupP
       haveChanged: version > 0,
       coming: namesOf(change?.comes),
       going: namesOf(change?.goes),
-      isWaiting: change?.step === "waiting",
+      isWaiting: change !== undefined && holdsVotes(change),
     };
   }
 }

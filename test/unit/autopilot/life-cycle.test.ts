@@ -2,6 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { Bootstrap } from "../../../src/autopilot/parts.ts";
 import { autopilotNote } from "../../../src/cli/status/notes.ts";
+import type { Ring } from "../../../src/ring/ring.ts";
 import { Deployment, SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
 import { GRACE_MS, untilExited } from "../../../src/sim/autopilot/episodes.ts";
 import type { InstanceOptions, SimInstance } from "../../../src/sim/autopilot/instance.ts";
@@ -181,6 +182,9 @@ describe("an instance beside a running cluster", () => {
 });
 
 describe("replacement", () => {
+  const neverCopies = ({ keeper }: Ring) =>
+    Object.defineProperty(keeper.copies, "isDone", { value: false });
+
   it("hands keys, users and the claim from a single instance to its successor", async () => {
     const [first] = await cluster(1, { bootstrap: { expect: 1 } });
     expect(await deployment.ask(first!, 0, [["ACL", "SETUSER", "ann"]])).toEqual(["OK"]);
@@ -205,6 +209,27 @@ describe("replacement", () => {
     await expectData();
     expect(returned.pilot.state.role).toBe("standby");
     expect(warningsOf(returned)).toEqual([expect.stringContaining("set aside")]);
+  });
+
+  it("keeps the strict databases when the replacement of all owners is cancelled", async () => {
+    const owners = await cluster(3);
+    const stalled = deployment.start({ sabotage: { ring: neverCopies } });
+    deployment.startMany(2);
+    await settled();
+    for (const owner of owners) owner.stop(GRACE_MS);
+    await advance(3000);
+    expect(deployment.document!.change).toMatchObject({ step: "copying", comes: { length: 3 } });
+    stalled.crash("process");
+    await expectData();
+  });
+
+  it("cancels the removal of a rack when an owner that should stay dies", async () => {
+    const [leaving, dying] = await cluster(3);
+    neverCopies(dying!.ring!);
+    leaving!.stop(GRACE_MS);
+    await until(() => deployment.document!.change?.step === "copying");
+    dying!.crash("process");
+    await expectData();
   });
 
   it("replaces nobody without a majority", async () => {
