@@ -28,6 +28,7 @@ import { SharedPort } from "./shared-port.ts";
 import { StateLog } from "./state-log.ts";
 import { Survey } from "./survey.ts";
 import {
+  CANCELLED,
   noOwner,
   otherOptions,
   STARTING,
@@ -44,6 +45,8 @@ const SURVEY_MS = 1000;
 const LINGER_MS = 1500;
 /** How long an instance whose promotion has failed is not promoted again, in ms. */
 const RETRY_MS = 10_000;
+/** The number of consecutive cancelled promotions that count as a failure. */
+const MAX_CANCELLATIONS = 3;
 /** How long a new address that does not answer counts as an instance that is starting, in ms. */
 const ARRIVING_MS = 30_000;
 
@@ -75,6 +78,7 @@ export class Autopilot<Node extends Owner = Owner> {
   #failure: (Wait & { readonly until: number }) | undefined;
   /** How the options of this standby differ from those of the cluster. */
   #difference: Wait | undefined;
+  #cancellations = 0;
   #isAvailable = false;
   #wasReady = false;
   #isStopping = false;
@@ -321,6 +325,11 @@ export class Autopilot<Node extends Owner = Owner> {
     void member.ended.then((failure) => {
       this.#member = undefined;
       if (failure !== undefined) this.#fail(failure, member.isDiscarded);
+      this.#cancellations = member.wasCancelled ? this.#cancellations + 1 : 0;
+      // A joining member that runs out of space cancels its own change, and would do so again.
+      if (failure === undefined && this.#cancellations >= MAX_CANCELLATIONS) {
+        this.#failure = { ...CANCELLED, until: this.#parts.runtime.monotonic() + RETRY_MS };
+      }
       this.#tick();
     });
   }

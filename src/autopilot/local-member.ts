@@ -21,6 +21,8 @@ export class LocalMember<Node extends Owner> {
   readonly ended: Promise<string | undefined>;
   /** True once the data directory has been emptied. */
   isDiscarded = false;
+  /** True if the member was removed while it was joining. */
+  wasCancelled = false;
   readonly #parts: AutopilotParts<Node>;
   readonly #changed: () => void;
   #running: { readonly node: Node; readonly loop: MemberLoop } | undefined;
@@ -73,8 +75,9 @@ export class LocalMember<Node extends Owner> {
 
   #leave({ served }: Node): void {
     const { keeper, topology } = served.node.ring!;
-    const { step, goes } = keeper.document.change ?? {};
+    const { step, comes, goes } = keeper.document.change ?? {};
     const hasHandedOver = step === "settling" && goes!.includes(topology.self.index);
+    this.wasCancelled = comes?.includes(topology.self.index) === true;
     this.#end(hasHandedOver || topology.self.tokens.length === 0 ? "left" : "stale");
   }
 

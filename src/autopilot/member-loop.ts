@@ -60,7 +60,7 @@ export class MemberLoop {
     const document = keeper.memberRequests.present;
     this.#standbys = reports.filter(({ isAvailable }) => isAvailable);
     const standbys = this.#standbys.map(({ address }) => formatHostPort(address));
-    this.#served.ring!.autopilot = { standbys, conflict };
+    this.#ring.autopilot = { standbys, conflict };
     this.#watched = document.members.map((member) => this.#watch(member, reports));
     this.hasStarted ||= this.#isReady;
     if (keeper.leader !== topology.self || keeper.isOut || this.#isRequesting) return;

@@ -10,6 +10,11 @@ import { describeSilent, type Survey } from "./survey.ts";
 
 export const STARTING: Wait = { code: "STARTING", reason: "the instance is starting" };
 export const STOPPING: Wait = { code: "STOPPING", reason: "the instance is stopping" };
+export const CANCELLED: Wait = {
+  code: "NODE_FAILED",
+  reason:
+    "the promotion of this instance was cancelled several times, and will be tried again. Check that it has enough memory (maxmemory) and disk space for all data, and that every owner can reach it",
+};
 
 export const wrongSecretIn = ({ silent }: Survey): Wait | undefined =>
   silent.find(({ failure }) => failure?.code === "WRONG_SECRET")?.failure;

@@ -38,6 +38,7 @@ import type { Placement } from "./placement/placement.ts";
 import { type Member, type ReplicaSet, type Topology, takersOf } from "./placement/topology.ts";
 import type { ReplyGates } from "./quorum/reply-gate.ts";
 import { waitMs } from "./quorum/speculative-retry.ts";
+import type { AutopilotDescription } from "./report/view.ts";
 import type { FormatView, MemberResponsiveness, SlowMembersView } from "./ring-api.ts";
 import {
   type QuorumOptions,
@@ -78,6 +79,8 @@ export class Ring implements RingDriver {
   /** Reruns the commands that the kernel cannot complete. Set by the host's command runner. */
   onRetry: RetryHandler | undefined;
   readonly retryHandler = () => this.onRetry;
+  /** Set by the autopilot, if it runs this member. */
+  autopilot: AutopilotDescription | undefined;
   /** Called whenever a member has reported its state. */
   onPeerState: (() => void) | undefined;
   /** Handlers for the requests of Dynomite peers. Set by the code that runs them for clients. */

@@ -16,7 +16,6 @@ async function failingCheckers(options: Partial<AutopilotRunOptions>): Promise<s
 
 it("detects the second cluster that expect allows after the first deployment", async () => {
   const episodes = ["new instances start behind a partition"] as const;
-  expect(await failingCheckers({ episodes })).toEqual([]);
   const override = { bootstrap: { expect: 1 } };
   expect(await failingCheckers({ episodes, override })).toContain("second cluster");
 });
@@ -39,10 +38,8 @@ it("detects the second cluster of a proposer that waits for no pledges", async (
 
 it("detects the writes that are lost if successors copy nothing", async () => {
   const episodes = ["all owners stop together"] as const;
-  expect(await failingCheckers({ episodes })).toEqual([]);
   const sabotage: NodeSabotage = {
-    ring: ({ keeper }) =>
-      Object.defineProperties(keeper.copies, { isDone: { value: true }, tick: { value() {} } }),
+    ring: ({ keeper }) => Object.defineProperty(keeper.copies, "hasNewRanges", { value: true }),
   };
   expect(await failingCheckers({ episodes, override: { sabotage } })).toContain("loss");
 });

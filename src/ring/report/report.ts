@@ -24,6 +24,7 @@ import type { Member } from "../placement/topology.ts";
 import { LEVELS } from "../quorum/levels.ts";
 import type { FormatView } from "../ring-api.ts";
 import type {
+  AutopilotDescription,
   LatencyView,
   MemberState,
   MemberView,
@@ -42,6 +43,7 @@ export interface ReportedRing {
   readonly isGathering: boolean;
   readonly awaitsLater: boolean;
   readonly isFounding?: boolean;
+  readonly autopilot?: AutopilotDescription | undefined;
   readonly isCutOff: boolean;
   readonly gossip: Pick<Gossip, "isJoining" | "stateOf"> | undefined;
   /** True while the node copies writes that it may have missed, whether or not it is fenced. */
@@ -149,6 +151,10 @@ export class RingReport implements RingView {
 
   get isJoining(): boolean {
     return this.#ring.gossip?.isJoining === true;
+  }
+
+  get autopilot(): AutopilotDescription | undefined {
+    return this.#ring.autopilot;
   }
 
   get isFounding(): boolean {

@@ -253,6 +253,19 @@ describe("replacement", () => {
     await until(() => next.pilot.state.role === "owner", 5000);
   });
 
+  it("pauses the promotions of an instance whose joins are cancelled repeatedly", async () => {
+    await cluster(1);
+    const ring = ({ keeper }: Ring) =>
+      keeper.onChange(({ change }) => {
+        if (change?.step === "writing") keeper.memberRequests.cancel().catch(() => {});
+      });
+    const { pilot } = deployment.start({ sabotage: { ring } });
+    await until(() => pilot.state.code === "NODE_FAILED");
+    const { version } = deployment.document!;
+    await advance(3000);
+    expect(deployment.document!.version).toBe(version);
+  });
+
   it("reports a grace period that is too short for the handover", async () => {
     const [owner] = await cluster(4);
     owner!.stop(300);
