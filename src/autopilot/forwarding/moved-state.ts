@@ -15,7 +15,7 @@ import { Tracker, type TrackingOptions } from "../../server/tracking/tracker.ts"
 export interface MovedState {
   readonly session: SavedSession;
   readonly isOrderedByKey: boolean;
-  readonly transaction: { commands: Uint8Array[][]; isBroken: boolean } | undefined;
+  readonly transaction: { commands: readonly Uint8Array[][]; isBroken: boolean } | undefined;
   readonly hasWatched: boolean;
   readonly tracking:
     | { options: TrackingOptions; prefixes: string[]; isChosen: boolean }
