@@ -85,7 +85,7 @@ import { sameBytesOfEach } from "./memory/bytes";
 import { identify } from "./names";
 import { clientBegin, clientEnd, FORWARD, leaveToHost, PEERS } from "./ring/coordinate/client";
 import { coordinate } from "./ring/coordinate/coordinate";
-import { startsRun } from "./ring/coordinate/forward";
+import { startsRun, startsRunOfHost } from "./ring/coordinate/forward";
 import { ringOn } from "./ring/coordinate/route";
 import { MIN_ROOM, outEnd, outNext, replyErrorByte, replyErrorWith, setOutput, setProtocol } from "./reply";
 import { keyHash } from "./records/key-hash";
@@ -319,6 +319,8 @@ function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
       if (outEnd - outNext < MIN_ROOM) outcome = FULL;
       else if (RING && ofRing) outcome = coordinate(command, argv, argc, hash, reply);
       else outcome = run(command, argv, argc, hash);
+    } else if (RING && ofRing && command == 0 && !(flags & CONNECTION_HOST)) {
+      if (startsRunOfHost(context)) return STATUS_FORWARD;
     }
     if (outcome == FULL || outcome == PEERS) {
       store<u32>(context, next, CTX_BATCH_NEXT);

@@ -20,7 +20,8 @@ export const RING_FORMAT = {
   orderedWrites: 4,
   /**
    * A change of expiry merges separately from the value, so it never undoes a deletion or a newer
-   * write. Members of a datacenter take turns to fetch missed writes from other datacenters.
+   * write. Members of a datacenter take turns to fetch missed writes from other datacenters. Runs may
+   * contain transactions and commands of the host.
    */
   datacenters: 5,
 } as const;

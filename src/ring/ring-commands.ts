@@ -55,6 +55,7 @@ import {
 import { RingScripts } from "./commands/ring-scripts.ts";
 import { RunBatches } from "./commands/run-batches.ts";
 import { RunExecutor } from "./commands/run-executor.ts";
+import { execReply } from "./commands/run-transactions.ts";
 import type { ScriptReach } from "./commands/script-reach.ts";
 import { SoleReplica } from "./commands/sole-replica.ts";
 import { runSplit } from "./commands/split-transaction.ts";
@@ -121,12 +122,11 @@ export class RingCommands {
     const runner = items?.runner ?? this.#executor;
     this.#forwarding = new Forwarding(this.#context);
     const runs = new RunExecutor(this.#context, this.#executor.looking);
-    this.runs = new RunBatches(
-      this.#context,
-      runs,
-      this.#forwarding,
-      (args, run) => this.run({ name: local.find(args)!.name, args, client: clientOfRun(run) })!,
-    );
+    this.runs = new RunBatches(this.#context, runs, this.#forwarding, (run) => ({
+      command: (args) =>
+        this.run({ name: local.find(args)!.name, args, client: clientOfRun(run) })!,
+      transaction: (commands) => this.#execReturned(commands, clientOfRun(run)),
+    }));
     this.batched = new BatchedCommands(this.#context, this.#executor, this.runs);
     this.#parts = new PartRunner(this.#context, {
       runner,
@@ -337,6 +337,17 @@ export class RingCommands {
       const run = this.#forwarding.write(request, { set, deadline }, here);
       const body = await run.catch(aborted);
       return ranHere ? replies : decodeReplies(body);
+    });
+  }
+
+  /** Runs a transaction that an executor has returned, and resolves to the reply of EXEC. */
+  #execReturned(commands: readonly Uint8Array[][], client: ClientOptions): Promise<Uint8Array> {
+    const { local } = this.#context;
+    return this.#reply("exec", async () => {
+      let set: ReplicaSet | undefined;
+      for (const args of commands) set = this.join(set, { name: local.find(args)!.name, args });
+      const queued = commands.map((args) => ({ database: client.database, args }));
+      return execReply((await this.transaction(set!, queued, [], client))!);
     });
   }
 

@@ -27,7 +27,9 @@ import { Waiters } from "../ring/blocking/waiters.ts";
 import type { ClientCommand, ClientOptions } from "../ring/commands/client-command.ts";
 import { isSameSet, keyIndexes } from "../ring/commands/command-keys.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/own-copy.ts";
+import { isNull } from "../ring/commands/reply-parts.ts";
 import { crossOwnerTransaction, ringErrorText } from "../ring/commands/ring-error.ts";
+import { defineRunCommands } from "../ring/commands/run-commands.ts";
 import { FIRST_KEY_OF_SCRIPT } from "../ring/commands/sole-replica.ts";
 import type { PeerCommandHandler } from "../ring/dynomite/dnode-peers.ts";
 import { CrossTagCommands } from "../ring/growth/cross-tag-commands.ts";
@@ -169,6 +171,7 @@ export class RingKeyspace extends LocalKeyspace {
       items: parts.items,
     });
     const { store, runtime } = parts;
+    if (!hasBackend) parts.statistics.kernelNames = defineRunCommands(store);
     this.waiters = new Waiters({ ring, store, runtime, executorOf: (key) => this.executorOf(key) });
     this.#served = new ServedKeys(store);
     ring.keeper?.onChange(() => this.waiters.rearrange());
@@ -269,13 +272,17 @@ export class RingKeyspace extends LocalKeyspace {
     inTransaction: boolean,
   ): LaterReply | undefined {
     const soleKeys = inTransaction ? undefined : this.#soleKeysOf(client, row, args);
-    if (soleKeys !== undefined) return this.#runAsSole(client, row, args, reply, soleKeys);
+    const blocking = inTransaction || this.#hasBackend ? undefined : readBlocking(row, args);
+    if (soleKeys !== undefined) {
+      if (soleKeys.length > 1) this.crossTag!.checkCommand(row.keyspace!, args.views());
+      if (blocking === undefined) return this.#runAsSole(client, row, args, reply, soleKeys);
+      if (this.#popsAsSole(client, row, args, reply, soleKeys)) return undefined;
+    }
     const words = args.copy();
-    this.crossTag?.checkCommand(row.keyspace!, words);
+    if (soleKeys === undefined) this.crossTag?.checkCommand(row.keyspace!, words);
     const waitsForPops = !row.write && !this.#served.isEmpty;
     const queue = waitsForPops ? undefined : client.entryQueue;
     const after = queue === undefined ? this.#earlier(client) : undefined;
-    const blocking = inTransaction || this.#hasBackend ? undefined : readBlocking(row, args);
     const firstKey = blocking?.keys[0] ?? (row.facts.keys.first || FIRST_KEY_OF_SCRIPT);
     if (row.write) this.#noteWritten(client, words[firstKey]);
     if (blocking !== undefined) return this.#block(client, row, words, blocking, after);
@@ -305,11 +312,27 @@ export class RingKeyspace extends LocalKeyspace {
   /** Returns the indexes of a command's keys if this member runs it at once, as their sole replica. */
   #soleKeysOf(client: ClientState, row: CommandRow, args: Arguments): number[] | undefined {
     const { facts, keyspace } = row;
-    if (!this.#mayRunAtOnce(client) || facts.flags.includes("blocking")) return undefined;
+    if (!this.#mayRunAtOnce(client)) return undefined;
     if (!row.write && !this.#served.isEmpty) return undefined;
     // A script may be only in the cache of the strict databases.
     if (runsScripts(facts) && this.#parts.strict() !== undefined) return undefined;
     return this.commands.sole.keysOf(keyspace!, args);
+  }
+
+  /** Tries a blocking command at once. Returns false, without a reply, if the client has to queue. */
+  #popsAsSole(
+    client: ClientState,
+    row: CommandRow,
+    args: Arguments,
+    reply: RespWriter,
+    indexes: readonly number[],
+  ): boolean {
+    if (!row.write || this.commands.sole.hasWaiters(args, indexes)) return false;
+    const before = reply.length;
+    this.#runAsSole(client, row, args, reply, indexes);
+    if (!isNull(reply.view().subarray(before))) return true;
+    reply.truncate(before);
+    return false;
   }
 
   #runAsSole(
@@ -321,7 +344,6 @@ export class RingKeyspace extends LocalKeyspace {
   ): LaterReply | undefined {
     const { commands, store } = this;
     const isScript = runsScripts(row.facts);
-    if (indexes.length > 1) this.crossTag!.checkCommand(row.keyspace!, args.views());
     // Only a read may take several turns. A range could begin to move in the middle of a write.
     if (!row.write && !isScript) return super.run(client, row, args, reply, false);
     super.admit(client, row, args);
@@ -372,10 +394,9 @@ export class RingKeyspace extends LocalKeyspace {
     if (row === undefined || session.tracker?.mayOverlap(row, args) === false) return "none";
     if (row.fullName === "multi" || row.fullName === "client|caching") return "local";
     if (transaction === undefined) {
-      const { keyspace, facts } = row;
-      if (keyspace === undefined || keyspace.ring?.overAll || facts.flags.includes("blocking")) {
-        return "none";
-      }
+      const { keyspace } = row;
+      if (keyspace === undefined || keyspace.ring?.overAll) return "none";
+      if (fitsArity(row.facts, args.length) && readBlocking(row, args) !== undefined) return "none";
       return keyspace.keys.first !== 0 || keyspace.findKeys !== undefined ? "entry" : "none";
     }
     if (!row.facts.isRunInMulti) return "local";

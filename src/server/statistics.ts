@@ -58,12 +58,14 @@ export class Statistics {
   readonly #store: EmbeddedStore;
   #added: AddedCounters | undefined;
   readonly #clients: ClientRegistry;
+  /** The commands that the kernel counts, by number. A ring adds those that its kernel forwards. */
+  kernelNames: readonly string[] = KERNEL_COMMANDS;
   /** Commands that the host ran. */
   readonly hostCommands = new Counter();
   /** The host's error replies, by error code. */
   readonly #hostErrors = new Map<string, Counter>();
   /** The kernel's per-command counters at the last reset. */
-  #kernelAtReset: readonly KernelCounts[] = KERNEL_COMMANDS.map(() => NO_CALLS);
+  #kernelAtReset: readonly KernelCounts[] = [];
   readonly #countersAtReset = new Map<string, number>();
   readonly #opsPerSecond = new Rate();
   readonly #inputPerSecond = new Rate();
@@ -99,7 +101,7 @@ export class Statistics {
   /** The total number of commands that the kernel ran. */
   get kernelCommands(): number {
     let calls = 0;
-    for (let number = 1; number < KERNEL_COMMANDS.length; number++) {
+    for (let number = 1; number < this.kernelNames.length; number++) {
       calls += this.#store.kernel.callsOf(number);
     }
     return calls;
@@ -123,19 +125,17 @@ export class Statistics {
   }
 
   /** Returns the number of calls of a command since the last reset, wherever they ran. */
-  callsOf(row: { fullName: string; kernelNumber: number; counters: CommandCounters }): number {
+  callsOf(row: { fullName: string; counters: CommandCounters }): number {
     const ofStrict = this.#added?.calls.get(row.fullName)?.sinceReset ?? 0;
-    return row.counters.calls.sinceReset + this.kernelCounts(row.kernelNumber).calls + ofStrict;
+    return row.counters.calls.sinceReset + this.kernelCounts(row.fullName).calls + ofStrict;
   }
 
-  /**
-   * Returns the kernel's counters for a command since the last reset. `number` is an index into
-   * KERNEL_COMMANDS, or 0 if the kernel does not implement the command.
-   */
-  kernelCounts(number: number): KernelCounts {
-    if (number === 0) return NO_CALLS;
+  /** Returns the kernel's counters for a command since the last reset. */
+  kernelCounts(name: string): KernelCounts {
+    const number = this.kernelNames.indexOf(name);
+    if (number === -1) return NO_CALLS;
     const now = this.#kernelCountsEver(number);
-    const before = this.#kernelAtReset[number]!;
+    const before = this.#kernelAtReset[number] ?? NO_CALLS;
     return {
       calls: now.calls - before.calls,
       failed: now.failed - before.failed,
@@ -240,7 +240,7 @@ export class Statistics {
     this.hostCommands.reset();
     this.#added?.reset();
     for (const counter of this.#hostErrors.values()) counter.reset();
-    this.#kernelAtReset = KERNEL_COMMANDS.map((_, number) => this.#kernelCountsEver(number));
+    this.#kernelAtReset = this.kernelNames.map((_, number) => this.#kernelCountsEver(number));
     for (const name of GROWING_COUNTERS) this.#countersAtReset.set(name, this.counter(name));
     this.#inputAtReset = this.#clients.inputBytes;
     this.#outputAtReset = this.#clients.outputBytes;

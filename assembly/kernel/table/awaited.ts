@@ -37,6 +37,11 @@ export function awaitHash(hash: u32, by: i32): void {
   observe(WAITS, awaited != 0);
 }
 
+/** Returns false if no client is blocked on a key with this hash. */
+export function mayBeAwaited(hash: u32): bool {
+  return load<u32>(countOf(hash)) != 0;
+}
+
 /** Records that a key was written or deleted. Called only while clients are blocked. */
 export function noteReady(database: u32, hash: u32): void {
   if (load<u32>(countOf(hash)) == 0 || readyCount > ROOM) return;

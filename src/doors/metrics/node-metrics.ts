@@ -122,9 +122,10 @@ export function addNodeMetrics(
     type: "counter",
     help: "Commands that the kernel ran, by name.",
     read: () =>
-      KERNEL_COMMANDS.flatMap((command, number) =>
-        number === 0 ? [] : [{ labels: { command }, value: store.kernel.callsOf(number) }],
-      ),
+      statistics.kernelNames.flatMap((command, number) => {
+        const value = store.kernel.callsOf(number);
+        return KERNEL_COMMANDS[number] || value > 0 ? [{ labels: { command }, value }] : [];
+      }),
   });
   metrics.add({
     name: "ringlet_error_replies",

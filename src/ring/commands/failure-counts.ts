@@ -12,17 +12,16 @@ const UNANSWERED: ReadonlySet<string> = new Set(["NO_QUORUM", "OUTCOME_UNKNOWN",
 /** Timers can fire this much before the monotonic clock reaches their time, in ms. */
 const TIMER_SLACK_MS = 2;
 
-/** Counts `commands` that have failed with `error`. `deadline` is a Runtime.monotonic() time. */
+/** Counts a command that has failed with `error`. `deadline` is a Runtime.monotonic() time. */
 export function countFailure(
   { runtime, store }: RingContext,
   error: unknown,
   deadline: number,
-  commands = 1,
 ): void {
   if (!(error instanceof RingletError) || !UNANSWERED.has(error.code)) return;
   const kernel = runKernelOf(store);
   const isExpired = runtime.monotonic() + TIMER_SLACK_MS >= deadline;
   const isRefused = !isExpired && error.code === "NO_QUORUM" && !error.message.endsWith(UNKNOWN);
-  kernel.addToCounter(isRefused ? RING_COUNTER.quorumsRefused : RING_COUNTER.slotsFailed, commands);
-  if (isExpired) kernel.addToCounter(RING_COUNTER.slotsExpired, commands);
+  kernel.addToCounter(isRefused ? RING_COUNTER.quorumsRefused : RING_COUNTER.slotsFailed, 1);
+  if (isExpired) kernel.addToCounter(RING_COUNTER.slotsExpired, 1);
 }

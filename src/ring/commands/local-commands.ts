@@ -16,7 +16,7 @@ import { type Command, runsScripts } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { Slicer } from "../../store/slices/slicer.ts";
-import type { LongWork } from "../../store/slices/steps.ts";
+import type { LongWork, Steps, Unfinished } from "../../store/slices/steps.ts";
 import { makeRoomForWrites } from "../../store/write-memory.ts";
 import type { WaitingCaller } from "./client-command.ts";
 import { inputsCommand } from "./gathered-inputs.ts";
@@ -73,6 +73,13 @@ export interface RunOptions {
   readonly readLimitBytes?: number;
   /** True if the command has already run once, so that it produces no keyspace notifications. */
   readonly isRepeat?: boolean;
+}
+
+/** A read after its first slice. */
+interface LongRead {
+  readonly steps: Steps;
+  readonly reply: RespWriter;
+  readonly awaited: Unfinished | false;
 }
 
 const PAGE_BYTES = 65536;
@@ -162,28 +169,64 @@ export class LocalCommands implements CommandTable {
     options: RunOptions,
     caller?: ScriptReach | WaitingCaller,
   ): Uint8Array | Promise<Uint8Array> {
-    let left: LongWork | undefined;
-    const reply = this.#run(found, args, options, caller, (work) => {
-      left = work;
-      return undefined;
-    });
-    return left === undefined ? reply : this.#inSlices(left, found.name, options);
+    const begun = this.#beginRead(found, args, options, caller);
+    return begun instanceof Uint8Array ? begun : this.#finishRead(begun, found.name);
   }
 
-  async #inSlices(work: LongWork, name: string, options: RunOptions): Promise<Uint8Array> {
-    const reply = new RespWriter();
-    reply.protocol = options.protocol;
-    reply.limitBytes = this.#maxReplyBytes;
+  /** Like read(), but abandons a command that needs several slices, and then returns undefined. */
+  readAtOnce(
+    found: Pick<KeyspaceCommand, "name">,
+    args: readonly Uint8Array[],
+    options: RunOptions,
+  ): Uint8Array | undefined {
+    const begun = this.#beginRead(found, args, options, undefined);
+    if (begun instanceof Uint8Array) return begun;
+    begun.steps.return();
+    return undefined;
+  }
+
+  /** Runs a read up to the end of its first slice. Returns the reply if that completes it. */
+  #beginRead(
+    found: Pick<KeyspaceCommand, "name">,
+    args: readonly Uint8Array[],
+    options: RunOptions,
+    caller: ScriptReach | WaitingCaller | undefined,
+  ): Uint8Array | LongRead {
+    let work: LongWork | undefined;
+    const whole = this.#run(found, args, options, caller, (left) => {
+      work = left;
+      return undefined;
+    });
+    if (work === undefined) return whole;
+    const reply = this.#store.writers.take(options.protocol, this.#maxReplyBytes);
     reply.keepsAll = true;
     try {
       const steps = work.steps(reply);
+      const awaited = this.#slicer.run(steps, () => false);
+      if (awaited !== true) return { steps, reply, awaited };
+    } catch (error) {
+      this.#failRead(reply, error, found.name);
+    } finally {
+      this.#store.afterCommand();
+    }
+    const written = reply.view().slice();
+    this.#store.writers.give(reply);
+    return written;
+  }
+
+  async #finishRead({ steps, reply, awaited }: LongRead, name: string): Promise<Uint8Array> {
+    try {
+      if (awaited !== false) await awaited.over;
       while (!(await this.#slicer.next(steps, () => false)));
     } catch (error) {
-      const text =
-        error instanceof RingletError ? ringErrorText(error) : this.#errorTextOf(error, name);
-      reply.errorInstead(0, text);
+      this.#failRead(reply, error, name);
     }
     return reply.view();
+  }
+
+  #failRead(reply: RespWriter, error: unknown, name: string): void {
+    const isOfRing = error instanceof RingletError;
+    reply.errorInstead(0, isOfRing ? ringErrorText(error) : this.#errorTextOf(error, name));
   }
 
   #run(

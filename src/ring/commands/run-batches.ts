@@ -5,8 +5,8 @@
 import { FieldReader } from "../../base/fields.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import type { Timer } from "../../base/runtime.ts";
-import { concat } from "../../codec/concat.ts";
 import { type ForwardedRun, type LaterReply, lateBytes } from "../../engine/kernel-driver.ts";
+import type { WatchedKeys } from "../../engine/transaction.ts";
 import { view } from "../../link/frame.ts";
 import { groupsOfSets } from "../placement/executors.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
@@ -21,7 +21,8 @@ import type { RingContext } from "./ring-context.ts";
 import { failureText } from "./ring-error.ts";
 import type { RunExecutor } from "./run-executor.ts";
 import { appendRun, RESULT_HEADER_BYTES, RUN_HEADER_BYTES, runResultAt } from "./run-format.ts";
-import { runKernelOf } from "./run-kernel.ts";
+import { GATE, runKernelOf } from "./run-kernel.ts";
+import { failedReplies, type Unanswered } from "./run-transactions.ts";
 import { SEVERAL_GROUPS, SplitRun } from "./split-run.ts";
 
 /** A batch takes no further runs once it has this many bytes. */
@@ -75,8 +76,8 @@ interface WaitingRun {
  */
 type Answer = (replies: Uint8Array, unrun?: Uint8Array, toHost?: boolean) => void;
 
-/** Runs one command of a run through the host, and resolves to its reply. */
-export type RunAlone = (args: Uint8Array[], run: ForwardedRun) => Promise<Uint8Array>;
+/** Runs single commands and transactions of a run through the host. */
+export type RunAlone = (run: ForwardedRun) => Unanswered<Promise<Uint8Array>>;
 
 export class RunBatches implements EntrySender {
   readonly #context: RingContext;
@@ -100,18 +101,33 @@ export class RunBatches implements EntrySender {
     this.#runAlone = runAlone;
   }
 
+  /** Keeps the transactions of a connection out of runs until its watched keys are cleared. */
+  noteWatching(connection: number, watched: WatchedKeys): void {
+    const { memory } = this.#context.store;
+    const at = connection + GATE.offset;
+    if (memory.bytes[at]! & GATE.watching) return;
+    memory.bytes[at]! |= GATE.watching;
+    watched.onceCleared(() => {
+      memory.bytes[at]! &= ~GATE.watching;
+    });
+  }
+
   /** Forwards a run. `after` resolves when the client's earlier commands have been answered. */
   add(run: ForwardedRun, after: Promise<void> | undefined): LaterReply {
     if (run.group === SEVERAL_GROUPS) return this.#addSplit(run, after);
     const set = this.#context.port.sets[run.group]!;
-    if (after === undefined) return this.#addWhole(set, run);
+    const { level, writes } = run;
+    const readsOnHost = !writes && runKernelOf(this.#context.store).hasHostReads() !== 0;
+    const first = readsOnHost ? this.#readerOf({ set, level: LEVELS[level]!, writes }) : undefined;
+    const to = { set, level, writes, first };
+    if (after === undefined) return this.#addWhole(to, run);
     const copy = { ...run, requests: run.requests.slice() };
-    return after.then(() => this.#addWhole(set, copy));
+    return after.then(() => this.#addWhole(to, copy));
   }
 
-  #addWhole(set: ReplicaSet, run: ForwardedRun): LaterReply {
+  #addWhole(to: Destination, run: ForwardedRun): LaterReply {
     return new Promise((resolve) => {
-      this.#add(set, run, (replies, left, toHost) => {
+      this.#add(to, run, (replies, left, toHost) => {
         const write = lateBytes(replies);
         if (left === undefined) return resolve(write);
         resolve(Object.assign(write, { unrun: () => this.#giveBack(run, left, toHost === true) }));
@@ -121,13 +137,14 @@ export class RunBatches implements EntrySender {
 
   async #addSplit(run: ForwardedRun, after: Promise<void> | undefined): LaterReply {
     const { port, store } = this.#context;
-    const split = new SplitRun(store, port.sets, run, (args) => this.#runAlone(args, run));
+    const split = new SplitRun(store, port.sets, run, this.#runAlone(run));
     if (after !== undefined) await after;
     await new Promise<void>((resolve) => {
       let waiting = split.parts.length;
       for (const part of split.parts) {
         const { set, commands, requests } = part;
-        this.#add(set, { ...run, commands, requests: requests.taken }, (replies) => {
+        const to = { set, level: run.level, writes: run.writes };
+        this.#add(to, { ...run, commands, requests: requests.taken }, (replies) => {
           part.replies = replies;
           if (--waiting === 0) resolve();
         });
@@ -173,7 +190,7 @@ export class RunBatches implements EntrySender {
   }
 
   /**
-   * Returns the replica that should run a host run of reads. That is this node if it can, because
+   * Returns the replica that should run the host's reads. That is this node if it can, because
    * the replies may be long. Only the executor answers safe reads.
    */
   #readerOf({ set, level, writes, walker }: EntryRoute): Member | undefined {
@@ -183,8 +200,7 @@ export class RunBatches implements EntrySender {
     return !isSafe(level) && set.local.includes(self) && mayBeRead(port, self) ? self : undefined;
   }
 
-  #add(set: ReplicaSet, run: ForwardedRun, answer: Answer): void {
-    const to = { set, level: run.level, writes: run.writes };
+  #add(to: Destination, run: ForwardedRun, answer: Answer): void {
     const batch = this.#batchOf(this.#laneOf(to), to);
     const start = batch.bytes.length + RUN_HEADER_BYTES;
     appendRun(batch.bytes, run.database, run.flags, () => batch.bytes.add(run.requests));
@@ -310,19 +326,23 @@ export class RunBatches implements EntrySender {
     return requests;
   }
 
-  /** Answers every command of a batch with the same error. */
+  /** Answers every command and transaction of a batch with the same error. */
   #fail({ runs, bytes }: Batch, error: unknown, deadline: number): void {
     const { store, log } = this.#context;
     let reply: Uint8Array | undefined;
-    for (const { commands, start, end, answer, fail } of runs) {
+    for (const { start, end, answer, fail } of runs) {
       if (fail !== undefined) {
         fail(error);
         continue;
       }
       reply ??= errorReply(failureText(error, "a batch of commands", log));
-      countFailure(this.#context, error, deadline, commands);
-      answer(concat(new Array<Uint8Array>(commands).fill(reply)));
-      const { pointer, length } = store.place(bytes.bytes.subarray(start, end));
+      const requests = bytes.bytes.subarray(start, end);
+      const countedReply = () => {
+        countFailure(this.#context, error, deadline);
+        return reply!;
+      };
+      answer(failedReplies(requests, countedReply));
+      const { pointer, length } = store.place(requests);
       runKernelOf(store).countRunFailed(pointer, pointer + length, reply[1]!);
     }
   }

@@ -5,24 +5,27 @@ import { RingletError } from "../../base/errors.ts";
 import { FieldWriter } from "../../base/fields.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { concat } from "../../codec/concat.ts";
-import { Arguments } from "../../store/arguments.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
-import { CONNECTION, CONTEXT } from "../../store/kernel/kernel.ts";
-import { replyTooLong } from "../../store/reply.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import { type ConsistencyLevel, majority, readLevelOfWrite } from "../quorum/levels.ts";
 import { isSameSet, ownersOfAll } from "./command-keys.ts";
 import type { HostEntry } from "./entries.ts";
 import { type BatchPlace, EntryRunner } from "./entry-runner.ts";
 import { HostRunReader, hasWatchedKeys, isHostRun, keysOfHostRun } from "./host-run.ts";
+import { KernelRuns, type RunOutput } from "./kernel-runs.ts";
 import { groupsOfKeys } from "./key-lists.ts";
 import type { LookingExecutor } from "./looking-executor.ts";
-import { errorReply, isError } from "./reply-parts.ts";
 import type { RingContext } from "./ring-context.ts";
 import { crossOwnerTransaction, notHere } from "./ring-error.ts";
 import { RunContext } from "./run-context.ts";
-import { endRunResult, RESULT_HEADER_BYTES, type RunPlace, runsOf } from "./run-format.ts";
-import { EXECUTE, runKernelOf } from "./run-kernel.ts";
+import {
+  endRunResult,
+  MAX_BYTES_BEFORE_ENTRY,
+  RESULT_HEADER_BYTES,
+  type RunPlace,
+  runsOf,
+} from "./run-format.ts";
+import { runKernelOf } from "./run-kernel.ts";
 
 /** A batch of runs with the same replicas and level, in the format of run-format.ts. */
 export interface RunBatch {
@@ -36,18 +39,6 @@ export interface RunBatch {
   /** The time after which a batch that writes must not start, in ms since the epoch. */
   readonly startBy?: number | undefined;
 }
-
-/**
- * No further commands of a batch run once its replies have this many bytes. The client's member
- * sends them again when the client has read the earlier replies.
- */
-const MAX_RESULT_BYTES = 4 * 1024 * 1024;
-
-/**
- * No further entries of host runs start once the replies have this many bytes. The longest reply
- * then still fits into a frame.
- */
-const MAX_BYTES_BEFORE_ENTRY = 512 * 1024;
 
 /** No further entries start once a batch has run for this many ms, so that its replies can be sent. */
 const MAX_BATCH_MS = 20;
@@ -67,27 +58,19 @@ interface Execution extends BatchPlace {
   readonly isAlone: boolean;
 }
 
-/** What a batch has produced so far. */
-interface Output {
-  readonly result: GrowingBytes;
-  readonly changes: Uint8Array[];
-  /** The Runtime.monotonic() time after which no further entry starts. */
-  readonly endsAt: number;
-}
-
 export class RunExecutor {
   readonly #entries: EntryRunner;
   readonly #kernelContext: RunContext;
   readonly #context: RingContext;
   readonly #executor: LookingExecutor | undefined;
-  readonly #args: Arguments;
+  readonly #kernelRuns: KernelRuns;
 
   constructor(context: RingContext, executor: LookingExecutor | undefined) {
     this.#context = context;
     this.#executor = executor;
     this.#entries = new EntryRunner(context);
     this.#kernelContext = new RunContext(context.store);
-    this.#args = new Arguments(context.store.memory);
+    this.#kernelRuns = new KernelRuns(context, this.#kernelContext);
   }
 
   /** Resolves to the encoded result. Rejects with RingletError. */
@@ -192,10 +175,10 @@ export class RunExecutor {
   /** Executes the runs, and adds what they write to `changes`. Returns the encoded result. */
   #runAll(execution: Execution, changes: Uint8Array[]): Uint8Array | Promise<Uint8Array> {
     const { runtime } = this.#context;
-    const { batch, runs, entries } = execution;
+    const { batch, runs, entries, writes } = execution;
     const result = new GrowingBytes(Math.min(batch.length, MAX_BYTES_BEFORE_ENTRY));
-    const output = { result, changes, endsAt: runtime.monotonic() + MAX_BATCH_MS };
     const failures: number[] = [];
+    const output = { result, changes, failures, endsAt: runtime.monotonic() + MAX_BATCH_MS };
     let next = 0;
     const finish = (): Uint8Array => {
       for (; next < runs.length; next++) appendUnrun(result, runs[next]!, entries[next], false);
@@ -207,7 +190,7 @@ export class RunExecutor {
       const first = next++;
       if (entries[first] === undefined) {
         while (next < runs.length && entries[next] === undefined) next++;
-        this.#runInKernel(execution, runs.slice(first, next), output, failures);
+        this.#kernelRuns.execute(batch, runs.slice(first, next), writes, output);
         continue;
       }
       // The runs after a long read are returned, because their writes could not be replicated.
@@ -221,7 +204,7 @@ export class RunExecutor {
    * Executes as much of a host run as possible, and appends the outcome. Returns a promise if the
    * last entry that ran is a long read. The sender counts the errors.
    */
-  #runEntries(execution: Execution, index: number, output: Output): Promise<void> | undefined {
+  #runEntries(execution: Execution, index: number, output: RunOutput): Promise<void> | undefined {
     const { runtime } = this.#context;
     const { result, changes, endsAt } = output;
     const { start, end } = execution.runs[index]!;
@@ -255,96 +238,7 @@ export class RunExecutor {
     }
     return finish(false);
   }
-
-  /** Executes consecutive runs in the kernel. Only the final state of each key is replicated. */
-  #runInKernel(
-    { batch, writes }: Execution,
-    runs: readonly RunPlace[],
-    { result, changes }: Output,
-    failures: number[],
-  ): void {
-    const { runtime, sole, store } = this.#context;
-    store.setNow(runtime.now());
-    const input = this.#kernelContext.place(batch);
-    const replicates = writes && !sole.isRunning;
-    if (replicates) store.beginEffects(false);
-    try {
-      for (const run of runs) this.#run(run, input, writes, result, failures);
-    } finally {
-      if (replicates) changes.push(store.endFrames());
-    }
-    if (writes) store.afterCommand();
-  }
-
-  /** Executes as much of a run as possible, and appends the outcome to `result` and `failures`. */
-  #run(
-    run: RunPlace,
-    input: number,
-    writes: boolean,
-    result: GrowingBytes,
-    failures: number[],
-  ): void {
-    const { store } = this.#context;
-    const context = this.#kernelContext;
-    const kernel = runKernelOf(store);
-    const header = result.take(RESULT_HEADER_BYTES);
-    const [start, end] = [input + run.start, input + run.end];
-    let at = start;
-    // The kernel does not generate keyspace notifications.
-    let toHost = store.watch !== undefined;
-    while (at < end && !toHost && result.length < MAX_RESULT_BYTES) {
-      const status = kernel.executeRun(context.address, run.database, run.flags, at, end);
-      const output = context.field(CONTEXT.output);
-      result.add(store.memory.bytes.subarray(output, output + context.field(CONTEXT.outLength)));
-      at = context.field(CONTEXT.consumed);
-      if (status === EXECUTE.stopped) break;
-      const command = context.field(CONTEXT.command);
-      if (status === EXECUTE.failed) {
-        failures.push(command, store.memory.bytes[context.field(CONTEXT.large) + 1]!);
-        continue;
-      }
-      const reply =
-        status === EXECUTE.host ? this.#runOnHost(run, this.#handedOver(), writes) : undefined;
-      toHost = reply === undefined;
-      if (reply === undefined) break;
-      at = context.field(CONTEXT.large);
-      result.add(reply);
-      if (isError(reply)) failures.push(command, reply[1]!);
-    }
-    endRunResult(result, header, at - start, toHost);
-  }
-
-  /** Returns the arguments of the command that the kernel has handed to the host. */
-  #handedOver(): Uint8Array[] {
-    const context = this.#kernelContext;
-    return this.#args.point(context.field(CONTEXT.argv), context.field(CONTEXT.argc)).copy();
-  }
-
-  /**
-   * Runs a write that the kernel cannot run. Returns undefined for a read, which may be
-   * long enough to need time slices.
-   */
-  #runOnHost(
-    { database, flags }: RunPlace,
-    args: Uint8Array[],
-    writes: boolean,
-  ): Uint8Array | undefined {
-    const { local, store } = this.#context;
-    const found = local.find(args);
-    if (!writes || !found?.writes) return undefined;
-    const reply = local.run(found, args, {
-      database,
-      protocol: flags & CONNECTION.resp3 ? 3 : 2,
-      noTouch: (flags & CONNECTION.noTouch) !== 0,
-    });
-    const limitBytes = store.replyLimitBytes;
-    const isTooLong = reply.length > limitBytes && reply[0] !== DOLLAR;
-    return isTooLong ? errorReply(replyTooLong({ limitBytes })) : reply;
-  }
 }
-
-/** The first byte of a single value, which is sent whatever its length. */
-const DOLLAR = 36;
 
 /** Appends the outcome of a run of which nothing was executed. */
 function appendUnrun(

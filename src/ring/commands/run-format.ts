@@ -6,6 +6,8 @@
 //            through the host   u32 length   the replies
 //            then, for each error reply: u8 command number   u8 first letter of the error code
 //
+// From ring format 5 on, a run may contain transactions, which run completely or not at all.
+//
 // A host run has entries instead of requests (host-run.ts). Its result counts all bytes as run, and
 // the flag means that the first entry without a reply must be sent in a batch of its own.
 
@@ -15,6 +17,12 @@ import { view } from "../../link/frame.ts";
 
 export const RUN_HEADER_BYTES = 6;
 export const RESULT_HEADER_BYTES = 9;
+
+/**
+ * No further transactions or entries of host runs start once a result has this many bytes. The
+ * longest reply then still fits into a frame.
+ */
+export const MAX_BYTES_BEFORE_ENTRY = 512 * 1024;
 
 /** A run within a batch. `start` and `end` are the offsets of its requests. */
 export interface RunPlace {

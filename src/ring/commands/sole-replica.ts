@@ -59,6 +59,14 @@ export class SoleReplica {
     return indexes.length > 0 && indexes.every(isSole) ? indexes : undefined;
   }
 
+  /** Returns true if clients may be blocked on the keys at these indexes. */
+  hasWaiters(args: Arguments, indexes: readonly number[]): boolean {
+    const store = this.#store;
+    return indexes.some((index) =>
+      runKernelOf(store).mayBeAwaited(store.types.hashOfKey(args.pointer(index), args.size(index))),
+    );
+  }
+
   /** Runs work on the keys of `set`. Its changes are not collected for other members. */
   run<T>(work: () => T): T {
     const kernel = runKernelOf(this.#store);

@@ -14,8 +14,9 @@ import {
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
-import { contentOf, errorReply, itemEnd, itemsOf } from "./reply-parts.ts";
+import { errorReply, itemEnd } from "./reply-parts.ts";
 import { runKernelOf } from "./run-kernel.ts";
+import { replying, type Unanswered } from "./run-transactions.ts";
 
 /** The group of a run whose commands belong to several groups. */
 export const SEVERAL_GROUPS = 0xffff_ffff;
@@ -52,18 +53,18 @@ export class SplitRun {
   readonly parts: RunPart[] = [];
   readonly #commands: (Piece | SplitMget)[] = [];
   readonly #store: EmbeddedStore;
-  readonly #runAlone: (args: Uint8Array[]) => Promise<Uint8Array>;
+  readonly #runAlone: (request: Uint8Array) => Uint8Array | Promise<Uint8Array>;
   #next = 0;
 
-  /** `runAlone` runs a command that its executor has returned, and never rejects. */
+  /** `returned` runs what an executor has returned, and never rejects. */
   constructor(
     store: EmbeddedStore,
     sets: readonly ReplicaSet[],
     { requests, commands }: ForwardedRun,
-    runAlone: (args: Uint8Array[]) => Promise<Uint8Array>,
+    returned: Unanswered<Promise<Uint8Array>>,
   ) {
     this.#store = store;
-    this.#runAlone = runAlone;
+    this.#runAlone = replying(returned);
     const start = requests.byteOffset;
     let list = runKernelOf(store).listRunGroups(start, start + requests.length) >>> 2;
     const { words } = store.memory;
@@ -123,7 +124,7 @@ export class SplitRun {
   async #runLate({ part, length }: Piece): Promise<Span> {
     const request = part.requests.bytes.subarray(part.nextRequest, part.nextRequest + length);
     part.nextRequest += length;
-    const bytes = await this.#runAlone(itemsOf(request).map(contentOf));
+    const bytes = await this.#runAlone(request);
     return { bytes, at: 0, end: bytes.length };
   }
 

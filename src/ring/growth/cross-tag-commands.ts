@@ -6,8 +6,9 @@
  *
  * The kernel counts LMOVE and RPOPLPUSH (assembly/kernel/ring/coordinate/cross-tag.ts).
  */
-import { KERNEL_COMMANDS } from "../../base/generated/commands.ts";
+
 import { latin1 } from "../../base/latin1.ts";
+import { NUMBERED_COMMANDS } from "../../base/run-commands.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { Counter } from "../../engine/counters.ts";
@@ -30,6 +31,7 @@ export interface CrossTagParts {
 
 interface CrossTagKernel {
   refuseCrossTag(refuses: boolean): void;
+  splitTransactions(splits: boolean): void;
   crossTagCount(command: number): number;
 }
 
@@ -56,6 +58,7 @@ export class CrossTagCommands {
   readonly #fromKernel = new Map([
     ["lmove", 0],
     ["rpoplpush", 0],
+    ["multi", 0],
   ]);
   /** The tag of the declared keys of each running script. */
   readonly #tags = new WeakMap<ScriptReach, Tag>();
@@ -70,6 +73,8 @@ export class CrossTagCommands {
     this.#resetAt = runtime.monotonic();
     this.#kernel.refuseCrossTag(this.isRefusing);
     settings.onChange("requireHashTags", (refuses) => this.#kernel.refuseCrossTag(refuses));
+    this.#kernel.splitTransactions(settings.get("splitTransactions"));
+    settings.onChange("splitTransactions", (splits) => this.#kernel.splitTransactions(splits));
   }
 
   get isRefusing(): boolean {
@@ -85,7 +90,7 @@ export class CrossTagCommands {
   /** The counters by command name. A transaction counts once, as "multi". */
   get counters(): ReadonlyMap<string, Counter> {
     for (const [name, before] of this.#fromKernel) {
-      const now = this.#kernel.crossTagCount((KERNEL_COMMANDS as readonly string[]).indexOf(name));
+      const now = this.#kernel.crossTagCount(NUMBERED_COMMANDS.indexOf(name));
       if (now <= before) continue;
       this.#counterOf(name).total += now - before;
       this.#fromKernel.set(name, now);

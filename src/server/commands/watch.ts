@@ -21,6 +21,7 @@ export const watch: SessionCommand = {
     if (session.transaction !== undefined) {
       throw new CommandError("ERR WATCH inside MULTI is not allowed");
     }
+    host.ring?.commands.runs.noteWatching(session.kernelConnection, session.watched);
     return host.keyspaces.of(session.database).watch(session, args, reply);
   },
 };

@@ -51,10 +51,13 @@ export function knownElements(store: Table, database: number, key: Uint8Array): 
 /** Returns a copy of the frames that the kernel has encoded, and frees them there. */
 export function takeEncoded({ kernel, memory }: Pick<Table, "kernel" | "memory">): Uint8Array {
   const start = kernel.encodedStart() >>> 0;
-  const frames = memory.bytes.slice(start, start + (kernel.encodedLength() >>> 0));
+  const length = kernel.encodedLength() >>> 0;
+  const frames = length === 0 ? NO_FRAMES : memory.bytes.slice(start, start + length);
   kernel.encodedClear();
   return frames;
 }
+
+const NO_FRAMES = new Uint8Array(0);
 
 /** Returns a view of each of several consecutive frames. */
 export function splitFrames(frames: Uint8Array): Uint8Array[] {

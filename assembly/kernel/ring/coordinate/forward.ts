@@ -7,21 +7,30 @@
 // not wait for each other if their replicas differ. They form one run over several groups, which the
 // host splits (src/ring/commands/split-run.ts). With the pipeline order "key", all commands do.
 // The host also splits an MGET whose keys have different replicas.
+//
+// Runs also take the host's commands of run-commands.ts. A transaction qualifies if it has arrived
+// completely, and all of its commands qualify and have the same replicas. A blocking pop never starts
+// a run: the executor returns it if there is nothing to pop, which would cost an idle client another
+// round trip.
 
 import { countLarge, failCall, uncountCall } from "../../calls";
-import { argument, argumentLength } from "../../commands/command";
-import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT } from "../../connection";
+import { argument, argumentLength, hashOf } from "../../commands/command";
+import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT, GATE_WATCHING } from "../../connection";
 import { CTX_CONSUMED, CTX_END, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_LEVEL, CTX_RUN_WRITES } from "../../context";
-import { BLIND, DELETE, GET, MGET, ringKinds } from "../../generated/commands";
+import { BLIND, DELETE, GET, MGET } from "../../generated/commands";
 import { ordersWrites } from "../../ring-format";
 import { rulesAllow } from "../../rules";
 import { COMMANDS_COORDINATED, incrementCounter } from "../counters";
-import { ARRAY_MARKER, commandArgc, commandArgv, commandEnd, isBlind, isRead, keysEnd, keyStep, MAX_RUN_ARGUMENTS, readCommand } from "../execute/run-reader";
+import { EXEC, FIRST_ORDINARY, isPop, MULTI } from "../execute/run-commands";
+import { ARRAY_MARKER, commandArgc, commandArgv, commandEnd, isBlind, isRead, keysEnd, keyStep, kindOf, MAX_RUN_ARGUMENTS, readCommand } from "../execute/run-reader";
+import { SELF_COORDINATING, selfFlags } from "../limits";
 import { client, mayBeRedirected, noteWritten, readLevel, writeLevel } from "./client";
 import { isDeclaredCounter } from "./counters";
-import { countCrossTag, isRefusedCrossTag } from "./cross-tag";
+import { countCrossTag, countCrossTagTransaction, isRefusedCrossTag, isRefusedTransaction } from "./cross-tag";
 import { LEVEL_ONE, LEVEL_SAFE } from "./levels";
 import { executionGroup, routeExecution, setAt } from "./route";
+import { mayBeServed } from "./served-keys";
+import { soleSetOfKey } from "./sole";
 
 /** The limits of a run. A single command that is longer goes through the host. */
 const MAX_RUN_BYTES: u32 = 64 * 1024;
@@ -29,6 +38,13 @@ const MAX_RUN_COMMANDS: u32 = 512;
 
 const NO_GROUP: u32 = u32.MAX_VALUE;
 const SEVERAL_GROUPS: u32 = 1 << 31;
+
+let hasRunCommands: bool = false;
+
+/** Sets whether runs may contain the commands of run-commands.ts, which executors of 0.3.0 return. */
+export function allowRunCommands(allows: bool): void {
+  hasRunCommands = allows;
+}
 
 /**
  * Returns the group of a command's keys, SEVERAL_GROUPS for an MGET that must be split, or NO_GROUP
@@ -51,20 +67,83 @@ function groupOfCommand(command: u32, argv: u32, argc: u32): u32 {
   return group;
 }
 
+/** Returns true if the client's rules allow the command that readCommand() has returned. */
+function isAllowed(command: u32): bool {
+  if (!(connectionFlags(client) & CONNECTION_RESTRICTED)) return true;
+  return command < FIRST_ORDINARY && rulesAllow(command, commandArgv, commandArgc);
+}
+
+/** Set by groupOfTransaction(): the number of requests from MULTI to EXEC, and the address after them. */
+let transactionRequests: u32 = 0;
+let transactionEnd: u32 = 0;
+
+/** Like groupOfCommand(), for the transaction whose MULTI readCommand() has returned. */
+function groupOfTransaction(end: u32): u32 {
+  if (<u32>load<u8>(client, CONNECTION_GATE) & GATE_WATCHING) return NO_GROUP;
+  const body = commandEnd;
+  let group = NO_GROUP;
+  for (transactionRequests = 2; transactionRequests <= MAX_RUN_COMMANDS; transactionRequests++) {
+    const command = readCommand(commandEnd, end);
+    if (command == 0 || !isAllowed(command)) break;
+    if (command == EXEC) {
+      transactionEnd = commandEnd;
+      return isRefusedTransaction(body, end) ? NO_GROUP : group;
+    }
+    if (command == MULTI || isPop(command) || mayBeRedirected(commandArgv)) break;
+    const next = groupOfCommand(command, commandArgv, commandArgc);
+    if (next == NO_GROUP || next == SEVERAL_GROUPS || (group != NO_GROUP && next != group)) break;
+    group = next;
+  }
+  return NO_GROUP;
+}
+
 /** Returns true if a command need not wait for such commands on other replicas. */
 function isIndependent(command: u32, argv: u32, argc: u32): bool {
-  const kind = <u32>load<u8>(ringKinds + command);
+  const kind = kindOf(command);
   if (kind == BLIND) return isBlind(command, argv, argc);
   return command == GET || (kind == DELETE && argc == 2);
 }
 
 /** Returns true if the current client's command, whose request spans `start` to `end`, can start a run. */
 export function startsRun(command: u32, argv: u32, argc: u32, start: u32, end: u32): bool {
-  const gate = <u32>load<u8>(client, CONNECTION_GATE);
-  store<u8>(client, <u8>(gate & ~GATE_HOST_NEXT), CONNECTION_GATE);
-  if (gate & GATE_HOST_NEXT || <u32>load<u8>(start) != ARRAY_MARKER) return false;
+  if (takeHostNext() || <u32>load<u8>(start) != ARRAY_MARKER) return false;
   if (end - start > MAX_RUN_BYTES || argc > MAX_RUN_ARGUMENTS) return false;
   return groupOfCommand(command, argv, argc) != NO_GROUP;
+}
+
+/** Like startsRun(), for the command at CTX_CONSUMED, which the kernel does not implement. */
+export function startsRunOfHost(context: u32): bool {
+  if (!hasRunCommands || !(selfFlags & SELF_COORDINATING)) return false;
+  const end = runLimit(context);
+  const command = readCommand(load<u32>(context, CTX_CONSUMED), end);
+  if (takeHostNext() || command == 0 || !isAllowed(command)) return false;
+  const level = isRead(command) ? readLevel : writeLevel;
+  if (level > LEVEL_SAFE) return false;
+  if (command == MULTI) return groupOfTransaction(end) != NO_GROUP;
+  // At DC_ONE, and at a sole replica, the host may need no other member.
+  if (command < FIRST_ORDINARY || level == LEVEL_ONE || mayBeRedirected(commandArgv)) return false;
+  if (soleSetOfKey(argument(commandArgv, 1), argumentLength(commandArgv, 1)) != 0) return false;
+  return !mayBeServed(hashOf(commandArgv, 1)) && groupOfCommand(command, commandArgv, commandArgc) != NO_GROUP;
+}
+
+/** Clears GATE_HOST_NEXT, and returns true if it was set. */
+function takeHostNext(): bool {
+  const gate = <u32>load<u8>(client, CONNECTION_GATE);
+  store<u8>(client, <u8>(gate & ~GATE_HOST_NEXT), CONNECTION_GATE);
+  return (gate & GATE_HOST_NEXT) != 0;
+}
+
+/** Returns the address at which the run that starts at CTX_CONSUMED must end. */
+function runLimit(context: u32): u32 {
+  const start = load<u32>(context, CTX_CONSUMED);
+  return start + min(load<u32>(context, CTX_END) - start, MAX_RUN_BYTES);
+}
+
+let gatheredHostReads: bool = false;
+
+/** Returns true if the run that was gathered last has reads that the host runs. */
+export function hasHostReads(): bool {
+  return gatheredHostReads;
 }
 
 /**
@@ -74,7 +153,7 @@ export function startsRun(command: u32, argv: u32, argc: u32, start: u32, end: u
  */
 export function gatherRun(context: u32): void {
   let at = load<u32>(context, CTX_CONSUMED);
-  const end = at + min(load<u32>(context, CTX_END) - at, MAX_RUN_BYTES);
+  const end = runLimit(context);
   // A read at a safe level may have to be repeated, so it never shares a run with a write.
   const mayMix = readLevel == writeLevel && readLevel != LEVEL_SAFE;
   let group = NO_GROUP;
@@ -83,17 +162,22 @@ export function gatherRun(context: u32): void {
   let maySplit = ordersWrites && writeLevel != LEVEL_ONE;
   const isByKey = ordersWrites && (connectionFlags(client) & CONNECTION_ORDERED_BY_KEY) != 0;
   let isSplit = false;
+  let hasPop = false;
   let count: u32 = 0;
   let listed: u32 = 0;
+  gatheredHostReads = false;
   while (count < MAX_RUN_COMMANDS) {
     const command = readCommand(at, end);
-    if (command == 0) break;
-    if (connectionFlags(client) & CONNECTION_RESTRICTED && !rulesAllow(command, commandArgv, commandArgc)) break;
-    if (count != 0 && mayBeRedirected(commandArgv)) break;
-    const next = groupOfCommand(command, commandArgv, commandArgc);
+    if (command == 0 || command == EXEC || (command >= MULTI && !hasRunCommands) || !isAllowed(command)) break;
+    const isTransaction = command == MULTI;
+    if (count != 0 && !isTransaction && mayBeRedirected(commandArgv)) break;
+    const next = isTransaction ? groupOfTransaction(end) : groupOfCommand(command, commandArgv, commandArgc);
     if (count != 0 && (next == NO_GROUP || (!mayMix && isRead(command) == writes))) break;
-    listed += next == SEVERAL_GROUPS ? commandArgc : 1;
+    listed += isTransaction ? transactionRequests : next == SEVERAL_GROUPS ? commandArgc : 1;
     if (listed > MAX_RUN_COMMANDS) break;
+    // A pop waits for all earlier commands, and all later commands wait for the pop.
+    hasPop = hasPop || isPop(command);
+    if (hasPop && (isSplit || next != group)) break;
     maySplit = maySplit && isIndependent(command, commandArgv, commandArgc);
     if (count != 0 && (isSplit || next != group)) {
       if (!isByKey && (!maySplit || !writes)) break;
@@ -104,6 +188,14 @@ export function gatherRun(context: u32): void {
     if (!isRead(command)) {
       writes = true;
       written = group;
+    } else if (command >= FIRST_ORDINARY) {
+      gatheredHostReads = true;
+    }
+    if (isTransaction) {
+      countRequests(at, transactionEnd, 1);
+      count += transactionRequests;
+      at = transactionEnd;
+      continue;
     }
     countLarge(command);
     countCrossTag(command, commandArgv, 1);
@@ -131,8 +223,12 @@ const runGroups: u32 = <u32>memory.data(MAX_RUN_COMMANDS * 8, 8);
  */
 export function listRunGroups(start: u32, end: u32): u32 {
   let out = runGroups;
+  let previous: u32 = 0;
   for (let command = readCommand(start, end); command != 0; command = readCommand(commandEnd, end)) {
-    const group = groupOfCommand(command, commandArgv, commandArgc);
+    // MULTI and EXEC belong to the group of the commands between them.
+    const group = command == EXEC ? load<u32>(out - 8) : groupOfCommand(command, commandArgv, commandArgc);
+    if (previous == MULTI) store<u32>(out - 8, group);
+    previous = command;
     if (group != SEVERAL_GROUPS) {
       store<u32>(out, group);
       store<u32>(out, commandEnd - start, 4);
@@ -150,10 +246,28 @@ export function listRunGroups(start: u32, end: u32): u32 {
   return runGroups;
 }
 
-/** Counts every command of a run as failed with an error whose code starts with `letter`. */
+/**
+ * Counts the commands of a run as failed with an error whose code starts with `letter`. Of a
+ * transaction, only EXEC fails.
+ */
 export function countRunFailed(at: u32, end: u32, letter: u32): void {
+  let isQueued = false;
   for (let command = readCommand(at, end); command != 0; command = readCommand(commandEnd, end)) {
-    failCall(command, letter);
+    isQueued = command == MULTI || (isQueued && command != EXEC);
+    if (!isQueued) failCall(command, letter);
+  }
+}
+
+/** Adds requests to the statistics if `by` is 1, and subtracts them if it is -1. */
+function countRequests(at: u32, end: u32, by: f64): void {
+  let isQueued = false;
+  for (let command = readCommand(at, end); command != 0; command = readCommand(at, end)) {
+    at = commandEnd;
+    if (by > 0) countLarge(command);
+    else uncountCall(command);
+    isQueued = command == MULTI || (isQueued && command != EXEC);
+    if (command == MULTI) countCrossTagTransaction(at, end, by);
+    else if (!isQueued) countCrossTag(command, commandArgv, by);
   }
 }
 
@@ -163,9 +277,6 @@ export function countRunFailed(at: u32, end: u32, letter: u32): void {
  * forwarded again.
  */
 export function returnRun(connection: u32, at: u32, end: u32, toHost: bool): void {
-  for (let command = readCommand(at, end); command != 0; command = readCommand(commandEnd, end)) {
-    uncountCall(command);
-    countCrossTag(command, commandArgv, -1);
-  }
+  countRequests(at, end, -1);
   if (toHost) store<u8>(connection, load<u8>(connection, CONNECTION_GATE) | <u8>GATE_HOST_NEXT, CONNECTION_GATE);
 }

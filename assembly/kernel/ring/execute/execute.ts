@@ -2,26 +2,36 @@
 // batch, and replicates what the journal has recorded after the last run.
 
 import { changes } from "../../clock";
-import { DONE, FULL, HOST, setDatabase } from "../../commands/command";
+import { DONE, FULL, hashOf, HOST, setDatabase } from "../../commands/command";
 import { CONNECTION_NO_TOUCH, CONNECTION_RESP3 } from "../../connection";
-import { CTX_ARGC, CTX_ARGV, CTX_COMMAND, CTX_CONSUMED, CTX_LARGE, CTX_OUT_LENGTH, CTX_OUTPUT, CTX_OUTPUT_BYTES } from "../../context";
+import { CTX_ARGC, CTX_ARGV, CTX_COMMAND, CTX_CONSUMED, CTX_LARGE, CTX_OUT_LENGTH, CTX_OUTPUT, CTX_OUTPUT_BYTES, CTX_RUN_COMMANDS, CTX_RUN_WRITES } from "../../context";
 import { hashed } from "../../generated/commands";
+import { mayBeAwaited } from "../../table/awaited";
 import { arenaMaintain } from "../../table/compaction";
 import { keyHash } from "../../records/key-hash";
 import { MIN_ROOM, outEnd, outNext, setOutput, setProtocol } from "../../reply";
 import { tableHint } from "../../table/table";
 import { isOutOfMemory, runHere } from "../coordinate/here";
 import { isSoleRun, runSole } from "../coordinate/sole";
-import { commandArgc, commandArgv, commandEnd, readCommand } from "./run-reader";
+import { EXEC, isPop, MULTI } from "./run-commands";
+import { commandArgc, commandArgv, commandEnd, isRead, keysEnd, readCommand } from "./run-reader";
 
 /** The run is complete, or the output has no space for the next reply. */
 const EXECUTE_STOPPED: i32 = 0;
-/** The next command did not run. The client's member must run it through its host. */
+/**
+ * The next command did not run. The client's member must run it through its host. For a kernel command,
+ * the fields are those of EXECUTE_HOST.
+ */
 const EXECUTE_RETURNED: i32 = 1;
 /** The host must run the next command, which is in CTX_ARGC and CTX_ARGV and ends at CTX_LARGE. */
 const EXECUTE_HOST: i32 = 2;
 /** The last command replied with an error, which starts at CTX_LARGE. */
 const EXECUTE_FAILED: i32 = 3;
+/**
+ * A transaction is next. Its CTX_RUN_COMMANDS commands start at CTX_ARGV and take CTX_ARGC bytes,
+ * and its EXEC ends at CTX_LARGE. CTX_RUN_WRITES is the number of its writes.
+ */
+const EXECUTE_TRANSACTION: i32 = 4;
 
 const ERROR_MARKER: u32 = 45;
 
@@ -39,8 +49,11 @@ export function executeRun(context: u32, database: u32, flags: u32, at: u32, end
   let status = EXECUTE_STOPPED;
   while (status == EXECUTE_STOPPED && at < end && outEnd - outNext >= MIN_ROOM) {
     const command = readCommand(at, end);
-    if (command == 0) {
-      status = EXECUTE_RETURNED;
+    store<u32>(context, command, CTX_COMMAND);
+    if (command == 0 || command >= MULTI) {
+      if (command == MULTI) status = describeTransaction(context, end);
+      else if (command == 0 || command == EXEC || (isPop(command) && hasWaiters(command))) status = EXECUTE_RETURNED;
+      else status = handOver(context, EXECUTE_HOST);
       break;
     }
     const argv = commandArgv;
@@ -49,17 +62,13 @@ export function executeRun(context: u32, database: u32, flags: u32, at: u32, end
     tableHint(0);
     const hash = hashed(command) ? keyHash(load<u32>(argv, 8), load<u32>(argv, 12)) : 0;
     const outcome = isSoleRun ? runSole(command, argv, commandArgc, hash) : runHere(command, argv, commandArgc, hash);
-    store<u32>(context, command, CTX_COMMAND);
     if (outcome == FULL && reply != output) break;
     if (outcome == HOST) {
-      store<u32>(context, commandArgc, CTX_ARGC);
-      store<u32>(context, argv, CTX_ARGV);
-      store<u32>(context, commandEnd, CTX_LARGE);
-      status = EXECUTE_HOST;
+      status = handOver(context, EXECUTE_HOST);
     } else if (outcome != DONE || (changes == before && isOutOfMemory(reply))) {
       // The host path can send replies of any length, and can try a replica that has free memory.
       setOutput(reply, outEnd);
-      status = EXECUTE_RETURNED;
+      status = handOver(context, EXECUTE_RETURNED);
     } else {
       at = commandEnd;
       arenaMaintain();
@@ -71,4 +80,39 @@ export function executeRun(context: u32, database: u32, flags: u32, at: u32, end
   store<u32>(context, at, CTX_CONSUMED);
   store<u32>(context, outNext - output, CTX_OUT_LENGTH);
   return status;
+}
+
+function handOver(context: u32, status: i32): i32 {
+  store<u32>(context, commandArgc, CTX_ARGC);
+  store<u32>(context, commandArgv, CTX_ARGV);
+  store<u32>(context, commandEnd, CTX_LARGE);
+  return status;
+}
+
+/** Returns true if a blocking pop could overtake clients that are already blocked on its keys. */
+function hasWaiters(command: u32): bool {
+  for (let i: u32 = 1, last = keysEnd(command, commandArgc); i < last; i++) {
+    if (mayBeAwaited(hashOf(commandArgv, i))) return true;
+  }
+  return false;
+}
+
+/** Reads the transaction whose MULTI readCommand() has returned. Returns an EXECUTE_ status. */
+function describeTransaction(context: u32, end: u32): i32 {
+  const body = commandEnd;
+  let at = body;
+  let commands: u32 = 0;
+  let writes: u32 = 0;
+  for (let command = readCommand(at, end); command != EXEC; command = readCommand(at, end)) {
+    if (command == 0 || command == MULTI || isPop(command)) return EXECUTE_RETURNED;
+    at = commandEnd;
+    commands++;
+    if (!isRead(command)) writes++;
+  }
+  store<u32>(context, body, CTX_ARGV);
+  store<u32>(context, at - body, CTX_ARGC);
+  store<u32>(context, commandEnd, CTX_LARGE);
+  store<u32>(context, commands, CTX_RUN_COMMANDS);
+  store<u32>(context, writes, CTX_RUN_WRITES);
+  return EXECUTE_TRANSACTION;
 }

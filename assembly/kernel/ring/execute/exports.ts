@@ -2,12 +2,14 @@
 // TypeScript interface.
 
 export { failCall } from "../../calls";
-export { countRunFailed, gatherRun, listRunGroups, returnRun } from "../coordinate/forward";
-export { crossTagCount, refuseCrossTag } from "../coordinate/cross-tag";
+export { mayBeAwaited } from "../../table/awaited";
+export { allowRunCommands, countRunFailed, gatherRun, hasHostReads, listRunGroups, returnRun } from "../coordinate/forward";
+export { crossTagCount, refuseCrossTag, splitTransactions } from "../coordinate/cross-tag";
 export { countServed } from "../coordinate/served-keys";
 export { mayBeSole, setSoleRun, soleSetOfKey } from "../coordinate/sole";
 export { addToCounter } from "../counters";
 export { countLatency } from "../latency";
 export { executeRun } from "./execute";
 export { compareVersions, digestVersions, fillVersions, findGroups, listRunKeys } from "./key-lists";
+export { defineRunCommand } from "./run-commands";
 export { hasOneKey } from "./run-reader";

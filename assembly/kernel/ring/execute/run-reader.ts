@@ -5,6 +5,7 @@ import { parseRequest, REQUEST_COMPLETE, requestArgc, requestPos, requestResume 
 import { isBlindSet } from "../../commands/set";
 import { BLIND, EFFECT, hashed, KEYLESS, MSET, READ, READ_MANY, ringKinds, SET } from "../../generated/commands";
 import { identify } from "../../names";
+import { FIRST_ORDINARY, identifyRunCommand, kindOfRunCommand, MULTI } from "./run-commands";
 
 /** The first byte of a RESP array. */
 export const ARRAY_MARKER: u32 = 42;
@@ -19,8 +20,8 @@ export let commandEnd: u32 = 0;
 
 /**
  * Parses the request at `at` and returns its command number. Returns 0 unless the request is a
- * complete array that names a kernel command with keys. Inline commands are excluded because
- * parsing modifies them.
+ * complete array that names a kernel command with keys, or one of run-commands.ts. Inline commands
+ * are excluded because parsing modifies them.
  */
 export function readCommand(at: u32, end: u32): u32 {
   if (at >= end || <u32>load<u8>(at) != ARRAY_MARKER) return 0;
@@ -30,22 +31,31 @@ export function readCommand(at: u32, end: u32): u32 {
   commandArgc = requestArgc;
   commandEnd = requestPos;
   const command = identify(load<u32>(argv), load<u32>(argv, 4), commandArgc);
-  return <u32>load<u8>(ringKinds + command) == KEYLESS ? 0 : command;
+  if (command == 0) return identifyRunCommand(load<u32>(argv), load<u32>(argv, 4), commandArgc);
+  return kindOf(command) == KEYLESS ? 0 : command;
+}
+
+/** Returns how a ring handles a command. */
+export function kindOf(command: u32): u32 {
+  return command >= MULTI ? kindOfRunCommand(command) : <u32>load<u8>(ringKinds + command);
 }
 
 export function isRead(command: u32): bool {
-  const kind = <u32>load<u8>(ringKinds + command);
+  const kind = kindOf(command);
   return kind == READ || kind == READ_MANY;
 }
 
 /** Returns true if neither the effect nor the reply of a write depends on what its keys hold. */
 export function isBlind(command: u32, argv: u32, argc: u32): bool {
   if (command == SET) return argc == 3 || isBlindSet(argv, argc);
-  return command == MSET || <u32>load<u8>(ringKinds + command) == BLIND;
+  return command == MSET || kindOf(command) == BLIND;
 }
 
 /** Returns the index after the last argument that is a key. The first key is argument 1. */
 export function keysEnd(command: u32, argc: u32): u32 {
+  if (command >= FIRST_ORDINARY) return kindOf(command) == READ_MANY ? argc : 2;
+  // The last argument of a blocking pop is its timeout.
+  if (command >= MULTI) return argc - 1;
   if (hashed(command)) return 2;
   // LMOVE and RPOPLPUSH have a source and a destination.
   return <u32>load<u8>(ringKinds + command) == EFFECT ? 3 : argc;

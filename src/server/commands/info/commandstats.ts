@@ -12,8 +12,8 @@ export const commandstats: Section = {
 };
 
 function lineOf({ statistics, timings, strict }: CommandHost, row: CommandRow) {
-  const { fullName, counters, kernelNumber } = row;
-  const kernel = statistics.kernelCounts(kernelNumber);
+  const { fullName, counters } = row;
+  const kernel = statistics.kernelCounts(fullName);
   const calls = statistics.callsOf(row);
   const rejected = counters.rejected.sinceReset + kernel.rejected;
   if (calls === 0 && rejected === 0) return [];

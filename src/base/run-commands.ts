@@ -1,0 +1,13 @@
+// The fixed numbers of the commands that a ring member's kernel forwards without implementing them.
+// See assembly/kernel/ring/execute/run-commands.ts.
+
+import { KERNEL_COMMANDS } from "./generated/commands.ts";
+
+export const FIRST_RUN_COMMAND = 122;
+
+/** The commands whose permissions the kernel can check, by number. Unused numbers have "". */
+export const NUMBERED_COMMANDS: readonly string[] = [
+  ...KERNEL_COMMANDS,
+  ...new Array<string>(FIRST_RUN_COMMAND - KERNEL_COMMANDS.length).fill(""),
+  ...["multi", "exec", "blpop", "brpop", "bzpopmin", "bzpopmax"],
+];
