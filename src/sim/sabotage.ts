@@ -409,7 +409,7 @@ function hearNobody(ring: Ring): void {
 }
 
 function readyAtOnce({ keeper }: Ring): void {
-  Object.defineProperty(keeper.copies, "isDone", { value: true });
+  Object.defineProperty(keeper.copies, "hasNewRanges", { value: true });
 }
 
 function claimFreely(ring: Ring): void {
