@@ -33,8 +33,13 @@ export function latin1(bytes: Uint8Array, start = 0, length = bytes.length - sta
 /** Encodes a string that has no character above 255. */
 export function fromLatin1(text: string): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  writeLatin1(bytes, 0, text);
   return bytes;
+}
+
+/** Encodes a string into `bytes` at the offset `at`. */
+export function writeLatin1(bytes: Uint8Array, at: number, text: string): void {
+  for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
 }
 
 /**

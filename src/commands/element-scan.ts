@@ -44,7 +44,7 @@ export function scanElements(call: Call, kind: number): void {
 }
 
 class Scan implements LongWork {
-  readonly found = new BufferedReplies();
+  readonly found: BufferedReplies;
   readonly #store: EmbeddedStore;
   readonly #database: Database;
   readonly #key: Uint8Array;
@@ -61,6 +61,7 @@ class Scan implements LongWork {
     start: number,
     options: ScanOptions,
   ) {
+    this.found = new BufferedReplies(store.writers);
     this.#store = store;
     this.#database = database;
     this.#key = key;
@@ -85,13 +86,13 @@ class Scan implements LongWork {
     const { count, pattern, withoutValues } = this.#options;
     const enough = Math.min(count, this.#seen + STEP_ELEMENTS);
     do {
-      const step = elements.step(this.#cursor);
-      for (const { name, value } of step.elements) {
-        if (!isMeant(pattern, () => name)) continue;
+      const step = elements.step(this.#cursor, ({ bytes }, from, value, end) => {
+        const name = bytes.subarray(from, value);
+        if (!isMeant(pattern, () => name)) return;
         this.found.bulk(name);
-        if (this.#kind !== KIND.set && !withoutValues) this.found.bulk(value);
-      }
-      this.#seen += step.elements.length;
+        if (this.#kind !== KIND.set && !withoutValues) this.found.bulk(bytes.subarray(value, end));
+      });
+      this.#seen += step.count;
       this.#cursor = step.next;
     } while (this.#cursor !== 0 && this.#seen < enough);
     return this.#cursor === 0 || this.#seen >= count;

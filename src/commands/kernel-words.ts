@@ -28,8 +28,10 @@ export function withWords<Result>(
   if (argv === 0) throw store.outOfMemory();
   try {
     let at = argv + words.length * 8;
-    for (const [index, word] of words.entries()) {
-      memory.words.set([at, word.length], (argv >>> 2) + index * 2);
+    let place = argv >>> 2;
+    for (const word of words) {
+      memory.words[place++] = at;
+      memory.words[place++] = word.length;
       memory.bytes.set(word, at);
       at += word.length + 1;
     }

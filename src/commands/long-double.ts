@@ -20,6 +20,7 @@ const MAX_BITS = 16384;
 const FAR_POWER_OF_TEN = 11_000;
 const FAR_POWER_OF_TWO = 60_000;
 const DECIMALS = 17;
+const DECIMAL_SCALE = 10n ** BigInt(DECIMALS);
 
 const DECIMAL = /^([+-]?)(?:([0-9]+)\.?([0-9]*)|\.([0-9]+))(?:e([+-]?[0-9]+))?$/i;
 const HEXADECIMAL = /^([+-]?)0x(?:([0-9a-f]+)\.?([0-9a-f]*)|\.([0-9a-f]+))(?:p([+-]?[0-9]+))?$/i;
@@ -65,7 +66,7 @@ export function isInfinite(value: LongDouble): boolean {
 /** Formats a number with up to 17 decimals, without trailing zeros and never with an exponent. */
 export function formatLongDouble(value: LongDouble): string {
   const magnitude = value.mantissa < 0n ? -value.mantissa : value.mantissa;
-  const places = magnitude * 10n ** BigInt(DECIMALS);
+  const places = magnitude * DECIMAL_SCALE;
   const shift = BigInt(Math.abs(value.exponent));
   const units = value.exponent >= 0 ? places << shift : divideToEven(places, 1n << shift);
   if (units === 0n) return "0";
@@ -98,7 +99,8 @@ function round(numerator: bigint, denominator: bigint, exponent: number): LongDo
       ? divideToEven(numerator, denominator << BigInt(drop))
       : divideToEven(numerator << BigInt(-drop), denominator);
   const result = { mantissa, exponent: exponent + drop };
-  const tooLarge = bitLength(mantissa) + result.exponent > MAX_BITS;
+  const isNearLimit = result.exponent >= MAX_BITS - MANTISSA_BITS;
+  const tooLarge = isNearLimit && bitLength(mantissa) + result.exponent > MAX_BITS;
   return tooLarge ? { mantissa: 1n, exponent: Number.POSITIVE_INFINITY } : result;
 }
 
@@ -131,6 +133,7 @@ function scaled(value: LongDouble, exponent: number): bigint {
 
 /** Returns the bit length of a non-negative number. */
 function bitLength(value: bigint): number {
+  if (value <= 0xffffffffn) return 32 - Math.clz32(Number(value));
   const digits = value.toString(16);
   return digits.length * 4 - Math.clz32(Number.parseInt(digits[0]!, 16)) + 28;
 }

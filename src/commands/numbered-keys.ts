@@ -1,5 +1,6 @@
 // Parses keys that follow their count: numkeys key [key …].
 
+import { listOf } from "../base/list-of.ts";
 import { type Call, CommandError, NO_KEYS, syntaxError } from "../store/command.ts";
 import { readInteger } from "./parse.ts";
 import { counted } from "./server-only/find-keys.ts";
@@ -29,5 +30,5 @@ export function readCount(
 export function readKeys(call: Call, missing: () => CommandError = syntaxError): number[] {
   const count = readCount(call, 1, 1, "numkeys should be greater than 0");
   if (count > call.args.length - 2) throw missing();
-  return Array.from({ length: count }, (_, i) => 2 + i);
+  return listOf(count, (i) => 2 + i);
 }

@@ -1,5 +1,6 @@
 // Implements LMPOP and ZMPOP, which pop elements from one end of the first non-empty key.
 
+import { fromLatin1 } from "../base/latin1.ts";
 import { type Call, syntaxError, wrongType } from "../store/command.ts";
 import type { Database } from "../store/database.ts";
 import { type Element, Elements } from "../store/elements.ts";
@@ -74,13 +75,11 @@ function remove(
   if (isAll) database.remove(call.key(index));
   else
     runWords(call, [
-      TEXT.encode(name),
+      fromLatin1(name),
       call.args.bytes(index),
-      ...rest.map((word) => TEXT.encode(word)),
+      ...rest.map((word) => fromLatin1(word)),
     ]);
 }
-
-const TEXT = new TextEncoder();
 
 function readOptions(call: Call, from: number): number {
   let count: number | undefined;

@@ -11,10 +11,11 @@ import type { LongReply, LongWork, Steps } from "../store/slices/steps.ts";
 import { draw, drawnOf, outOfRange } from "./draw.ts";
 import { openElements } from "./hash-value.ts";
 import { readInteger } from "./parse.ts";
-import { replyScore } from "./score-text.ts";
 
 /** For each kind of collection, the option that also requests the values. */
 const OPTIONS = { [KIND.hash]: "withvalues", [KIND.set]: undefined, [KIND.zset]: "withscores" };
+/** Up to this many elements are drawn in a single step. */
+const FEW_DRAWN = 32;
 type DrawnKind = keyof typeof OPTIONS;
 
 /**
@@ -55,7 +56,7 @@ export function replyRandom(call: Call, kind: DrawnKind): void {
     for (const name of elements.names(0, size)) reply.latin1(name);
     return;
   }
-  const held = length > 1 ? HeldElements.hold(store) : undefined;
+  const held = length > FEW_DRAWN ? HeldElements.hold(store) : undefined;
   if (held !== undefined) {
     const drawing = { ...wanted, database, key: args.bytes(1), kind };
     call.goOn(new RandomElements(store, held, drawing));
@@ -63,17 +64,18 @@ export function replyRandom(call: Call, kind: DrawnKind): void {
   }
   if (withValues) reply.pairs(length);
   else reply.array(length);
-  for (const place of draw(size, length, count < 0, (bound) => store.randomBelow(bound))) {
-    const { name, value } = elements.at(place);
-    if (withValues) reply.pair();
-    reply.bulk(name);
-    if (withValues && kind === KIND.zset) replyScore(reply, scoreOf(value));
-    else if (withValues) reply.bulk(value);
-  }
+  const ranks = new Ranks(store, size, count);
+  const output = { encoded: (part: Uint8Array) => reply.raw(part) };
+  while (ranks.next !== undefined)
+    tellRanks(store, output, ranks, flagsOf(kind, withValues, reply));
 }
 
-const scoreOf = (value: Uint8Array): number =>
-  new DataView(value.buffer, value.byteOffset).getFloat64(0, true);
+/** Returns the TELL flags for one drawn element. */
+function flagsOf(kind: DrawnKind, withValues: boolean, { protocol }: LongReply): number {
+  if (!withValues) return TELL.names;
+  const value = kind === KIND.zset ? TELL.scores : TELL.values;
+  return TELL.names | value | TELL.nested | (protocol === 3 ? TELL.resp3 : 0);
+}
 
 const LONG_MAX = 2n ** 63n - 1n;
 
@@ -114,12 +116,10 @@ class RandomElements implements LongWork {
   }
 
   *steps(reply: LongReply): Steps {
-    const { database, key, kind, withValues } = this.#drawing;
-    const value = kind === KIND.zset ? TELL.scores : TELL.values;
-    const nested = value | TELL.nested | (reply.protocol === 3 ? TELL.resp3 : 0);
-    const what = TELL.names | (withValues ? nested : 0);
+    const { count, database, key, kind, withValues } = this.#drawing;
+    const what = flagsOf(kind, withValues, reply);
     let { size } = this.#held;
-    let ranks = this.#ranks(size);
+    let ranks = new Ranks(this.#store, size, count);
     let isHeld = true;
     try {
       while (ranks.next !== undefined) {
@@ -128,7 +128,7 @@ class RandomElements implements LongWork {
           isHeld = false;
           this.#found.clear();
           size = openElements(this.#store, database, this.#store.place(key), kind).size;
-          ranks = this.#ranks(size);
+          ranks = new Ranks(this.#store, size, count);
           continue;
         }
         tellRanks(this.#store, this.#found, ranks, what);
@@ -138,26 +138,21 @@ class RandomElements implements LongWork {
     } finally {
       this.#held.release();
     }
-    const length = drawnOf(size, this.#drawing.count);
+    const length = drawnOf(size, count);
     yield* this.#found.writeTo(reply, () => {
       if (withValues) reply.pairs(length);
       else reply.array(length);
     });
   }
-
-  #ranks(size: number): Ranks {
-    const { count } = this.#drawing;
-    const below = (bound: number) => this.#store.randomBelow(bound);
-    return new Ranks(draw(size, drawnOf(size, count), count < 0, below));
-  }
 }
 
-/** An iterator over ranks that can peek at the next rank. */
+/** An iterator over random ranks that can peek at the next rank. */
 class Ranks {
   readonly #ranks: Iterator<number>;
   next: number | undefined;
 
-  constructor(ranks: Iterable<number>) {
+  constructor(store: EmbeddedStore, size: number, count: number) {
+    const ranks = draw(size, drawnOf(size, count), count < 0, (bound) => store.randomBelow(bound));
     this.#ranks = ranks[Symbol.iterator]();
     this.pass();
   }

@@ -1,15 +1,14 @@
 // Formats doubles as Redis does.
 
+import { fromLatin1 } from "../base/latin1.ts";
 import type { Reply } from "../store/reply.ts";
 
 /** Replies with a score. */
 export function replyScore(reply: Pick<Reply, "latin1" | "protocol" | "raw">, score: number): void {
   const text = scoreText(score);
-  if (reply.protocol === 3) reply.raw(TEXT.encode(`,${text}\r\n`));
+  if (reply.protocol === 3) reply.raw(fromLatin1(`,${text}\r\n`));
   else reply.latin1(text);
 }
-
-const TEXT = new TextEncoder();
 
 /** Integers below this limit are written with all their digits. */
 const MOST_WHOLE = 4.6e18;
@@ -21,6 +20,7 @@ const MOST_WHOLE = 4.6e18;
 export function scoreText(score: number): string {
   if (!Number.isFinite(score)) return score > 0 ? "inf" : "-inf";
   if (Object.is(score, -0)) return "-0";
+  if (Number.isSafeInteger(score)) return String(score);
   const sign = score < 0 ? "-" : "";
   const size = Math.abs(score);
   if (size < MOST_WHOLE && Number.isInteger(size)) return sign + BigInt(size);

@@ -1,7 +1,7 @@
 // Builds the collection that the STORE form of a command writes, and replaces the target key with
 // it.
 
-import { latin1 } from "../base/latin1.ts";
+import { latin1, writeLatin1 } from "../base/latin1.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
 import { Arguments } from "../store/arguments.ts";
 import type { Call } from "../store/command.ts";
@@ -105,7 +105,7 @@ export class Made {
         ? { names: this.#names, scores: this.#scores }
         : { names: this.#names };
     const reply = add(this.#store, database, key, this.#adding, elements, flags);
-    const count = Number(latin1(reply.subarray(1, -2)));
+    const count = Number(latin1(reply, 1, reply.length - 3));
     this.size = this.#adding === "rpush" ? count : this.size + count;
   }
 }
@@ -182,7 +182,7 @@ function add(
       at += length;
     };
     const putText = (text: string) => {
-      for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
+      writeLatin1(bytes, at, text);
       put(text.length);
     };
     putText(adding);

@@ -1,6 +1,7 @@
 // Runs kernel commands that return elements of a collection (HGETALL, SMEMBERS, LRANGE, ZRANGE …).
 // Large replies are produced in steps.
 
+import { listOf } from "../base/list-of.ts";
 import type { Call } from "../store/command.ts";
 import type { Database } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -22,7 +23,7 @@ export function tellElements(call: Call): void {
     if (held === undefined) return false;
     const head = memory.bytes.slice(area, memory.bytes.indexOf(LF, area) + 1);
     const [rank, count, what] = [0, 1, 2].map((index) => types.tellingOf(index) >>> 0);
-    const words = Array.from({ length: call.args.length }, (_, index) => call.args.bytes(index));
+    const words = listOf(call.args.length, (index) => call.args.bytes(index));
     // Count this as an access to the key.
     database.find(call.key(1));
     const telling = { rank: rank!, count: count!, what: what! };

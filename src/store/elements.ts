@@ -1,7 +1,7 @@
 // Read access to the kernel's collections for host commands. Host commands write by running kernel
 // commands: see commands/kernel-words.ts.
 
-import { latin1 } from "../base/latin1.ts";
+import { latin1, writeLatin1 } from "../base/latin1.ts";
 import type { Arguments } from "./arguments.ts";
 import { KIND, type TypesKernelExports } from "./kernel/kernel-types.ts";
 import type { Key, Table } from "./table.ts";
@@ -44,17 +44,17 @@ export class OpenElements {
 
   /** Returns up to `count` elements in order, starting at `rank`. */
   read(rank: number, count: number): Element[] {
-    return this.#read(rank, count, copied);
+    return this.readAs(rank, count, copied);
   }
 
   /** Like read(), but returns only the names, with one character per byte. */
   names(rank: number, count: number): string[] {
-    return this.#read(rank, count, ({ bytes }, name, value) => latin1(bytes, name, value - name));
+    return this.readAs(rank, count, ({ bytes }, name, value) => latin1(bytes, name, value - name));
   }
 
   /** Like read(), but returns the members of a set or sorted set with their scores. */
   members(rank: number, count: number): Member[] {
-    return this.#read(rank, count, memberAt);
+    return this.readAs(rank, count, memberAt);
   }
 
   /** Like read(), but returns only the elements that `accepts` selects. */
@@ -76,11 +76,16 @@ export class OpenElements {
   }
 
   /** Finds an element by a name that is in linear memory. */
-  find({ pointer, length }: Key): Element | undefined {
+  find(name: Key): Element | undefined {
+    return this.findAs(name, copied);
+  }
+
+  /** Like find(), but decodes the element in linear memory instead of copying it. */
+  findAs<Item>({ pointer, length }: Key, decode: Decoder<Item>): Item | undefined {
     if (this.size === 0) return undefined;
     return this.#written(
       (to, room) => this.#kernel.collectionFind(pointer, length, to, room),
-      copied,
+      decode,
     )[0];
   }
 
@@ -112,7 +117,7 @@ export class OpenElements {
       const { bytes, data } = memory;
       const at = area + room;
       return names.map((name) => {
-        for (let i = 0; i < name.length; i++) bytes[at + i] = name.charCodeAt(i);
+        writeLatin1(bytes, at, name);
         if (this.#kernel.collectionFind(at, name.length, area, room) === 0) return undefined;
         return this.kind === KIND.zset ? data.getFloat64(area + 8 + name.length, true) : 1;
       });
@@ -122,43 +127,44 @@ export class OpenElements {
   }
 
   /**
-   * Performs one step of a client's scan. Returns a few elements and the next cursor, which is
-   * below 2^32, and 0 at the end.
+   * Performs one step of a client's scan. Visits a few elements, and returns their number and the
+   * next cursor, which is below 2^32, and 0 at the end.
    */
-  step(cursor: number): { readonly elements: readonly Element[]; readonly next: number } {
+  step(cursor: number, visit: Decoder<void>): { readonly count: number; readonly next: number } {
     let next = 0;
-    const elements = this.#written((to, room) => {
+    const { length: count } = this.#written((to, room) => {
       next = this.#kernel.collectionStep(cursor, to, room) >>> 0;
       // A step cannot resume in its middle, so it is repeated with a larger area.
       return this.#kernel.collectionNeeds() === 0 ? this.#kernel.collectionStepped() : 0;
-    }, copied);
-    return { elements, next };
+    }, visit);
+    return { count, next };
   }
 
-  #filter<Told>(rank: number, count: number, accepts: NameTest, tell: Tell<Told>): Told[] {
-    const told = this.#read(rank, count, (memory, name, value, end) =>
-      accepts(memory, name, value) ? tell(memory, name, value, end) : undefined,
+  #filter<Item>(rank: number, count: number, accepts: NameTest, decode: Decoder<Item>): Item[] {
+    const items = this.readAs(rank, count, (memory, name, value, end) =>
+      accepts(memory, name, value) ? decode(memory, name, value, end) : undefined,
     );
-    return told.filter((element) => element !== undefined);
+    return items.filter((element) => element !== undefined);
   }
 
-  #read<Told>(rank: number, count: number, tell: Tell<Told>): Told[] {
-    const told: Told[] = [];
-    while (told.length < count && rank + told.length < this.size) {
-      const from = rank + told.length;
-      const left = count - told.length;
+  /** Like read(), but decodes the elements in linear memory instead of copying them. */
+  readAs<Item>(rank: number, count: number, decode: Decoder<Item>): Item[] {
+    const items: Item[] = [];
+    while (items.length < count && rank + items.length < this.size) {
+      const from = rank + items.length;
+      const left = count - items.length;
       const some = this.#written(
         (to, room) => this.#kernel.collectionRead(from, left, to, room, 1),
-        tell,
+        decode,
       );
-      if (told.length === 0 && some.length === Math.min(count, this.size - rank)) return some;
-      for (const one of some) told.push(one);
+      if (items.length === 0 && some.length === Math.min(count, this.size - rank)) return some;
+      for (const one of some) items.push(one);
     }
-    return told;
+    return items;
   }
 
-  /** Calls `write` with a large enough area, and converts each written element with `tell`. */
-  #written<Told>(write: (to: number, room: number) => number, tell: Tell<Told>): Told[] {
+  /** Calls `write` with a large enough area, and converts each written element with `decode`. */
+  #written<Item>(write: (to: number, room: number) => number, decode: Decoder<Item>): Item[] {
     const { kernel, memory } = this.#store;
     let wanted = this.#store.isSmall ? 1 : FIRST_PAGES;
     for (;;) {
@@ -168,7 +174,7 @@ export class OpenElements {
       try {
         const count = write(area, pages * PAGE_BYTES) >>> 0;
         const needed = this.#kernel.collectionNeeds() >>> 0;
-        if (needed === 0 || count !== 0) return toldOf(memory, area, count, tell);
+        if (needed === 0 || count !== 0) return decodeAll(memory, area, count, decode);
         wanted = Math.max(pages * 2, Math.ceil(needed / PAGE_BYTES) + 1);
       } finally {
         kernel.freePages(area, pages);
@@ -190,30 +196,38 @@ export class Elements extends OpenElements {
 
 /** The current views of linear memory. */
 export type Views = Pick<Table["memory"], "bytes" | "data">;
-/** Converts an element, given the addresses of its name, its value and its end. */
-type Tell<Told> = (memory: Views, name: number, value: number, end: number) => Told;
+/**
+ * Converts an element, given the addresses of its name, its value and its end. It must not call the
+ * kernel.
+ */
+export type Decoder<Item> = (memory: Views, name: number, value: number, end: number) => Item;
 
-const copied: Tell<Element> = ({ bytes }, name, value, end) => ({
+const copied: Decoder<Element> = ({ bytes }, name, value, end) => ({
   name: bytes.slice(name, value),
   value: bytes.slice(value, end),
 });
 
-const memberAt: Tell<Member> = ({ bytes, data }, name, value, end) => [
+const memberAt: Decoder<Member> = ({ bytes, data }, name, value, end) => [
   latin1(bytes, name, value - name),
   end === value ? 1 : data.getFloat64(value, true),
 ];
 
-function toldOf<Told>(memory: Views, from: number, count: number, tell: Tell<Told>): Told[] {
+function decodeAll<Item>(
+  memory: Views,
+  from: number,
+  count: number,
+  decode: Decoder<Item>,
+): Item[] {
   const { bytes, data } = memory;
   const views = { bytes, data };
-  const told = new Array<Told>(count);
+  const items = new Array<Item>(count);
   let at = from;
   for (let i = 0; i < count; i++) {
     const name = at + 8;
     const value = name + data.getUint32(at, true);
     const end = value + data.getUint32(at + 4, true);
     at = from + Math.ceil((end - from) / 4) * 4;
-    told[i] = tell(views, name, value, end);
+    items[i] = decode(views, name, value, end);
   }
-  return told;
+  return items;
 }

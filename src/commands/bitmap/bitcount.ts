@@ -2,7 +2,7 @@
 
 import { type Call, type Command, ONE_KEY, syntaxError } from "../../store/command.ts";
 import type { Computation } from "../../store/slices/computation.ts";
-import { lookThrough } from "../long-look.ts";
+import { type CommandKeys, lookThrough } from "../long-look.ts";
 import { isReversed, type Range, readInteger } from "../parse.ts";
 import { findString } from "../string-value.ts";
 import { partsOf, readUnit, resolveBits, STEP_BITS } from "./bit-range.ts";
@@ -29,14 +29,7 @@ export const bitcount: Command<"integer"> = {
       return;
     }
     lookThrough(call, [1], range.last - range.first > STEP_BITS, {
-      *compute(keys): Computation<number> {
-        let count = 0;
-        for (const part of partsOf(range)) {
-          count += countOnes(database.value(findString(keys, 1)), part);
-          if (part.last < range.last) yield;
-        }
-        return count;
-      },
+      compute: (keys) => countIn(keys, range),
       tell(count, reply) {
         reply.integer(count);
       },
@@ -52,4 +45,13 @@ function readRange({ args }: Call, length: number): Range | undefined {
   const end = args.length === 3 ? -1n : readInteger(args, 3);
   if (isReversed(start, end)) return undefined;
   return resolveBits(start, end, args.length === 5 ? readUnit(args, 4) : "byte", length);
+}
+
+function* countIn(keys: CommandKeys, range: Range): Computation<number> {
+  let count = 0;
+  for (const part of partsOf(range)) {
+    count += countOnes(keys.database.value(findString(keys, 1)), part);
+    if (part.last < range.last) yield;
+  }
+  return count;
 }

@@ -1,6 +1,7 @@
 // BITFIELD key [GET type offset | [OVERFLOW WRAP | SAT | FAIL] SET type offset value | INCRBY type
 // offset increment ...]
 
+import { listOf } from "../../base/list-of.ts";
 import { type Call, type Command, ONE_KEY } from "../../store/command.ts";
 import { bytesOf, findString } from "../string-value.ts";
 import { addToField, fitField, readField, writeField } from "./field.ts";
@@ -9,7 +10,7 @@ import { type FieldOperation, readOperations } from "./field-operations.ts";
 export const bitfield: Command = {
   name: "bitfield",
   needs(args) {
-    const words = Array.from({ length: args.length - 2 }, (_, index) => args.word(index + 2));
+    const words = listOf(args.length - 2, (index) => args.word(index + 2));
     const writes = words.includes("set") || words.includes("incrby");
     return (writes ? (["read", "write"] as const) : (["read"] as const)).map((kind) => ({
       kind,

@@ -1,5 +1,6 @@
 // BITOP AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE destination key [key ...]
 
+import { listOf } from "../../base/list-of.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import { type Call, type Command, CommandError, syntaxError } from "../../store/command.ts";
 import type { Computation } from "../../store/slices/computation.ts";
@@ -45,7 +46,7 @@ const STEP_BYTES = 1024 * 1024;
 
 function combineInSteps(call: Call, operation: Operation): void {
   const { length: count } = call.args;
-  const keys = Array.from({ length: count - 2 }, (_, i) => i + 2);
+  const keys = listOf(count - 2, (i) => i + 2);
   lookThrough(call, keys, true, {
     *compute(at): Computation<Uint8Array> {
       const length = Math.max(...findSources(at, count).map((span) => span.length));

@@ -2,8 +2,8 @@
 
 import { type Command, CommandError, ONE_KEY, syntaxError } from "../../store/command.ts";
 import type { Computation } from "../../store/slices/computation.ts";
-import { lookThrough } from "../long-look.ts";
-import { readInteger } from "../parse.ts";
+import { type CommandKeys, lookThrough } from "../long-look.ts";
+import { type Range, readInteger } from "../parse.ts";
 import { findString } from "../string-value.ts";
 import { partsOf, readUnit, resolveBits, STEP_BITS } from "./bit-range.ts";
 import { findBit } from "./bits.ts";
@@ -44,17 +44,24 @@ export const bitpos: Command<"integer"> = {
     // Without an explicit end, the string counts as padded with zeros.
     const missing = bit === 0 && args.length <= 4 ? length * 8 : -1;
     lookThrough(call, [1], range.last - range.first > STEP_BITS, {
-      *compute(keys): Computation<number> {
-        for (const part of partsOf(range)) {
-          const position = findBit(database.value(findString(keys, 1)), bit, part);
-          if (position !== -1) return position;
-          if (part.last < range.last) yield;
-        }
-        return missing;
-      },
+      compute: (keys) => findIn(keys, range, bit, missing),
       tell(position, reply) {
         reply.integer(position);
       },
     });
   },
 };
+
+function* findIn(
+  keys: CommandKeys,
+  range: Range,
+  bit: 0 | 1,
+  missing: number,
+): Computation<number> {
+  for (const part of partsOf(range)) {
+    const position = findBit(keys.database.value(findString(keys, 1)), bit, part);
+    if (position !== -1) return position;
+    if (part.last < range.last) yield;
+  }
+  return missing;
+}

@@ -2,6 +2,7 @@
 // the "*". A suffix "->field" selects a hash field. The pattern "#" is the element itself.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { listOf } from "../../base/list-of.ts";
 import type { ArgumentReader } from "../../store/arguments.ts";
 import type { Call } from "../../store/command.ts";
 import { Elements } from "../../store/elements.ts";
@@ -21,7 +22,7 @@ export function patternIndexes(args: readonly string[]): number[] {
 
 /** Returns glob patterns for the keys that a SORT may read in addition to the keys that it names. */
 export function patternsOf(args: ArgumentReader): string[] {
-  const words = Array.from({ length: args.length }, (_, index) => args.text(index));
+  const words = listOf(args.length, (index) => args.text(index));
   return patternIndexes(words).map((index) => words[index]!.replace(/(\*.*?)->.+$/s, "$1"));
 }
 

@@ -39,28 +39,41 @@ export function sortElements(call: Call, mayStore: boolean): void {
   const { by, gets, target } = options;
   const looksElsewhere = by?.includes("*") || gets.some((get) => get.includes("*"));
   const limit = target === undefined ? limitOf(call.reply) : undefined;
-  const tellAll = function* (source: Source, isStill: () => void): Computation<readonly Told[]> {
-    const sorting = new Sorting({ database, store }, options, source);
-    const chosen = yield* sorting.chosen();
-    const told = gets.length === 0 ? chosen : yield* sorting.valuesOf(chosen, gets, limit);
-    if (looksElsewhere) isStill();
-    return told;
-  };
+  const resultOf = (source: Source, isStill: () => void) =>
+    sortedValues(
+      new Sorting({ database, store }, options, source),
+      gets,
+      limit,
+      looksElsewhere ? isStill : undefined,
+    );
   combine<readonly Told[] | Made>(call, [1], KINDS, () => {
     if (target === undefined) {
       return {
-        compute: ([source], isStill) => tellAll(source!, isStill),
+        compute: ([source], isStill) => resultOf(source!, isStill),
         tell: (told, reply) => replyAll(told as readonly Told[], reply),
       };
     }
     return {
-      *compute([source], isStill): Computation<Made> {
-        const told = yield* tellAll(source!, isStill);
-        return yield* make(store, "rpush", namesOf(told));
-      },
+      compute: ([source], isStill) => makeList(store, resultOf(source!, isStill)),
       ...writing(call, target),
     };
   });
+}
+
+function* sortedValues(
+  sorting: Sorting,
+  gets: SortOptions["gets"],
+  limit: ReturnType<typeof limitOf> | undefined,
+  isStill: (() => void) | undefined,
+): Computation<readonly Told[]> {
+  const chosen = yield* sorting.chosen();
+  const values = gets.length === 0 ? chosen : yield* sorting.valuesOf(chosen, gets, limit);
+  isStill?.();
+  return values;
+}
+
+function* makeList(store: Call["store"], values: Computation<readonly Told[]>): Computation<Made> {
+  return yield* make(store, "rpush", namesOf(yield* values));
 }
 
 function* namesOf(told: readonly Told[]): ElementParts {

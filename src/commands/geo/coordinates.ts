@@ -1,5 +1,6 @@
 // Parses coordinates and distances in arguments, and formats them as Redis does.
 
+import { fromLatin1 } from "../../base/latin1.ts";
 import { type Call, CommandError } from "../../store/command.ts";
 import type { Reply } from "../../store/reply.ts";
 import { formatLongDouble } from "../long-double.ts";
@@ -68,12 +69,10 @@ export function replyPlace(reply: Reply, { longitude, latitude }: Place): void {
   reply.array(2);
   for (const degree of [longitude, latitude]) {
     const text = degreeText(degree);
-    if (reply.protocol === 3) reply.raw(TEXT.encode(`,${text}\r\n`));
+    if (reply.protocol === 3) reply.raw(fromLatin1(`,${text}\r\n`));
     else reply.latin1(text);
   }
 }
-
-const TEXT = new TextEncoder();
 
 function degreeText(degree: number): string {
   let exponent = 0;

@@ -1,5 +1,6 @@
 // GEOADD key [NX | XX] [CH] longitude latitude member …
 
+import { fromLatin1 } from "../../base/latin1.ts";
 import { type Call, type Command, ONE_KEY, syntaxError } from "../../store/command.ts";
 import { numberWord, runWords } from "../kernel-words.ts";
 import { readPlace } from "./coordinates.ts";
@@ -33,12 +34,11 @@ function addPlaces(call: Call): void {
   if ((args.length - first) % 3 !== 0 || (options.has("nx") && options.has("xx"))) {
     throw syntaxError();
   }
-  const words = [ZADD, args.bytes(1), ...[...options].map((option) => TEXT.encode(option))];
+  const words = [ZADD, args.bytes(1), ...[...options].map((option) => fromLatin1(option))];
   for (let i = first; i < args.length; i += 3) {
     words.push(numberWord(scoreOf(readPlace(call, i))), args.bytes(i + 2));
   }
   reply.raw(runWords(call, words));
 }
 
-const TEXT = new TextEncoder();
-const ZADD = TEXT.encode("zadd");
+const ZADD = fromLatin1("zadd");

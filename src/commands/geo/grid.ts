@@ -34,7 +34,7 @@ export interface Cell {
 
 export function cellAt({ longitude, latitude }: Place, steps: number, extent = MAP): Cell {
   const part = (degree: number, [least, most]: readonly [number, number]) =>
-    Math.floor(((degree - least) / (most - least)) * 2 ** steps);
+    Math.floor(((degree - least) / (most - least)) * (1 << steps));
   return {
     column: part(longitude, extent.longitude),
     row: part(latitude, extent.latitude),
@@ -47,7 +47,7 @@ export function cellAt({ longitude, latitude }: Place, steps: number, extent = M
  * edges.
  */
 export function neighbor({ column, row, steps }: Cell, east: number, north: number): Cell {
-  const size = 2 ** steps;
+  const size = 1 << steps;
   // The maximum coordinate has a column of its own, which must not wrap if the offset is 0.
   const moved = (number: number, by: number) => (by === 0 ? number : (number + by + size) % size);
   return { column: moved(column, east), row: moved(row, north), steps };
@@ -55,14 +55,14 @@ export function neighbor({ column, row, steps }: Cell, east: number, north: numb
 
 /** Returns the first score in a cell (inclusive) and the end of its scores (exclusive). */
 export function scoresOf({ column, row, steps }: Cell): readonly [number, number] {
-  const finer = 2 ** (MOST_STEPS - steps);
+  const finer = 1 << (MOST_STEPS - steps);
   const first = interleaved(row * finer, column * finer);
   return [first, first + finer * finer];
 }
 
 /** Returns the bounds of a cell in degrees. */
 export function extentOf({ column, row, steps }: Cell): Extent {
-  const size = 2 ** steps;
+  const size = 1 << steps;
   const from = (number: number, [least, most]: readonly [number, number]) =>
     [
       least + (number / size) * (most - least),

@@ -1,5 +1,6 @@
 // Looks up the members of a geospatial index that a command names.
 
+import { listOf } from "../../base/list-of.ts";
 import type { Call } from "../../store/command.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import { openElements } from "../hash-value.ts";
@@ -16,5 +17,5 @@ export function scoresOfArguments(
   const { args, database, store } = call;
   database.find(call.key(1));
   const places = openElements(store, database, call.key(1), KIND.zset);
-  return places.scores(Array.from({ length: end - first }, (_, i) => args.text(first + i)));
+  return places.scores(listOf(end - first, (i) => args.text(first + i)));
 }

@@ -1,5 +1,6 @@
 // Parses the arguments of GEOSEARCH and related commands.
 
+import { listOf } from "../../base/list-of.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import { ownValue } from "../../base/own-value.ts";
 import { type Call, CommandError, syntaxError } from "../../store/command.ts";
@@ -190,7 +191,7 @@ const SHAPES: Readonly<Record<string, Option>> = {
     if (count < 3 || 1 + 2 * count > left) {
       throw new CommandError("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
     }
-    const vertices = Array.from({ length: count }, (_, i) => readPlace(call, index + 2 + 2 * i));
+    const vertices = listOf(count, (i) => readPlace(call, index + 2 + 2 * i));
     shape.polygon = polygonOf(vertices);
     return 1 + 2 * count;
   },

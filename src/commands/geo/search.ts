@@ -43,10 +43,7 @@ export function searchPlaces(call: Call, form: SearchForm): void {
       };
     }
     return {
-      *compute([source]): Computation<Made> {
-        const chosen = yield* choose(store, source!, search);
-        return yield* make(store, "zadd", elementsOf(chosen, search));
-      },
+      compute: ([source]) => makeChosen(store, source!, search),
       ...writing(call, target),
     };
   });
@@ -56,12 +53,12 @@ function* choose(store: EmbeddedStore, source: Source, search: Search): Computat
   const { area, count, order } = search;
   const found: Found = { names: [], scores: [], distances: [] };
   if (area !== undefined) yield* find(store, source, area, search, found);
-  const { distances } = found;
+  const { names, scores, distances } = found;
   const all =
-    order === 0
+    order === 0 || distances.length < 2
       ? places(distances.length)
       : yield* sortedPlaces(distances.length, (a, b) => order * (distances[a]! - distances[b]!));
-  return { ...found, order: count === 0 ? all : all.subarray(0, count) };
+  return { names, scores, distances, order: count === 0 ? all : all.subarray(0, count) };
 }
 
 function* elementsOf(
@@ -133,4 +130,9 @@ function* find(
       yield;
     }
   }
+}
+
+function* makeChosen(store: EmbeddedStore, source: Source, search: Search): Computation<Made> {
+  const chosen = yield* choose(store, source, search);
+  return yield* make(store, "zadd", elementsOf(chosen, search));
 }

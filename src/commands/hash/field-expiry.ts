@@ -1,6 +1,7 @@
 // Shared code of the hash field expiry commands. The error texts and the order of checks follow
 // Valkey.
 
+import { listOf } from "../../base/list-of.ts";
 import {
   type Call,
   type Command,
@@ -35,7 +36,7 @@ export function readFields(
   const count = readInteger(args, index, notAnInteger);
   const given = args.length - index - 1;
   if (count <= 0n || count * BigInt(each) !== BigInt(given)) throw error();
-  return Array.from({ length: Number(count) }, (_, i) => index + 1 + i * each);
+  return listOf(Number(count), (i) => index + 1 + i * each);
 }
 
 export const wrongNumber = (): CommandError =>

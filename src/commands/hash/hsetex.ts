@@ -1,6 +1,7 @@
 // HSETEX key [NX | XX] [FNX | FXX] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL] FIELDS
 // numfields field value [field value …]
 
+import { listOf } from "../../base/list-of.ts";
 import { type Command, ONE_KEY } from "../../store/command.ts";
 import { runWords } from "../kernel-words.ts";
 import { readOptions } from "../string/options.ts";
@@ -51,7 +52,7 @@ export const hsetex: Command = {
       runWords(call, [
         HSET,
         args.bytes(1),
-        ...fields.flatMap((i) => [args.bytes(i), args.bytes(i + 1)]),
+        ...listOf(fields.length * 2, (i) => args.bytes(fields[0]! + i)),
       ]);
       const expiries = before.map((one) => (keepTtl ? Math.max(0, one) : expiresAt));
       const changed = fields.filter((_, i) => expiries[i] !== 0);

@@ -1,5 +1,6 @@
 // PFCOUNT key [key …]
 
+import { listOf } from "../../base/list-of.ts";
 import { ALL_KEYS, type Call, type Command } from "../../store/command.ts";
 import type { Computation } from "../../store/slices/computation.ts";
 import { type CommandKeys, lookThrough } from "../long-look.ts";
@@ -25,13 +26,11 @@ export const pfcount: Command<"integer"> = {
       call.reply.integer(countOne(call));
       return;
     }
-    const keys = Array.from({ length: length - 1 }, (_, i) => i + 1);
+    const keys = listOf(length - 1, (i) => i + 1);
     lookThrough(call, keys, length > STEP_SKETCHES, {
-      *compute(at): Computation<number> {
-        return countOf((yield* highestOf(at, keys)).registers);
-      },
-      tell(count, reply) {
-        reply.integer(count);
+      compute: (at) => highestOf(at, keys),
+      tell({ registers }, reply) {
+        reply.integer(countOf(registers));
       },
     });
   },
@@ -71,15 +70,8 @@ export function* highestOf(
   for (const [i, key] of keys.entries()) {
     if (i % STEP_SKETCHES === STEP_SKETCHES - 1) yield;
     const { sketch } = readSketch(at, key);
-    raiseAll(registers, sketch.registers());
+    sketch.mergeInto(registers);
     isDense ||= sketch.isDense;
   }
   return { registers, isDense };
-}
-
-/** Raises each register to its value in `others`, if that is higher. */
-function raiseAll(registers: Uint8Array, others: Uint8Array): void {
-  for (let i = 0; i < REGISTERS; i++) {
-    if (others[i]! > registers[i]!) registers[i] = others[i]!;
-  }
 }

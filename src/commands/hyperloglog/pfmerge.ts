@@ -1,5 +1,6 @@
 // PFMERGE destkey [sourcekey …]
 
+import { listOf } from "../../base/list-of.ts";
 import { ALL_KEYS, type Command } from "../../store/command.ts";
 import { lookThrough } from "../long-look.ts";
 import { highestOf, STEP_SKETCHES } from "./pfcount.ts";
@@ -20,15 +21,13 @@ export const pfmerge: Command = {
   complexity: "O(N), N being the number of keys",
   summary: "Merges HyperLogLogs into a destination HyperLogLog.",
   run(call) {
-    const keys = Array.from({ length: call.args.length - 1 }, (_, i) => i + 1);
+    const keys = listOf(call.args.length - 1, (i) => i + 1);
     lookThrough(call, keys, keys.length > STEP_SKETCHES, {
       compute: (at) => highestOf(at, keys),
       tell({ registers, isDense }, reply, at) {
         const { sketch } = readSketch(at, 1);
         if (isDense) sketch.makeDense();
-        for (let index = 0; index < registers.length; index++) {
-          if (registers[index] !== 0) sketch.raise(index, registers[index]!);
-        }
+        sketch.raiseAll(registers);
         sketch.outdate();
         writeSketch(at, sketch);
         reply.ok();

@@ -7,11 +7,11 @@ import { Sketch } from "./sketch.ts";
 
 /**
  * Reads the HyperLogLog at an argument's key. If the key is missing, the sketch is empty and
- * `isThere` is false.
+ * `isThere` is false. Until it is changed, the sketch is valid only up to the next write.
  */
 export function readSketch(call: CommandKeys, index: number): { sketch: Sketch; isThere: boolean } {
   const entry = findString(call, index);
-  const bytes = entry === 0 ? undefined : call.database.value(entry).slice();
+  const bytes = entry === 0 ? undefined : call.database.value(entry);
   return { sketch: new Sketch(bytes, call.store.sparseSketchBytes), isThere: entry !== 0 };
 }
 

@@ -38,11 +38,12 @@ const EMPTY = new Uint8Array([
 
 export class Sketch {
   #bytes: Uint8Array;
-
+  /** The bytes from the constructor, which are copied before the first change. */
+  readonly #borrowed: Uint8Array;
   readonly #sparseBytes: number;
 
   /**
-   * `bytes` is a copy of the string, or undefined for a missing key. `sparseBytes` is the maximum
+   * `bytes` is the stored string, or undefined for a missing key. `sparseBytes` is the maximum
    * size of the sparse encoding, including the header. Throws if the string is not a HyperLogLog.
    */
   constructor(bytes: Uint8Array | undefined, sparseBytes: number) {
@@ -50,7 +51,12 @@ export class Sketch {
     if (bytes !== undefined && !isSketch(bytes)) {
       throw new CommandError("WRONGTYPE Key is not a valid HyperLogLog string value.");
     }
-    this.#bytes = bytes ?? EMPTY.slice();
+    this.#borrowed = bytes ?? EMPTY;
+    this.#bytes = this.#borrowed;
+  }
+
+  #makeWritable(): void {
+    if (this.#bytes === this.#borrowed) this.#bytes = this.#bytes.slice();
   }
 
   /** The encoded string. */
@@ -90,8 +96,20 @@ export class Sketch {
     return this.#raiseDense(index, value);
   }
 
+  /** Calls raise() for each register that is not 0. */
+  raiseAll(registers: Uint8Array): void {
+    const words = new Int32Array(registers.buffer, registers.byteOffset, REGISTERS / 4);
+    for (let word = 0; word < words.length; word++) {
+      if (words[word] === 0) continue;
+      for (let index = word * 4; index < word * 4 + 4; index++) {
+        if (registers[index] !== 0) this.raise(index, registers[index]!);
+      }
+    }
+  }
+
   #raiseDense(index: number, value: number): boolean {
     if (this.#dense(index) >= value) return false;
+    this.#makeWritable();
     this.#setDense(index, value);
     return true;
   }
@@ -120,9 +138,7 @@ export class Sketch {
     dense.set(this.#bytes.subarray(0, HEADER_BYTES));
     dense[ENCODING_AT] = ENCODING.dense;
     this.#bytes = dense;
-    for (let index = 0; index < REGISTERS; index++) {
-      if (registers[index] !== 0) this.#setDense(index, registers[index]!);
-    }
+    this.raiseAll(registers);
   }
 
   /** Decodes all registers. Throws if the runs do not add up to the number of registers. */
@@ -140,8 +156,21 @@ export class Sketch {
       }
       return registers;
     }
-    this.#forEachRun((value, index, length) => registers.fill(value, index, index + length));
+    this.mergeInto(registers);
     return registers;
+  }
+
+  /** Raises each of `registers` to its value in this sketch. Throws like registers(). */
+  mergeInto(registers: Uint8Array): void {
+    if (this.isDense) {
+      const own = this.registers();
+      for (let i = 0; i < REGISTERS; i++) registers[i] = Math.max(registers[i]!, own[i]!);
+      return;
+    }
+    this.#forEachRun((value, index, length) => {
+      if (value === 0) return;
+      for (let i = index; i < index + length; i++) registers[i] = Math.max(registers[i]!, value);
+    });
   }
 
   /** Estimates the number of distinct elements. Throws like registers(). */
@@ -172,10 +201,12 @@ export class Sketch {
 
   /** Caches an estimate. */
   know(count: number): void {
+    this.#makeWritable();
     this.#view.setBigUint64(ESTIMATE_AT, BigInt(count), true);
   }
 
   outdate(): void {
+    this.#makeWritable();
     this.#bytes[ESTIMATE_AT + 7]! |= OUTDATED;
   }
 
@@ -196,7 +227,7 @@ const noCounts = (): number[] => new Array<number>(HIGHEST_REGISTER + 1).fill(0)
 
 function isSketch(bytes: Uint8Array): boolean {
   if (bytes.length < HEADER_BYTES) return false;
-  if (!EMPTY.subarray(0, ENCODING_AT).every((byte, i) => bytes[i] === byte)) return false;
+  for (let i = 0; i < ENCODING_AT; i++) if (bytes[i] !== EMPTY[i]) return false;
   const encoding = bytes[ENCODING_AT]!;
   return (
     encoding === ENCODING.sparse || (encoding === ENCODING.dense && bytes.length === DENSE_BYTES)

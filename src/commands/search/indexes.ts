@@ -1,5 +1,6 @@
 // The commands that create, change, describe and drop indexes.
 
+import { listOf } from "../../base/list-of.ts";
 import type { ArgumentReader } from "../../store/arguments.ts";
 import type { Command } from "../../store/command.ts";
 import { ADDING, LISTING, QUERYING, REMOVING } from "./family.ts";
@@ -18,13 +19,13 @@ export const ftCreate: Command = {
  * or ON and is not repeated, the index counts as covering all keys.
  */
 function prefixesOf(args: ArgumentReader): string[] {
-  const words = Array.from({ length: args.length }, (_, index) => args.word(index));
+  const words = listOf(args.length, (index) => args.word(index));
   const at = words[2] === "on" ? 4 : 2;
   const count = /^\d{1,9}$/.test(words[at + 1] ?? "") ? Number(words[at + 1]) : 0;
   const end = at + 2 + count;
   const isPlain = words[at] === "prefix" && count > 0 && end < words.length;
   if (!isPlain || words.includes("prefix", end)) return [""];
-  return Array.from({ length: count }, (_, index) => args.text(at + 2 + index));
+  return listOf(count, (index) => args.text(at + 2 + index));
 }
 
 export const ftAlter: Command = {

@@ -1,5 +1,6 @@
 // Finds the keys of commands whose key positions depend on their arguments.
 
+import { listOf } from "../../base/list-of.ts";
 /** Returns the indexes of the keys among the arguments. The command name has index 0. */
 export type FindKeys = (args: readonly string[]) => number[];
 
@@ -59,5 +60,5 @@ export const ofStreams: FindKeys = (args) => {
   if (at >= args.length) return [];
   const first = at + 1;
   const count = Math.floor((args.length - first) / 2);
-  return Array.from({ length: count }, (_, i) => first + i);
+  return listOf(count, (i) => first + i);
 };

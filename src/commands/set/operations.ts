@@ -1,5 +1,6 @@
 // Set operations for SINTER, SUNION, SDIFF and their STORE forms.
 
+import { listOf } from "../../base/list-of.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Call, Command } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -26,15 +27,7 @@ export const replyingOf =
   (call) => {
     const limit = limitOf(call.reply);
     combine(call, argumentsFrom(call, 1), [KIND.set], () => ({
-      *compute(sources): Computation<BufferedReplies> {
-        const found = new BufferedReplies();
-        for (const names of operation(sources, call.store)) {
-          for (const name of names) found.latin1(name);
-          limit.checkLimit(found.bytes);
-          yield;
-        }
-        return found;
-      },
+      compute: (sources) => encoded(call.store, operation(sources, call.store), limit),
       tell: (found, reply) => found.writeTo(reply, (count) => reply.set(count)),
     }));
   };
@@ -57,7 +50,7 @@ function* elementsOf(parts: Parts): ElementParts {
 }
 
 const argumentsFrom = ({ args }: Call, first: number): number[] =>
-  Array.from({ length: args.length - first }, (_, i) => first + i);
+  listOf(args.length - first, (i) => first + i);
 
 /** Returns the size up to which a set of integers is sorted. */
 const maxSorted = (store: EmbeddedStore): number =>
@@ -168,4 +161,18 @@ export function* difference([first, ...others]: readonly Source[]): Parts {
     else for (const other of some) names = among(names, other, false);
     yield names;
   }
+}
+
+function* encoded(
+  store: EmbeddedStore,
+  parts: Parts,
+  limit: ReturnType<typeof limitOf>,
+): Computation<BufferedReplies> {
+  const found = new BufferedReplies(store.writers);
+  for (const names of parts) {
+    for (const name of names) found.latin1(name);
+    limit.checkLimit(found.bytes);
+    yield;
+  }
+  return found;
 }

@@ -2,7 +2,7 @@
 
 import { type Call, type Command, CommandError, syntaxError } from "../../store/command.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
-import type { Computation } from "../../store/slices/computation.ts";
+import { counted } from "../../store/slices/computation.ts";
 import { combine } from "../../store/sources.ts";
 import { NUMBERED_KEYS, readCount, readKeys } from "../numbered-keys.ts";
 import { intersection } from "./operations.ts";
@@ -22,15 +22,7 @@ export const sintercard: Command<"integer"> = {
     const keys = readKeys(call, tooMany);
     const limit = readLimit(call, 2 + keys.length) || Number.POSITIVE_INFINITY;
     combine(call, keys, [KIND.set], () => ({
-      *compute(sources): Computation<number> {
-        let count = 0;
-        for (const { length } of intersection(sources)) {
-          count += length;
-          if (count >= limit) return limit;
-          yield;
-        }
-        return count;
-      },
+      compute: (sources) => counted(intersection(sources), limit),
       tell(count, reply) {
         reply.integer(count);
       },

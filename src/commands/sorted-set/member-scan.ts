@@ -8,7 +8,7 @@ import type { Member, OpenElements, Views } from "../../store/elements.ts";
 import type { Glob } from "../../store/glob.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import type { Computation } from "../../store/slices/computation.ts";
-import type { Steps } from "../../store/slices/steps.ts";
+import type { LongReply, Steps } from "../../store/slices/steps.ts";
 import { combine, type Source } from "../../store/sources.ts";
 import { isMeant, readCursor, readScanOptions } from "../scan-options.ts";
 import { fullText, scoreText } from "../score-text.ts";
@@ -22,7 +22,7 @@ const STEP_MEMBERS = 2000;
 export function scanMembers(call: Call): void {
   const { args, database, store } = call;
   const cursor = store.walker.placeOf(readCursor(args, 2));
-  combine(call, [1], [KIND.zset], (size) => {
+  combine<Member[]>(call, [1], [KIND.zset], (size) => {
     const isPacked = size === 0 || database.encoding(database.peek(call.key(1))) === "listpack";
     // Redis does not parse the options if the key does not exist.
     const { count, pattern, withoutValues } =
@@ -31,22 +31,28 @@ export function scanMembers(call: Call): void {
     const parts = isPacked ? 1 : Math.min(MAX_PARTS, Math.ceil(size / count));
     const end = Math.min(HASHES, start + Math.ceil(HASHES / parts));
     return {
-      *compute([source]): Computation<Member[]> {
-        return yield* membersBetween(source!, start, end, pattern);
-      },
-      *tell(members, reply): Steps {
-        const formatScore = isPacked ? scoreText : fullText;
+      compute: ([source]) => membersBetween(source!, start, end, pattern),
+      tell(members, reply) {
         reply.array(2);
         reply.latin1(String(store.walker.cursor(end === HASHES ? 0 : end)));
-        reply.array(members.length * (withoutValues ? 1 : 2));
-        for (const [i, [name, score]] of members.entries()) {
-          reply.latin1(name);
-          if (!withoutValues) reply.latin1(formatScore(score));
-          if (i % STEP_MEMBERS === STEP_MEMBERS - 1) yield;
-        }
+        return replyMembers(reply, members, withoutValues, isPacked ? scoreText : fullText);
       },
     };
   });
+}
+
+function* replyMembers(
+  reply: LongReply,
+  members: readonly Member[],
+  withoutScores: boolean,
+  formatScore: (score: number) => string,
+): Steps {
+  reply.array(members.length * (withoutScores ? 1 : 2));
+  for (const [i, [name, score]] of members.entries()) {
+    reply.latin1(name);
+    if (!withoutScores) reply.latin1(formatScore(score));
+    if (i % STEP_MEMBERS === STEP_MEMBERS - 1) yield;
+  }
 }
 
 const NO_OPTIONS = { count: 1, pattern: undefined, withoutValues: false };

@@ -1,5 +1,6 @@
 // Parses the arguments of ZUNION, ZINTER, ZDIFF, their STORE forms, and ZINTERCARD.
 
+import { listOf } from "../../base/list-of.ts";
 import { type Call, CommandError, syntaxError } from "../../store/command.ts";
 import { readCount } from "../numbered-keys.ts";
 import { readInteger } from "../parse.ts";
@@ -89,7 +90,7 @@ export function readKeys({ args }: Call, from: number): number[] {
     throw new CommandError(`ERR at least 1 input key is needed for '${name}' command`);
   }
   if (count > args.length - from - 1) throw syntaxError();
-  return Array.from({ length: count }, (_, i) => from + 1 + i);
+  return listOf(count, (i) => from + 1 + i);
 }
 
 function readWeight({ args }: Call, index: number): number {

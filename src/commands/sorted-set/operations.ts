@@ -49,14 +49,8 @@ export const replyingOf =
     combine(call, keys, KINDS, () => {
       const options = readOptions(call, keys, { ...form, hasScores: true });
       return {
-        *compute(sources): Computation<Member[]> {
-          const members: Member[] = [];
-          for (const part of operation(weighted(sources, options), options.aggregate)) {
-            for (const member of part) members.push(member);
-            yield;
-          }
-          return yield* sorted(members, inOrder);
-        },
+        compute: (sources) =>
+          sortedMembers(operation(weighted(sources, options), options.aggregate)),
         tell: (members, reply) => tellMembers(members, options.withScores, reply),
       };
     });
@@ -139,11 +133,12 @@ export function* intersection(sources: readonly Weighted[], aggregate: Aggregate
   for (let members of own(smallest!)) {
     for (const other of others) {
       const scores = scoresIn(other.source, members);
-      members = members.flatMap(([name, score], i): Member[] => {
-        const found = scores[i];
-        if (found === undefined) return [];
-        return [[name, aggregate(score, (other.ignoresScores ? 1 : found) * other.weight)]];
-      });
+      for (const [i, found] of scores.entries()) {
+        if (found === undefined) continue;
+        const member = members[i]!;
+        member[1] = aggregate(member[1], (other.ignoresScores ? 1 : found) * other.weight);
+      }
+      members = members.filter((_, i) => scores[i] !== undefined);
     }
     yield members;
   }
@@ -244,4 +239,13 @@ export function* difference([first, ...others]: readonly Weighted[]): Parts {
     }
     yield members;
   }
+}
+
+function* sortedMembers(parts: Parts): Computation<Member[]> {
+  const members: Member[] = [];
+  for (const part of parts) {
+    for (const member of part) members.push(member);
+    yield;
+  }
+  return yield* sorted(members, inOrder);
 }

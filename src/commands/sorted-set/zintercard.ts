@@ -1,7 +1,7 @@
 // ZINTERCARD numkeys key [key …] [LIMIT limit]
 
 import type { Command } from "../../store/command.ts";
-import type { Computation } from "../../store/slices/computation.ts";
+import { counted } from "../../store/slices/computation.ts";
 import { combine } from "../../store/sources.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
 import { readKeys, readOptions } from "./operation-options.ts";
@@ -24,15 +24,8 @@ export const zintercard: Command = {
       const options = readOptions(call, keys, { counts: true });
       const most = options.limit || Number.POSITIVE_INFINITY;
       return {
-        *compute(sources): Computation<number> {
-          let count = 0;
-          for (const { length } of intersection(weighted(sources, options), options.aggregate)) {
-            count += length;
-            if (count >= most) return most;
-            yield;
-          }
-          return count;
-        },
+        compute: (sources) =>
+          counted(intersection(weighted(sources, options), options.aggregate), most),
         tell(count, reply) {
           reply.integer(count);
         },

@@ -1,6 +1,6 @@
 // ZRANGESTORE destination source start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count]
 
-import { RespWriter } from "../../codec/resp-writer.ts";
+import { listOf } from "../../base/list-of.ts";
 import type { Call, Command } from "../../store/command.ts";
 import { Elements, type Member } from "../../store/elements.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
@@ -67,7 +67,7 @@ const FIRST_OPTION = 5;
 
 /** Returns the ZRANGE command that selects the members to store. */
 function wordsOf({ args }: Call): Uint8Array[] {
-  const words = Array.from({ length: args.length - 2 }, (_, i) => args.bytes(i + 2));
+  const words = listOf(args.length - 2, (i) => args.bytes(i + 2));
   // Only ZRANGE accepts WITHSCORES, so blank that word to get a syntax error.
   for (let i = FIRST_OPTION; i < args.length; i++) {
     if (args.word(i) === "withscores") words[i - 2] = new Uint8Array(0);
@@ -77,11 +77,12 @@ function wordsOf({ args }: Call): Uint8Array[] {
 
 /** Runs ZRANGE in the kernel and returns the selected ranks. Throws the errors of ZRANGE. */
 function findRange({ store, database }: Pick<Call, "store" | "database">, words: Uint8Array[]) {
-  const reply = new RespWriter();
+  const reply = store.writers.take(2);
   withWords(store, words, (range) =>
     runInKernel({ store, database, args: range, reply }, () => true),
   );
   throwError(reply.view());
+  store.writers.give(reply);
   const [rank, count, what] = [0, 1, 2].map((index) => store.types.tellingOf(index) >>> 0);
   const isBackwards = (what! & TELL.backwards) !== 0;
   return { rank: isBackwards ? rank! - count! + 1 : rank!, count: count! };

@@ -1,6 +1,7 @@
 // Implements XDELEX and XACKDEL, which delete entries with regard to the consumer groups that refer
 // to them.
 
+import { listOf } from "../../base/list-of.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { type Call, CommandError, syntaxError } from "../../store/command.ts";
 import { readInteger } from "../parse.ts";
@@ -55,7 +56,7 @@ function readOptions(args: Arguments, from: number): { policy: string; indexes: 
     if (at + count >= args.length) {
       throw new CommandError("ERR The `numids` parameter must match the number of arguments");
     }
-    indexes = Array.from({ length: count }, () => ++at);
+    indexes = listOf(count, () => ++at);
   }
   if (indexes === undefined) throw syntaxError();
   return { policy: policy ?? "keepref", indexes };

@@ -6,8 +6,7 @@
 // never covers an entry that is still on its way. Without faults there is a single range.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import { numberIn } from "./group-elements.ts";
-import { laterOf, type StreamId } from "./ids.ts";
+import { laterOf, numberIn, type StreamId } from "./ids.ts";
 
 /** All entries of one writer from `first` to `last`, inclusive. */
 export interface DeliveredRange {

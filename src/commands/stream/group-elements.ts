@@ -11,7 +11,8 @@
 //
 // Numbers are big-endian in names and little-endian in values. Times are ms since the Unix epoch.
 
-import { ZERO_ID } from "./ids.ts";
+import type { Decoder } from "../../store/elements.ts";
+import { numbered, ZERO_ID } from "./ids.ts";
 import type { StreamValue } from "./stream-value.ts";
 
 export const GROUPS = `${ZERO_ID}\x01`;
@@ -21,22 +22,12 @@ export const PROGRESS = `${ZERO_ID}\x04`;
 /** The types of the elements that belong to a group, and have its number in their names. */
 export const OWNED = [PROGRESS, PENDING, CONSUMERS] as const;
 
-export const numbered = (number: number): string =>
-  String.fromCharCode(number >>> 24, (number >>> 16) & 0xff, (number >>> 8) & 0xff, number & 0xff);
-
-/** Reads a big-endian u32 from a name. */
-export function numberIn(name: string, at: number): number {
-  let number = 0;
-  for (let i = at; i < at + 4; i++) number = number * 256 + name.charCodeAt(i);
-  return number;
-}
+export const groupNumberAt: Decoder<number> = ({ data }, _, value) => data.getUint32(value, true);
 
 /** Returns true if a stream has a group with a consumer. */
 export function groupHasConsumer(stream: StreamValue, group: string, consumer: string): boolean {
-  const value = stream.find(GROUPS + group);
-  if (value === undefined) return false;
-  const number = new DataView(value.buffer, value.byteOffset).getUint32(0, true);
-  return stream.find(CONSUMERS + numbered(number) + consumer) !== undefined;
+  const number = stream.find(GROUPS + group, groupNumberAt);
+  return number !== undefined && stream.hasElement(CONSUMERS + numbered(number) + consumer);
 }
 
 /** Returns the ranks of a group's elements of one type. */

@@ -1,7 +1,8 @@
 // Numbers the consumer groups of a ring, where members create and destroy groups concurrently, and
 // removes the elements whose group no longer exists.
 
-import { GROUPS, numbered, numberIn, OWNED, ranksOf, removeOwned } from "./group-elements.ts";
+import { GROUPS, OWNED, ranksOf, removeOwned } from "./group-elements.ts";
+import { numbered, numberIn } from "./ids.ts";
 import type { StreamValue } from "./stream-value.ts";
 
 /** Standalone nodes and RESTORE count from 0, and stay below this number. */

@@ -1,11 +1,19 @@
 // The consumer groups of a stream, with their consumers and pending entries. group-elements.ts
 // describes how they are stored, and progress.ts what a ring adds so that they merge.
 
-import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { latin1, writeLatin1 } from "../../base/latin1.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
-import { CONSUMERS, GROUPS, numbered, PENDING, ranksOf, removeOwned } from "./group-elements.ts";
+import type { Decoder } from "../../store/elements.ts";
+import {
+  CONSUMERS,
+  GROUPS,
+  groupNumberAt,
+  PENDING,
+  ranksOf,
+  removeOwned,
+} from "./group-elements.ts";
 import { newGroupNumber, removeOrphans } from "./group-numbers.ts";
-import { after, LAST_ID, type StreamId, ZERO_ID } from "./ids.ts";
+import { after, LAST_ID, numbered, type StreamId, ZERO_ID } from "./ids.ts";
 import { FIRST_EPOCH, nextEpoch, Progress } from "./progress.ts";
 import type { StreamFacts, StreamValue } from "./stream-value.ts";
 
@@ -84,28 +92,28 @@ export class Group {
 
   static #numbers(stream: StreamValue): Set<number> {
     const first = stream.rank(GROUPS);
-    const groups = stream.read(first, stream.rank(CONSUMERS) - first);
-    return new Set(groups.map(({ value }) => viewOf(value).getUint32(0, true)));
+    return new Set(stream.readAs(first, stream.rank(CONSUMERS) - first, groupNumberAt));
+  }
+
+  static exists(stream: StreamValue, name: string): boolean {
+    return stream.hasElement(GROUPS + name);
   }
 
   static find(stream: StreamValue, name: string): Group | undefined {
-    const value = stream.find(GROUPS + name);
-    return value === undefined ? undefined : Group.#of(stream, name, value);
+    const stored = stream.find(GROUPS + name, groupAt);
+    return stored && Group.#of(stream, stored);
   }
 
   static all(stream: StreamValue): Group[] {
     const first = stream.rank(GROUPS);
     return stream
-      .read(first, stream.rank(CONSUMERS) - first)
-      .map(({ name, value }) => Group.#of(stream, name.slice(GROUPS.length), value));
+      .readAs(first, stream.rank(CONSUMERS) - first, groupAt)
+      .map((stored) => Group.#of(stream, stored));
   }
 
-  static #of(stream: StreamValue, name: string, value: Uint8Array): Group {
-    const data = viewOf(value);
-    const number = data.getUint32(0, true);
-    const lastId = latin1(value, 4, ID_BYTES);
-    const group = new Group(stream, name, number, lastId, data.getFloat64(20, true));
-    if (value.length > GROUP_BYTES) group.#epoch = latin1(value, GROUP_BYTES);
+  static #of(stream: StreamValue, stored: StoredGroup): Group {
+    const group = new Group(stream, stored.name, stored.number, stored.lastId, stored.entriesRead);
+    group.#epoch = stored.epoch;
     const progress = Progress.read(stream, group, group.#epoch);
     if (progress !== undefined) {
       group.#progress = progress;
@@ -197,13 +205,12 @@ export class Group {
 
   save(): void {
     const epoch = this.#epoch === FIRST_EPOCH ? "" : this.#epoch;
-    const value = new Uint8Array(GROUP_BYTES + epoch.length);
-    const data = new DataView(value.buffer);
-    data.setUint32(0, this.number, true);
-    value.set(fromLatin1(this.lastId), 4);
-    data.setFloat64(20, this.entriesRead, true);
-    value.set(fromLatin1(epoch), GROUP_BYTES);
-    this.#stream.put(GROUPS + this.name, value);
+    this.#stream.write(GROUPS + this.name, GROUP_BYTES + epoch.length, ({ bytes, data }, at) => {
+      data.setUint32(at, this.number, true);
+      writeLatin1(bytes, at + 4, this.lastId);
+      data.setFloat64(at + 20, this.entriesRead, true);
+      writeLatin1(bytes, at + GROUP_BYTES, epoch);
+    });
   }
 
   /** Removes the group with its consumers and pending entries. */
@@ -221,22 +228,19 @@ export class Group {
   // Consumers
 
   findConsumer(name: string): Consumer | undefined {
-    const value = this.#stream.find(this.#consumerName(name));
-    return value === undefined ? undefined : consumerOf(name, value);
+    return this.#stream.find(this.#consumerName(name), consumerAt);
   }
 
   /** Returns a consumer, or a new one if it does not exist, with `now` as its last attempt. */
   consumerAt(name: string, now: number): Consumer {
     const found = this.findConsumer(name);
-    return { name, activeMs: -1, pending: 0, ...found, seenMs: now };
+    return { name, seenMs: now, activeMs: found?.activeMs ?? -1, pending: found?.pending ?? 0 };
   }
 
   /** All consumers, sorted by name, with exact numbers of pending entries. */
   get consumers(): Consumer[] {
     const { first, count } = this.#range(CONSUMERS);
-    const stored = this.#stream
-      .read(first, count)
-      .map(({ name, value }) => consumerOf(name.slice(CONSUMERS.length + 4), value));
+    const stored = this.#stream.readAs(first, count, consumerAt);
     if (!this.#isShared) return stored;
     const all = new Map(stored.map((consumer) => [consumer.name, { ...consumer, pending: 0 }]));
     for (const { consumer: name, deliveredMs } of this.pendingFrom(ZERO_ID)) {
@@ -259,12 +263,11 @@ export class Group {
 
   saveConsumer({ name, seenMs, activeMs, pending }: Consumer): void {
     this.#progress?.join();
-    const value = new Uint8Array(20);
-    const data = new DataView(value.buffer);
-    data.setFloat64(0, seenMs, true);
-    data.setFloat64(8, activeMs, true);
-    data.setUint32(16, pending, true);
-    this.#stream.put(this.#consumerName(name), value);
+    this.#stream.write(this.#consumerName(name), 20, ({ data }, at) => {
+      data.setFloat64(at, seenMs, true);
+      data.setFloat64(at + 8, activeMs, true);
+      data.setUint32(at + 16, pending, true);
+    });
   }
 
   /** Removes a consumer with its pending entries, and returns the number of those. */
@@ -294,8 +297,7 @@ export class Group {
   }
 
   findPending(id: StreamId): PendingEntry | undefined {
-    const value = this.#stream.find(this.#pendingName(id));
-    return value === undefined ? undefined : pendingOf(id, value);
+    return this.#stream.find(this.#pendingName(id), pendingAt);
   }
 
   /**
@@ -312,15 +314,14 @@ export class Group {
     while (left > 0 && next !== undefined) {
       const first = this.#stream.rank(this.#pendingName(next));
       const end = this.#stream.rank(PENDING + numbered(this.number + 1));
-      const some = this.#stream.read(first, Math.min(AT_ONCE, end - first));
-      for (const { name, value } of some) {
-        const entry = pendingOf(name.slice(-ID_BYTES), value);
+      const some = this.#stream.readAs(first, Math.min(AT_ONCE, end - first), pendingAt);
+      for (const entry of some) {
         if (entry.id > to) return;
         if (consumer !== undefined && entry.consumer !== consumer.name) continue;
         left--;
         yield entry;
       }
-      next = some.length < AT_ONCE ? undefined : after(some.at(-1)!.name.slice(-ID_BYTES));
+      next = some.length < AT_ONCE ? undefined : after(some.at(-1)!.id);
     }
   }
 
@@ -333,13 +334,12 @@ export class Group {
   }
 
   savePending({ id, deliveredMs, deliveries, consumer }: PendingEntry): void {
-    const value = new Uint8Array(12 + consumer.length);
-    const data = new DataView(value.buffer);
-    data.setFloat64(0, deliveredMs, true);
     const wraps = this.#stream.logVersion < LOG_VERSION.deterministicScripts;
-    data.setUint32(8, wraps ? deliveries : Math.min(deliveries, MAX_DELIVERIES), true);
-    value.set(fromLatin1(consumer), 12);
-    this.#stream.put(this.#pendingName(id), value);
+    this.#stream.write(this.#pendingName(id), 12 + consumer.length, ({ bytes, data }, at) => {
+      data.setFloat64(at, deliveredMs, true);
+      data.setUint32(at + 8, wraps ? deliveries : Math.min(deliveries, MAX_DELIVERIES), true);
+      writeLatin1(bytes, at + 12, consumer);
+    });
   }
 
   /**
@@ -371,27 +371,33 @@ export class Group {
   }
 }
 
-const viewOf = (value: Uint8Array) => new DataView(value.buffer, value.byteOffset);
-
-function consumerOf(name: string, value: Uint8Array): Consumer {
-  const data = new DataView(value.buffer, value.byteOffset);
-  return {
-    name,
-    seenMs: data.getFloat64(0, true),
-    activeMs: data.getFloat64(8, true),
-    pending: data.getUint32(16, true),
-  };
+interface StoredGroup extends Pick<Group, "name" | "number" | "lastId" | "entriesRead"> {
+  readonly epoch: string;
 }
 
-function pendingOf(id: StreamId, value: Uint8Array): PendingEntry {
-  const data = new DataView(value.buffer, value.byteOffset);
-  return {
-    id,
-    deliveredMs: data.getFloat64(0, true),
-    deliveries: data.getUint32(8, true),
-    consumer: latin1(value, 12),
-  };
-}
+const textOf = (bytes: Uint8Array, from: number, to: number) => latin1(bytes, from, to - from);
+
+const groupAt: Decoder<StoredGroup> = ({ bytes, data }, name, value, end) => ({
+  name: textOf(bytes, name + GROUPS.length, value),
+  number: data.getUint32(value, true),
+  lastId: latin1(bytes, value + 4, ID_BYTES),
+  entriesRead: data.getFloat64(value + 20, true),
+  epoch: textOf(bytes, value + GROUP_BYTES, end) || FIRST_EPOCH,
+});
+
+const consumerAt: Decoder<Consumer> = ({ bytes, data }, name, value) => ({
+  name: textOf(bytes, name + CONSUMERS.length + 4, value),
+  seenMs: data.getFloat64(value, true),
+  activeMs: data.getFloat64(value + 8, true),
+  pending: data.getUint32(value + 16, true),
+});
+
+const pendingAt: Decoder<PendingEntry> = ({ bytes, data }, _, value, end) => ({
+  id: textOf(bytes, value - ID_BYTES, value),
+  deliveredMs: data.getFloat64(value, true),
+  deliveries: data.getUint32(value + 8, true),
+  consumer: textOf(bytes, value + 12, end),
+});
 
 // The entries-read counter and the lag, computed as in Redis
 
@@ -402,7 +408,10 @@ export interface Extent extends StreamFacts {
 }
 
 export function extentOf(stream: StreamValue): Extent {
-  return { ...stream.facts, length: stream.length, firstId: stream.edges?.[0] ?? ZERO_ID };
+  const { lastId, maxDeletedId, added, nextGroup } = stream.facts;
+  const { length, size } = stream;
+  const firstId = stream.names(size - length, 1)[0] ?? ZERO_ID;
+  return { lastId, maxDeletedId, added, nextGroup, length, firstId };
 }
 
 /** Returns true if an entry with this ID or a higher one may have been deleted. */

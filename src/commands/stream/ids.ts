@@ -21,18 +21,15 @@ const ID = /^ *(\d{1,20})(?:- *(\d{1,20}))?$/;
  * Parses "ms-sequence", or "ms" with the sequence number `missing`. Returns undefined if invalid.
  */
 export function parseId(text: string, missing = 0n): StreamId | undefined {
-  const [, first, second] = ID.exec(text) ?? [];
-  if (first === undefined) return undefined;
-  const ms = BigInt(first);
-  const sequence = second === undefined ? missing : BigInt(second);
+  const match = ID.exec(text);
+  if (match === null) return undefined;
+  const ms = BigInt(match[1]!);
+  const sequence = match[2] === undefined ? missing : BigInt(match[2]);
   if (ms > MAX_NUMBER || sequence > MAX_NUMBER) return undefined;
-  return idOf((ms << 64n) | sequence);
+  return halfOf(ms) + halfOf(sequence);
 }
 
-export function formatId(id: StreamId): string {
-  const value = numberOf(id);
-  return `${value >> 64n}-${value & MAX_NUMBER}`;
-}
+export const formatId = (id: StreamId): string => `${halfAt(id, 0)}-${halfAt(id, 8)}`;
 
 /** Return the next and the previous ID, or undefined if there is none. */
 export const after = (id: StreamId): StreamId | undefined =>
@@ -43,23 +40,30 @@ export const before = (id: StreamId): StreamId | undefined =>
 export const laterOf = (one: StreamId, other: StreamId): StreamId => (one > other ? one : other);
 export const earlierOf = (one: StreamId, other: StreamId): StreamId => (one < other ? one : other);
 
-const numberOf = (id: StreamId): bigint => {
-  let value = 0n;
-  for (let i = 0; i < 16; i += 4) {
-    const word =
-      id.charCodeAt(i) * 2 ** 24 +
-      (id.charCodeAt(i + 1) << 16) +
-      (id.charCodeAt(i + 2) << 8) +
-      id.charCodeAt(i + 3);
-    value = (value << 32n) | BigInt(word);
-  }
-  return value;
-};
+/** Encodes a big-endian u32 for a name. */
+export const numbered = (number: number): string =>
+  String.fromCharCode(number >>> 24, (number >>> 16) & 0xff, (number >>> 8) & 0xff, number & 0xff);
 
-export const idOf = (value: bigint): StreamId =>
-  String.fromCharCode(
-    ...Array.from({ length: 16 }, (_, i) => Number((value >> BigInt(120 - i * 8)) & 0xffn)),
-  );
+/** Reads a big-endian u32 from a name. */
+export function numberIn(name: string, at: number): number {
+  let number = 0;
+  for (let i = at; i < at + 4; i++) number = number * 256 + name.charCodeAt(i);
+  return number;
+}
+
+/** Reads the time or the sequence number of an ID, as a number if that is exact. */
+function halfAt(id: StreamId, at: number): number | bigint {
+  const high = numberIn(id, at);
+  const low = numberIn(id, at + 4);
+  return high < 2 ** 21 ? high * 2 ** 32 + low : (BigInt(high) << 32n) | BigInt(low);
+}
+
+const halfOf = (value: bigint): string =>
+  numbered(Number(value >> 32n)) + numbered(Number(value & 0xffffffffn));
+
+const numberOf = (id: StreamId): bigint => (BigInt(halfAt(id, 0)) << 64n) | BigInt(halfAt(id, 8));
+
+export const idOf = (value: bigint): StreamId => halfOf(value >> 64n) + halfOf(value & MAX_NUMBER);
 
 export const invalidId = () =>
   new CommandError("ERR Invalid stream ID specified as stream command argument");

@@ -20,8 +20,18 @@ import {
   readRanges,
   writeRanges,
 } from "./delivered.ts";
-import { numbered, numberIn, PROGRESS, ranksOf } from "./group-elements.ts";
-import { after, before, earlierOf, FIRST_ID, laterOf, type StreamId, ZERO_ID } from "./ids.ts";
+import { PROGRESS, ranksOf } from "./group-elements.ts";
+import {
+  after,
+  before,
+  earlierOf,
+  FIRST_ID,
+  laterOf,
+  numbered,
+  numberIn,
+  type StreamId,
+  ZERO_ID,
+} from "./ids.ts";
 import { memberOf, type StreamValue } from "./stream-value.ts";
 
 /** An epoch is a u32 counter followed by the u32 writer that began it. */

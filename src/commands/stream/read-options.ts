@@ -1,5 +1,6 @@
 // Parses the arguments that XREAD and XREADGROUP have in common.
 
+import { listOf } from "../../base/list-of.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError, syntaxError } from "../../store/command.ts";
 import { readInteger } from "../parse.ts";
@@ -17,27 +18,29 @@ export interface ReadOptions {
 
 export function readStreamOptions(args: Arguments, name: "xread" | "xreadgroup"): ReadOptions {
   const isGroup = name === "xreadgroup";
-  const found = { count: 0, timeoutMs: undefined as number | undefined, noAck: false };
+  let count = 0;
+  let timeoutMs: number | undefined;
+  let noAck = false;
   let group: ReadOptions["group"];
   for (let i = 1; i < args.length; i++) {
     const more = args.length - i - 1;
     const word = args.word(i);
     if (word === "block" && more > 0) {
-      found.timeoutMs = readTimeout(args, ++i);
+      timeoutMs = readTimeout(args, ++i);
     } else if (word === "count" && more > 0) {
-      found.count = Math.max(0, Number(readInteger(args, ++i)));
+      count = Math.max(0, Number(readInteger(args, ++i)));
     } else if (word === "streams" && more > 0) {
       if (more % 2 !== 0) throw unbalanced(name);
       if (isGroup && group === undefined)
         throw new CommandError("ERR Missing GROUP option for XREADGROUP");
-      return { ...found, group, keys: Array.from({ length: more / 2 }, (_, at) => i + 1 + at) };
+      return { count, timeoutMs, noAck, group, keys: listOf(more / 2, (at) => i + 1 + at) };
     } else if (word === "group" && more > 1) {
       if (!isGroup) throw onlyOfGroups("GROUP");
       group = { name: args.text(i + 1), consumer: args.text(i + 2) };
       i += 2;
     } else if (word === "noack") {
       if (!isGroup) throw onlyOfGroups("NOACK");
-      found.noAck = true;
+      noAck = true;
     } else {
       throw syntaxError();
     }

@@ -21,8 +21,9 @@ const MOST_ENTRIES = 2 ** 32;
 
 /** Returns one encoded entry, or undefined if it does not exist. */
 export function entryAt(call: Call, key: number, id: StreamId): Uint8Array | undefined {
-  const reply = replyOf(call, xrange, ["xrange", key, formatId(id), formatId(id)]);
-  return reply.length === HEAD_BYTES ? undefined : reply.slice(HEAD_BYTES);
+  const text = formatId(id);
+  const reply = replyOf(call, xrange, ["xrange", key, text, text]);
+  return reply.length === HEAD_BYTES ? undefined : reply.subarray(HEAD_BYTES);
 }
 
 /** The length of the array header "*1" or "*0", including CRLF. */

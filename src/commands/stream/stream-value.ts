@@ -2,10 +2,11 @@
 // (assembly/kernel/types/stream-elements.ts). Element names are strings with one character per
 // byte.
 
-import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { latin1, writeLatin1 } from "../../base/latin1.ts";
+import { listOf } from "../../base/list-of.ts";
 import { type Call, wrongType } from "../../store/command.ts";
 import type { Key } from "../../store/database.ts";
-import { OpenElements } from "../../store/elements.ts";
+import { type Decoder, OpenElements, type Views } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import { FIRST_ID, idOf, laterOf, type StreamId, ZERO_ID } from "./ids.ts";
@@ -136,7 +137,7 @@ export class StreamValue {
 
   /** Returns the stamp of the last known deletion of a missing element, or 0. */
   removedAt(name: string): bigint {
-    const { pointer, length } = this.#store.place(fromLatin1(name));
+    const { pointer, length } = this.#place(name);
     return this.#store.types.streamRemovedAt(pointer, length);
   }
 
@@ -167,7 +168,7 @@ export class StreamValue {
 
   /** Returns the number of elements before a name. */
   rank(name: string): number {
-    const { pointer, length } = this.#store.place(fromLatin1(name));
+    const { pointer, length } = this.#place(name);
     return this.#store.types.streamRank(pointer, length) >>> 0;
   }
 
@@ -177,39 +178,65 @@ export class StreamValue {
   }
 
   names(rank: number, count: number): string[] {
-    return this.#elements.names(rank, Math.min(count, this.size - rank));
+    return this.readAs(rank, count, nameAt);
   }
 
   /** Returns the names and values of up to `count` elements, starting at a rank. */
   read(rank: number, count: number): { readonly name: string; readonly value: Uint8Array }[] {
-    const elements = this.#elements.read(rank, Math.min(count, this.size - rank));
-    return elements.map(({ name, value }) => ({ name: latin1(name), value }));
+    return this.readAs(rank, count, (memory, name, value, end) => ({
+      name: nameAt(memory, name, value, end),
+      value: memory.bytes.slice(value, end),
+    }));
   }
 
-  find(name: string): Uint8Array | undefined {
-    return this.#elements.find(this.#store.place(fromLatin1(name)))?.value;
+  /** Decodes up to `count` elements, starting at a rank. */
+  readAs<Item>(rank: number, count: number, decode: Decoder<Item>): Item[] {
+    const elements = this.#elements;
+    return elements.readAs(rank, Math.min(count, elements.size - rank), decode);
+  }
+
+  find<Item>(name: string, decode: Decoder<Item>): Item | undefined {
+    return this.#elements.findAs(this.#place(name), decode);
+  }
+
+  hasElement(name: string): boolean {
+    const { types } = this.#store;
+    const { pointer, length } = this.#place(name);
+    // Given no output space, the kernel reports the size of the element instead of copying it.
+    types.collectionFind(pointer, length, 0, 0);
+    return types.collectionNeeds() !== 0;
   }
 
   /** Returns true if an entry with this ID exists. */
   has(id: StreamId): boolean {
-    if (id === ZERO_ID) return false;
-    const rank = this.rank(id);
-    return rank < this.size && this.names(rank, 1)[0] === id;
+    return id !== ZERO_ID && this.hasElement(id);
   }
 
   put(name: string, value: Uint8Array): void {
+    this.write(name, value.length, ({ bytes }, at) => bytes.set(value, at));
+  }
+
+  /** Stores an element. `encode` writes all `length` bytes of its value at the given address. */
+  write(name: string, length: number, encode: (memory: Views, at: number) => void): void {
     const { memory, types } = this.#store;
-    const at = this.#store.reserveScratch(name.length + value.length);
-    memory.bytes.set(fromLatin1(name), at);
-    memory.bytes.set(value, at + name.length);
-    if (types.streamPut(at, name.length, at + name.length, value.length) === 0)
+    const at = this.#store.reserveScratch(name.length + length);
+    writeLatin1(memory.bytes, at, name);
+    encode(memory, at + name.length);
+    if (types.streamPut(at, name.length, at + name.length, length) === 0)
       throw this.#store.outOfMemory();
+  }
+
+  /** Puts a name into linear memory, where it stays until the next name is placed. */
+  #place(name: string): Key {
+    const pointer = this.#store.reserveScratch(name.length);
+    writeLatin1(this.#store.memory.bytes, pointer, name);
+    return { pointer, length: name.length };
   }
 
   /** Removes `count` elements, which must exist, starting at a name. */
   remove(name: string, count = 1): void {
     if (count === 0) return;
-    const { pointer, length } = this.#store.place(fromLatin1(name));
+    const { pointer, length } = this.#place(name);
     this.#store.types.streamRemove(pointer, length, count);
   }
 
@@ -226,12 +253,12 @@ export class StreamValue {
   }
 
   get facts(): StreamFacts {
-    const parts = this.#parts;
-    const { lastId, maxDeletedId, removed, nextGroup } = sumOfFacts(parts);
+    const { lastId, maxDeletedId, removed, nextGroup } = sumOfFacts(this.#parts);
+    const { length, size } = this;
     return {
-      lastId: laterOf(this.edges?.[1] ?? ZERO_ID, lastId),
+      lastId: length === 0 ? lastId : laterOf(this.names(size - 1, 1)[0]!, lastId),
       maxDeletedId,
-      added: removed + this.length,
+      added: removed + length,
       nextGroup,
     };
   }
@@ -258,17 +285,19 @@ export class StreamValue {
   }
 
   get #parts(): FactsPart[] {
-    return this.read(0, this.rank(FACTS_END)).map(factsPartOf);
+    return this.readAs(0, this.rank(FACTS_END), (memory, name, value, end) =>
+      factsPartAt(nameAt(memory, name, value, end), memory.data, value),
+    );
   }
 
   #putPart({ name, lastId, maxDeletedId, removed, nextGroup }: FactsPart): void {
-    const value = new Uint8Array(FACT_BYTES);
-    const data = new DataView(value.buffer);
-    value.set(swapped(fromLatin1(lastId), 0));
-    value.set(swapped(fromLatin1(maxDeletedId), 0), 16);
-    data.setBigInt64(32, BigInt(removed), true);
-    data.setUint32(40, nextGroup, true);
-    this.put(name, value);
+    this.write(name, FACT_BYTES, ({ data }, at) => {
+      writeStoredId(data, at, lastId);
+      writeStoredId(data, at + 16, maxDeletedId);
+      data.setBigInt64(at + 32, BigInt(removed), true);
+      data.setUint32(at + 40, nextGroup, true);
+      data.setUint32(at + 44, 0);
+    });
   }
 
   get #elements(): OpenElements {
@@ -276,16 +305,18 @@ export class StreamValue {
   }
 }
 
-export function factsPartOf({ name, value }: { name: string; value: Uint8Array }): FactsPart {
-  const data = new DataView(value.buffer, value.byteOffset);
-  return {
-    name,
-    lastId: latin1(swapped(value, 0)),
-    maxDeletedId: latin1(swapped(value, 16)),
-    removed: Number(data.getBigInt64(32, true)),
-    nextGroup: data.getUint32(40, true),
-  };
-}
+const nameAt: Decoder<string> = ({ bytes }, name, value) => latin1(bytes, name, value - name);
+
+export const factsPartOf = ({ name, value }: { name: string; value: Uint8Array }): FactsPart =>
+  factsPartAt(name, new DataView(value.buffer), value.byteOffset);
+
+const factsPartAt = (name: string, data: DataView, at: number): FactsPart => ({
+  name,
+  lastId: storedIdAt(data, at),
+  maxDeletedId: storedIdAt(data, at + 16),
+  removed: Number(data.getBigInt64(at + 32, true)),
+  nextGroup: data.getUint32(at + 40, true),
+});
 
 export function sumOfFacts(parts: readonly FactsPart[]): FactsPart {
   if (parts.length === 1) return parts[0]!;
@@ -300,12 +331,13 @@ export function sumOfFacts(parts: readonly FactsPart[]): FactsPart {
   return { ...all, removed: Math.max(0, all.removed) };
 }
 
-/**
- * Converts an ID between the big-endian form of names and the little-endian form of the metadata.
- */
-function swapped(bytes: Uint8Array, from: number): Uint8Array {
-  const id = new Uint8Array(bytes.subarray(from, from + 16));
-  id.subarray(0, 8).reverse();
-  id.subarray(8).reverse();
-  return id;
+/** The metadata stores each half of an ID in little-endian order, so byte i is at i ^ 7. */
+const REVERSED_HALVES = 7;
+
+function storedIdAt(data: DataView, at: number): StreamId {
+  return String.fromCharCode(...listOf(16, (i) => data.getUint8(at + (i ^ REVERSED_HALVES))));
+}
+
+function writeStoredId(data: DataView, at: number, id: StreamId): void {
+  for (let i = 0; i < 16; i++) data.setUint8(at + (i ^ REVERSED_HALVES), id.charCodeAt(i));
 }

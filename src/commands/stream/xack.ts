@@ -1,7 +1,8 @@
 // XACK key group id [id …]
 
+import { listOf } from "../../base/list-of.ts";
 import { type Call, type Command, ONE_KEY } from "../../store/command.ts";
-import { Group, type PendingEntry } from "./groups.ts";
+import { Group } from "./groups.ts";
 import { readId } from "./ids.ts";
 import { StreamValue } from "./stream-value.ts";
 
@@ -27,8 +28,8 @@ function acknowledge(call: Call): void {
     reply.integer(0);
     return;
   }
-  const ids = new Set(Array.from({ length: args.length - 3 }, (_, i) => readId(args, i + 3)));
-  const entries: PendingEntry[] = [...ids].flatMap((id) => group.findPending(id) ?? []);
+  const ids = new Set(listOf(args.length - 3, (i) => readId(args, i + 3)));
+  const entries = [...ids].map((id) => group.findPending(id)).filter((one) => one !== undefined);
   if (entries.length > 0) {
     group.settle(entries);
     stream!.changed();

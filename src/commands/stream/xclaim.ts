@@ -28,13 +28,12 @@ export const xclaim: Command = {
 
 function run(call: Call): void {
   const { args, store } = call;
-  const isThere = () => {
+  const open = () => {
     const stream = StreamValue.at(call, 1);
-    const group = stream && Group.find(stream, args.text(2));
-    if (group === undefined) throw noGroup(args);
-    return { stream: stream!, group };
+    if (stream === undefined || !Group.exists(stream, args.text(2))) throw noGroup(args);
+    return stream;
   };
-  isThere();
+  open();
   const leastIdle = Math.max(0, Number(readInteger(args, 4, invalid("min-idle-time argument"))));
   const ids: StreamId[] = [];
   let next = 5;
@@ -45,6 +44,8 @@ function run(call: Call): void {
   }
   const { now } = store;
   const options = {
+    now,
+    leastIdle,
     force: false,
     justId: false,
     deliveredMs: now,
@@ -68,11 +69,12 @@ function run(call: Call): void {
     else throw new CommandError(`ERR Unrecognized XCLAIM option '${args.text(next)}'`);
   }
   if (options.deliveredMs < 0 || options.deliveredMs > now) options.deliveredMs = now;
-  isThere().stream.makeRoom(ids.length * (PENDING_BYTES + args.size(3)) + 4096);
-  const { stream, group } = isThere();
+  open().makeRoom(ids.length * (PENDING_BYTES + args.size(3)) + 4096);
+  const stream = open();
+  const group = Group.find(stream, args.text(2))!;
   if (lastId > group.lastId) group.moveTo(lastId, group.entriesRead);
   const consumer = group.consumerAt(args.text(3), now);
-  const claimed = claim(stream, group, consumer, ids, { ...options, leastIdle, now }).claimed;
+  const claimed = claim(stream, group, consumer, ids, options).claimed;
   group.saveConsumer(consumer);
   stream.changed();
   replyClaimed(call, claimed, options.justId);

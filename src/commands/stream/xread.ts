@@ -5,7 +5,7 @@ import { type Call, type Command, CommandError, NO_KEYS } from "../../store/comm
 import type { LongReply } from "../../store/slices/steps.ts";
 import { withWords } from "../kernel-words.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
-import { after, before, FIRST_ID, formatId, readId, type StreamId, ZERO_ID } from "./ids.ts";
+import { before, FIRST_ID, formatId, LAST_ID, readId, type StreamId, ZERO_ID } from "./ids.ts";
 import { FEW_ENTRIES, LongEntries } from "./long-entries.ts";
 import { readStreamOptions } from "./read-options.ts";
 import { entriesBehind, replyStreams } from "./replies.ts";
@@ -32,15 +32,16 @@ function read(call: Call, maySlice: boolean): void {
   const { args, reply } = call;
   const { keys, count, timeoutMs } = readStreamOptions(args, "xread");
   const ids = keys.map((key) => lastSeen(call, key, key + keys.length));
-  const found = keys.flatMap((key, i) => {
-    const next = after(ids[i]!);
-    const stream = next === undefined ? undefined : StreamValue.at(call, key);
-    const rank = stream?.rank(next!) ?? 0;
-    const left = (stream?.size ?? 0) - rank;
-    if (stream === undefined || left === 0) return [];
-    const told = count === 0 ? left : Math.min(count, left);
-    return [{ key: args.bytes(key), argument: key, id: ids[i]!, stream, rank, count: told }];
-  });
+  const found = keys
+    .map((key, i) => {
+      const stream = ids[i] === LAST_ID ? undefined : StreamValue.at(call, key);
+      const rank = stream?.rankAfter(ids[i]!) ?? 0;
+      const left = (stream?.size ?? 0) - rank;
+      if (stream === undefined || left === 0) return undefined;
+      const told = count === 0 ? left : Math.min(count, left);
+      return { key: args.bytes(key), argument: key, id: ids[i]!, stream, rank, count: told };
+    })
+    .filter((range) => range !== undefined);
   if (maySlice && found.reduce((sum, range) => sum + range.count, 0) > FEW_ENTRIES) {
     const work = LongEntries.of(call.store, found, runAgain(call));
     if (work !== undefined) {

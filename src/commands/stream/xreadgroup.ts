@@ -36,12 +36,14 @@ function read(call: Call): void {
   const { keys, timeoutMs } = options;
   const group = options.group!.name;
   const ids = keys.map((key) => lastSeen(call, options, key, key + keys.length));
-  const found = keys.flatMap((key, i) => {
-    const id = ids[i];
-    const entries =
-      id === undefined ? deliver(call, options, key) : history(call, options, key, id);
-    return entries === undefined ? [] : [[key, entries] as const];
-  });
+  const found = keys
+    .map((key, i) => {
+      const id = ids[i];
+      const entries =
+        id === undefined ? deliver(call, options, key) : history(call, options, key, id);
+      return entries === undefined ? undefined : ([key, entries] as const);
+    })
+    .filter((one) => one !== undefined);
   if (found.length > 0) replyStreams(call, found);
   else if (timeoutMs === undefined) reply.nullArray();
   else call.waitFor({ type: "stream", keys, timeoutMs, mindsRemoval: true, group });
@@ -55,7 +57,7 @@ function lastSeen(
   index: number,
 ): StreamId | undefined {
   const stream = StreamValue.at(call, key);
-  if (stream === undefined || Group.find(stream, group!.name) === undefined) {
+  if (stream === undefined || !Group.exists(stream, group!.name)) {
     throw new CommandError(
       `NOGROUP No such key '${call.args.text(key)}' or consumer group '${group!.name}' in XREADGROUP with GROUP option`,
     );
@@ -78,19 +80,18 @@ function deliver(
 ): Uint8Array | undefined {
   const { now } = call.store;
   const stream = StreamValue.at(call, key)!;
-  const found = Group.find(stream, name)!;
-  const ids = found.unreadIds(count === 0 ? Number.POSITIVE_INFINITY : count);
-  const before = found.lastId;
+  const group = Group.find(stream, name)!;
+  const ids = group.unreadIds(count === 0 ? Number.POSITIVE_INFINITY : count);
+  const before = group.lastId;
   if (!stream.makeRoom(MARGIN_BYTES + (noAck ? 0 : ids.length * (PENDING_BYTES + asking.length))))
     return undefined;
-  const group = Group.find(stream, name)!;
   const consumer = group.consumerAt(asking, now);
   if (ids.length > 0 && !noAck) addPending(group, consumer, ids, now);
   group.deliver(ids);
-  const isNew = group.findConsumer(asking) === undefined;
-  group.saveConsumer(consumer);
   // An empty read must not count as a change, or blocked readers would wake each other forever.
-  if (ids.length > 0 || isNew) stream.changed();
+  const isChange = ids.length > 0 || group.findConsumer(asking) === undefined;
+  group.saveConsumer(consumer);
+  if (isChange) stream.changed();
   if (ids.length === 0) return undefined;
   if (ids[0]! > before) return entriesBehind(call, key, before, ids.length);
   // Late entries are not consecutive.

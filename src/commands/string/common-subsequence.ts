@@ -16,25 +16,29 @@ export class CommonSubsequence {
    * Index i × (b.length + 1) + j holds the length for the first i bytes of a and the first j bytes
    * of b.
    */
-  readonly #lengths: Uint32Array;
+  readonly #lengths: Int32Array;
 
   /** Returns the size of the table for two strings, in bytes. */
   static tableBytes(a: Uint8Array, b: Uint8Array): number {
-    return (a.length + 1) * (b.length + 1) * Uint32Array.BYTES_PER_ELEMENT;
+    return (a.length + 1) * (b.length + 1) * Int32Array.BYTES_PER_ELEMENT;
   }
 
   constructor(a: Uint8Array, b: Uint8Array) {
     this.#a = a;
     this.#b = b;
     const width = b.length + 1;
-    const lengths = new Uint32Array((a.length + 1) * width);
+    const lengths = new Int32Array((a.length + 1) * width);
     for (let i = 1; i <= a.length; i++) {
       const byte = a[i - 1];
       const row = i * width;
-      for (let j = 1; j <= b.length; j++) {
-        const at = row + j;
-        const without = Math.max(lengths[at - 1]!, lengths[at - width]!);
-        lengths[at] = byte === b[j - 1] ? lengths[at - width - 1]! + 1 : without;
+      let left = 0;
+      let diagonal = 0;
+      for (let j = 1; j < width; j++) {
+        const above = lengths[row - width + j]!;
+        if (byte === b[j - 1]) left = diagonal + 1;
+        else if (above > left) left = above;
+        lengths[row + j] = left;
+        diagonal = above;
       }
     }
     this.#lengths = lengths;

@@ -1,5 +1,6 @@
 // MSETEX numkeys key value [key value ...] [NX | XX] [EX … | PX … | EXAT … | PXAT … | KEEPTTL]
 
+import { listOf } from "../../base/list-of.ts";
 import { type Command, CommandError, NO_KEYS } from "../../store/command.ts";
 import { readExpiry, readInteger } from "../parse.ts";
 import { SINCE_VERSION_4 } from "../since-version-4.ts";
@@ -23,7 +24,7 @@ export const msetex: Command = {
   findKeys(args) {
     const count = Number(args[1]);
     if (!Number.isInteger(count) || count < 1 || 2 + 2 * count > args.length) return [];
-    return Array.from({ length: count }, (_, i) => 2 + 2 * i);
+    return listOf(count, (i) => 2 + 2 * i);
   },
   run(call) {
     const { args, database, reply } = call;
@@ -39,7 +40,7 @@ export const msetex: Command = {
       return;
     }
     // Eviction could remove a key whose expiry must be preserved, so expiries are read first.
-    const expiries = Array.from({ length: Number(count) }, (_, pair) => {
+    const expiries = listOf(Number(count), (pair) => {
       const entry = keepTtl ? database.peek(call.key(2 + 2 * pair)) : 0;
       return entry === 0 ? expiry : database.expiry(entry);
     });

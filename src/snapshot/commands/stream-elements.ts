@@ -4,15 +4,9 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { findRange } from "../../commands/stream/delivered.ts";
-import {
-  CONSUMERS,
-  GROUPS,
-  numbered,
-  PENDING,
-  PROGRESS,
-} from "../../commands/stream/group-elements.ts";
+import { CONSUMERS, GROUPS, PENDING, PROGRESS } from "../../commands/stream/group-elements.ts";
 import { NO_CONSUMER } from "../../commands/stream/groups.ts";
-import { formatId, laterOf, ZERO_ID } from "../../commands/stream/ids.ts";
+import { formatId, laterOf, numbered, ZERO_ID } from "../../commands/stream/ids.ts";
 import { FIRST_EPOCH, progressOf, unionOf } from "../../commands/stream/progress.ts";
 import { factsPartOf, sumOfFacts } from "../../commands/stream/stream-value.ts";
 import { readItems } from "../../rdb/stream-items.ts";

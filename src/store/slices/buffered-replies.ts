@@ -1,6 +1,6 @@
 // Buffers the elements of a long reply.
 
-import { RespWriter, tooLong } from "../../codec/resp-writer.ts";
+import { RespWriter, type SpareWriter, tooLong } from "../../codec/resp-writer.ts";
 import type { LongReply, Steps } from "./steps.ts";
 
 /** The approximate size of a part in bytes. */
@@ -8,11 +8,18 @@ const PART_BYTES = 64 * 1024;
 
 /** Buffers bulk strings and RESP2 nulls until their number is known. */
 export class BufferedReplies {
-  readonly #writer = new RespWriter();
+  readonly #writers: SpareWriter | undefined;
+  readonly #writer: RespWriter;
   #parts: Uint8Array[] = [];
   #bytes = 0;
   /** The number of buffered replies. */
   count = 0;
+
+  /** With `writers`, the buffer is borrowed, and returned when the replies have been written. */
+  constructor(writers?: SpareWriter) {
+    this.#writers = writers;
+    this.#writer = writers?.take(2) ?? new RespWriter();
+  }
 
   /** The number of buffered bytes. */
   get bytes(): number {
@@ -63,8 +70,7 @@ export class BufferedReplies {
    * of the enclosing aggregate.
    */
   *writeTo(reply: LongReply, before: (count: number) => void): Steps {
-    this.#endPart();
-    reply.expect(this.#bytes);
+    reply.expect(this.bytes);
     before(this.count);
     const parts = this.#parts;
     this.#parts = [];
@@ -74,6 +80,7 @@ export class BufferedReplies {
       parts[i] = NOTHING;
       yield;
     }
+    this.writeAll(reply);
   }
 
   /** Writes the replies in a single step. Use it for short replies. */
@@ -81,6 +88,7 @@ export class BufferedReplies {
     for (const part of this.#parts) reply.raw(part);
     reply.raw(this.#writer.view());
     this.clear();
+    this.#writers?.give(this.#writer);
   }
 
   #added(): void {

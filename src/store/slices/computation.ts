@@ -3,6 +3,9 @@
 /**
  * A computation that runs in steps of well under a millisecond. Other commands may run whenever it
  * yields.
+ *
+ * Declare generators in modules or classes. V8 builds a new prototype each time that it evaluates a
+ * nested generator function, which takes longer than most commands.
  */
 export type Computation<Result> = Generator<undefined, Result, void>;
 
@@ -33,6 +36,17 @@ export function* inParts<Item>(items: readonly Item[]): Generator<Item[], void, 
 
 const PART_ITEMS = 500;
 
+/** Counts the items of one batch per step, up to a limit. */
+export function* counted(parts: Iterable<ArrayLike<unknown>>, limit: number): Computation<number> {
+  let count = 0;
+  for (const { length } of parts) {
+    count += length;
+    if (count >= limit) return limit;
+    yield;
+  }
+  return count;
+}
+
 /** Maps the items in steps. */
 export function* mapped<Item, Other>(
   items: ArrayLike<Item>,
@@ -50,6 +64,7 @@ export function* sorted<Item>(
   items: readonly Item[],
   compare: (a: Item, b: Item) => number,
 ): Computation<Item[]> {
+  if (items.length <= STEP_ITEMS) return [...items].sort(compare);
   const places = yield* sortedPlaces(items.length, (a, b) => compare(items[a]!, items[b]!));
   return yield* mapped(places, (place) => items[place]!);
 }
