@@ -50,6 +50,7 @@ import type { BenchSection } from "./section.ts";
 import { memoryBench } from "./server-memory.ts";
 import { pauseBench } from "./server-pause.ts";
 import { throughputBench } from "./server-throughput.ts";
+import { soakBench } from "./soak.ts";
 import { strictBench } from "./strict.ts";
 import { strictAwayBench } from "./strict-away.ts";
 import { strictFailoverBench } from "./strict-failover.ts";
@@ -159,6 +160,8 @@ async function run(
       return scalingBench(processes, options, say);
     case "cliffs":
       return cliffsBench(processes, options, say);
+    case "soak":
+      return soakBench(processes, options, say);
     case "ring-size":
       return ringSizeBench(options, say);
     case "ring-version-1":
