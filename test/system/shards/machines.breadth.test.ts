@@ -3,7 +3,6 @@
 // kills processes.
 import { expect, it, onTestFinished } from "vitest";
 import type { DescribedShards } from "../../../src/group/status/described-shards.ts";
-import { whyNotLinearizable } from "../../../src/sim/group/linearizable.ts";
 import type { RunningNode } from "../harness.ts";
 import {
   clientOf,
@@ -86,13 +85,7 @@ it.runIf(process.platform === "linux")(
     await clients;
 
     expect(history.reordered).toEqual([]);
-    for (const [key, operations] of history.operations) {
-      const lines = whyNotLinearizable(operations)?.map(
-        ({ begin, call, answered }) =>
-          `${begin} to ${answered?.at} ${call.text}: ${answered?.answer}`,
-      );
-      expect(lines, key).toBeUndefined();
-    }
+    expect(history.violations()).toEqual([]);
     await expectKeys(clientOf(machines[0]!));
   },
   300_000,

@@ -1,7 +1,6 @@
 // Repeats a sample of the simulated splits with real processes: clients run while members are killed
 // at different steps of a split, and their history must be linearizable.
 import { expect, it } from "vitest";
-import { whyNotLinearizable } from "../../../src/sim/group/linearizable.ts";
 import type { ClusterMember } from "../cluster-harness.ts";
 import { History } from "../strict/history.ts";
 import { until } from "../until.ts";
@@ -67,14 +66,7 @@ it("a split under load is linearizable while members are killed, and can be canc
 
   const sides = new Set([...history.operations.keys()].map((key) => slotOf(key) >= 8192));
   expect(sides.size).toBe(2);
-  for (const [key, operations] of history.operations) {
-    const wrong = whyNotLinearizable(operations)?.slice(-30);
-    const lines = wrong?.map(
-      ({ begin, call, answered }) =>
-        `${begin} to ${answered?.at} ${call.text}: ${answered?.answer}`,
-    );
-    expect(lines, key).toBeUndefined();
-  }
+  expect(history.violations()).toEqual([]);
   await atRest(asked);
   for (const isHigh of [false, true]) {
     const own = KEYS.filter((key) => slotOf(key) >= 8192 === isHigh);

@@ -2,7 +2,12 @@
  * Records client histories of registers, counters, locks and lists in strict databases, for a
  * linearizability check. The checker (src/sim/group/linearizable.ts) is independent of the engine.
  */
-import type { Call, Operation } from "../../../src/sim/group/linearizable.ts";
+import { mkdirSync, writeFileSync } from "node:fs";
+import {
+  type Call,
+  type Operation,
+  whyNotLinearizable,
+} from "../../../src/sim/group/linearizable.ts";
 import { RawClient } from "../differential/raw-client.ts";
 
 type Words = readonly string[];
@@ -131,6 +136,25 @@ export class History {
     return this.#operations;
   }
 
+  /**
+   * Describes each key whose operations are not linearizable. If there is one, saves the whole
+   * history and the members' `logs` in `folder`.
+   */
+  violations(logs: readonly string[] = [], folder = "build/histories"): string[] {
+    const file = `${folder}/${crypto.randomUUID()}.json`;
+    const found = [...this.#operations].flatMap(([key, operations]) => {
+      // The violation is at the end.
+      const last = whyNotLinearizable(operations)?.slice(-30).map(lineOf).join("\n");
+      return last === undefined ? [] : `${key} is not linearizable (see ${file}):\n${last}`;
+    });
+    if (found.length === 0) return found;
+    const operations = Object.fromEntries(this.#operations);
+    const saved = { timeOrigin: performance.timeOrigin, operations, logs };
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(file, JSON.stringify(saved, null, 1));
+    return found;
+  }
+
   /** Runs clients until end() is called. Resolves when all have finished. */
   async run(clients: number, options: ClientOptions = {}): Promise<void> {
     await Promise.all(Array.from({ length: clients }, (_, at) => this.#client(at, options)));
@@ -208,6 +232,9 @@ export class History {
     return moved;
   }
 }
+
+const lineOf = ({ call, begin, answered }: Operation): string =>
+  `${begin.toFixed(1)} to ${answered?.at.toFixed(1) ?? "?"} ${call.text}: ${JSON.stringify(answered?.answer)}`;
 
 export const pause = (ms: number): Promise<void> =>
   new Promise((resolve) => setTimeout(resolve, ms));

@@ -1,7 +1,6 @@
 // Tests members, including the leader, that join and leave a strict cluster under load. Some are
 // killed during the change.
 import { expect, it, onTestFinished } from "vitest";
-import { whyNotLinearizable } from "../../../src/sim/group/linearizable.ts";
 import { ClusterMember, freePorts, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";
 import { CountingClients } from "./foreign-clients.ts";
@@ -93,10 +92,7 @@ it("strict databases lose nothing while their voters join and leave", async () =
   expect(await votersAt(second)).toEqual(
     [...founders.slice(1), expect.stringMatching(/member3/)].sort(),
   );
-  for (const [key, operations] of history.operations) {
-    // The violation is at the end, which the report would cut off.
-    expect(whyNotLinearizable(operations)?.slice(-20), key).toBeUndefined();
-  }
+  expect(history.violations([first, second, third, fourth].map(({ log }) => log))).toEqual([]);
   const members = [second, third, fourth];
   const read = async (member: ClusterMember) => (await member.send(["GET", "counter"]))[0];
   expect(new Set(await Promise.all(members.map(read))).size).toBe(1);

@@ -1,7 +1,6 @@
 // Tests that strict databases stay linearizable while members are killed and paused under load. As
 // a negative control, the same clients must find violations in a ring.
 import { expect, it, onTestFinished } from "vitest";
-import { whyNotLinearizable } from "../../../src/sim/group/linearizable.ts";
 import { type Cluster, places, startCluster } from "../cluster-harness.ts";
 import { until } from "../until.ts";
 import { History, pause } from "./history.ts";
@@ -18,17 +17,7 @@ async function findWrong(
   await faults(history);
   history.end();
   await clients;
-  return [...history.operations].flatMap(([key, operations]) => {
-    const wrong = whyNotLinearizable(operations);
-    if (wrong === undefined) return [];
-    const lines = wrong
-      .slice(-30)
-      .map(
-        ({ call, begin, answered }) =>
-          `${begin.toFixed(1)}–${answered?.at.toFixed(1) ?? "?"} ${call.text}: ${answered?.answer.replace(/\r\n/g, " ") ?? "no answer"}`,
-      );
-    return `${key} has no order:\n${lines.join("\n")}`;
-  });
+  return history.violations(cluster.members.map(({ log }) => log));
 }
 
 /** Waits until clients are answered again. */
