@@ -63,6 +63,7 @@ it("the playground runs its examples, updates another tab, and exports, resets a
       '1) (integer) 1\n2) "allowed"',
     ]),
   );
+  await texts(page, ".code pre").toEqual([expect.stringContaining('execute(["INCR", "visits"]')]);
   await texts(page, ".jobs .data").toEqual(["SUBSCRIBE news"]);
   await page.press("#command", "Escape");
   await texts(page, ".jobs .data").toEqual([]);

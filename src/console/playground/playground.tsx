@@ -4,6 +4,7 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import type { LocalDatabase } from "../../local/local-database.ts";
 import { KeyBrowser } from "../data/key-browser.tsx";
 import { Terminal } from "../data/terminal.tsx";
+import { CodePane } from "./code-pane.tsx";
 import { DataActions, type Notice } from "./data-actions.tsx";
 import { EXAMPLES } from "./examples.ts";
 import { complete, hintFor } from "./hints.tsx";
@@ -100,6 +101,7 @@ export function Playground({ db, storageError }: Props) {
                 ))}
               </ul>
             </Terminal>
+            <CodePane program={session.program.text} />
           </div>
           <KeyBrowser
             key={database}

@@ -6,6 +6,7 @@ import { type Bytes, splitCommand } from "../data/bytes.ts";
 import { type Entry, MAX_ENTRIES, redacted } from "../data/command-session.ts";
 import { formatReply, isError, type Reply } from "../data/replies.ts";
 import { helpFor } from "./hints.tsx";
+import { Program } from "./program.ts";
 import { type Accept, StreamConnection } from "./stream-connection.ts";
 
 /** A command that has not finished. */
@@ -27,6 +28,7 @@ const REFUSALS: readonly (readonly [RegExp, string])[] = [
 export class Session {
   /** The commands and their replies, oldest first. */
   readonly entries: Entry[] = [];
+  readonly program = new Program();
   /** The subscriptions and blocked commands, oldest first. */
   readonly jobs = new Set<Job>();
   /** The command that later commands wait for. */
@@ -83,8 +85,13 @@ export class Session {
   reset(): void {
     for (const job of this.jobs) job.stop();
     this.#connection.close();
-    this.entries.length = 0;
+    this.#clear();
     this.#onChange();
+  }
+
+  #clear(): void {
+    this.entries.length = 0;
+    this.program.clear();
   }
 
   async #runNow(line: string): Promise<Entry> {
@@ -95,7 +102,7 @@ export class Session {
       const name = args[0]!.toLowerCase();
       const refusal = REFUSALS.find(([pattern]) => pattern.test(start))?.[1];
       if (refusal !== undefined) throw new Error(`Nothing was sent: ${refusal}`);
-      if (start === "clear") this.entries.length = 0;
+      if (start === "clear") this.#clear();
       else if (name === "help") this.#show(entry, helpFor(args.slice(1).join(" ")));
       else if (this.#isInTransaction) await this.#queueCommand(entry, name, args);
       else if (STREAMING.test(name) || mayBlock(name, args)) await this.#startJob(entry, args);
@@ -123,6 +130,7 @@ export class Session {
     // EXEC also ends the transaction if it fails.
     if (name === "exec") this.#isInTransaction = false;
     if (isError(reply)) return;
+    this.program.add(args, this.database, this.#isInTransaction);
     if (name === "multi") this.#isInTransaction = true;
     if (name === "discard" || name === "reset") this.#isInTransaction = false;
     if (name === "select") connection.database = Number(args[1]);
@@ -139,6 +147,7 @@ export class Session {
     this.running = job;
     await connection.send([["PING"]]);
     this.jobs.add(job);
+    this.program.addJob(args, this.database);
     connection.onClose = () => {
       this.jobs.delete(job);
       if (isStreaming && hasReplied) this.#show(this.#add("←", entry.line), "Stopped listening.");

@@ -92,3 +92,31 @@ it("a typed FT.CREATE for an existing index shows the error", async () => {
   const line = "FT.CREATE books SCHEMA title TEXT";
   expect(await run(line, line)).toContain("Index already exists");
 });
+
+it("the JavaScript for a session stores the same data, and receives its messages", async () => {
+  const { db, session, run } = await openSession();
+  await run(...Object.values(EXAMPLES).flat(), "INCR greeting", "MULTI", "SET discarded 1");
+  await run("DISCARD", "CLIENT SETNAME page", "SELECT 2", 'RPUSH odd 007 "\\xff" "é\\n\\"]);"');
+  const logged: unknown[] = [];
+  const body = session.program.text.replace(/^import .*/, "");
+  const program = new Function(
+    "openLocal",
+    "console",
+    `return (async () => {${body}\nreturn db})()`,
+  );
+  const copy = await program(openLocal, { log: (value: unknown) => logged.push(value) });
+  onTestFinished(() => copy.close());
+  for (const [database, ...command] of [
+    [0, "DBSIZE"],
+    [0, "HGET", "stock", "apples"],
+    [0, "JSON.GET", "user:1"],
+    [2, "LRANGE", "odd", 0, -1],
+  ] as const) {
+    expect(await copy.execute(command, { database })).toEqual(
+      await db.execute(command, { database }),
+    );
+  }
+  await expect
+    .poll(() => new Set(logged))
+    .toEqual(new Set([["jobs", "send the invoice"], "Redis runs in this tab"]));
+});
