@@ -9,6 +9,7 @@ import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from "vitest";
+import { PartitionedCluster } from "../system/cluster/partitions.ts";
 import { type Cluster, places, startCluster } from "../system/cluster-harness.ts";
 import { startNode } from "../system/harness.ts";
 import { requireFound } from "../system/programs.ts";
@@ -190,32 +191,56 @@ it("rate-limiter-flexible counts the requests of all members", async () => {
   expect(refused.every(({ remainingPoints }) => remainingPoints === 0)).toBe(true);
 });
 
-it("express-session finds a session through every member", async () => {
-  const session = load("express-session");
-  const { createClient } = load("redis");
+/** Starts an application that counts the visits of a session, and returns its URL. */
+async function serveSessions(port: number): Promise<string> {
   const main = pathToFileURL(`${PACKAGES}node_modules/connect-redis/dist/connect-redis.js`);
   const { RedisStore } = await import(main.href);
-  const urls: string[] = [];
-  for (const at of cluster.members.keys()) {
-    const client = await createClient({ socket: addressOf(at) }).connect();
-    const options = { secret: "a secret", resave: false, saveUninitialized: false };
-    const withSession = session({ ...options, store: new RedisStore({ client }) });
-    type Request = IncomingMessage & { session: { visits?: number } };
-    const server = createServer((request, response: ServerResponse) => {
-      withSession(request, response, () => {
-        const kept = (request as Request).session;
-        kept.visits = (kept.visits ?? 0) + 1;
-        response.end(String(kept.visits));
-      });
-    }).listen(0, "127.0.0.1");
-    await once(server, "listening");
-    onTestFinished(async () => {
-      server.closeAllConnections();
-      server.close();
-      await client.close();
+  const client = await load("redis")
+    .createClient({ socket: { host: "127.0.0.1", port } })
+    .connect();
+  const options = { secret: "a secret", resave: false, saveUninitialized: false };
+  const withSession = load("express-session")({ ...options, store: new RedisStore({ client }) });
+  type Request = IncomingMessage & {
+    session: { visits?: number; destroy(done: () => void): void };
+  };
+  const server = createServer((request, response: ServerResponse) => {
+    withSession(request, response, () => {
+      const { session } = request as Request;
+      if (request.url === "/") session.visits = (session.visits ?? 0) + 1;
+      if (request.url === "/logout") session.destroy(() => response.end());
+      else response.end(String(session.visits ?? 0));
     });
-    urls.push(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
-  }
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  onTestFinished(async () => {
+    server.closeAllConnections();
+    server.close();
+    await client.close();
+  });
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+}
+
+it("express-session keeps a logout although another datacenter touches the session", async () => {
+  const sites = [1, 2].map((n) => ({ datacenter: `dc${n}`, rack: `r${n}`, tokens: "0" }));
+  const flags = ["--write-consistency", "dc_quorum", "--link-timeout-ms", "2000"];
+  const ring = await PartitionedCluster.start(sites, flags);
+  const urls = await Promise.all(ring.cluster.members.map(({ port }) => serveSessions(port)));
+  const login = await fetch(urls[0]!);
+  expect(await login.text()).toBe("1");
+  const headers = { cookie: login.headers.get("set-cookie")!.split(";")[0]! };
+  const visit = async (at: number, path: string) =>
+    (await fetch(urls[at] + path, { headers })).text();
+  await ring.cluster.equal();
+  await ring.partition([0]);
+  await visit(0, "logout");
+  expect([await visit(0, "read"), await visit(1, "read")]).toEqual(["0", "1"]);
+  await ring.heal();
+  await ring.cluster.equal();
+  expect([await visit(0, "read"), await visit(1, "read")]).toEqual(["0", "0"]);
+});
+
+it("express-session finds a session through every member", async () => {
+  const urls = await Promise.all(cluster.members.map(({ port }) => serveSessions(port)));
   let cookie = "";
   for (const [at, url] of [...urls, ...urls].entries()) {
     const response = await fetch(url, { headers: { cookie } });
