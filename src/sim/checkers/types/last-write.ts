@@ -25,7 +25,7 @@ export interface Write {
   readonly delayMs?: number;
   /** True for an increment. A reset discards even later increments that did not see the reset. */
   readonly isIncrement?: boolean;
-  /** True for a change of a field's expiry, which does not undo a removal that it did not see. */
+  /** True for a change of a field's expiry, which does not undo a write that it did not see. */
   readonly isFieldExpiry?: boolean;
 }
 
@@ -132,7 +132,7 @@ export class KeyWrites {
     const isInTime = timing.precedes(write.step, other.step, delayMs - (other.delayMs ?? 0));
     const isSeen = timing.sees(other.step, write.step);
     if (other.isIncrement === true) return isSeen && delayMs === 0;
-    if (other.isFieldExpiry === true && write.value === null) return isSeen;
+    if (other.isFieldExpiry === true) return isSeen;
     return isInTime || (isSeen && delayMs === 0);
   }
 }
