@@ -1,9 +1,9 @@
-// Follows the runbook with replacements, crashes and returning nodes. Runs alone, because it kills
+// Follows the runbook up to a cluster that tolerates a failure again. Runs alone, because it kills
 // processes.
 import { describe, expect, it } from "vitest";
 import { runRinglet } from "../harness.ts";
 import { clientOf, expectKeys, startMachine, untilReady } from "./machine.ts";
-import { network } from "./network.ts";
+import { network, racksOf } from "./network.ts";
 import { databasesOf, runbook, untilRedundant } from "./runbook.ts";
 
 // Only Linux routes all of 127.0.0.0/8 without configuration.
@@ -20,7 +20,7 @@ describe.runIf(process.platform === "linux")("ringlet recover", { timeout: 200_0
     for (const client of await databasesOf(replacement)) await expectKeys(client);
   });
 
-  it("resumes after a crash, and refuses a removed machine", async () => {
+  it("resumes after a crash, refuses a removed machine, and makes replacements voters", async () => {
     const steps = await runbook("The majority is lost", 2);
     const [first, ...lost] = steps.machines;
     for (const machine of lost) await machine.stop("SIGKILL");
@@ -33,6 +33,17 @@ describe.runIf(process.platform === "linux")("ringlet recover", { timeout: 200_0
     expect(await steps.confirm().ended).toMatchObject({ code: 0, stderr: "" });
     await untilReady(survivor);
     expect((await steps.comeBack(2)).stderr).toContain("has left the cluster");
+
+    const second = await steps.join(0);
+    await racksOf(survivor, 4);
+    const replacements = [second, await steps.join(1)] as const;
+    expect(await racksOf(survivor, 6)).toEqual(
+      [survivor, ...replacements].map(({ host }) => [host, host]),
+    );
+    await untilRedundant(survivor);
+    await survivor.stop("SIGKILL");
+    await untilReady(replacements[0]);
+    for (const client of await databasesOf(replacements[0])) await expectKeys(client);
   });
 
   it("keeps a removed node from starting, even while no survivor is running", async () => {
