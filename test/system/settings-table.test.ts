@@ -148,7 +148,7 @@ describe("createNode()", () => {
 describe("a setting without effect", () => {
   it.each<[CreateNodeOptions, RegExp]>([
     [{ fsync: "everysec" }, /^fsync has no effect: .*Set data /],
-    [{ leaveOnStop: true }, /^leaveOnStop has no effect: only `ringlet serve`/],
+    [{ leaveOnStop: true }, /^leaveOnStop has no effect: this is a standalone node/],
     [{ memberFanout: "bounded" }, /^memberFanout has no effect: this is a standalone node/],
     [{ statsToken: "secret" }, /^statsToken has no effect: .*Set statsListen/],
   ])("causes a warning: %j", async (options, message) => {

@@ -75,12 +75,6 @@ const REQUIREMENTS: readonly Requirement[] = [
     reason: IN_MEMORY,
   },
   {
-    of: ["leaveOnStop", "leaveTimeoutMs"],
-    isMet: ({ isCommand }) => isCommand,
-    reason:
-      "only `ringlet serve` leaves the cluster when it stops. Run `ringlet leave` before you close this node",
-  },
-  {
     of: CLUSTER_ONLY,
     isMet: ({ isMember }) => isMember,
     reason: "this is a standalone node. Set --peers or --join to form a cluster",

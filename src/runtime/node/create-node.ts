@@ -32,6 +32,7 @@ import type { Forwarding } from "../../server/shards/forwarding.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { LateGroups } from "./cluster/late-groups.ts";
+import type { LeaveOptions } from "./cluster/leave.ts";
 import type { TicketKeysFile } from "./files/ticket-keys.ts";
 import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
 import { withClientAddress } from "./net/client-address.ts";
@@ -153,13 +154,18 @@ export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | 
    */
   drain(): Promise<number>;
   /**
+   * Hands this member's data and votes over to the other members, leaves the cluster, and closes the
+   * node. Rejects with RingletError RING_REFUSED or LEAVE_TIMEOUT, and the node then keeps running.
+   */
+  leave(options?: LeaveOptions): Promise<void>;
+  /**
    * Resolves when the node has closed: to undefined after close(), or to a RingletError KERNEL_TRAP
    * if the node closed by itself because its kernel trapped. Never rejects.
    */
   readonly closed: Promise<RingletError | undefined>;
   /**
    * Stops the node and closes all connections. The data is lost unless the node has a data
-   * directory (`dataFolder`).
+   * directory (`dataFolder`). With `leaveOnStop`, a member first leaves its cluster.
    */
   close(): Promise<void>;
   /** Calls close(), for use with `await using`. */
@@ -403,6 +409,16 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       .finally(() => hasClosed(traps.failure));
     return closing;
   };
+  let leaving: Promise<void> | undefined;
+  const stop = () => {
+    // `ringlet serve` leaves by itself, before it drains its clients.
+    const mayLeave = !given.isCommand && closing === undefined && node.ring?.isFounding === false;
+    if (!mayLeave || !node.settings.get("leaveOnStop")) return close();
+    leaving ??= import("./cluster/member.ts")
+      .then(({ leaveOnStop }) => leaveOnStop(served, log))
+      .finally(close);
+    return leaving;
+  };
   try {
     const { scripts } = served.dispatcher;
     if (scripts) await data?.persistFunctions(scripts);
@@ -507,9 +523,13 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
           await memberTickets?.reload();
         },
         drain: () => served.drain(),
+        leave: async (options) => {
+          await (await import("./cluster/member.ts")).leave(served, log, options);
+          await close();
+        },
         closed,
-        close,
-        [Symbol.asyncDispose]: close,
+        close: stop,
+        [Symbol.asyncDispose]: stop,
       },
     );
   } catch (error) {

@@ -55,6 +55,7 @@ export {
 } from "../../snapshot/program-snapshots.ts";
 export type { SentSnapshot } from "../../snapshot/send-snapshot.ts";
 export type { CreateEdgeNodeOptions } from "../web/create-node.ts";
+export type { LeaveOptions } from "./cluster/leave.ts";
 export { createNode } from "./create-any-node.ts";
 export type { Node } from "./create-node.ts";
 export { loadPemKey } from "./files/pem-key.ts";
