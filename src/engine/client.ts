@@ -1,5 +1,6 @@
 // A client as keyspaces see it. The implementations are in src/server/ and src/doors/.
 
+import type { RespWriter } from "../codec/resp-writer.ts";
 import type { IndexReader } from "../store/search/index-reader.ts";
 import type { WaitRequest } from "../store/waits/wait-request.ts";
 import type { FeedClient, FeedOutcome, KernelDriver, LaterReply } from "./kernel-driver.ts";
@@ -21,6 +22,8 @@ export interface Client extends IndexReader {
   readonly isMoved: boolean;
   /** Whether its database is strict and its requests may go to the Raft log without dispatch. */
   readonly isPlainAndStrict: boolean;
+  /** Set if only CLIENT TRACKING makes `isPlainAndStrict` false, and its reads need no dispatch. */
+  readonly strictTracker?: ReadTracker | undefined;
   readonly transaction: Transaction | undefined;
   readonly watched: WatchedKeys;
   /** Its series of numbered writes, if the series is stored in the Raft log. */
@@ -29,6 +32,15 @@ export interface Client extends IndexReader {
   numbered: NumberedWrite | undefined;
   /** Called when a blocking command has found no data, and starts to wait. */
   readonly onBlocked?: ((request: WaitRequest) => void) | undefined;
+}
+
+/** Tracks the keys of reads that skip the dispatcher, for client-side caching. */
+export interface ReadTracker {
+  /**
+   * Call it before the reads run. Invalidations are held until the returned function is called,
+   * which may append them to the replies.
+   */
+  beforeReads(commands: readonly (readonly Uint8Array[])[]): (replies: RespWriter) => void;
 }
 
 /** Identifies a write that runs only once, however often it is sent. See RINGLET ONCE. */

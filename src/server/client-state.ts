@@ -227,6 +227,14 @@ export class ClientState implements Client {
     );
   }
 
+  get strictTracker(): Tracker | undefined {
+    const { events, strict, tracking } = HOST_REASONS;
+    if ((this.#hostReasons & ~events) !== (strict | tracking) || !this.#authenticated)
+      return undefined;
+    // CLIENT CACHING applies to a single command.
+    return this.tracker!.isChosen ? undefined : this.tracker;
+  }
+
   /** True if the kernel may run the client's commands, although the host may have to observe them. */
   get mayUseKernel(): boolean {
     const observing = HOST_REASONS.events | HOST_REASONS.tracking;

@@ -3,6 +3,7 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
+import type { ReadTracker } from "../../engine/client.ts";
 import { type CommandRow, fitsArity } from "../../engine/command-table.ts";
 import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
 import type { Keyspace, Keyspaces } from "../../engine/keyspace.ts";
@@ -32,7 +33,7 @@ export interface TrackingOptions {
   readonly noLoop: boolean;
 }
 
-export class Tracker implements ScriptReads {
+export class Tracker implements ScriptReads, ReadTracker {
   options: TrackingOptions;
   /** True if CLIENT CACHING applies to the next command or transaction. */
   isChosen = false;
@@ -178,6 +179,23 @@ export class Tracker implements ScriptReads {
     if (!this.#isStandalone) return;
     if (index === this.#lastWrite + 1) this.#host.tracking.catchUp(this);
     this.#trackQueued(transaction, index);
+  }
+
+  beforeReads(commands: readonly (readonly Uint8Array[])[]): (replies: RespWriter) => void {
+    const { table, tracking } = this.#host;
+    const { pending } = this;
+    tracking.catchUp();
+    for (const words of commands) {
+      const args = new ListedArguments(words);
+      const row = table.get(args.word(0));
+      if (row !== undefined) this.#track(row, args);
+    }
+    pending.heldBy++;
+    return (replies) => {
+      tracking.catchUp();
+      pending.heldBy--;
+      pending.release(replies);
+    };
   }
 
   beforeScriptRead(fullName: string, args: Arguments): void {

@@ -35,13 +35,20 @@ export class FramedRuns implements FramedRunTaker {
     return this.#declined.delete(client);
   }
 
-  serve(client: SessionClient, run: FramedRun, proposal: Proposal, share?: WindowShare): boolean {
+  serve(
+    client: SessionClient,
+    run: FramedRun,
+    proposal: Proposal,
+    share?: WindowShare,
+    append?: (replies: RespWriter) => void,
+  ): boolean {
     const { proposals } = this.#parts;
     let isAwaited = false;
     let isAnswered = false;
     const deliver = (write: (to: RespWriter) => number): void => {
       const writer = this.#writers.take(proposal.protocol);
       const answered = write(writer);
+      append?.(writer);
       isAnswered = answered === run.units.length;
       if (isAnswered && isAwaited) client.answer(writer.view());
       else if (writer.length !== 0) client.send(writer.view());

@@ -295,6 +295,11 @@ export class RequestScanner {
     return last < argc ? slot : -1;
   }
 
+  /** The offset of the first write in the last scan, or the end of that scan. */
+  get endOfReads(): number {
+    return this.writes ? this.#firstWriteAt : this.end;
+  }
+
   /**
    * Returns the offset at which the last scan exceeds `most` costly commands. Reads before the first
    * write are divided only if they enter the log.

@@ -6,6 +6,8 @@
  */
 
 import { joined } from "../../codec/concat.ts";
+import { requestWords } from "../../codec/resp-lengths.ts";
+import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { Client, RequestDriver, SessionClient } from "../../engine/client.ts";
 import type { FeedOutcome, KernelDriver, LaterReply } from "../../engine/kernel-driver.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
@@ -43,9 +45,15 @@ export interface FramedRunTaker {
   declines(client: SessionClient): boolean;
   /**
    * Runs the proposal of a run whose body the scanner has just scanned. Returns false if the client
-   * must wait for the replies.
+   * must wait for the replies. `append` may add pushes to them.
    */
-  serve(client: SessionClient, run: FramedRun, proposal: Proposal, share?: WindowShare): boolean;
+  serve(
+    client: SessionClient,
+    run: FramedRun,
+    proposal: Proposal,
+    share?: WindowShare,
+    append?: (replies: RespWriter) => void,
+  ): boolean;
 }
 
 /** The number of costly commands in a proposal, and the window that admitted them. */
@@ -141,9 +149,9 @@ export class StrictDriver implements RequestDriver {
     const { session } = client;
     // Commands that may be redirected with MOVED must be dispatched one by one.
     const { isMoved } = session;
-    if (!session.isPlainAndStrict || (isMoved && session.reads !== "here")) {
-      return this.#driver.feed(client, parts, total);
-    }
+    if (isMoved && session.reads !== "here") return this.#driver.feed(client, parts, total);
+    if (session.strictTracker !== undefined) return this.#feedTracked(client, joined(parts));
+    if (!session.isPlainAndStrict) return this.#driver.feed(client, parts, total);
     const databases = this.#databases;
     const scanner = this.#scanner;
     const bytes = joined(parts);
@@ -193,6 +201,34 @@ export class StrictDriver implements RequestDriver {
       return this.#outcome;
     }
     const outcome = this.#driver.feed(client, at === 0 ? parts : [bytes.subarray(at)], total - at);
+    outcome.consumed += at;
+    return outcome;
+  }
+
+  /** Serves the leading reads of a client with CLIENT TRACKING together, except in shards. */
+  #feedTracked(client: SessionClient, bytes: Uint8Array): FeedOutcome {
+    const { session } = client;
+    const { slots, maxBulkBytes } = this.#databases;
+    const mayServe =
+      slots === undefined && session.reads !== "logged" && this.#framed?.declines(client) === false;
+    let at = 0;
+    while (mayServe && !client.mustWait) {
+      const tracker = session.strictTracker;
+      const units = this.#units.scanReads(session, bytes, at);
+      if (units.length === 0 || tracker === undefined) break;
+      const run = new FramedRun(bytes, units);
+      const append = tracker.beforeReads(
+        units.map(({ start, end }) => requestWords(bytes.subarray(start, end))),
+      );
+      this.#scanner.scan(run.body, 0, maxBulkBytes);
+      this.#requests += run.commands;
+      const proposal = proposalOf(session, run.body, true, this.#scanner.readsClock, false);
+      at = run.inputEnd;
+      if (this.#framed!.serve(client, run, proposal, undefined, append) && at !== bytes.length)
+        continue;
+      return { ...this.#outcome, consumed: at };
+    }
+    const outcome = this.#driver.feed(client, [bytes.subarray(at)], bytes.length - at);
     outcome.consumed += at;
     return outcome;
   }

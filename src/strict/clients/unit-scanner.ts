@@ -1,8 +1,10 @@
 /** Finds the units of a FramedRun in a client's input. */
+
 import { requestWords } from "../../codec/resp-lengths.ts";
 import type { Client } from "../../engine/client.ts";
 import { allowsTransactions } from "../../engine/permissions/fast-rules.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { repliesEnd } from "./complete-replies.ts";
 import { EXEC, MULTI, type Unit } from "./framed-run.ts";
 import { valueBytes } from "./pipeline-window.ts";
 import type { RequestScanner, SlotFilter } from "./request-scanner.ts";
@@ -11,6 +13,8 @@ import type { RequestScanner, SlotFilter } from "./request-scanner.ts";
 const MAX_PLAIN_COMMANDS = 16;
 /** No further unit is added to a run of this size. */
 const FULL_BYTES = 64 * 1024;
+/** The most input that scanReads() examines. It is scanned again after each write. */
+const READS_BYTES = 8 * 1024;
 const [LETTER_A, CASE_BIT] = [97, 32];
 
 export interface UnitLimits {
@@ -59,6 +63,19 @@ export class UnitScanner {
         at = end;
       }
       writes ||= scanner.writes;
+    }
+    return units;
+  }
+
+  /** Returns a unit for each of the leading reads from offset `from` on. */
+  scanReads({ fastRules }: Client, bytes: Uint8Array, from: number): Unit[] {
+    const scanner = this.#scanner;
+    scanner.scan(bytes.subarray(0, from + READS_BYTES), from, this.#limits.maxBulkBytes, fastRules);
+    const units: Unit[] = [];
+    if (!scanner.areQueueable || scanner.runsLua) return units;
+    for (let start = from; start < scanner.endOfReads; start = units.at(-1)!.end) {
+      // A request that is not inline has the form of a reply.
+      units.push({ kind: "plain", commands: 1, start, end: repliesEnd(bytes, start, 1) });
     }
     return units;
   }

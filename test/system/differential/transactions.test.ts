@@ -207,6 +207,25 @@ describe.each([
       expect(parts[8]).toBe(parts[2]);
   });
 
+  it("invalidate the keys of a pipeline of tracked reads", async () => {
+    const [writer] = await connect();
+    const invalidation = (key: string) => `>2\r\n$10\r\ninvalidate\r\n${encodeRequest([key])}`;
+    const long = "x".repeat(400_000);
+    await writer!.send([["SET", "long", long]]);
+    for (const [at, { address }] of nodes.entries()) {
+      const client = await RawClient.connect(address);
+      onTestFinished(() => client.close());
+      // The read makes this member apply the earlier writes before it tracks.
+      await client.send(lines("HELLO 3, GET s, CLIENT TRACKING ON"));
+      const replies = await client.send(
+        lines(`GET a${at}, ${"GET long, ".repeat(4)}MGET s b${at}`),
+      );
+      expect(replies.map(({ length }) => length)).toEqual([3, ...Array(4).fill(400_011), 10]);
+      await writer!.send(lines(`MULTI, INCR n, INCR a${at}, INCR b${at}, EXEC`));
+      expect(await client.receive(2)).toEqual([`a${at}`, `b${at}`].map(invalidation));
+    }
+  });
+
   it("serve a blocked client after EXEC, and before the writer's next pop", async () => {
     const [[writer], [waiter]] = [await connect(), await connect()];
     const isBlocked = async () => (await writer!.send([["INFO", "clients"]]))[0];
