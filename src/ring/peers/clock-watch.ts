@@ -6,11 +6,9 @@
 import type { Logger } from "../../base/logger.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { LinkSession } from "../../link/link.ts";
-import { type GuardedClock, MAX_CLOCK_STEP_MS } from "./guarded-clock.ts";
+import { type GuardedClock, MAX_CLOCK_STEP_MS, MIN_CORRECTION_STEP_MS } from "./guarded-clock.ts";
 import type { Peer, Peers } from "./peers.ts";
 
-/** A correction changes only in steps of at least this size, in ms. */
-const MIN_CORRECTION_STEP_MS = 100;
 /** Links with a longer round-trip time are too imprecise to correct the clock by, in ms. */
 const MAX_PRECISE_RTT_MS = 500;
 

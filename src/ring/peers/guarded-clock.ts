@@ -8,6 +8,8 @@
  * synchronization makes smaller steps.
  */
 export const MAX_CLOCK_STEP_MS = 1000;
+/** A correction changes only in steps of at least this size, in ms. */
+export const MIN_CORRECTION_STEP_MS = 100;
 
 export class GuardedClock {
   readonly #wall: () => number;
@@ -18,6 +20,8 @@ export class GuardedClock {
   /** The last reading of the wall clock, or NaN if that reading was not trusted. */
   #believed = Number.NaN;
   #correctionMs = 0;
+  /** The value of `#base` when the correction last changed. */
+  #correctedBase = 0;
 
   /**
    * `wall` returns ms since the Unix epoch, and `monotonic` returns ms that never decrease. A step
@@ -45,6 +49,19 @@ export class GuardedClock {
 
   correctBy(ms: number): void {
     this.#correctionMs = Math.round(ms);
+    this.#correctedBase = this.#base;
+  }
+
+  /**
+   * Reduces the correction by as much as the wall clock has moved in its direction. A member that is
+   * cut off would otherwise go on correcting a clock that has been set right.
+   */
+  #reduceCorrection(): void {
+    const sign = Math.sign(this.#correctionMs);
+    const movedMs = sign * (this.#base - this.#correctedBase);
+    if (movedMs < MIN_CORRECTION_STEP_MS) return;
+    const leftMs = Math.abs(this.#correctionMs) - movedMs;
+    this.correctBy(leftMs < MIN_CORRECTION_STEP_MS ? 0 : sign * leftMs);
   }
 
   #read(): number {
@@ -53,9 +70,12 @@ export class GuardedClock {
     if (wall === this.#believed) return wall;
     const monotonic = this.#monotonic();
     const expected = this.#base + monotonic;
-    if (Math.abs(wall - expected) <= this.#maxStepMs) {
+    const stepMs = wall - expected;
+    // A jump to the corrected time needs no confirmation, because the majority has that time.
+    if (Math.min(Math.abs(stepMs), Math.abs(stepMs - this.#correctionMs)) <= this.#maxStepMs) {
       this.#base = wall - monotonic;
       this.#believed = wall;
+      this.#reduceCorrection();
       return wall;
     }
     this.#believed = Number.NaN;

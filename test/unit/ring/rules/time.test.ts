@@ -130,6 +130,28 @@ describe("Time to live", () => {
     await ring.until(() => ring.node(wrong).served!.node.ring!.clock.correctionMs === 0);
   });
 
+  it.each([1, 8])(
+    "stays right on a cut-off member whose clock is set right in %i steps",
+    async (steps) => {
+      const ring = RuleRing.begin();
+      ring.node(2).jumpClock(-5000);
+      await ring.isWhole();
+      await ring.world.advance(500);
+      expect(await ring.ask(0, "SET", "k", "v", "PX", "100000")).toBe("OK");
+      await ring.agreed("k");
+      ring.isolate(2);
+      await ring.reaches(2, 0);
+      const client = await ring.client(2, "DC_ONE");
+      for (let step = 0; step < steps; step++) {
+        ring.node(2).jumpClock(5000 / steps);
+        await ring.world.advance(200);
+        const [here, there] = [await client.ask("PTTL", "k"), await ring.ask(0, "PTTL", "k")];
+        expect(Math.abs(Number(here) - Number(there))).toBeLessThan(200);
+      }
+      expect(ring.node(2).served!.node.ring!.clock.correctionMs).toBe(0);
+    },
+  );
+
   it("is converted to an absolute time once, so a key expires simultaneously even on a late replica", async () => {
     const ring = await RuleRing.whole();
     const rejoin = ring.isolate(2);
