@@ -259,6 +259,8 @@ export class StrictDriver implements RequestDriver {
       if (scanner.costly !== 0) share = { window, commands: scanner.costly };
     }
     const writes = mayWrite();
+    // READONLY allows stale reads, but a transaction always sees the newest data.
+    if (!writes && session.reads === "here") return undefined;
     if (writes && (session.isMoved || !databases.hasFreeMemory(run.body.length))) return undefined;
     for (const { kind, commands } of run.units) {
       this.#requests += kind === "transaction" ? commands + 2 : commands;
