@@ -25,7 +25,7 @@ const MARGIN_PAGES: u32 = 16 + 4 + 32;
 const MAX_EVICTED_RATIO: u64 = 16;
 
 /** True if all writes are rejected because they could not be persisted. */
-let isRefusing: bool = false;
+export let isRefusing: bool = false;
 /** True if the ceiling is set by other nodes' use of shared memory. */
 let isShared: bool = false;
 /** True if the last write was rejected because of `maxmemory`. */

@@ -50,6 +50,7 @@ const FAIL_FENCED = 1;
 const FAIL_NO_MEMORY = 2;
 const FAIL_TOO_FAR_AHEAD = 3;
 const FAIL_NOT_PROMISED = 7;
+const FAIL_NO_DISK = 8;
 /** The node number that is newest among writes with the same stamp. */
 const ANY_NODE = 0xffff;
 /** The approximate size of a tombstone in addition to its frame. */
@@ -178,7 +179,7 @@ export class HostFrames {
         this.#answers.fail(link, FAIL_TOO_FAR_AHEAD);
         return;
       case "noMemory":
-        this.#answers.fail(link, FAIL_NO_MEMORY);
+        this.#answers.fail(link, this.#parts.store.refusal ? FAIL_NO_DISK : FAIL_NO_MEMORY);
         return;
       case "malformed":
         this.#answers.fail(link, FAIL_INTERNAL);

@@ -83,6 +83,8 @@ export const FAIL_INTERNAL: u32 = 5;
 /** So much is queued for the requester that a possibly long answer would arrive too late. */
 export const FAIL_BEHIND: u32 = 6;
 // The host sends the code 7 for an executor's BATCH whose ballot is not promised.
+/** The disk accepts no more data. Older members treat this code like any other refusal. */
+export const FAIL_NO_DISK: u32 = 8;
 /** Passed to slotFailed() for a link that has closed. Never sent. */
 export const FAIL_LINK_DOWN: u32 = 0;
 

@@ -13,6 +13,7 @@ import {
   recordNode,
   recordStamp,
 } from "../../records/record";
+import { isRefusing } from "../../table/room";
 import { hasStates } from "../../table/states";
 import { slotRecord, tableFindAt } from "../../table/table";
 import { isTooFarAhead, forgotten, isFenced, mayHaveForgotten, NO_SLOT } from "../limits";
@@ -44,6 +45,7 @@ import {
   FAIL_BEHIND,
   FAIL_BYTES,
   FAIL_FENCED,
+  FAIL_NO_DISK,
   FAIL_NO_MEMORY,
   FAIL_NOT_A_REPLICA,
   FAIL_TOO_FAR_AHEAD,
@@ -272,7 +274,7 @@ function noteNewest(link: u32, stamp: u64, node: u32): void {
 
 /** Answers a record that was not applied. */
 function refuseRecord(link: u32, frame: u32, applied: i32): i32 {
-  if (applied == APPLY_NO_MEMORY) return refuse(link, FAIL_NO_MEMORY, REFUSED_MEMORY);
+  if (applied == APPLY_NO_MEMORY) return refuse(link, isRefusing ? FAIL_NO_DISK : FAIL_NO_MEMORY, REFUSED_MEMORY);
   if (applied == APPLY_OBJECT) return RUN_HOST_ANSWERS;
   if (linkIsBehind(link)) return refuse(link, FAIL_BEHIND, REFUSED_BEHIND);
   const bytes = STALE_HEADER_BYTES + frameLength(frame);

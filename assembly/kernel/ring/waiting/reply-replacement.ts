@@ -34,6 +34,7 @@ import {
   frameStringLength,
   frameValue,
   frameValueLength,
+  FAIL_NO_DISK,
 } from "../links/frames";
 import { OWN_RECORD } from "../replica/counter-reads";
 import {
@@ -114,14 +115,20 @@ function hasAnswer(first: u32): bool {
   return false;
 }
 
-/** Writes the error for a slot that did not reach its quorum, or whose only replica is full. */
-export function failReply(slot: u32, isFull: bool = false): void {
+const DISK_FULL: string =
+  "MISCONF the disk of the member that stores the key accepts no more data; the key was not written. Run ringlet status to find that member, and free space on its disk";
+
+/**
+ * Writes the error for a slot that did not reach its quorum. If its only replica is full, `refusal`
+ * is the FAIL_ code of that replica.
+ */
+export function failReply(slot: u32, refusal: u32 = 0): void {
   const own: u32 = slotHas(slot, SLOT_SELF) ? 1 : 0;
   const replicas = slotReplicas(slot);
   const need = slotNeed(slot);
   const reply = begin(slot, SHORT_BYTES);
   if (reply == 0) return;
-  if (isFull) replyError(noRoom());
+  if (refusal != 0) replyError(refusal == FAIL_NO_DISK ? DISK_FULL : noRoom());
   else replyNoQuorum(need + own, replicas, slotGot(slot) + own, slotHas(slot, SLOT_WRITE), true);
   end(slot, reply);
 }

@@ -23,7 +23,7 @@ import { slotBackdate } from "./deadlines";
 import { queueEvent } from "./events";
 import { incrementCounter, REQUESTS_RETRIED, SLOTS_FAILED, SLOTS_OPENED } from "../counters";
 import { tellFollowers } from "./superseded-writes";
-import { FAIL_FENCED, FAIL_INTERNAL, FAIL_LINK_DOWN, FAIL_NO_MEMORY } from "../links/frames";
+import { FAIL_FENCED, FAIL_INTERNAL, FAIL_LINK_DOWN, FAIL_NO_DISK, FAIL_NO_MEMORY } from "../links/frames";
 import { maxPending, NO_SLOT } from "../limits";
 import { decideReply, failReply } from "./reply-replacement";
 import {
@@ -263,9 +263,10 @@ export function slotAnswered(slot: u32, link: u32, acknowledged: bool): void {
 export function slotFailed(handle: u32, link: u32, code: u32): void {
   const slot = openSlotOf(handle);
   if (slot == 0) return;
-  if (code == FAIL_NO_MEMORY && ordersWrites && slotKind(slot) == KIND_CLIENT && slotReplicas(slot) == 1) {
+  const isFull = code == FAIL_NO_MEMORY || code == FAIL_NO_DISK;
+  if (isFull && ordersWrites && slotKind(slot) == KIND_CLIENT && slotReplicas(slot) == 1) {
     // The only replica has refused the write, so its outcome is known.
-    slotFailClient(slot, true);
+    slotFailClient(slot, code);
     return;
   }
   if (code == FAIL_LINK_DOWN || code == FAIL_INTERNAL || code == FAIL_FENCED) noteLost(slot);
@@ -345,9 +346,9 @@ export function slotFail(slot: u32): void {
 }
 
 /** Fails a client's slot that is open or being retried, and replaces its reply with the error. */
-export function slotFailClient(slot: u32, isFull: bool = false): void {
+export function slotFailClient(slot: u32, refusal: u32 = 0): void {
   incrementCounter(SLOTS_FAILED, 1);
-  failReply(slot, isFull);
+  failReply(slot, refusal);
   slotSet(slot, SLOT_FAILED);
   slotDecided(slot);
   tellFollowers(slot, false);

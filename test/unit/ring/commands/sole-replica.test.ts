@@ -168,6 +168,19 @@ describe.each(["dc_one", "dc_quorum"] as const)("a sole replica at %s", (level) 
     },
   );
 
+  it("reports a full disk as MISCONF to the clients of another member", async () => {
+    const { ask, owner, other } = await start();
+    storeOf(owner).refuseWrites("MISCONF the disk is full");
+    const writes: Command[] = [
+      ["SET", "{a}", "1"],
+      ["SET", "{a}", "x".repeat(300_000)],
+      ["MSET", "{a}1", "1", "{a}2", "2"],
+      ["INCR", "{a}"],
+      ["RPUSH", "{a}", "x"],
+    ];
+    for (const write of writes) expect(errorOf((await ask(other, write))[0])).toMatch(/^MISCONF /);
+  });
+
   it("frees expired keys and popped elements within seconds", async () => {
     const { ask, world, owner } = await start();
     const each = numbers(2000);
