@@ -62,7 +62,7 @@ export function watchHealth(served: HealthSource): () => ClusterHealth {
 
 function conditionOf(served: HealthSource): MemberCondition {
   const { settings, store, ring, groups } = served.node;
-  const { strict, access } = served.dispatcher;
+  const { strict, access, state } = served.dispatcher;
   const isAllStrict =
     strict !== undefined && strictDatabasesIn(settings.get("strictDatabases")).size === DATABASES;
   const ofCollections = Array.from(groups?.all ?? [], ([name, { status, isOnline }]) =>
@@ -77,6 +77,7 @@ function conditionOf(served: HealthSource): MemberCondition {
   return {
     levels: isAllStrict ? [] : [settings.get("readConsistency"), settings.get("writeConsistency")],
     hasDiskFailure: store.refusal !== undefined || strict?.group.hasDiskFailure === true,
+    hasSaveFailure: state.rdbFile?.status.hasFailed,
     isCatchingUp: ring!.isCatchingUp,
     lacksVotes: ring!.keeper.decisions.lacksVotes || access.isPending,
     shards: strict?.shards?.map.all.length ?? 0,

@@ -7,6 +7,8 @@ export interface MemberCondition {
   /** The default read and write consistency levels. Empty if all databases are strict. */
   readonly levels: readonly string[];
   readonly hasDiskFailure: boolean;
+  /** True if the last attempt to write the RDB file failed. */
+  readonly hasSaveFailure?: boolean | undefined;
   readonly isCatchingUp: boolean;
   /** True after a restart, until the member may vote on the topology and knows the ACL users. */
   readonly lacksVotes: boolean;

@@ -5,6 +5,7 @@ import { join, resolve } from "node:path";
 import { RingletError } from "../base/errors.ts";
 import { whyNot } from "../runtime/node/files/named-file.ts";
 import type { RedisFiles } from "../runtime/node/redis-files-option.ts";
+import { readSaveMark } from "./save/file-identity.ts";
 
 /** An RDB file, or all append-only files. */
 interface DataSet {
@@ -12,6 +13,8 @@ interface DataSet {
   readonly path: string;
   /** The time of the last change to any of the files, in ms since the epoch. */
   readonly modifiedAt: number;
+  /** The total size of the files. */
+  readonly bytes: number;
 }
 
 export interface FoundFiles extends DataSet {
@@ -19,9 +22,11 @@ export interface FoundFiles extends DataSet {
   readonly warning: string | undefined;
   /** The configured file names. They distinguish servers that share a directory. */
   readonly names: string;
+  /** True for an RDB file that a Ringlet node has saved. */
+  readonly isSaved: boolean;
 }
 
-const namesOf = ({ dbfilename, appenddirname, appendfilename }: RedisFiles) => ({
+export const namesOf = ({ dbfilename, appenddirname, appendfilename }: RedisFiles) => ({
   rdb: dbfilename || "dump.rdb",
   aofFolder: appenddirname || "appendonlydir",
   aof: appendfilename || "appendonly.aof",
@@ -29,7 +34,8 @@ const namesOf = ({ dbfilename, appenddirname, appendfilename }: RedisFiles) => (
 
 /**
  * Returns the files that the server would load. If it would start empty although the other kind of
- * file exists, returns that kind. `modifiedAt` covers both kinds. Throws RingletError
+ * file exists, returns that kind. `modifiedAt` covers both kinds. Append-only files are ignored if
+ * Ringlet has saved the RDB file since their last change. Throws RingletError
  * REDIS_FILES_UNREADABLE.
  */
 export function findRedisFiles(files: RedisFiles): FoundFiles | undefined {
@@ -41,6 +47,19 @@ export function findRedisFiles(files: RedisFiles): FoundFiles | undefined {
     aof = findAppendOnly(dir, files);
   } catch (cause) {
     throw unreadable(dir, cause);
+  }
+  const names = Object.values(namesOf(files)).join("/");
+  const mark = rdb && readSaveMark(rdb.path);
+  // A copy of the append-only files has a new modification time, but the same size.
+  if (
+    rdb &&
+    mark &&
+    (!aof || aof.bytes === mark.appendOnlyBytes || aof.modifiedAt <= mark.savedAt)
+  ) {
+    const warning =
+      aof &&
+      "The node imports the RDB file, because Ringlet saved it after Redis last changed the append-only files.";
+    return { ...rdb, warning, names, isSaved: true };
   }
   const [preferred, other] = files.appendonly ? [aof, rdb] : [rdb, aof];
   const chosen = preferred ?? other;
@@ -55,7 +74,7 @@ export function findRedisFiles(files: RedisFiles): FoundFiles | undefined {
     warning =
       "The append-only files are newer than the RDB file. The node imports the RDB file, as Redis does unless appendonly is yes.";
   }
-  return { path: chosen.path, modifiedAt, warning, names: Object.values(namesOf(files)).join("/") };
+  return { ...chosen, modifiedAt, warning, names, isSaved: false };
 }
 
 /** Returns the entries of `dir` that look like Redis's data, but do not have a configured name. */
@@ -80,7 +99,8 @@ export function unreadable(path: string, cause: unknown): RingletError {
   );
 }
 
-function findAppendOnly(dir: string, files: RedisFiles): DataSet | undefined {
+/** Throws the errors of the file system. */
+export function findAppendOnly(dir: string, files: RedisFiles): DataSet | undefined {
   const { aof: name, aofFolder } = namesOf(files);
   const folder = join(dir, aofFolder);
   const parts = (exists(folder) ? readdirSync(folder).sort() : [])
@@ -96,11 +116,15 @@ function findAppendOnly(dir: string, files: RedisFiles): DataSet | undefined {
     // Without a manifest, the import refuses the part and gives the reason.
     path: parts.includes(manifest) ? manifest : parts[0]!,
     modifiedAt: Math.max(...parts.map((part) => statSync(part).mtimeMs)),
+    bytes: parts.reduce((sum, part) => sum + statSync(part).size, 0),
   };
 }
 
-const fileAt = (path: string): DataSet | undefined =>
-  exists(path) ? { path, modifiedAt: statSync(path).mtimeMs } : undefined;
+function fileAt(path: string): DataSet | undefined {
+  if (!exists(path)) return undefined;
+  const { mtimeMs, size } = statSync(path);
+  return { path, modifiedAt: mtimeMs, bytes: size };
+}
 
 /** Unlike existsSync(), this counts a dangling link, and throws if access is denied. */
 const exists = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false }) !== undefined;

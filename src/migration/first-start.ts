@@ -10,6 +10,8 @@ import { ImportRecord } from "../runtime/node/disk/import-record.ts";
 import { LMDB_FILE } from "../runtime/node/disk/lmdb-persistence.ts";
 import type { RedisFiles } from "../runtime/node/redis-files-option.ts";
 import { type FoundFiles, findRedisFiles, findSimilarNames } from "./find.ts";
+import { SaveRecord } from "./save/file-identity.ts";
+import { serveSaves } from "./save/saves.ts";
 
 export interface StartingNode {
   /** The data directory, or "" without persistence. */
@@ -43,7 +45,7 @@ export class FirstStart {
     this.#refuseOtherServer();
     if (!isMember || hasBackend || !this.#isNew) return;
     const found = findRedisFiles(files);
-    if (found === undefined) return;
+    if (found === undefined || found.isSaved) return;
     throw new RingletError(
       "REDIS_FILES_IN_CLUSTER",
       `${found.path} holds data of Redis, which a cluster member does not import at startup, because each member would overwrite the cluster's data with its own copy; nothing was changed. Set --dir to an empty directory on every member, start the cluster, and then run this once: ${importCommand(found)}`,
@@ -82,6 +84,12 @@ export class FirstStart {
     const { statistics } = served.dispatcher;
     const accepted = statistics.acceptedClients;
     this.#hasServed = () => statistics.acceptedClients > accepted;
+  }
+
+  /** Lets the node write the RDB file. Call it after load(). */
+  serveSaves(served: ServedNode, closed: Promise<unknown>): void {
+    const { folder, isMember, hasBackend } = this.#node;
+    if (!hasBackend) serveSaves(served, { files: this.#files, folder, isMember }, closed);
   }
 
   /**
@@ -134,15 +142,24 @@ export class FirstStart {
     }
     if (found === undefined) return;
     const { path } = found;
+    const saves = new SaveRecord(path, folder);
+    if (!this.#isNew && saves.isOwnFile) return;
     if (hasBackend) {
       log.warn("Redis's files were not imported: in proxy mode, the backend stores the data.", {
         path,
       });
+    } else if (isMember && found.isSaved) {
+      log.warn(
+        `A cluster member does not load the RDB file, and gets its data from the other members. If the whole cluster has lost its data, copy the file before the next save replaces it, and run this once: ${importCommand(found)}`,
+      );
     } else if (isMember) {
       log.warn(
         `A cluster member does not import Redis's files at startup. If the cluster does not have their keys yet, run this once: ${importCommand(found)}. Move them away to silence this warning.`,
       );
-    } else if (found.modifiedAt > (this.#record!.imported.modifiedAt ?? 0)) {
+    } else if (
+      found.modifiedAt > (this.#record!.imported.modifiedAt ?? 0) ||
+      (saves.isReplaced && found.modifiedAt !== this.#record!.imported.modifiedAt)
+    ) {
       log.warn(
         `Redis's files have changed since they were imported, and the node does not have those changes. To replace the node's data with them, stop the node, delete ${folder}, and start it again. To add their keys, run: ${importCommand(found)}`,
       );

@@ -7,7 +7,7 @@ import type { ServedNode } from "../doors/served-node.ts";
 import { broken, RdbError } from "../rdb/rdb-error.ts";
 import type { ImportRecord } from "../runtime/node/disk/import-record.ts";
 import { loadCodec } from "../runtime/node/wasm/whole-codec.ts";
-import { errorOf } from "../snapshot/commands/reply-values.ts";
+import { syncWithOthers } from "../server/sync-disks.ts";
 import { type FoundFiles, unreadable } from "./find.ts";
 import { progressIn } from "./progress.ts";
 import { checkRdb, importRdb, withAdvice } from "./rdb/import-rdb.ts";
@@ -41,10 +41,10 @@ export async function loadFiles(
     let summary: string;
     try {
       summary = await importPath(path, node, codec);
-      if (record !== undefined) await save(node);
+      if (record !== undefined) await save(served);
     } catch (error) {
       // If this fails too, the record remains, and the next start discards the partial import.
-      if (record !== undefined) await rollBack(node, record).catch(() => {});
+      if (record !== undefined) await rollBack(served, node, record).catch(() => {});
       throw explained(error, path);
     }
     await record?.finish();
@@ -87,14 +87,18 @@ function explained(cause: unknown, path: string): unknown {
   );
 }
 
-async function rollBack(node: NodeConnection, record: ImportRecord): Promise<void> {
+async function rollBack(
+  served: ServedNode,
+  node: NodeConnection,
+  record: ImportRecord,
+): Promise<void> {
   await clear(node);
-  await save(node);
+  await save(served);
   await record.cancel();
 }
 
-async function save(node: NodeConnection): Promise<void> {
-  if (errorOf(await node.ask("SAVE")) === undefined) return;
+async function save({ dispatcher }: ServedNode): Promise<void> {
+  if ((await syncWithOthers(dispatcher)) === undefined) return;
   throw new RdbError(
     "DISK_FAILED",
     "the imported data could not be written to the data directory. Free space on its disk",

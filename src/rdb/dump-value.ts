@@ -23,7 +23,7 @@ import { writeStream } from "./write-stream.ts";
  * of elements per step for larger ones.
  */
 const FEW_ELEMENTS = 1000;
-const STEP_ELEMENTS = 250;
+export const STEP_ELEMENTS = 250;
 /** MDUMP adds no more values to a reply of this size, so that other clients wait only briefly. */
 const FULL_REPLY_BYTES = 1024 * 1024;
 const FULL_REPLY_ELEMENTS = 10_000;
@@ -84,11 +84,11 @@ export function dumpValues(call: Call, streamType: number = TYPE.stream2): void 
 }
 
 /** Returns true if DUMP serializes a value in steps. */
-const isLong = ({ kind, size }: Elements): boolean => size > FEW_ELEMENTS && kind in TYPES;
+export const isLong = ({ kind, size }: Elements): boolean => size > FEW_ELEMENTS && kind in TYPES;
 
 /** Writes the value at the key in argument `index`, and returns the RDB version that it needs. */
-function writeValue(
-  call: Call,
+export function writeValue(
+  call: Pick<Call, "store" | "database" | "key">,
   index: number,
   entry: Entry,
   output: RdbOutput,
@@ -116,11 +116,12 @@ function writeValue(
   return versionOf(type);
 }
 
-const typeOf = (database: Database, entry: Entry, kind: number): number =>
+/** Returns the RDB type of a hash, set, sorted set or list. */
+export const typeOf = (database: Database, entry: Entry, kind: number): number =>
   database.hasExpiringFields(entry) ? TYPE.hashExpiring : TYPES[kind]!;
 
 /** Writes elements of the collection that is open in the kernel. */
-function writeElements(
+export function writeElements(
   store: EmbeddedStore,
   output: RdbOutput,
   type: number,

@@ -5,6 +5,7 @@
 import type { HostPort } from "../base/host-port.ts";
 import type { SettableParameter } from "./config-parameters.ts";
 import type { Machine } from "./machine.ts";
+import type { RdbDownloads, RdbFile } from "./rdb-file.ts";
 
 /**
  * "normal" allows all commands. "standby" allows no commands on keys. "writes_only" and "resuming"
@@ -38,6 +39,10 @@ export class ServingState {
   startupParameter: ((name: string) => SettableParameter | undefined) | undefined;
   /** Implements REPLICAOF. Undefined if the node cannot be a replica. */
   replicaOf: ((address: HostPort | undefined) => Promise<void>) | undefined;
+  /** Undefined unless the node has Redis's `dir` or `dbfilename`. */
+  rdbFile: RdbFile | undefined;
+  /** Undefined in proxy mode, and in runtimes without files. */
+  rdbDownloads: RdbDownloads | undefined;
   #primary: Primary | undefined;
   readonly #listeners: ((state: ServingStateName) => void)[] = [];
   /** The error for commands on keys while a script is busy, in any state. Otherwise undefined. */

@@ -40,7 +40,7 @@ import { select } from "./commands/select.ts";
 import { sentinel } from "./commands/sentinel/index.ts";
 import { shutdown } from "./commands/shutdown.ts";
 import { slowlog } from "./commands/slowlog.ts";
-import { psync, sync } from "./commands/sync.ts";
+import { psync, replconf, sync } from "./commands/sync.ts";
 import { time } from "./commands/time.ts";
 import { unwatch } from "./commands/unwatch.ts";
 import { wait } from "./commands/wait.ts";
@@ -82,6 +82,7 @@ export const sessionCommands: readonly SessionCommand[] = [
   quit,
   readonly,
   readwrite,
+  replconf,
   replicaof,
   reset,
   ringletCommand,

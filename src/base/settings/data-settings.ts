@@ -82,6 +82,26 @@ export const DATA_SETTINGS = {
     description:
       "Minimum size of the change log in --data before it is compacted. The node rewrites the files when the log exceeds both this size and the size of the data. Also applies to the Raft log of strict databases.",
   },
+  rdbIntervalSeconds: {
+    type: "integer",
+    unit: "s",
+    default: 0,
+    min: 0,
+    max: 604_800,
+    flag: "rdb-interval",
+    atRunTime: true,
+    description:
+      "Write the RDB file in --dir whenever it is this many seconds old, as BGSAVE does. With 0, only SAVE, BGSAVE and SHUTDOWN SAVE write it.",
+  },
+  rdbTarget: {
+    type: "choice",
+    default: "redis",
+    choices: ["redis", "valkey"],
+    flag: "rdb-target",
+    atRunTime: true,
+    description:
+      "Server that must be able to load the RDB files of SAVE, BGSAVE and redis-cli --rdb. It matters only for hashes with expiring fields, which the two servers encode differently. Ringlet loads both.",
+  },
   diskReserveBytes: {
     type: "bytes",
     default: 16 * MIB,

@@ -17,6 +17,7 @@ export interface NodeMode {
   readonly hasStats: boolean;
   readonly hasGossipJson: boolean;
   readonly hasEntropy: boolean;
+  readonly hasRedisFiles: boolean;
 }
 
 /** Returns a warning if the current value of a setting has no effect on this node. */
@@ -59,7 +60,14 @@ const IN_MEMORY =
 
 const REQUIREMENTS: readonly Requirement[] = [
   {
-    of: ["fsync", "rewriteMinBytes", "diskReserveBytes", "acceptDataLoss"],
+    of: [
+      "fsync",
+      "rewriteMinBytes",
+      "diskReserveBytes",
+      "acceptDataLoss",
+      "rdbIntervalSeconds",
+      "rdbTarget",
+    ],
     isMet: ({ hasBackend }) => !hasBackend,
     reason: "in proxy mode the backend stores the data. Configure persistence on the backend",
   },
@@ -67,6 +75,11 @@ const REQUIREMENTS: readonly Requirement[] = [
     of: ["fsync", "diskReserveBytes", "acceptDataLoss"],
     isMet: (_, settings) => settings.get("dataFolder") !== "",
     reason: IN_MEMORY,
+  },
+  {
+    of: ["rdbIntervalSeconds"],
+    isMet: ({ hasRedisFiles }) => hasRedisFiles,
+    reason: "the node has no directory for the RDB file. Set --dir",
   },
   {
     of: ["rewriteMinBytes"],

@@ -4,8 +4,10 @@ import type { HostPort } from "../../base/host-port.ts";
 import type { LogLevel } from "../../base/logger.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { HttpClient } from "../../doors/http/page.ts";
+import type { SaveTarget } from "../../migration/save/saves.ts";
 import type { MachineOptions } from "../../ring/placement/cluster-options.ts";
 import type { Machine, Plan, RepairReport } from "../../server/machine.ts";
+import type { RdbFile, SaveStatus } from "../../server/rdb-file.ts";
 import type { NodeServeOptions } from "../serve/serve-options.ts";
 import type { RedisImport } from "./redis-files.ts";
 
@@ -31,6 +33,8 @@ export interface MemberStart {
   readonly statsAddress: HostPort | undefined;
   /** The settings that have changed since the supervisor started. */
   readonly changes: Partial<SettingValues>;
+  /** The machine's RDB file, if it has one. */
+  readonly rdb: { readonly target: SaveTarget; readonly status: SaveStatus } | undefined;
 }
 
 /** The public listener that has accepted a connection. */
@@ -66,6 +70,9 @@ export interface MemberCalls {
   start(start: MemberStart): Promise<string | undefined>;
   /** Imports Redis's files if that is due. Throws the reason why the server cannot start. */
   importRedisFiles(wanted: RedisImport): Promise<void>;
+  /** Writes the machine's RDB file. Throws the reason why that has failed. */
+  writeRdb(): Promise<void>;
+  setSaveStatus(status: SaveStatus): void;
   /** Serves the connection whose handle comes with the call. */
   adopt(entrance: Entrance, handle?: object): void;
   /** Does nothing. Its reply shows that all earlier calls have been handled or lost. */
@@ -87,6 +94,7 @@ export interface MemberCalls {
 
 export interface SupervisorCalls
   extends Pick<Machine, "share" | "shareLogLevel" | "sharePlan" | "repairOthers"> {
+  requestSave: RdbFile["request"];
   placed(position: Position): void;
   ready(): void;
   /** Stops all members, for SHUTDOWN. */

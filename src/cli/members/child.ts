@@ -37,7 +37,10 @@ export interface ChildParts {
   /** Returns the functions with which a member reaches the others. */
   callsOf(
     child: Child,
-  ): Pick<SupervisorCalls, "share" | "shareLogLevel" | "sharePlan" | "repairOthers" | "shutdown">;
+  ): Pick<
+    SupervisorCalls,
+    "share" | "shareLogLevel" | "sharePlan" | "repairOthers" | "requestSave" | "shutdown"
+  >;
   /** Called after each change of the member's state. */
   changed(child: Child): void;
 }

@@ -5,8 +5,10 @@ import { capitalised } from "../../base/capitalised.ts";
 import type { LogLevel } from "../../base/logger.ts";
 import type { SettingValues } from "../../base/settings/setting-table.ts";
 import type { Settings } from "../../base/settings/settings.ts";
+import { type RdbPlace, Saves } from "../../migration/save/saves.ts";
 import { findAt, memberPeerAddress } from "../../ring/placement/peer-list.ts";
 import type { Plan, RepairReport } from "../../server/machine.ts";
+import type { SaveStatus } from "../../server/rdb-file.ts";
 import { CannotServeError } from "../refusals.ts";
 import type { LevelledLog } from "../serve/log.ts";
 import type { MemberStart, Position } from "./calls.ts";
@@ -23,6 +25,8 @@ export interface LocalMembersParts {
   /** The settings of the whole machine. */
   readonly settings: Settings;
   readonly log: LevelledLog;
+  /** Undefined unless the server has Redis's `dir` or `dbfilename`. */
+  readonly rdb: RdbPlace | undefined;
   /** True with `--join`. */
   readonly joins: boolean;
   /** Asks for all members to be stopped. */
@@ -40,6 +44,7 @@ export class LocalMembers {
   readonly #first: Child[];
   /** The failure that was last logged for each member. */
   readonly #reported = new Map<Child, string | undefined>();
+  readonly #saves: Saves | undefined;
   #changes: Partial<SettingValues> = {};
   #phase: "starting" | "running" | "stopping" = "starting";
   #resolve!: () => void;
@@ -48,6 +53,14 @@ export class LocalMembers {
   constructor(parts: LocalMembersParts) {
     const { plan, folder, settings, log, joins } = parts;
     this.#parts = parts;
+    this.#saves =
+      parts.rdb &&
+      new Saves(parts.rdb, {
+        settings,
+        log,
+        write: () => this.#writeRdb(),
+        publish: (status) => this.#shareSaveStatus(status),
+      });
     this.started = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
@@ -65,6 +78,7 @@ export class LocalMembers {
             shareLogLevel: (level) => this.#setLogLevel(level),
             sharePlan: (planned) => this.#sharePlan(from, planned),
             repairOthers: () => this.#repairOthers(from),
+            requestSave: (kind) => this.#saves!.request(kind),
             shutdown: () => parts.stop("SHUTDOWN"),
           }),
           changed: (child) => this.#changed(child),
@@ -118,6 +132,7 @@ export class LocalMembers {
   /** Lets the members take clients, and starts the members that are new. */
   open(): void {
     this.#phase = "running";
+    this.#saves?.open();
     for (const child of this.#all) this.#report(child);
     this.#advance();
   }
@@ -132,6 +147,7 @@ export class LocalMembers {
   /** Resolves to true if all members have stopped cleanly. */
   async stop(): Promise<boolean> {
     this.#phase = "stopping";
+    this.#saves?.close();
     // No member closes before all have drained, because each serves the clients of the others.
     await Promise.all(this.#all.map((child) => child.drain()));
     return (await Promise.all(this.#all.map((child) => child.close()))).every(Boolean);
@@ -153,6 +169,7 @@ export class LocalMembers {
       statsAddress: plan.statsAddress,
       options: { ...options, logLevel: log.level },
       changes: this.#changes,
+      rdb: this.#saves && { target: this.#saves.target, status: this.#saves.status },
     };
   }
 
@@ -176,6 +193,17 @@ export class LocalMembers {
       }),
     );
     await within(settings.get("requestTimeoutMs"), Promise.all(applied));
+  }
+
+  async #writeRdb(): Promise<void> {
+    const channel = this.takers[0]?.channel;
+    if (channel === undefined) throw new Error("no member is running");
+    await channel.call("writeRdb");
+  }
+
+  async #shareSaveStatus(status: SaveStatus): Promise<void> {
+    const sent = this.#all.map(({ channel }) => channel?.call("setSaveStatus", status));
+    await within(this.#parts.settings.get("requestTimeoutMs"), Promise.allSettled(sent));
   }
 
   async #sharePlan(from: Child, plan: Plan): Promise<void> {

@@ -14,12 +14,14 @@ import type { Settings } from "../../base/settings/settings.ts";
 import { listenStats } from "../../doors/http/listen.ts";
 import type { HttpHandler } from "../../doors/http/stats.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
+import { NodeRdbFile, writeRdbFile } from "../../migration/save/saves.ts";
 import { readClusterFiles } from "../../runtime/node/cluster/complete-cluster.ts";
 import type { Node } from "../../runtime/node/create-node.ts";
 import { SharedBuffers, TcpStream } from "../../runtime/node/net/tcp-stream.ts";
 import type { SharedListeners } from "../../runtime/node/node-options.ts";
 import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
 import type { Machine, Plan, RepairReport } from "../../server/machine.ts";
+import type { SaveStatus } from "../../server/rdb-file.ts";
 import { CannotServeError } from "../refusals.ts";
 import { cannotServe } from "../serve/cannot-serve.ts";
 import { type LevelledLog, openLog } from "../serve/log.ts";
@@ -91,6 +93,8 @@ class Member implements Machine {
   #settings: Settings | undefined;
   #listeners!: SharedListeners;
   #answer!: HttpHandler;
+  #saveStatus: SaveStatus | undefined;
+  #rdbFile: NodeRdbFile | undefined;
   #hasLeft = false;
   /** Divides the machine's memory limit. A member learns its share after it has loaded its data. */
   #memoryDivisor = 1;
@@ -99,6 +103,11 @@ class Member implements Machine {
     const calls: MemberCalls = {
       start: (given) => this.#run(given),
       importRedisFiles: (wanted) => firstStartOf(wanted, this.#log).load(this.#node!.served),
+      writeRdb: () => writeRdbFile(this.#node!.served, this.#start.rdb!.target),
+      setSaveStatus: (status) => {
+        this.#saveStatus = status;
+        this.#rdbFile?.update(status);
+      },
       adopt: (entrance, handle) => this.#adopt(entrance, handle!),
       ping: () => {},
       configure: (changes) => this.apply(changes),
@@ -211,6 +220,13 @@ class Member implements Machine {
     this.#listeners = listeners;
     this.#settings = served.node.settings;
     served.dispatcher.state.machine = this;
+    const { rdb } = this.#start;
+    this.#rdbFile =
+      rdb &&
+      new NodeRdbFile(served, rdb.target, this.#saveStatus ?? rdb.status, (kind) =>
+        this.#supervisor.call("requestSave", kind).catch(({ message }: Error) => `ERR ${message}`),
+      );
+    served.dispatcher.state.rdbFile = this.#rdbFile;
     followMemoryDivisor(served, this.#start.machine.members, (divisor) =>
       this.#divideMemory(divisor),
     );

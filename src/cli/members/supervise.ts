@@ -97,6 +97,7 @@ class Supervisor {
       settings,
       log,
       folder: this.#folder,
+      rdb: files && { files: files.files, folder, isMember: !machine.isAlone },
       joins: peer?.join !== undefined,
       stop: (reason) => stop.request(reason),
       changed: () => handOut.pass(),

@@ -26,7 +26,7 @@ export const REDIS_FLAGS = [
     name: "save",
     value: "seconds changes",
     description:
-      'As in redis-server. Any interval enables persistence, which logs every write. "" together with --appendonly no disables it.',
+      'As in redis-server. Any interval enables persistence, which logs every write. To write the RDB file on a schedule, use --rdb-interval. "" together with --appendonly no disables it.',
     default: "none",
     flagOnly: true,
   },
@@ -40,7 +40,8 @@ export const REDIS_FLAGS = [
   {
     name: "dbfilename",
     value: "name",
-    description: "Name of the RDB file in --dir that the node imports.",
+    description:
+      "Name of the RDB file in --dir that the node imports, and that SAVE and BGSAVE write.",
     default: "dump.rdb",
     flagOnly: true,
   },

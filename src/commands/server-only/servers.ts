@@ -26,13 +26,6 @@ export const serverCommands: readonly ServerCommand[] = [
     redisServer: { way: "refused", notInRing: EQUALS },
   },
   {
-    name: "replconf",
-    arity: -1,
-    flags: ["admin"],
-    keys: NO_KEYS,
-    redisServer: { way: "refused", isEndless: true, notInRing: EQUALS },
-  },
-  {
     name: "waitaof",
     arity: 4,
     flags: ["blocking"],

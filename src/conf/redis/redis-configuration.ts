@@ -53,7 +53,7 @@ export interface RedisConfiguration {
 
 export type RedisFileNames = { readonly dir: string } & Pick<
   DirectiveValues,
-  "dbfilename" | "appendonly" | "appenddirname" | "appendfilename"
+  "dbfilename" | "appendonly" | "appenddirname" | "appendfilename" | "save"
 >;
 
 /** What Redis does if its file has no `bind` or no `port`. */
@@ -103,10 +103,9 @@ export function readRedisConfiguration(sources: Sources, files: ConfFiles): Redi
   directives.summarize();
 
   const { values } = directives;
-  const { dbfilename, appendonly, appenddirname, appendfilename } = values;
-  const usesFiles =
-    file !== undefined || Boolean(values.dir || dbfilename || appendonly || values.save);
-  const names = Object.entries({ dbfilename, appendonly, appenddirname, appendfilename });
+  const { dbfilename, appendonly, appenddirname, appendfilename, save } = values;
+  const usesFiles = file !== undefined || Boolean(values.dir || dbfilename || appendonly || save);
+  const names = Object.entries({ dbfilename, appendonly, appenddirname, appendfilename, save });
   return {
     listeners,
     settings: Object.fromEntries(

@@ -1,6 +1,7 @@
 // Implements `ringlet snapshot export dump.rdb`. Reads all keys of a node or cluster over a client
 // connection, and writes a file that Redis and Valkey can load.
 
+import { fromLatin1 } from "../../base/latin1.ts";
 import { stringOf } from "../../codec/resp-value.ts";
 import { FUNCTIONS_VERSION } from "../../rdb/functions.ts";
 import { type OpenPayload, openPayload } from "../../rdb/payload.ts";
@@ -31,7 +32,6 @@ const NO_FUNCTIONS =
 /** The last RDB version that both Redis and Valkey load. */
 const LAST_SHARED_VERSION = 11;
 
-/** Export options for function libraries and search index definitions. */
 export interface ExportOptions {
   /** Whether to leave out the functions. */
   readonly skipsFunctions?: boolean;
@@ -42,6 +42,12 @@ export interface ExportOptions {
    * what is missing.
    */
   readonly needsDefinitions?: boolean;
+  /** Auxiliary fields for the start of the file. */
+  readonly fields?: Readonly<Record<string, string>>;
+  /** The databases that are not read over the connection. `write` resolves to their key count. */
+  readonly direct?:
+    | { readonly databases: readonly number[]; write(writer: RdbWriter): Promise<number> }
+    | undefined;
 }
 
 /**
@@ -86,6 +92,9 @@ export async function saveKeys(
 }> {
   const writer = new RdbWriter(file);
   try {
+    for (const [name, value] of Object.entries(options.fields ?? {})) {
+      writer.auxiliary(name, fromLatin1(value));
+    }
     const first = nodes[0]!;
     const running = new Export(writer, target, options, first.shards);
     const shards = await countShards(first);
@@ -190,7 +199,7 @@ class Export {
       nodes[0]!.progress.count(step, this.#keys, this.#expectedKeys, "keys");
       batch = await next;
     }
-    return this.#keys;
+    return this.#keys + ((await this.#options.direct?.write(this.#writer)) ?? 0);
   }
 
   async *#batches(nodes: readonly NodeConnection[]) {
@@ -225,6 +234,7 @@ class Export {
       if (size > 0) found.add(database);
       this.#expectedKeys += size;
     }
+    for (const database of this.#options.direct?.databases ?? []) found.delete(database);
     return [...found].sort((one, other) => one - other);
   }
 

@@ -13,7 +13,7 @@ export interface ReadableFile {
 export interface WritableFile {
   /** The name of the file, for messages. */
   readonly path: string;
-  /** Appends bytes, which do not change afterwards. */
+  /** Appends bytes, which are valid only during the call. */
   append(bytes: Uint8Array): void;
   /** Overwrites the first bytes with `head`, and completes the file. */
   finish(head: Uint8Array): void;

@@ -9,7 +9,7 @@ import type { WritableFile } from "./files.ts";
 
 const PART = { fact: 250, expiryMs: 252, database: 254, end: 255 } as const;
 /** Approximate bytes per write. */
-const WRITE_BYTES = 1024 * 1024;
+const WRITE_BYTES = 256 * 1024;
 
 /** Returns the file header, which has 9 bytes in every version. */
 function headOf(version: number): Uint8Array {
@@ -21,7 +21,7 @@ function headOf(version: number): Uint8Array {
 export class RdbWriter {
   readonly #file: WritableFile;
   readonly #sum = new Crc64();
-  #output = new RdbOutput();
+  readonly #output = new RdbOutput();
   #database = -1;
   #version: number = OLDEST_VERSION;
   /** Bytes written so far. */
@@ -78,7 +78,7 @@ export class RdbWriter {
     // checksum.
     const [first, last] = [OLDEST_VERSION, this.#version].map(headOf) as [Uint8Array, Uint8Array];
     const difference = new Crc64().add(first).value ^ new Crc64().add(last).value;
-    const sum = this.#sum.value ^ behindZeros(difference, this.size - first.length);
+    const sum = this.#sum.value ^ (difference && behindZeros(difference, this.size - first.length));
     this.#output.u64(sum);
     this.#write(0);
     this.#file.finish(last);
@@ -91,6 +91,6 @@ export class RdbWriter {
     this.#sum.add(bytes);
     this.#file.append(bytes);
     this.size += bytes.length;
-    this.#output = new RdbOutput();
+    this.#output.clear();
   }
 }

@@ -39,6 +39,8 @@ const FULL_SHARE = 0.99;
 /** A Durable Object needs about a quarter of its ceiling for persistence and buffers. */
 const FULL_CEILING_SHARE = 0.7;
 
+const SAVE_FAILED = "could not write its RDB file (its log has the reason)";
+
 export const healthOf = (ring: RingDescription): ClusterHealth =>
   summarized(clusterHealth(ring), toleranceIn(ring));
 
@@ -89,8 +91,11 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
     ];
   }
   const setting = isObject(info) ? "maxMemoryBytes" : "--maxmemory";
-  return isFull && info.get("maxmemory_policy") === "noeviction"
-    ? ["Degraded", `${node} is at its ${setting} limit, and rejects writes that do not fit`]
+  if (isFull && info.get("maxmemory_policy") === "noeviction") {
+    return ["Degraded", `${node} is at its ${setting} limit, and rejects writes that do not fit`];
+  }
+  return info.get("rdb_last_bgsave_status") === "err"
+    ? ["Degraded", `${node} ${SAVE_FAILED}`]
     : ["Healthy", `${node} is up`];
 }
 
@@ -140,6 +145,7 @@ function degraded(ring: RingDescription): Health | undefined {
   const lags = largeLags(ring);
   const absent = absences(ring);
   const failures = toleranceIn(ring).faults.filter(({ kind }) => kind === "failed");
+  const unsaved = members.find(({ saveFailed }) => saveFailed);
   const others = [
     ...(absent.length > 0 || lags.some(({ state }) => state !== "catching-up")
       ? lags.map(lagClause)
@@ -148,6 +154,7 @@ function degraded(ring: RingDescription): Health | undefined {
       ? [`${share(refusing, members.length, "backend")} refusing commands`]
       : failures.map(({ member, text }) => `${member} ${text}`)),
     ring.autopilot?.conflict !== undefined && "discovery has found a second cluster",
+    unsaved !== undefined && `${clientAddressOf(ring, unsaved.address)} ${SAVE_FAILED}`,
     writeRefusal !== "" && "this member is not accepting writes",
     servingState !== "normal" && "an operator has restricted this member to writes",
   ].filter(Boolean);

@@ -290,6 +290,8 @@ export interface MemberDescription {
   readonly refuses?: string | undefined;
   /** True if a majority of its datacenter finds the member slow. Omitted otherwise. */
   readonly slow?: boolean;
+  /** True if the member could not write its RDB file. Omitted otherwise. */
+  readonly saveFailed?: boolean;
   readonly epoch: string | null;
   /** The lifecycle state that the member reports. */
   readonly life: MemberLifeState | null;
@@ -363,6 +365,7 @@ export function describeRing(view: RingView): RingDescription {
         since,
         reason,
         isSlow,
+        condition,
         refuses,
         epoch,
         life,
@@ -383,6 +386,7 @@ export function describeRing(view: RingView): RingDescription {
         reason: reason ?? null,
         refuses,
         ...(isSlow && { slow: true }),
+        ...(condition?.hasSaveFailure && { saveFailed: true }),
         epoch: epoch ?? null,
         life: life ?? null,
         health: finding?.health ?? null,

@@ -377,6 +377,14 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         firstLogLevel,
       ),
   };
+  if (backend === undefined) {
+    served.dispatcher.state.rdbDownloads = {
+      clients: new WeakSet(),
+      running: 0,
+      send: async (session) =>
+        (await import("../../migration/save/download.ts")).download(served, session),
+    };
+  }
   let replicas: Promise<ReplicaSwitch> | undefined;
   if (member === undefined && backend === undefined && strict === undefined) {
     served.dispatcher.state.replicaOf = async (address) => {
@@ -436,6 +444,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     dispatcher.conversions = conversions;
     await data?.begun();
     await firstStart?.load(served);
+    firstStart?.serveSaves(served, closed);
     const { ports, unixSocket } = listeners;
     const onPorts = ports.length === 0 ? undefined : listenOnPorts(ports, portParts);
     const forMemcached = isMemcached

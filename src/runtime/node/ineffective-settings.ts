@@ -16,6 +16,7 @@ export function warnOfIneffectiveSettings(given: NodeOptions, settings: Settings
     hasWeb: given.webListen !== undefined,
     hasStats: given.statsListen !== undefined || given.hasInstanceStats === true || isSupervised,
     hasGossipJson: given.gossipJsonListen !== undefined || isSupervised,
+    hasRedisFiles: given.redisFiles !== undefined || isSupervised,
     hasEntropy: given.entropyListen !== undefined,
   };
   for (const name of settingNames) {

@@ -11,6 +11,8 @@ export interface RedisFiles {
   readonly appendonly?: boolean | undefined;
   readonly appenddirname?: string | undefined;
   readonly appendfilename?: string | undefined;
+  /** Whether the configuration has `save` rules. */
+  readonly save?: boolean | undefined;
 }
 
 export const redisFilesOption = group({
@@ -19,4 +21,5 @@ export const redisFilesOption = group({
   appendonly: truth,
   appenddirname: text,
   appendfilename: text,
+  save: truth,
 });

@@ -13,7 +13,7 @@ export interface RedisOptions {
   readonly save?: string | undefined;
   /** The name of `fsync` in redis-server. */
   readonly appendfsync?: "always" | "everysec" | "no" | undefined;
-  /** The name of the RDB file in `dir` that the node imports. Default: dump.rdb. */
+  /** The name of the RDB file in `dir` that the node imports and saves. Default: dump.rdb. */
   readonly dbfilename?: string | undefined;
   /** `logLevel` with the levels of redis-server. */
   readonly loglevel?: "debug" | "verbose" | "notice" | "warning" | "nothing" | undefined;

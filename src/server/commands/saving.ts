@@ -1,12 +1,12 @@
 // SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. A node with --data persists every change automatically,
-// so these commands only sync or rewrite its files and report the last sync. Without --data,
-// nothing can be saved.
+// so these commands sync or rewrite its files. On a node with Redis's `dir` or `dbfilename`, SAVE
+// and BGSAVE also write the RDB file, and LASTSAVE describes that file.
 
 import type { LaterReply } from "../../engine/kernel-driver.ts";
 import { CommandError, NO_KEYS, syntaxError } from "../../store/command.ts";
 import type { PersistedTable } from "../../store/disk/persisted-table.ts";
 import type { CommandHost, SessionCommand } from "../session-command.ts";
-import { syncAll } from "../sync-disks.ts";
+import { syncWithOthers } from "../sync-disks.ts";
 
 const FAMILY = {
   flags: ["admin", "noscript", "no_async_loading"],
@@ -25,24 +25,22 @@ export const save: SessionCommand = {
   name: "save",
   arity: 1,
   flags: [...FAMILY.flags, "no_multi"],
-  complexity: "O(N) where N is the number of bytes written since the last sync.",
-  summary: "Waits until all writes are synced to disk. Requires --data.",
+  complexity: "O(N) where N is the size of the data, or without --dir of the unsynced writes.",
+  summary: "Syncs all writes to disk, and with --dir writes the RDB file.",
   run: ({ host }) => {
-    requireDisk(host);
-    return whenSaved(host);
+    const { rdbFile } = host.state;
+    if (rdbFile === undefined) requireDisk(host);
+    const saves = [rdbFile?.request("finish"), host.persisted && syncWithOthers(host)];
+    return replyAfter(
+      Promise.all(saves).then((errors) => errors.find(Boolean)),
+      "OK",
+    );
   },
 };
 
-async function whenSaved(host: CommandHost): LaterReply {
-  const [isSaved, refusal] = await Promise.all([syncAll(host), host.keyOwners?.saveOthers()]);
-  return (reply) => {
-    if (refusal) reply.error(refusal);
-    else if (isSaved) reply.ok();
-    else
-      reply.error(
-        "ERR writing to the disk failed; data that was not saved earlier may be lost in a power failure",
-      );
-  };
+async function replyAfter(outcome: Promise<string | undefined>, success: string): LaterReply {
+  const error = await outcome;
+  return (reply) => (error === undefined ? reply.simple(success) : reply.error(error));
 }
 
 export const bgsave: SessionCommand = {
@@ -51,12 +49,17 @@ export const bgsave: SessionCommand = {
   arity: -1,
   syntax: "[SCHEDULE]",
   complexity: "O(1)",
-  summary: "Syncs all writes to disk in the background. Requires --data.",
-  run({ host, args, reply }) {
+  summary: "Like SAVE, but replies without waiting for the result.",
+  run({ host, args, reply, inTransaction }) {
     if (args.length > 2 || (args.length === 2 && args.word(1) !== "schedule")) throw syntaxError();
-    requireDisk(host);
-    void whenSaved(host);
-    reply.simple("Background saving started");
+    const { rdbFile } = host.state;
+    if (rdbFile === undefined) requireDisk(host);
+    if (host.persisted !== undefined) void syncWithOthers(host);
+    const started = rdbFile?.request(args.length === 2 || inTransaction ? "schedule" : "start");
+    const success = "Background saving started";
+    if (started !== undefined && !inTransaction) return replyAfter(started, success);
+    reply.simple(success);
+    return undefined;
   },
 };
 
@@ -84,13 +87,13 @@ export const lastsave: SessionCommand = {
   since: "1.0.0",
   complexity: "O(1)",
   summary:
-    "Returns the Unix time up to which all writes are on disk. Without --data, returns the node's start time.",
+    "Returns the Unix time of the RDB file in --dir, or with only --data the time up to which all writes are on disk. Otherwise returns the node's start time.",
   run({ host, reply }) {
     const { persisted, runtime, startedAt } = host;
     const now = runtime.now();
     const begun = now - (runtime.monotonic() - startedAt);
     const isSaved = persisted?.isSaved === true;
     const savedAt = isSaved ? now : persisted?.counters.syncedAt || begun;
-    reply.integer(Math.floor(savedAt / 1000));
+    reply.integer(Math.floor((host.state.rdbFile?.status.savedAt ?? savedAt) / 1000));
   },
 };

@@ -1,5 +1,5 @@
 // SHUTDOWN: stops the node. A node with --data always persists its data first, with or without
-// SAVE. On a node without --data, SHUTDOWN SAVE fails.
+// SAVE. SHUTDOWN SAVE also writes the RDB file in `dir`, and fails if there is nothing to save to.
 
 import { CommandError, NO_KEYS, syntaxError } from "../../store/command.ts";
 import type { SessionCommand } from "../session-command.ts";
@@ -22,23 +22,31 @@ export const shutdown: SessionCommand = {
     if (options.has("abort")) {
       throw options.size > 1 ? syntaxError() : new CommandError("ERR No shutdown in progress.");
     }
+    const { rdbFile } = host.state;
     if (options.has("save")) {
       if (options.has("nosave")) throw syntaxError();
-      if (host.persisted === undefined) throw new CommandError(NOT_PERSISTED);
+      if ((host.persisted ?? rdbFile) === undefined) throw new CommandError(NOT_PERSISTED);
     }
     if (host.shutdown === undefined) {
       throw new CommandError("ERR clients are not allowed to shut down this node");
     }
-    session.closing = true;
-    host.shutdown();
+    const stop = () => {
+      session.closing = true;
+      host.shutdown!();
+    };
+    if (rdbFile === undefined || !options.has("save")) return void stop();
+    return rdbFile.request("finish").then((error) => {
+      if (error !== undefined && !options.has("force")) {
+        return (reply) => reply.error(`${error}. The node keeps running`);
+      }
+      stop();
+      return () => {};
+    });
   },
 };
 
 const NOT_PERSISTED =
   "ERR nothing can be saved: this node has no data directory (--data), and keeps running. Use SHUTDOWN NOSAVE to stop it";
 
-/**
- * NOW and FORCE have no effect, because there are no replicas to wait for and no save that could
- * fail.
- */
+/** NOW has no effect, because there are no replicas to wait for. FORCE ignores a failed save. */
 const OPTIONS: ReadonlySet<string> = new Set(["nosave", "save", "now", "force", "abort"]);

@@ -1,9 +1,15 @@
-// SYNC and PSYNC, which Redis replicas and redis-cli --rdb use to request a full copy. Both fail
-// with an error that points to `ringlet snapshot export`.
+// REPLCONF, SYNC and PSYNC. They serve `redis-cli --rdb`, which sends REPLCONF RDB-ONLY 1 and SYNC.
+// A replica is refused, because no stream of writes would follow the file.
 
 import { EQUALS } from "../../commands/server-only/servers.ts";
-import { CommandError, NO_KEYS } from "../../store/command.ts";
+import { CommandError, NO_KEYS, syntaxError } from "../../store/command.ts";
+import { READS_ALL } from "../../store/needs.ts";
 import type { SessionCommand } from "../session-command.ts";
+
+const noReplication = () =>
+  new CommandError(
+    "ERR Redis replication is not supported; to create an RDB file, run: ringlet snapshot export dump.rdb --node host:port. A server also accepts redis-cli --rdb, from version 6.2 and with the permissions +replconf +sync",
+  );
 
 const FAMILY = {
   flags: ["admin", "noscript", "no_async_loading", "no_multi"],
@@ -11,19 +17,40 @@ const FAMILY = {
   group: "server",
   complexity: "O(1)",
   redisServer: { way: "refused", isEndless: true, notInRing: EQUALS },
-  run() {
-    throw new CommandError(
-      "ERR Redis replication is not supported; to create an RDB file, run: ringlet snapshot export dump.rdb --node host:port",
-    );
-  },
 } as const satisfies Partial<SessionCommand>;
+
+export const replconf: SessionCommand = {
+  ...FAMILY,
+  name: "replconf",
+  arity: -1,
+  syntax: "",
+  flags: ["admin", "noscript", "loading", "stale", "allow_busy"],
+  since: "3.0.0",
+  summary: "Accepts the options CAPA and RDB-ONLY 1, which `redis-cli --rdb` sends before SYNC.",
+  run({ host, session, args, reply }) {
+    if (args.length % 2 === 0) throw syntaxError();
+    for (let at = 1; at < args.length; at += 2) {
+      if (args.word(at) === "capa") continue;
+      if (args.word(at) !== "rdb-only" || args.word(at + 1) !== "1") throw noReplication();
+      host.state.rdbDownloads?.clients.add(session);
+    }
+    reply.ok();
+  },
+};
 
 export const sync: SessionCommand = {
   ...FAMILY,
   name: "sync",
   arity: 1,
   since: "1.0.0",
-  summary: "Returns an error. Use `ringlet snapshot export` to create an RDB file.",
+  complexity: "O(N) where N is the size of the data.",
+  summary: "Sends an RDB file to `redis-cli --rdb`, and closes the connection.",
+  needs: () => [READS_ALL],
+  run({ host, session }) {
+    const { rdbDownloads } = host.state;
+    if (!rdbDownloads?.clients.has(session)) throw noReplication();
+    return rdbDownloads.send(session);
+  },
 };
 
 export const psync: SessionCommand = {
@@ -32,5 +59,8 @@ export const psync: SessionCommand = {
   arity: -3,
   syntax: "replicationid offset",
   since: "2.8.0",
-  summary: "Returns an error. Use `ringlet snapshot export` to create an RDB file.",
+  summary: "Returns an error, because a node cannot have Redis replicas.",
+  run() {
+    throw noReplication();
+  },
 };

@@ -3,7 +3,7 @@
 
 /** Each entry is a prefix, and the names that follow it. */
 const NAMES: Readonly<Record<string, string>> = {
-  "": `clusterscan digest failover hotkeys increx replconf restore-asking tfcall tfcallasync
+  "": `clusterscan digest failover hotkeys increx restore-asking tfcall tfcallasync
     tfunction trimslots xcfgset xidmprecord xnack`,
   "@": "array bloom cms cuckoo graph tdigest timeseries topk",
   ar: `count del delrange get getrange grep info insert lastitems len mget mset next op ring scan
@@ -33,7 +33,7 @@ const NAMES: Readonly<Record<string, string>> = {
     mrevrange queryindex range revrange`,
 };
 
-/** Takes a name in lower case, such as "replconf", "cluster|reset" or "@bloom". */
+/** Takes a name in lower case, such as "failover", "cluster|reset" or "@bloom". */
 export function isAbsent(name: string): boolean {
   return Object.entries(NAMES).some(
     ([prefix, rests]) =>

@@ -20,6 +20,14 @@ export class KnownKeys {
 
   /** Adds a key. Returns true if it was not in the set. */
   add(database: number, key: Uint8Array): boolean {
+    return this.#isNew(database, key, true);
+  }
+
+  has(database: number, key: Uint8Array): boolean {
+    return !this.#isNew(database, key, false);
+  }
+
+  #isNew(database: number, key: Uint8Array, adds: boolean): boolean {
     let one = (this.#seed ^ database) | 0;
     let two = (~this.#seed + key.length) | 0;
     for (let at = 0; at < key.length; at++) {
@@ -29,7 +37,8 @@ export class KnownKeys {
       two = Math.imul(two ^ byte, 0x85ebca6b);
       two ^= two >>> 13;
     }
-    return this.#tables[one & (TABLES - 1)]!.add(one >>> 0, (two | 1) >>> 0);
+    const table = this.#tables[one & (TABLES - 1)]!;
+    return adds ? table.add(one >>> 0, (two | 1) >>> 0) : !table.has(one >>> 0, (two | 1) >>> 0);
   }
 }
 
@@ -47,17 +56,25 @@ class KeyTable {
     return isNew;
   }
 
+  has(one: number, two: number): boolean {
+    return this.#words[this.#slotOf(one, two) + 1] !== 0;
+  }
+
   #put(one: number, two: number): boolean {
+    const at = this.#slotOf(one, two);
+    if (this.#words[at + 1] !== 0) return false;
+    this.#words[at] = one;
+    this.#words[at + 1] = two;
+    return true;
+  }
+
+  /** Returns the position of a pair, or of the empty slot for it. */
+  #slotOf(one: number, two: number): number {
     const words = this.#words;
     const mask = words.length / 2 - 1;
     for (let place = Math.floor(one / TABLES) & mask; ; place = (place + 1) & mask) {
       const at = 2 * place;
-      if (words[at + 1] === 0) {
-        words[at] = one;
-        words[at + 1] = two;
-        return true;
-      }
-      if (words[at] === one && words[at + 1] === two) return false;
+      if (words[at + 1] === 0 || (words[at] === one && words[at + 1] === two)) return at;
     }
   }
 

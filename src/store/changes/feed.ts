@@ -1,10 +1,10 @@
 /**
- * The feed of a table's changes, shared by the disk and by change streams. The kernel collects the
- * changes as frames (assembly/kernel/disk/changes.ts).
+ * The feed of a table's changes, shared by the disk, change streams and RDB saves. The kernel
+ * collects the changes as frames (assembly/kernel/disk/changes.ts).
  */
 import type { Table } from "../table.ts";
 
-/** The consumer of the feed for change streams. */
+/** A consumer of the feed other than the disk. */
 export interface FeedListener {
   /** Schedules `task` to run when the current work has finished. */
   readonly later: (task: () => void) => void;
@@ -16,12 +16,14 @@ export interface FeedListener {
 
 export class ChangeFeed {
   readonly #store: Pick<Table, "kernel" | "memory">;
-  #listener: FeedListener | undefined;
+  #listeners: readonly FeedListener[] = [];
+  /** The listener for change streams. */
+  #follower: FeedListener | undefined;
   /** True while a disk consumes the collected frames. */
   #isKept = false;
   /** True if a change was dropped since the disk's last entry. */
   #isShort = false;
-  /** The number of collected bytes that the listener has received or must not receive. */
+  /** The number of collected bytes that the listeners have received or must not receive. */
   #told = 0;
   #isExpected = false;
   #isHeld = false;
@@ -33,7 +35,7 @@ export class ChangeFeed {
 
   /** Starts collecting all changes for a disk. Returns false if there is not enough memory. */
   keep(): boolean {
-    if (this.#listener === undefined) this.#isKept = this.#store.kernel.changesBegin() !== 0;
+    if (this.#listeners.length === 0) this.#isKept = this.#store.kernel.changesBegin() !== 0;
     else {
       this.gather();
       this.forget();
@@ -45,25 +47,39 @@ export class ChangeFeed {
   /** Stops collecting changes for a disk. */
   release(): void {
     if (!this.#isKept) return;
-    if (this.#listener !== undefined) this.gather();
+    if (this.#listeners.length !== 0) this.gather();
     this.#isKept = false;
     this.forget();
-    if (this.#listener === undefined) this.#store.kernel.changesEnd();
+    if (this.#listeners.length === 0) this.#store.kernel.changesEnd();
   }
 
   /**
-   * Replaces the listener, which receives all changes from now on. Undefined removes it. Returns
-   * false if there is not enough memory.
+   * Replaces the listener for change streams. Undefined removes it. Returns false if there is not
+   * enough memory.
    */
   follow(listener: FeedListener | undefined): boolean {
-    const { kernel } = this.#store;
-    if (this.#isKept) this.gather();
-    this.#listener = listener;
-    if (this.#isKept) return true;
-    this.#told = 0;
-    if (listener !== undefined) return kernel.changesBegin() !== 0;
-    kernel.changesEnd();
+    if (this.#follower !== undefined) this.remove(this.#follower);
+    this.#follower = listener;
+    return listener === undefined || this.add(listener);
+  }
+
+  /** Adds a listener for all changes from now on. Returns false if there is not enough memory. */
+  add(listener: FeedListener): boolean {
+    if (this.#isCollecting) this.gather();
+    else if (this.#store.kernel.changesBegin() === 0) return false;
+    else this.#told = 0;
+    this.#listeners = [...this.#listeners, listener];
     return true;
+  }
+
+  remove(listener: FeedListener): void {
+    if (!this.#listeners.includes(listener)) return;
+    this.#listeners = this.#listeners.filter((other) => other !== listener);
+    if (!this.#isCollecting) this.#store.kernel.changesEnd();
+  }
+
+  get #isCollecting(): boolean {
+    return this.#isKept || this.#listeners.length !== 0;
   }
 
   /**
@@ -88,18 +104,23 @@ export class ChangeFeed {
 
   /** Announces that a command is about to run. Its changes are reported when it has finished. */
   expect(): void {
-    if (this.#listener === undefined || this.#isExpected) return;
+    if (this.#listeners.length === 0 || this.#isExpected) return;
     this.#isExpected = true;
-    this.#listener.later(() => {
+    this.#listeners[0]!.later(() => {
       this.#isExpected = false;
-      if (this.#listener === undefined || this.#isHeld) return;
-      this.gather();
-      if (!this.#isKept) this.forget();
+      this.report();
     });
   }
 
+  /** Passes the pending changes to the listeners now, unless they are held. */
+  report(): void {
+    if (this.#listeners.length === 0 || this.#isHeld) return;
+    this.gather();
+    if (!this.#isKept) this.forget();
+  }
+
   /**
-   * Turns all pending changes into frames and passes them to the listener. The frames remain
+   * Turns all pending changes into frames and passes them to the listeners. The frames remain
    * available to the disk until taken().
    */
   gather(): void {
@@ -109,18 +130,19 @@ export class ChangeFeed {
     this.#isShort ||= isShort;
     const from = this.#told;
     this.#told = length;
-    if (this.#listener === undefined) return;
+    if (this.#listeners.length === 0) return;
     const frames = kernel.changesFrames() >>> 0;
-    if (length > from)
-      this.#listener.changed(memory.bytes.subarray(frames + from, frames + length));
-    if (isShort) this.#listener.missed();
+    for (const listener of this.#listeners) {
+      if (length > from) listener.changed(memory.bytes.subarray(frames + from, frames + length));
+      if (isShort) listener.missed();
+    }
   }
 
-  /** Passes the pending changes to the listener now, followed by a gap. */
+  /** Passes the pending changes to the listeners now, followed by a gap. */
   reportGap(): void {
-    if (this.#listener === undefined) return;
+    if (this.#listeners.length === 0) return;
     this.gather();
-    this.#listener.missed();
+    for (const listener of this.#listeners) listener.missed();
   }
 
   /** Appends a frame that only the disk receives. */

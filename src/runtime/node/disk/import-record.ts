@@ -53,6 +53,13 @@ export class ImportRecord {
     return this.#disk.syncNames();
   }
 
+  /** Prevents an import at later starts, because the node is about to write the RDB file itself. */
+  async forgo(): Promise<void> {
+    if (this.isDone) return;
+    writeFileSync(this.#done, "{}\n", { mode: 0o600 });
+    await this.#disk.syncNames();
+  }
+
   /** Reverts finish(). */
   reopen(): Promise<void> {
     renameSync(this.#done, this.#started);

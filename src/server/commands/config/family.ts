@@ -12,6 +12,10 @@ export const CONFIG = {
 /** Looks up a parameter by its lower-case name. */
 export function findParameter(host: CommandHost, name: string): Parameter | undefined {
   if (name === "loglevel" || name === "log-level") return logLevelOf(host, name);
+  const { rdbFile } = host.state;
+  if (rdbFile !== undefined && (name === "dir" || name === "dbfilename")) {
+    return fixedParameter(name, rdbFile[name], "it can only be set when the node starts");
+  }
   const parameter = name === "port" ? portOf(host) : PARAMETERS.get(name);
   const { machine } = host.state;
   if (machine === undefined || parameter?.subject !== "maxMemoryBytes") return parameter;
@@ -20,7 +24,8 @@ export function findParameter(host: CommandHost, name: string): Parameter | unde
 
 /** Returns all parameters with their names. */
 export function allParameters(host: CommandHost): [string, Parameter][] {
-  return [...PARAMETERS.keys(), "loglevel", "port"].map((name) => [
+  const ofFile = host.state.rdbFile === undefined ? [] : ["dir", "dbfilename"];
+  return [...PARAMETERS.keys(), "loglevel", "port", ...ofFile].map((name) => [
     name,
     findParameter(host, name)!,
   ]);

@@ -1,5 +1,5 @@
-// INFO persistence: the loading state and the state of the data files, under Redis's AOF field
-// names.
+// INFO persistence: the loading state, the state of the RDB file, and the state of the data files
+// under Redis's AOF field names.
 
 import { isLoading } from "../../../ring/commands/elsewhere.ts";
 import type { CommandHost } from "../../session-command.ts";
@@ -8,7 +8,7 @@ import type { Line, Section } from "./section.ts";
 export const persistence: Section = {
   title: "Persistence",
   byDefault: true,
-  lines: (host) => [...loadingLines(host), ...fileLines(host)],
+  lines: (host) => [...loadingLines(host), ...rdbLines(host), ...fileLines(host)],
 };
 
 /**
@@ -35,12 +35,27 @@ function loadingLines({ ring, runtime, startedAt }: CommandHost): readonly Line[
   ];
 }
 
-function fileLines({ store, statistics, persisted }: CommandHost): readonly Line[] {
+function rdbLines({ state, statistics, runtime }: CommandHost): readonly Line[] {
+  const { status, savedChanges = 0 } = state.rdbFile ?? {};
+  const lines: Line[] = [
+    ["rdb_changes_since_last_save", Math.max(0, statistics.counter("changes") - savedChanges)],
+    ["rdb_bgsave_in_progress", status?.startedAt === undefined ? 0 : 1],
+    ["rdb_last_bgsave_status", status?.hasFailed ? "err" : "ok"],
+  ];
+  if (status === undefined) return lines;
+  const { savedAt, startedAt, lastDurationMs, saves } = status;
+  const seconds = (ms: number | undefined) => (ms === undefined ? -1 : Math.floor(ms / 1000));
   return [
-    // There are no RDB snapshots, so this counts all changes since the start.
-    ["rdb_changes_since_last_save", statistics.counter("changes")],
-    ["rdb_bgsave_in_progress", 0],
-    ["rdb_last_bgsave_status", "ok"],
+    ...lines,
+    ["rdb_last_save_time", seconds(savedAt)],
+    ["rdb_last_bgsave_time_sec", seconds(lastDurationMs)],
+    ["rdb_current_bgsave_time_sec", seconds(startedAt && Math.max(0, runtime.now() - startedAt))],
+    ["rdb_saves", saves],
+  ];
+}
+
+function fileLines({ store, persisted }: CommandHost): readonly Line[] {
+  return [
     ["aof_enabled", persisted === undefined ? 0 : 1],
     ["aof_rewrite_in_progress", persisted?.isWritingTable === true ? 1 : 0],
     ["aof_rewrite_scheduled", 0],

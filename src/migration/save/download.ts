@@ -1,0 +1,79 @@
+// Sends an RDB file to `redis-cli --rdb`. The file is written to disk first, so that a slow client
+// holds little memory, and a failure is reported before the client has received anything.
+
+import type { FileHandle } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { fromLatin1 } from "../../base/latin1.ts";
+import type { RespWriter } from "../../codec/resp-writer.ts";
+import type { ServedNode } from "../../doors/served-node.ts";
+import type { LaterReply, RestOfReply } from "../../engine/kernel-driver.ts";
+import type { ClientState } from "../../server/client-state.ts";
+import { notWritten } from "./saves.ts";
+import { openNameless, readFully } from "./spool.ts";
+import { withDiskAdvice, writeRdb } from "./write-rdb.ts";
+
+const MAX_DOWNLOADS = 4;
+const PART_BYTES = 192 * 1024;
+/** A client that reads nothing for this long is disconnected. */
+const STALL_MS = 60_000;
+const CHECK_MS = 250;
+
+export async function download(served: ServedNode, session: ClientState): LaterReply {
+  const { state, clients, settings, log } = served.dispatcher;
+  const downloads = state.rdbDownloads!;
+  if (downloads.running >= MAX_DOWNLOADS) {
+    const reason = `${MAX_DOWNLOADS} downloads are already in progress. Try again later`;
+    return (reply) => reply.error(notWritten(reason));
+  }
+  downloads.running++;
+  const folder = settings.get("dataFolder") || tmpdir();
+  const gone = new AbortController();
+  let file: FileHandle | undefined;
+  /** When the last part was requested. Undefined while the file is being written. */
+  let activeAt: number | undefined;
+  let isOver = false;
+  const end = () => {
+    if (isOver) return;
+    isOver = true;
+    downloads.running--;
+    clearInterval(watch);
+    file?.close().catch(() => {});
+  };
+  const watch = setInterval(() => {
+    const client = clients.get(session.id);
+    if (activeAt === undefined) {
+      if (client === undefined) gone.abort(new Error("the client has disconnected"));
+    } else if (client === undefined || performance.now() - activeAt > STALL_MS) {
+      client?.kill(false);
+      end();
+    }
+  }, CHECK_MS);
+
+  const partAt = async (at: number, size: number): LaterReply => {
+    activeAt = performance.now();
+    const bytes = new Uint8Array(Math.min(PART_BYTES, size - at));
+    await readFully(file!, bytes, at);
+    const isLast = at + bytes.length === size;
+    if (isLast) end();
+    const write = (reply: RespWriter) => {
+      // Unlike a bulk string, the file is not followed by a line break.
+      if (at === 0) reply.raw(fromLatin1(`$${size}\r\n`));
+      reply.raw(bytes);
+      if (isLast) session.closing = true;
+    };
+    const next = () => partAt(at + bytes.length, size);
+    const rest: RestOfReply = { heldBytes: 0, isPressed: false, next, abandon: end };
+    return isLast ? write : Object.assign(write, { rest });
+  };
+
+  try {
+    file = await openNameless(folder);
+    const size = await writeRdb(served, file, { folder, appendOnlyBytes: 0, signal: gone.signal });
+    return await partAt(0, size);
+  } catch (error) {
+    end();
+    const reason = withDiskAdvice(gone.signal.reason ?? error, folder).message;
+    log.warn("A download of the RDB file has failed.", { reason });
+    return (reply) => reply.error(notWritten(reason));
+  }
+}

@@ -1,0 +1,107 @@
+// Writes databases to an RDB file as of one point in time, without a fork and without pausing
+// clients. It runs a TableCopy in time slices, and then writes the newest copy of each key.
+
+import type { FileHandle } from "node:fs/promises";
+import type { Runtime } from "../../base/runtime.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
+import { laterTurn, sleep } from "../../runtime/web/turns.ts";
+import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { expiryTime } from "../../store/far-expiry.ts";
+import { type ExportTarget, forServer } from "../rdb/for-server.ts";
+import type { RdbWriter } from "../rdb/rdb-writer.ts";
+import { openNameless, Spool } from "./spool.ts";
+import { type Spools, TableCopy } from "./table-copy.ts";
+
+export interface TableSource {
+  readonly keyspace: { readonly store: EmbeddedStore | undefined };
+  readonly databases: readonly number[];
+  readonly runtime: Runtime;
+  /** The directory for temporary files. */
+  readonly folder: string;
+  readonly target: ExportTarget;
+  /** Throws if the save must not continue. */
+  check(): void;
+}
+
+const SLICE_MS = 4;
+/** A larger value is written to the file in several turns of the event loop. */
+const PIECE_BYTES = 256 * 1024;
+
+/** Resolves to the number of keys. Rejects with RdbError or an error of the file system. */
+export async function writePointInTime(source: TableSource, writer: RdbWriter): Promise<number> {
+  const files: FileHandle[] = [];
+  const openSpool = async () => {
+    files.push(await openNameless(source.folder));
+    return new Spool(files.at(-1)!);
+  };
+  try {
+    const spools = { scanned: await openSpool(), changed: await openSpool() };
+    return await writeNewest(source, await copyTable(source, spools), spools, writer);
+  } finally {
+    await Promise.all(files.map((file) => file.close()));
+  }
+}
+
+async function copyTable(source: TableSource, spools: Spools): Promise<TableCopy> {
+  const { keyspace, databases, runtime } = source;
+  const { store } = keyspace;
+  if (store === undefined) throw isCopying();
+  const copy = new TableCopy(store, databases, spools, (task) => runtime.endOfTurn(task));
+  const steps = copy.steps();
+  try {
+    for (;;) {
+      source.check();
+      if (keyspace.store !== store) throw isCopying();
+      // A long script or transaction is partly applied.
+      if (store.changes.isHeld) {
+        await sleep(1);
+        continue;
+      }
+      copy.catchUp();
+      const endAt = performance.now() + SLICE_MS;
+      do {
+        if (steps.next().done) return copy;
+      } while (performance.now() < endAt);
+      await Promise.all([spools.scanned.flush(), spools.changed.flush(), laterTurn()]);
+    }
+  } finally {
+    steps.return();
+  }
+}
+
+async function writeNewest(
+  { check, target }: TableSource,
+  copy: TableCopy,
+  { changed, scanned }: Spools,
+  writer: RdbWriter,
+): Promise<number> {
+  const known = new KnownKeys(Math.floor(Math.random() * 2 ** 32));
+  let keys = 0;
+  for (const spool of [changed, scanned]) {
+    for await (const records of spool.newestFirst()) {
+      check();
+      for (const record of records) {
+        const { database, key, expiry } = record;
+        if (copy.isFlushed(record)) continue;
+        const isNewest = spool === changed ? known.add(database, key) : !known.has(database, key);
+        if (!isNewest || record.body.length === 0) continue;
+        const { body, version } = forServer(target, key, record);
+        const first = body.length > PIECE_BYTES ? body.subarray(0, PIECE_BYTES) : body;
+        writer.key(database, key, expiryTime(expiry), { body: first, version });
+        for (let at = PIECE_BYTES; at < body.length; at += PIECE_BYTES) {
+          await laterTurn();
+          writer.parts(body.subarray(at, at + PIECE_BYTES), version);
+        }
+        keys++;
+      }
+    }
+  }
+  return keys;
+}
+
+const isCopying = () =>
+  new RdbError(
+    "RDB_REFUSED",
+    "this member is copying the strict databases from another member. Save again when it has finished",
+  );

@@ -1,0 +1,233 @@
+// Copies a table while clients change it. The copy scans all keys once, and copies a key again
+// whenever the change feed reports it. When no key is outstanding between two commands, the newest
+// copy of each key is the state of the table at that moment.
+//
+// Large values are postponed until the scan has finished, so that a busy queue is not copied after
+// every push. Those that keep changing are held at the last moment, and serialized afterwards.
+
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { FRAME, frameHead, frameKey } from "../../link/frame.ts";
+import { isLong, STEP_ELEMENTS, typeOf, writeElements, writeValue } from "../../rdb/dump-value.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
+import { RdbOutput } from "../../rdb/rdb-output.ts";
+import { TYPE, versionOf } from "../../rdb/value-types.ts";
+import type { FeedListener } from "../../store/changes/feed.ts";
+import type { Database, Entry } from "../../store/database.ts";
+import { Elements, OpenElements } from "../../store/elements.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { HeldElements } from "../../store/slices/held-elements.ts";
+import type { Spool, SpooledKey } from "./spool.ts";
+
+/** Values above this size are postponed. Their names then take little memory beside them. */
+const LARGE_BYTES = 2048;
+/** The number of scan steps, of about ten keys each, in one step of the copy. */
+const WALKS_PER_STEP = 8;
+/** Postponed values must be copied faster than they change, so that few remain at the end. */
+const COPIES_PER_CHANGE = 3;
+const DELETED = { body: new Uint8Array(0), version: 0, expiry: 0 };
+
+export interface Spools {
+  /** Has each key at most once. */
+  readonly scanned: Spool;
+  /** The last record of a key here overrides all others. */
+  readonly changed: Spool;
+}
+
+interface HeldValue extends Omit<SpooledKey, "body" | "version"> {
+  readonly elements: HeldElements;
+  readonly kind: number;
+  readonly type: number;
+}
+
+/** Keys have one character per byte. */
+interface CopiedDatabase {
+  readonly database: Database;
+  readonly changed: Set<string>;
+  readonly postponed: Set<string>;
+  flushes: number;
+}
+
+export class TableCopy implements FeedListener {
+  readonly later: FeedListener["later"];
+  readonly #store: EmbeddedStore;
+  readonly #spools: Spools;
+  readonly #databases = new Map<number, CopiedDatabase>();
+  readonly #output = new RdbOutput();
+  readonly #held: HeldValue[] = [];
+  #hasMissed = false;
+  /** The number of postponed values to copy before clients may run again. */
+  #owed = 0;
+
+  constructor(
+    store: EmbeddedStore,
+    databases: readonly number[],
+    spools: Spools,
+    later: FeedListener["later"],
+  ) {
+    this.#store = store;
+    this.#spools = spools;
+    this.later = later;
+    for (const index of databases) {
+      const database = store.databases[index]!;
+      this.#databases.set(index, {
+        database,
+        changed: new Set(),
+        postponed: new Set(),
+        flushes: 0,
+      });
+    }
+  }
+
+  /** Makes the copy. Clients may run between two steps, if catchUp() is called after them. */
+  *steps(): Generator<void, void, void> {
+    const { changes } = this.#store;
+    if (!changes.add(this)) throw noMemory();
+    try {
+      for (const copied of this.#databases.values()) yield* this.#scan(copied);
+      for (let before = Number.POSITIVE_INFINITY; this.#postponedCount() < before / 2; ) {
+        before = this.#postponedCount();
+        this.#owed = 0;
+        for (const _ of this.#copyPostponed()) {
+          yield* this.#serializeHeld();
+          if (this.#owed === 0) yield;
+          else this.#owed--;
+        }
+      }
+      // This is the point in time: no client runs until all remaining values are copied or held.
+      changes.remove(this);
+      Array.from(this.#copyPostponed());
+      yield* this.#serializeHeld();
+    } finally {
+      changes.remove(this);
+      for (const { elements } of this.#held.splice(0)) elements.release();
+    }
+  }
+
+  /** Copies or postpones all keys that have changed. */
+  catchUp(): void {
+    this.#store.changes.report();
+    if (this.#hasMissed) throw noMemory();
+    const before = this.#postponedCount();
+    for (const copied of this.#databases.values()) {
+      for (const name of copied.changed) {
+        // A held value is spooled later, and would override a copy that is made now.
+        const isHeld = this.#held.length > 0 && latin1(this.#held[0]!.key) === name;
+        if (isHeld) copied.postponed.add(name);
+        else this.#copy(copied, fromLatin1(name), this.#spools.changed, LARGE_BYTES);
+      }
+      copied.changed.clear();
+    }
+    this.#owed += COPIES_PER_CHANGE * (this.#postponedCount() - before);
+  }
+
+  /** Returns true if the database of a record was flushed between its copy and the point in time. */
+  isFlushed({ database, flushes }: SpooledKey): boolean {
+    return flushes !== this.#databases.get(database)!.flushes;
+  }
+
+  changed(frames: Uint8Array): void {
+    for (let at = 0; at < frames.length; ) {
+      const { type, database, length } = frameHead(frames, at);
+      const copied = this.#databases.get(database);
+      if (type === FRAME.write) {
+        copied?.changed.add(latin1(frameKey(frames.subarray(at, at + length))));
+      } else if (type === FRAME.floor && copied !== undefined) copied.flushes++;
+      at += length;
+    }
+  }
+
+  missed(): void {
+    this.#hasMissed = true;
+  }
+
+  *#scan(copied: CopiedDatabase): Generator<void, void, void> {
+    const { database } = copied;
+    const { scanned } = this.#spools;
+    for (let cursor = 0, walks = 1; ; walks++) {
+      const { entries, next } = database.walk(cursor);
+      // Opening a collection can remove expired fields, which invalidates the other entries.
+      const others: Uint8Array[] = [];
+      for (const entry of entries) {
+        if (database.isObject(entry) || database.length(entry) > LARGE_BYTES) {
+          others.push(database.key(entry));
+        } else this.#spool(copied, database.keyView(entry), entry, scanned);
+      }
+      for (const key of others) this.#copy(copied, key, scanned, LARGE_BYTES);
+      if (next === 0) return;
+      cursor = next;
+      if (walks % WALKS_PER_STEP === 0) yield;
+    }
+  }
+
+  #postponedCount(): number {
+    return [...this.#databases.values()].reduce((sum, { postponed }) => sum + postponed.size, 0);
+  }
+
+  /** Copies or holds one postponed value in each step. Keys that are added meanwhile remain. */
+  *#copyPostponed(): Generator<void, void, void> {
+    for (const copied of this.#databases.values()) {
+      for (const name of [...copied.postponed]) {
+        copied.postponed.delete(name);
+        this.#copy(copied, fromLatin1(name), this.#spools.changed, Number.POSITIVE_INFINITY);
+        yield;
+      }
+    }
+  }
+
+  /** Copies or holds the value of a key, or postpones it if it has more than `maxBytes`. */
+  #copy(copied: CopiedDatabase, key: Uint8Array, spool: Spool, maxBytes: number): void {
+    const store = this.#store;
+    const { database, flushes } = copied;
+    const placed = store.place(key);
+    const open = new Elements(store, database.index, placed);
+    const entry = database.peek(placed);
+    if (entry === 0) {
+      spool.add({ database: database.index, flushes, key, ...DELETED });
+      return;
+    }
+    if (database.length(entry) + database.objectBytes(entry) > maxBytes) {
+      copied.postponed.add(latin1(key));
+      return;
+    }
+    const elements = maxBytes > LARGE_BYTES && isLong(open) ? HeldElements.hold(store) : undefined;
+    if (elements === undefined) {
+      this.#spool(copied, key, entry, spool);
+      return;
+    }
+    const { kind } = open;
+    const [type, expiry] = [typeOf(database, entry, kind), database.expiry(entry)];
+    this.#held.push({ database: database.index, flushes, key, expiry, elements, kind, type });
+  }
+
+  #spool({ database, flushes }: CopiedDatabase, key: Uint8Array, entry: Entry, spool: Spool): void {
+    const store = this.#store;
+    const expiry = database.expiry(entry);
+    const output = this.#output.clear();
+    const call = { store, database, key: () => store.place(key) };
+    const version = writeValue(call, 0, entry, output, TYPE.stream2);
+    spool.add({ database: database.index, flushes, key, expiry, body: output.done(), version });
+  }
+
+  *#serializeHeld(): Generator<void, void, void> {
+    const store = this.#store;
+    while (this.#held.length > 0) {
+      const { elements, kind, type, ...record } = this.#held.at(-1)!;
+      const { size } = elements;
+      const output = new RdbOutput().u8(type).length(size);
+      for (let done = 0; done < size; done += STEP_ELEMENTS) {
+        yield;
+        if (!elements.open()) throw noMemory();
+        const count = Math.min(STEP_ELEMENTS, size - done);
+        writeElements(store, output, type, new OpenElements(store, kind, size).read(done, count));
+      }
+      this.#held.pop()!.elements.release();
+      this.#spools.changed.add({ ...record, body: output.done(), version: versionOf(type) });
+    }
+  }
+}
+
+const noMemory = () =>
+  new RdbError(
+    "RDB_REFUSED",
+    "the node had too little free memory to follow the writes during the save. Save again, or raise --maxmemory or --memory-ceiling",
+  );

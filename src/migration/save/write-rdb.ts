@@ -1,0 +1,106 @@
+// Runs the RDB export inside a node. Databases that the node stores completely are read from its
+// table as of one point in time. All others are read over an in-process connection.
+
+import { writeFileSync, writeSync } from "node:fs";
+import type { FileHandle } from "node:fs/promises";
+import { ClientConnections } from "../../client/client-connections.ts";
+import type { ServedNode } from "../../doors/served-node.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
+import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
+import { DATABASES } from "../../store/kernel/kernel.ts";
+import { progressIn } from "../progress.ts";
+import { type ExportOptions, saveKeys } from "../rdb/export-rdb.ts";
+import type { WritableFile } from "../rdb/files.ts";
+import { NodeConnection } from "../rdb/node-connection.ts";
+import { fieldsOf } from "./file-identity.ts";
+import { writePointInTime } from "./point-in-time.ts";
+
+/** Keeps the `timeout` setting from closing the connection while the table is read directly. */
+const PING_MS = 250;
+
+interface WriteOptions {
+  /** The directory for temporary files. */
+  readonly folder: string;
+  /** See SaveMark. */
+  readonly appendOnlyBytes: number;
+  readonly signal?: AbortSignal;
+}
+
+/** Writes all data to an empty file, and resolves to its size. */
+export async function writeRdb(
+  served: ServedNode,
+  { fd }: FileHandle,
+  { folder, appendOnlyBytes, signal }: WriteOptions,
+): Promise<number> {
+  const { log, settings, store, keyspaces, ring } = served.dispatcher;
+  signal?.throwIfAborted();
+  const parts = { ...served.clientParts(loadClientCodec()), name: "save" };
+  const client = new ClientConnections(parts).open({});
+  const node = new NodeConnection(client, "the node", progressIn(log, "RDB file"));
+  signal?.addEventListener("abort", () => node.close());
+  const file: WritableFile = {
+    path: folder,
+    append: (bytes) => writeFileSync(fd, bytes),
+    finish: (head) => void writeSync(fd, head, 0, head.length, 0),
+    abandon: () => {},
+  };
+  const keepAlive = setInterval(() => node.ask("PING").catch(() => {}), PING_MS);
+  try {
+    const { size } = await saveKeys([node], file, settings.get("rdbTarget"), "saving", {
+      fields: fieldsOf({ savedAt: Date.now(), appendOnlyBytes }),
+      needsDefinitions: true,
+      skipsIndexes: !ring && keyspaces.all.length === 1 && store.indexCatalog === undefined,
+      direct: wholeDatabases(served, node, folder),
+    });
+    return size;
+  } finally {
+    clearInterval(keepAlive);
+    node.close();
+  }
+}
+
+function wholeDatabases(
+  { dispatcher }: ServedNode,
+  node: NodeConnection,
+  folder: string,
+): ExportOptions["direct"] {
+  const { keyspaces, ring, strict, settings, state, runtime } = dispatcher;
+  const whole = [ring ? [] : keyspaces.all[0]!, strict && !strict.shards ? strict : []].flat();
+  const all = Array.from({ length: DATABASES }, (_, index) => index);
+  const sources = whole
+    .map((keyspace) => ({ keyspace, databases: all.filter((at) => keyspaces.of(at) === keyspace) }))
+    .filter(({ databases }) => databases.length > 0);
+  const check = () => {
+    if (node.client.isClosed) {
+      throw new RdbError(
+        "RDB_REFUSED",
+        "the node is stopping, or the save's connection was killed",
+      );
+    }
+    // A replica that is loading has only a part of its data.
+    const refusal = state.primary?.refusal(false);
+    if (refusal !== undefined) throw new RdbError("RDB_REFUSED", refusal);
+  };
+  return {
+    databases: sources.flatMap(({ databases }) => databases),
+    // The export has run DBSIZE, so a strict member has applied all earlier writes.
+    async write(writer) {
+      const target = settings.get("rdbTarget");
+      let keys = 0;
+      for (const source of sources) {
+        keys += await writePointInTime({ ...source, runtime, folder, target, check }, writer);
+      }
+      return keys;
+    },
+  };
+}
+
+/** Adds the remedy to an error of the file system. */
+export function withDiskAdvice(cause: unknown, folder: string): Error {
+  if (!(cause instanceof Error && "syscall" in cause)) return cause as Error;
+  return new RdbError(
+    "DISK_FAILED",
+    `${cause.message}. Make sure that ${folder} is writable, and has free space for twice the size of the file`,
+    { cause },
+  );
+}

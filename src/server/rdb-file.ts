@@ -1,0 +1,43 @@
+// The interfaces through which commands save and download RDB files. src/migration/save/ implements
+// them.
+
+import type { LaterReply } from "../engine/kernel-driver.ts";
+import type { ClientState } from "./client-state.ts";
+
+/** Times are in ms since the epoch. */
+export interface SaveStatus {
+  /** When the file was written. If there is no file yet, this is the start of the server. */
+  readonly savedAt: number;
+  /** The start of the running save, if there is one. */
+  readonly startedAt: number | undefined;
+  readonly lastDurationMs: number | undefined;
+  readonly hasFailed: boolean;
+  /** The number of successful saves since the start of the server. */
+  readonly saves: number;
+}
+
+/**
+ * "start" fails if a save is running, whereas "schedule" adds another save after it. "finish" is like
+ * "schedule", but waits for the result.
+ */
+export type SaveRequest = "start" | "schedule" | "finish";
+
+/** The file that SAVE and BGSAVE write. */
+export interface RdbFile {
+  readonly dir: string;
+  readonly dbfilename: string;
+  readonly status: SaveStatus;
+  /** The node's count of changes when the last successful save started. */
+  readonly savedChanges: number;
+  /** Resolves to the error reply, if there is one. Never rejects. */
+  request(kind: SaveRequest): Promise<string | undefined>;
+}
+
+/** Serves `redis-cli --rdb`. */
+export interface RdbDownloads {
+  /** The clients that have sent REPLCONF RDB-ONLY 1. */
+  readonly clients: WeakSet<ClientState>;
+  /** The number of downloads in progress. */
+  running: number;
+  send(session: ClientState): LaterReply;
+}

@@ -1,0 +1,249 @@
+/** SAVE, BGSAVE and redis-cli --rdb. */
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { createConnection } from "node:net";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import { createNode } from "../../../src/runtime/node/create-node.ts";
+import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
+import { startMachine } from "../members/machine.ts";
+import { requireProgram } from "../programs.ts";
+import { temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
+import { contentsOf } from "./contents.ts";
+import {
+  connect,
+  type Endpoint,
+  exportFrom,
+  HOST,
+  logOf,
+  runLines,
+  startServer,
+  startStandalone,
+} from "./servers.ts";
+
+async function start(dir: string, options: CreateNodeOptions = {}) {
+  const problems: string[] = [];
+  const note = (line: string) => void problems.push(line);
+  const log = { debug: () => {}, info: () => {}, warn: note, error: note };
+  const node = await createNode({ listen: `${HOST}:0`, dir, log, ...options });
+  onTestFinished(() => node.close());
+  await node.ready();
+  const endpoint = connect(node.address.port);
+  const stop = () => {
+    endpoint.client.disconnect();
+    return node.close();
+  };
+  return { ...endpoint, node, problems, stop };
+}
+
+const dumpIn = (dir: string) => join(dir, "dump.rdb");
+const wipe = (dir: string) => rmSync(join(dir, "ringlet"), { recursive: true });
+const field = async ({ client }: Endpoint, name: string) =>
+  new RegExp(`^rdb_${name}:(.*)$`, "m").exec(await client.info("persistence"))?.[1];
+const isSaved = async (endpoint: Endpoint) => (await field(endpoint, "bgsave_in_progress")) === "0";
+const numbers = (length: number) => Array.from({ length }, (_, n) => n);
+
+/** Downloads the data with redis-cli, and returns the directory of the file. */
+async function download(context: TestContext, { port }: Endpoint): Promise<string> {
+  const dir = temporaryFolder();
+  const args = ["-h", HOST, "-p", `${port}`, "--rdb", dumpIn(dir)];
+  await promisify(execFile)(requireProgram(context, "redis-cli"), args);
+  return dir;
+}
+
+async function loadInRedis(context: TestContext, dir: string) {
+  const redis = await startServer(context, "redis-8.8", dir);
+  await until(async () => /^loading:0/m.test(await redis.client.info("persistence")));
+  return redis;
+}
+
+describe("the RDB file", () => {
+  it("replaces the imported file, and restores despite stale append-only files", async () => {
+    const dir = temporaryFolder();
+    const old = await startStandalone();
+    await runLines(old, "SET state old");
+    await exportFrom(old, dumpIn(dir));
+    const original = readFileSync(dumpIn(dir));
+    const writeLog = () => writeFileSync(join(dir, "appendonly.aof"), logOf("SET state old"));
+    writeLog();
+    const first = await start(dir, { appendonly: true, save: "60 1" });
+    expect(first.problems).toEqual([expect.stringContaining("rdb-interval")]);
+    expect(await first.client.config("GET", "dir")).toEqual(["dir", dir]);
+    await expect(first.client.config("SET", "dbfilename", "x")).rejects.toThrow("node starts");
+    await runLines(first, "SET state new", "BGSAVE", "SAVE");
+    expect(await field(first, "saves")).toBe("2");
+    expect(await field(first, "changes_since_last_save")).toBe("0");
+    expect(await field(first, "last_save_time")).toBe(await first.client.lastsave());
+    expect(readFileSync(`${dumpIn(dir)}.imported`)).toEqual(original);
+    await runLines(first, "SET state newer");
+    await first.stop();
+
+    const second = await start(dir, { appendonly: true });
+    expect([await second.client.get("state"), second.problems]).toEqual(["newer", []]);
+    await second.stop();
+
+    wipe(dir);
+    writeLog();
+    const restored = await start(dir, { appendonly: true });
+    expect(await restored.client.get("state")).toBe("new");
+    await runLines(restored, "SAVE");
+    expect(
+      readdirSync(dir)
+        .filter((name) => name.startsWith("dump"))
+        .sort(),
+    ).toEqual(["dump.rdb", "dump.rdb.imported"]);
+  });
+
+  it("is written on a schedule, and does not undo a later FLUSHALL", async () => {
+    const dir = temporaryFolder();
+    const first = await start(dir);
+    await runLines(first, "SET a 1", "CONFIG SET rdb-interval 1");
+    await until(() => existsSync(dumpIn(dir)));
+    await runLines(first, "CONFIG SET rdb-interval 0", "SAVE", "FLUSHALL");
+    await first.stop();
+    expect(await (await start(dir)).client.keys("*")).toEqual([]);
+  });
+
+  it("never overwrites a foreign file, and reports the failure", async () => {
+    const dir = temporaryFolder();
+    const server = await start(dir);
+    await runLines(server, "SAVE");
+    writeFileSync(dumpIn(dir), "foreign");
+    await expect(server.client.save()).rejects.toThrow("neither imported nor written");
+    expect(readFileSync(dumpIn(dir), "utf8")).toBe("foreign");
+    expect(await field(server, "last_bgsave_status")).toBe("err");
+    expect(server.problems).toEqual([expect.stringContaining("was not saved")]);
+    expect((await server.node.health()).summary).toMatch(/^Degraded.*RDB file/);
+    rmSync(dumpIn(dir));
+    await runLines(server, "SAVE");
+    expect((await server.node.health()).status).toBe("healthy");
+  });
+
+  it.for([
+    ["a standalone node", {}],
+    ["a node without persistence", { appendonly: false, save: "" }],
+    ["strict databases", { strictDatabases: "all" }],
+  ] as const)("is one point in time in %s", async ([, options], context) => {
+    const dir = temporaryFolder();
+    const server = await start(dir, options);
+    const { client } = server;
+    const accounts = numbers(20_000).map((n) => `account:${n}`);
+    await client.mset(accounts.flatMap((key) => [key, 0]));
+    await client.rpush("long", ...numbers(5000));
+    await client.set("name:0", "x".repeat(5000));
+    let step = 0;
+    const transact = () =>
+      client
+        .multi()
+        .decr(accounts[(step * 7919) % accounts.length]!)
+        .incr(accounts[(step * 104_729 + 1) % accounts.length]!)
+        .rename(`name:${step}`, `name:${++step}`)
+        .set("step", step)
+        .rpush("long", step)
+        .xadd("stream", `${step}-0`, "f", "v")
+        .hset("hash", `f${step}`, 1)
+        .select(1)
+        .flushdb()
+        .set(`only:${step}`, 1)
+        .select(0)
+        .swapdb(1, 2)
+        .exec();
+    await client.bgsave();
+    while (!(await isSaved(server))) await Promise.all(numbers(5).map(transact));
+
+    const saved = (await loadInRedis(context, dir)).client;
+    const at = await saved.get("step");
+    expect(Number(at)).toBeGreaterThan(0);
+    expect((await saved.mget(accounts)).reduce((sum, one) => sum + Number(one ?? NaN), 0)).toBe(0);
+    expect(await saved.keys("name:*")).toEqual([`name:${at}`]);
+    const sizes = [saved.lindex("long", -1), saved.xlen("stream"), saved.hlen("hash")];
+    expect(await Promise.all(sizes)).toEqual([at, at, at]);
+    await saved.select(2);
+    expect(await saved.keys("*")).toEqual([`only:${at}`]);
+  });
+
+  it("covers all of --members, whichever member a client reaches", async (context) => {
+    const dir = temporaryFolder();
+    const machine = await startMachine(["--members", "2", "--dir", dir]);
+    const [one, other] = [connect(machine.port), connect(machine.port)];
+    await Promise.all(numbers(200).map((n) => one.client.set(`key:${n}`, n)));
+    await one.client.bgsave();
+    await until(() => isSaved(other));
+    expect(await field(other, "saves")).toBe("1");
+    for (const folder of [dir, await download(context, other)]) {
+      expect(await (await loadInRedis(context, folder)).client.dbsize()).toBe("200");
+    }
+    mkdirSync(`${dumpIn(dir)}.part`);
+    await expect(other.client.save()).rejects.toThrow("the RDB file was not written");
+    expect(await field(one, "last_bgsave_status")).toBe("err");
+  });
+});
+
+describe("redis-cli --rdb", () => {
+  it("downloads all types, databases and functions", async (context) => {
+    const server = await startStandalone();
+    await runLines(
+      server,
+      ...["RPUSH list a b", "SADD set a", "ZADD zset 1.5 a", "XADD stream 1-1 f v"],
+      ...[
+        "XGROUP CREATE stream g 0",
+        "HSET hash f v g w",
+        "HPEXPIREAT hash 4000000000000 FIELDS 1 f",
+      ],
+      ...[
+        "SELECT 9",
+        "SET other 2 PXAT 4000000000000",
+        `SET large ${numbers(100_000)}`,
+        "SELECT 0",
+      ],
+    );
+    const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+    await server.client.call("FUNCTION", "LOAD", library);
+    await runLines(server, "FT.CREATE index SCHEMA f TEXT");
+    const [dir, copy] = [await download(context, server), temporaryFolder()];
+    cpSync(dumpIn(dir), dumpIn(copy));
+    expect(await (await start(copy)).client.call("FT._LIST")).toEqual(["index"]);
+    expect(await contentsOf(await loadInRedis(context, dir))).toEqual(await contentsOf(server));
+  });
+
+  it("is refused to replicas, and to users who cannot read all keys", async () => {
+    const server = await startStandalone();
+    const { client } = server;
+    await expect(client.call("PSYNC", "?", "-1")).rejects.toThrow("not supported");
+    await expect(client.call("SYNC")).rejects.toThrow("not supported");
+    await runLines(
+      server,
+      "ACL SETUSER some on >pw ~a* +@all",
+      "AUTH some pw",
+      "REPLCONF rdb-only 1",
+    );
+    await expect(client.call("SYNC")).rejects.toThrow("NOPERM");
+  });
+
+  it("holds little memory for a reader that stalls, and ends when it vanishes", async () => {
+    const server = await start(temporaryFolder(), { appendonly: false, save: "" });
+    // A value of this size is not compressed.
+    await runLines(server, "SETRANGE large 30000000 x");
+    const reader = createConnection(server.port, HOST).on("error", () => {});
+    reader.write("REPLCONF rdb-only 1\r\nSYNC\r\n");
+    await once(reader, "readable");
+    const { clients, state } = server.node.served.dispatcher;
+    const unsent = () => Math.max(...Array.from(clients, (client) => client.pendingOutputBytes));
+    await until(() => unsent() > 2 ** 20);
+    await runLines(server, "SAVE");
+    expect(unsent()).toBeLessThan(2 * 2 ** 20);
+    reader.destroy();
+    await until(() => state.rdbDownloads!.running === 0);
+  });
+});
