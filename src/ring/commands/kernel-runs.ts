@@ -128,7 +128,7 @@ export class KernelRuns {
     const found = local.find(args);
     // The kernel hands over its own reads if they are long.
     if (found === undefined || (found.writes ? !writes : number < FIRST_RUN_COMMAND)) return false;
-    const isOwnChange = found.writes && number >= FIRST_RUN_COMMAND && !sole.isRunning;
+    const isOwnChange = found.writes && isOrdinary(number) && !sole.isRunning;
     if (isOwnChange) this.#nextChange(output, true);
     const reply = found.writes
       ? local.run(found, args, optionsOf(run))
@@ -212,8 +212,8 @@ export class KernelRuns {
   }
 }
 
-const isPop = (number: number): boolean =>
-  number >= FIRST_RUN_COMMAND && number < NUMBERED_COMMANDS.length;
+const isOrdinary = (number: number): boolean => number >= NUMBERED_COMMANDS.length;
+const isPop = (number: number): boolean => number >= FIRST_RUN_COMMAND && !isOrdinary(number);
 
 const optionsOf = ({ database, flags }: RunPlace): RunOptions => ({
   database,
