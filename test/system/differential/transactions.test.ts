@@ -1,5 +1,5 @@
 /**
- * Runs random pipelines of transactions on redis-server, a standalone node and strict databases.
+ * Runs random pipelines of transactions on redis-server, a standalone node, strict databases and a ring.
  * Whole transactions take the fast paths, and commands that are sent one by one are dispatched.
  * Both must have the same replies, data and keyspace notifications, however the input is split.
  */
@@ -72,9 +72,12 @@ const comparable = (replies: string[]): string[] =>
 const USERS = lines(`ACL SETUSER some on nopass ~s ~n ~l ~h ~z +@all -strlen
 ACL SETUSER nomulti on nopass ~* +@all -multi, ACL SETUSER noexec on nopass ~* +@all -exec`);
 
+const RING = { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" } as const;
+
 describe.each([
   { name: "a standalone node", members: 1, options: {} },
   { name: "a strict cluster", members: 3, options: { strict: "all" } },
+  { name: "a ring", members: 3, options: RING },
 ])("transactions on $name", ({ members, options }) => {
   let nodes: Node[];
   beforeAll(async () => {
@@ -139,30 +142,13 @@ describe.each([
     }
   });
 
-  it("send the same notifications and count the same calls on both paths", async () => {
-    await configure("notify-keyspace-events", "KEAn");
-    const [[client], [subscriber]] = [await connect(), await connect()];
-    await subscriber!.send([["PSUBSCRIBE", "*"]]);
-    const observe = async (send: Send, commands: Words[]) => {
-      await client!.send(lines("FLUSHALL, CONFIG RESETSTAT"));
-      await send(client!, commands);
-      const [info] = await client!.send(lines("INFO commandstats, PUBLISH end end"));
-      const events: string[] = [];
-      while (!events.at(-1)?.endsWith("\nend\r\n")) events.push(...(await subscriber!.receive(1)));
-      return { events, calls: info!.match(/cmdstat_(?:multi|exec|brpop|blpop):calls=\d+/g) };
-    };
-    for (let round = 0; round < breadth(6, 100); round++) {
-      const commands = [["SET", "s", "1"], ...randomPipeline()];
-      const expected = await observe(oneByOne, commands);
-      expect(expected.events.length).toBeGreaterThan(1);
-      expect(await observe(whole, commands), commands.join(" ")).toEqual(expected);
-    }
-  });
-
   it("are refused in the same way on a full node", async () => {
     const clients = await connect();
     await configure("maxmemory", "1");
-    expect((await clients[0]!.send(lines("MULTI, SET s 1, EXEC")))[1]).toMatch(/^-OOM/);
+    const [, queued, exec] = await clients[0]!.send(lines("MULTI, SET s 1, EXEC"));
+    // In a ring, only the executor knows whether it has memory.
+    if (options === RING) expect(exec).toMatch(/^-EXECABORT.*OOM/);
+    else expect(queued).toMatch(/^-OOM/);
     for (let round = 0; round < breadth(3, 60); round++) {
       const client = clients[round % members]!;
       const body = Array.from({ length: 3 }, () => oneOf([...READS, ...WRITES]));
@@ -207,6 +193,9 @@ describe.each([
       expect(parts[8]).toBe(parts[2]);
   });
 
+  // A ring has no fast path with notifications or tracking, and its pops may overtake a woken client.
+  if (options === RING) return;
+
   it("invalidate the keys of a pipeline of tracked reads", async () => {
     const [writer] = await connect();
     const invalidation = (key: string) => `>2\r\n$10\r\ninvalidate\r\n${encodeRequest([key])}`;
@@ -223,6 +212,26 @@ describe.each([
       expect(replies.map(({ length }) => length)).toEqual([3, ...Array(4).fill(400_011), 10]);
       await writer!.send(lines(`MULTI, INCR n, INCR a${at}, INCR b${at}, EXEC`));
       expect(await client.receive(2)).toEqual([`a${at}`, `b${at}`].map(invalidation));
+    }
+  });
+
+  it("send the same notifications and count the same calls on both paths", async () => {
+    await configure("notify-keyspace-events", "KEAn");
+    const [[client], [subscriber]] = [await connect(), await connect()];
+    await subscriber!.send([["PSUBSCRIBE", "*"]]);
+    const observe = async (send: Send, commands: Words[]) => {
+      await client!.send(lines("FLUSHALL, CONFIG RESETSTAT"));
+      await send(client!, commands);
+      const [info] = await client!.send(lines("INFO commandstats, PUBLISH end end"));
+      const events: string[] = [];
+      while (!events.at(-1)?.endsWith("\nend\r\n")) events.push(...(await subscriber!.receive(1)));
+      return { events, calls: info!.match(/cmdstat_(?:multi|exec|brpop|blpop):calls=\d+/g) };
+    };
+    for (let round = 0; round < breadth(6, 100); round++) {
+      const commands = [["SET", "s", "1"], ...randomPipeline()];
+      const expected = await observe(oneByOne, commands);
+      expect(expected.events.length).toBeGreaterThan(1);
+      expect(await observe(whole, commands), commands.join(" ")).toEqual(expected);
     }
   });
 
