@@ -204,8 +204,9 @@ export class WatchedKeys {
   #release: (() => void)[] = [];
   #isInvalid = false;
 
+  /** At least 1 after invalidateAll(), because the fast paths skip the check if the size is 0. */
   get size(): number {
-    return this.#seen.size + this.#remote.size;
+    return this.#seen.size + this.#remote.size || Number(this.#isInvalid);
   }
 
   /** Whether any watched key is in this node's own table. */

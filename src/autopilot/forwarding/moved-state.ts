@@ -42,7 +42,7 @@ export function isMovable({ session, pusherCount }: RespConnection): boolean {
 export function takeState(host: Dispatcher, connection: RespConnection): MovedState {
   const { session } = connection;
   const { transaction, tracker, watched, isOrderedByKey } = session;
-  const hasWatched = watched.size !== 0 || watched.haveChanged();
+  const hasWatched = watched.size !== 0;
   const tracking = tracker && {
     options: tracker.options,
     prefixes: [...tracker.prefixes],
@@ -76,7 +76,10 @@ export async function restoreState(
   session.isOrderedByKey = state.isOrderedByKey;
   host.scripts?.addAll(state.scripts);
   // This node does not know what has changed since the client watched or cached its keys.
-  if (state.hasWatched) session.watched.invalidateAll();
+  if (state.hasWatched) {
+    session.watched.invalidateAll();
+    host.ring?.commands.runs.noteWatching(session.kernelConnection, session.watched);
+  }
   if (tracking !== undefined) {
     const tracker = new Tracker(host, connection, tracking.options);
     session.track(tracker);
