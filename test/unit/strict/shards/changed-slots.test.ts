@@ -132,6 +132,15 @@ it("a read is checked again after it has waited for the leader", async () => {
   expect(await client.send([HIGH, LOW].map((key) => ["GET", key]))).toEqual([MOVED, "$-1\r\n"]);
 });
 
+it("a transaction that only reads goes through the log after READONLY", async () => {
+  const { client, member } = await start();
+  await client.send([["SET", HIGH, "old"], ["READONLY"]]);
+  const order = vi.spyOn(member, "order");
+  const replies = await client.send([["MULTI"], ["GET", HIGH], ["EXEC"]]);
+  expect(replies.at(-1)).toBe("*1\r\n$3\r\nold\r\n");
+  expect(order).toHaveBeenCalledOnce();
+});
+
 it.each(["READWRITE", "READONLY"])(
   "after %s, a read of a slot that the log has given away waits for the map",
   async (mode) => {
