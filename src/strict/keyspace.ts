@@ -9,6 +9,7 @@ import { LOG_VERSION, SHARD_LOG_VERSION } from "../base/log-version.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { joined } from "../codec/concat.ts";
+import { RespWriter } from "../codec/resp-writer.ts";
 import { commands } from "../commands/commands.ts";
 import type { CodeOf } from "../commands/scripting/by-digest.ts";
 import type { BlockedClients, Client, NumberedWrite, RequestDriver } from "../engine/client.ts";
@@ -18,6 +19,7 @@ import { encodeRequest, type LaterReply, laterBytes } from "../engine/kernel-dri
 import type { Keyspace, KeyspaceDisk, ScriptLog } from "../engine/keyspace.ts";
 import { followAccessTracking, followReplyLimit } from "../engine/store-settings.ts";
 import type { EndedTransaction, RunQueued } from "../engine/transaction.ts";
+import { writeStatistics } from "../scripts/function-replies.ts";
 import type { ScriptMonitors } from "../scripts/script-host.ts";
 import { EntropyError } from "../snapshot/entropy-error.ts";
 import type { Arguments } from "../store/arguments.ts";
@@ -118,7 +120,9 @@ export class StrictKeyspace implements Keyspace {
   readonly order = (proposal: Proposal) => this.#proposals.propose(proposal);
   readonly disk: KeyspaceDisk | undefined;
   readonly scriptLog: ScriptLog = {
-    manage: (session, args) => this.#runWords(session, args.copy(), SCRIPT_READS.has(args.word(1))),
+    manage: (session, args) =>
+      this.#busyStatistics(session, args) ??
+      this.#runWords(session, args.copy(), SCRIPT_READS.has(args.word(1))),
     kill: (isFunction) =>
       this.group.killScript(isFunction).then(
         () => (reply) => reply.ok(),
@@ -295,6 +299,7 @@ export class StrictKeyspace implements Keyspace {
 
   admit(session: Client, row: CommandRow, args: Arguments): void {
     const { fullName, facts, session: ofSession } = row;
+    this.#requireNotBusy(session, row);
     // A member without a shard's state, such as a spare member, still knows where shards begin.
     const logVersion = Math.max(
       this.#parts.machine.logVersion,
@@ -324,6 +329,29 @@ export class StrictKeyspace implements Keyspace {
     ) {
       throw new CommandError("OOM command not allowed when used memory > 'maxmemory'.");
     }
+  }
+
+  /**
+   * Refuses PING and the commands of a transaction during a long script, as Redis does. The log
+   * refuses commands on keys. Commands about the node keep working, so that it can be inspected.
+   */
+  #requireNotBusy(session: Client, { fullName, facts }: CommandRow): void {
+    if (session.transaction === undefined && fullName !== "ping") return;
+    const { busy } = this.group;
+    if (busy === undefined || facts.flags.includes("allow_busy")) return;
+    // A plain client can still use the other shards.
+    if (this.shards?.isForwarded(session) !== true) throw new CommandError(busy.message);
+  }
+
+  /** Answers FUNCTION STATS without the log, if this member is running a long script. */
+  #busyStatistics({ protocol }: Client, args: Arguments): LaterReply | undefined {
+    if (args.word(1) !== "stats" || this.group.busy === undefined) return undefined;
+    const scripts = this.store?.scripts as LogScripts | undefined;
+    if (scripts?.busyWith === undefined) return undefined;
+    const reply = new RespWriter();
+    reply.protocol = protocol;
+    writeStatistics(scripts, reply);
+    return laterBytes(Promise.resolve(reply.view()));
   }
 
   run(session: Client, row: CommandRow, args: Arguments): LaterReply {

@@ -3,7 +3,7 @@
  * or ends with a blocking command. A proposal is atomic, so MULTI and EXEC are left out, and their
  * replies are added afterwards. A blocking command in a proposal replies with null if it finds no data.
  */
-import { fromLatin1 } from "../../base/latin1.ts";
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import { isNothing } from "../../commands/waiting.ts";
@@ -77,8 +77,8 @@ export class FramedRun {
   /** Writes an error for each EXEC, and for each command outside a transaction. */
   fail(errors: (count: number) => Uint8Array, to: RespWriter): void {
     for (const { kind, commands } of this.units) {
-      if (kind === "transaction") writeQueued(to, commands);
-      to.raw(errors(kind === "transaction" ? 1 : commands));
+      if (kind === "transaction") failTransaction(commands, errors(1), to);
+      else to.raw(errors(commands));
     }
   }
 
@@ -97,6 +97,19 @@ export class FramedRun {
       return kind === "transaction" ? [MULTI, own, EXEC] : [own];
     });
     return concat(parts);
+  }
+}
+
+/** Writes the replies of a failed transaction. During a long script, Redis refuses each command. */
+function failTransaction(commands: number, error: Uint8Array, to: RespWriter): void {
+  const text = latin1(error.subarray(1, -2));
+  if (text.startsWith("BUSY ")) {
+    to.ok();
+    for (let i = 0; i < commands; i++) to.raw(error);
+    to.error(`EXECABORT Transaction discarded because of: ${text}`);
+  } else {
+    writeQueued(to, commands);
+    to.raw(error);
   }
 }
 

@@ -587,6 +587,7 @@ export class StrictMachine {
       timeLimit.begin(proposal.isRead ? "read" : "entry");
       const waitRequest = yield* runner.steps(proposal, replies?.take);
       if (timeLimit.isExceeded && !proposal.isRead) throw timeLimit.error;
+      this.waiting?.followChain();
       replies?.end(waitRequest, this.waiting?.whenServed(), proposal.ends);
       if (drawn !== undefined) store.types.randomSeed(drawn);
     }

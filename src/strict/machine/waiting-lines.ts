@@ -45,6 +45,11 @@ export interface Waiting {
    */
   whenServed(): Promise<unknown> | undefined;
   forgetWrites(): void;
+  /**
+   * Called after each proposal. If a command such as BLMOVE has unblocked further clients, the
+   * writers that have unblocked that command wait for these clients too.
+   */
+  followChain(): void;
 }
 
 export interface LinesParts {
@@ -69,8 +74,19 @@ const MISSED_ROTATIONS = 3;
 
 interface Waiter extends WaiterId {
   readonly lines: readonly Line[];
+  /** The position in the order in which all clients have blocked. */
+  readonly arrival: number;
   /** For a client of another member: when it is forgotten, in ms of Runtime.monotonic(). */
   expiresAt: number;
+}
+
+/** A write whose reply is held. */
+interface Writer {
+  /** The last arrival before the write. Waiting for later clients could go on forever. */
+  readonly lastArrival: number;
+  /** The number of turns that the reply waits for. */
+  turns: number;
+  readonly reply: () => void;
 }
 
 /** The clients that compete for the data at one key. If one of them finds nothing, so would all. */
@@ -84,7 +100,7 @@ interface Line extends Omit<Wanted, "keys"> {
   /** Set while it is the turn of another member's client. */
   turn: { readonly waiter: Waiter; readonly timer: Timer } | undefined;
   /** Writers whose replies are held until all waiters up to `last` have had their turn. */
-  writers: { readonly last: Waiter; readonly goOn: () => void }[];
+  writers: { last: Waiter; readonly writer: Writer }[];
 }
 
 export class WaitingLines implements Waiting {
@@ -108,7 +124,10 @@ export class WaitingLines implements Waiting {
   /** The lines whose keys were recently written. See whenServed(). */
   readonly #written = new Set<Line>();
   #hasHadTurn = false;
+  /** The writers that were waiting for the turn that has just been applied. */
+  readonly #causes: Writer[] = [];
   #lastNumber = 0;
+  #lastArrival = 0;
 
   constructor({ self, runtime, hurry }: LinesParts) {
     this.#self = self;
@@ -170,7 +189,14 @@ export class WaitingLines implements Waiting {
     if (wanted === undefined) {
       if (known === undefined) return;
       // This client has had its turn, so its reply need not wait for the clients after it.
+      this.forgetWrites();
       this.#hasHadTurn = true;
+      for (const line of known.lines) {
+        for (const { writer } of line.writers) {
+          writer.turns++;
+          this.#causes.push(writer);
+        }
+      }
       this.#remove([known]);
       return;
     }
@@ -189,13 +215,36 @@ export class WaitingLines implements Waiting {
   whenServed(): Promise<unknown> | undefined {
     if (this.#hasHadTurn) this.forgetWrites();
     if (this.#written.size === 0) return undefined;
-    const turns: Promise<void>[] = [];
-    for (const line of this.#written) {
-      const last = lastOf(line.waiters, this.#servedAt(line));
-      if (last !== undefined) turns.push(new Promise((goOn) => line.writers.push({ last, goOn })));
-    }
+    let isHeld = false;
+    const served = new Promise<void>((reply) => {
+      const writer = { lastArrival: this.#lastArrival, turns: 0, reply };
+      this.#hold(writer);
+      isHeld = writer.turns !== 0;
+    });
     this.#written.clear();
-    return turns.length === 0 ? undefined : Promise.all(turns);
+    return isHeld ? served : undefined;
+  }
+
+  followChain(): void {
+    if (this.#causes.length === 0) return;
+    for (const writer of this.#causes.splice(0)) {
+      this.#hold(writer);
+      endTurn(writer);
+    }
+  }
+
+  /** Makes a writer wait for the clients that the recent writes have unblocked. */
+  #hold(writer: Writer): void {
+    for (const line of this.#written) {
+      const last = lastOf(line.waiters, this.#servedAt(line), writer.lastArrival);
+      if (last === undefined) continue;
+      const held = line.writers.find((one) => one.writer === writer);
+      if (held !== undefined) held.last = last;
+      else {
+        writer.turns++;
+        line.writers.push({ last, writer });
+      }
+    }
   }
 
   forgetWrites(): void {
@@ -233,7 +282,8 @@ export class WaitingLines implements Waiting {
 
   #lineUp(id: WaiterId, wanted: Wanted): Waiter {
     const lines = [...new Set(wanted.keys.map((key) => this.#lineAt(key, wanted, id)))];
-    const waiter = { member: id.member, number: id.number, lines, expiresAt: Infinity };
+    const arrival = ++this.#lastArrival;
+    const waiter = { member: id.member, number: id.number, lines, arrival, expiresAt: Infinity };
     const ofMember = this.#waiters.get(id.member) ?? new Map<number, Waiter>();
     this.#waiters.set(id.member, ofMember.set(id.number, waiter));
     for (const { waiters } of lines) waiters.add(waiter);
@@ -306,9 +356,9 @@ export class WaitingLines implements Waiting {
 
   #releaseWriters(line: Line, all: boolean): void {
     if (line.writers.length === 0) return;
-    line.writers = line.writers.filter(({ last, goOn }) => {
+    line.writers = line.writers.filter(({ last, writer }) => {
       const waits = !all && line.waiters.has(last);
-      if (!waits) goOn();
+      if (!waits) endTurn(writer);
       return waits;
     });
   }
@@ -351,12 +401,20 @@ export class WaitingLines implements Waiting {
   }
 }
 
-/** Returns the last of the first `count` waiters. */
-function lastOf(waiters: ReadonlySet<Waiter>, count: number): Waiter | undefined {
+function endTurn(writer: Writer): void {
+  if (--writer.turns === 0) writer.reply();
+}
+
+/** Returns the last of the first `count` waiters, ignoring those after `lastArrival`. */
+function lastOf(
+  waiters: ReadonlySet<Waiter>,
+  count: number,
+  lastArrival: number,
+): Waiter | undefined {
   let last: Waiter | undefined;
   let left = count;
   for (const waiter of waiters) {
-    if (left-- === 0) break;
+    if (left-- === 0 || waiter.arrival > lastArrival) break;
     last = waiter;
   }
   return last;

@@ -1,7 +1,9 @@
 /** Scripts that never end, on real processes with strict databases. */
 import { expect, it } from "vitest";
 import { type ClusterMember, places, startCluster } from "../cluster-harness.ts";
+import { runRinglet, startNode } from "../harness.ts";
 import { newDirectory } from "../killed-under-load.ts";
+import { connect, error } from "../shards/plain-client.ts";
 import { until } from "../until.ts";
 
 const FLAGS = ["--strict", "all", "--busy-reply-threshold", "200"];
@@ -44,4 +46,30 @@ it("clients of all members get BUSY, SCRIPT KILL works, and a restart discards t
   await Promise.all(members.map((member) => member.kill()));
   await Promise.all(members.map((member) => member.start()));
   for (const member of members) await replies(member, ["LLEN", "list"], /^:10000$/);
+});
+
+it("a long function fails PING and transactions as in Redis, and the node can be inspected", async () => {
+  const node = await startNode({ flags: FLAGS });
+  const [runner, early, late] = await Promise.all([connect(node), connect(node), connect(node)]);
+  const library =
+    "#!lua name=lib\nredis.register_function('spin', function() while true do end end)";
+  expect(await runner.ask(["FUNCTION", "LOAD", library])).toBe("lib");
+  await early.send("MULTI", "INCR n");
+  const killed = runner.send("FCALL spin 0");
+  await expect.poll(() => late.send("PING")).toEqual([error("BUSY ")]);
+
+  const aborted = error("EXECABORT .*BUSY ");
+  const refused = ["+OK\r\n", error("BUSY ")];
+  expect(await early.send("EXEC")).toEqual([aborted]);
+  expect(await early.send("MULTI", "INCR n", "EXEC")).toEqual([...refused, aborted]);
+  expect(await late.send("MULTI", "INCR n")).toEqual(refused);
+  const [, running]: [string, unknown[]] = await early.ask("FUNCTION STATS");
+  expect(running.slice(0, 4)).toEqual(["name", "spin", "command", ["FCALL", "spin", "0"]]);
+  expect(running[5]).toBeGreaterThan(0);
+  const status = await runRinglet(["status", "--node", `${node.host}:${node.port}`]);
+  expect(status).toMatchObject({ code: 0, stderr: "" });
+
+  expect(await early.send("FUNCTION KILL", "PING")).toEqual(["+OK\r\n", "+PONG\r\n"]);
+  expect(await killed).toEqual([error("ERR Script killed")]);
+  expect(await late.send("EXEC", "GET n")).toEqual([error("EXECABORT .*previous"), "$-1\r\n"]);
 });

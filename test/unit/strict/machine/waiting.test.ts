@@ -341,3 +341,18 @@ it("serves many readers of a group, and reports its removal, in a few round trip
   expect(replies.slice(0, 100)).toEqual(numbers(100).map((i) => `w${i} ${i}`));
   expect(replies.filter((line) => line.includes("-NOGROUP"))).toHaveLength(100);
 });
+
+it.each([0, 1])(
+  "a writer on member %i gets its reply after a whole chain of BLMOVE",
+  async (at) => {
+    const cluster = new Cluster();
+    await cluster.wait(0, "first", "BLMOVE a b LEFT LEFT 0");
+    await cluster.wait(2, "second", "BLMOVE b c LEFT LEFT 0");
+    await cluster.wait(0, "third", "BLMOVE c a LEFT LEFT 0");
+    const before = cluster.entries;
+    cluster.write(at, "RPUSH a x");
+    for (let ms = 0; ms < 20 && !cluster.heard.join().includes("RPUSH"); ms++) await pass(1);
+    expect(cluster.heard).toHaveLength(4);
+    expect(cluster.entries - before).toBe(4);
+  },
+);
