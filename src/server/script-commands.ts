@@ -123,11 +123,14 @@ class ServerScriptHost implements ScriptHost {
     const { primary } = this.#host.state;
     if (primary !== undefined && row.write) return primary.refusal(true);
     if (client instanceof ScriptReach && row.keyspace !== undefined) {
-      const { ring, crossTag } = this.#host.ring!;
+      const { ring, crossTag, growth } = this.#host.ring!;
       const beyond =
         crossTag?.refusalInScript(client, row.keyspace, args) ??
         client.refusal(ring, row.keyspace, args, database);
-      if (beyond !== undefined) return beyond;
+      if (beyond !== undefined) {
+        growth?.refusedScripts.record(client, row.fullName);
+        return beyond;
+      }
     }
     try {
       if (client instanceof ClientState) this.#host.access.require(client, row, args, IN_SCRIPT);

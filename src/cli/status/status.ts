@@ -4,7 +4,7 @@ import { age } from "../../base/ages.ts";
 import { capitalised } from "../../base/capitalised.ts";
 import { percent } from "../../base/quantity-texts.ts";
 import { featuresOf } from "../../base/ring-format.ts";
-import { growthTexts } from "../../ring/growth/growth-report.ts";
+import { growthTexts, refusedScriptsText } from "../../ring/growth/growth-report.ts";
 import { clusterHealth, hasRingDatabases, isSilent } from "../../ring/report/health.ts";
 import { lagText } from "../../ring/report/lag-texts.ts";
 import type { MemberDescription, RingDescription } from "../../ring/report/view.ts";
@@ -167,8 +167,9 @@ const MOST_SHOWN = 60;
  * Describes current problems, their effect on clients, and what to do. Returns "" if all members
  * are healthy.
  */
-function problemsText(ring: RingDescription, paint: Paint): string {
-  return `${downText(ring)}${refusingText(ring, paint)}`;
+function problemsText(ring: MemberReport, paint: Paint): string {
+  const scripts = ring.growth === undefined ? "" : refusedScriptsText(ring.growth);
+  return `${downText(ring)}${refusingText(ring, paint)}${scripts && `\n${wrap(scripts)}\n`}`;
 }
 
 function refusingText({ members }: RingDescription, paint: Paint): string {

@@ -47,8 +47,8 @@ export class ScriptReach {
       keys.length > MAX_COMPARED_KEYS ? new Set(keys.map((key) => latin1(key))) : undefined;
   }
 
-  /** The keys that the script was called with, and its consistency level. */
-  get declared(): Pick<ScriptReachParts, "keys" | "level"> {
+  /** The keys that the script was called with, their database, and its consistency level. */
+  get declared(): Pick<ScriptReachParts, "keys" | "database" | "level"> {
     return this.#parts;
   }
 

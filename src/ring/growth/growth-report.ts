@@ -10,6 +10,8 @@ import { type Capacities, type Capacity, SAME_CAPACITY } from "./capacity.ts";
 export interface GrowthReport {
   /** The cross-tag commands of all members that responded, by name, the most frequent first. */
   readonly commands: Readonly<Record<string, number>>;
+  /** The scripts that they refused because of undeclared keys, by database. Omitted if none. */
+  readonly refusedScripts?: Readonly<Record<string, number>>;
   /** The time for which all of these members have counted, in ms. */
   readonly countedMs: number;
   /** The number of these members, and of those among them that refuse cross-tag commands. */
@@ -33,6 +35,18 @@ export const crossTagTotal = ({ commands }: GrowthReport): number =>
 /** Returns true if there are cross-tag commands that are not refused on purpose. */
 export const needsAttention = (report: GrowthReport): boolean =>
   crossTagTotal(report) > 0 && report.refusing < report.members;
+
+export const REFUSED_SCRIPTS_ADVICE =
+  "Some libraries hide this error: Symfony Cache, for example, then serves stale items. Pass all keys of the script after numkeys, or use a strict database: run `ringlet make-strict 1` for an empty database such as 1, and connect the library to that database.";
+
+/** Describes the refused scripts and the remedy. Returns "" if there are none. */
+export function refusedScriptsText(report: GrowthReport): string {
+  if (report.refusedScripts === undefined) return "";
+  const counts = Object.entries(report.refusedScripts).map(
+    ([database, count]) => `${numberText(count)} in database ${database}`,
+  );
+  return `Scripts refused because of undeclared keys: ${listed(counts)}, ${periodText(report)}. ${REFUSED_SCRIPTS_ADVICE} CONFIG RESETSTAT resets a member's count.`;
+}
 
 const SHARDS_TEXT =
   "Capacity of the strict databases: each shard holds a part of the keys. A new member of an existing rack is a spare, and adds capacity after ringlet shard split, which needs a spare in every rack. The keys of a script, a transaction or another atomic command need a common hash tag.";

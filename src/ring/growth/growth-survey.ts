@@ -1,7 +1,7 @@
 /**
  * Collects from all members what an operator must know before a ring grows: their counts of
- * cross-tag commands, and their memory limits. The request has no body, and the response is a
- * MemberGrowth in JSON.
+ * cross-tag commands and refused scripts, and their memory limits. The request has no body, and the
+ * response is a MemberGrowth in JSON.
  */
 import { formatHostPort } from "../../base/host-port.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
@@ -14,8 +14,9 @@ import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import { capacitiesOf } from "./capacity.ts";
 import type { CrossTagCommands, CrossTagParts } from "./cross-tag-commands.ts";
 import { type GrowthReport, growthTexts, needsAttention } from "./growth-report.ts";
+import { RefusedScripts, type RefusedScriptsParts } from "./refused-scripts.ts";
 
-export interface GrowthSurveyParts extends CrossTagParts {
+export interface GrowthSurveyParts extends CrossTagParts, RefusedScriptsParts {
   readonly ring: Pick<RingPort, "topology" | "request" | "onRequest" | "isUp" | "dnode"> & {
     readonly keeper?: { readonly document: TopologyDocument };
   };
@@ -29,6 +30,8 @@ type Surveyed = (document?: TopologyDocument, joiningBytes?: number) => GrowthRe
 
 interface MemberGrowth {
   readonly commands: Readonly<Record<string, number>>;
+  /** Release 0.3.0 does not count them. */
+  readonly refusedScripts?: Readonly<Record<string, number>>;
   readonly countedMs: number;
   readonly isRefusing: boolean;
   readonly limitBytes: number;
@@ -42,13 +45,24 @@ const MAX_MEMBER_BYTES = 2 ** 32;
 const limitWith = (maxMemoryBytes: number): number =>
   Math.min(maxMemoryBytes || MAX_MEMBER_BYTES, MAX_MEMBER_BYTES);
 
+/** Adds up the counts of several members. */
+function totalsOf(counts: readonly Readonly<Record<string, number>>[]): Map<string, number> {
+  const totals = new Map<string, number>();
+  for (const [name, count] of counts.flatMap((ofMember) => Object.entries(ofMember))) {
+    totals.set(name, (totals.get(name) ?? 0) + count);
+  }
+  return totals;
+}
+
 export class GrowthSurvey {
+  readonly refusedScripts: RefusedScripts;
   readonly #parts: GrowthSurveyParts;
   readonly #crossTag: CrossTagCommands;
 
   constructor(parts: GrowthSurveyParts, crossTag: CrossTagCommands) {
     this.#parts = parts;
     this.#crossTag = crossTag;
+    this.refusedScripts = new RefusedScripts(parts);
     parts.ring.onRequest(REQUEST_KIND.growth, () => encodeMessage(this.#own()));
   }
 
@@ -71,10 +85,8 @@ export class GrowthSurvey {
     const { members, distribution } = ring.topology;
     const answers = await Promise.all(members.map((member) => this.#askOne(member)));
     const known = answers.filter((answer) => answer !== undefined);
-    const totals = new Map<string, number>();
-    for (const [name, count] of known.flatMap(({ commands }) => Object.entries(commands))) {
-      totals.set(name, (totals.get(name) ?? 0) + count);
-    }
+    const totals = totalsOf(known.map(({ commands }) => commands));
+    const refused = totalsOf(known.map(({ refusedScripts = {} }) => refusedScripts));
     const limits = new Map(members.map(({ index }, i) => [index, answers[i]?.limitBytes]));
     const lowest = Math.min(...known.map(({ limitBytes }) => limitBytes));
     const strict = strictDatabasesIn(settings.get("strictDatabases")).size;
@@ -85,6 +97,7 @@ export class GrowthSurvey {
           : (limits.get(index) ?? lowest);
       return {
         commands: Object.fromEntries([...totals].sort(([, one], [, other]) => other - one)),
+        ...(refused.size > 0 && { refusedScripts: Object.fromEntries(refused) }),
         countedMs: Math.round(Math.min(...known.map(({ countedMs }) => countedMs))),
         members: known.length,
         refusing: known.filter(({ isRefusing }) => isRefusing).length,
@@ -118,6 +131,7 @@ export class GrowthSurvey {
     const counts = [...counters].map(([name, { sinceReset }]) => [name, sinceReset] as const);
     return {
       commands: Object.fromEntries(counts.filter(([, count]) => count > 0)),
+      refusedScripts: this.refusedScripts.counts,
       countedMs,
       isRefusing,
       limitBytes: Math.min(limitWith(maxMemoryBytes), sharedLimitBytes),

@@ -14,6 +14,7 @@ export const resetstat: SessionCommand = subcommand(
   ({ host, reply }) => {
     host.statistics.reset();
     host.ring?.crossTag?.reset();
+    host.ring?.growth?.refusedScripts.reset();
     host.timings.resetStatistics();
     for (const row of host.table.allRows()) row.counters.reset();
     reply.ok();
