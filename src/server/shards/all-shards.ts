@@ -32,13 +32,20 @@ export const commandCall = (
 
 export const bulk = (text: string): Uint8Array => fromLatin1(`$${text.length}\r\n${text}\r\n`);
 
-/**
- * Runs a write in every shard. If some shards refuse it, for example because they have the index
- * already, it has completed an earlier attempt and counts as successful.
- */
+export const isShardFailure = (reply: Uint8Array): boolean =>
+  SHARD_FAILURES.some((code) => hasCode(reply, code));
+
+/** Runs a write in every shard. Concurrent writes may reach the shards in different orders. */
 export async function writeAll(router: Router, call: Call): Promise<Uint8Array> {
-  const replies = (await router.callAll(call)).map(({ bytes }) => bytes);
-  const failures = replies.filter((one) => SHARD_FAILURES.some((code) => hasCode(one, code)));
+  return combinedReply((await router.callAll(call)).map(({ bytes }) => bytes));
+}
+
+/**
+ * Returns the reply to a write in every shard. If some shards refuse it, for example because they
+ * have the index already, it has completed an earlier attempt and counts as successful.
+ */
+export function combinedReply(replies: readonly Uint8Array[]): Uint8Array {
+  const failures = replies.filter(isShardFailure);
   const success = replies.find((reply) => !isError(reply));
   const unsure = failures.find((one) => hasCode(one, "UNKNOWN") || hasCode(one, "DONE"));
   if (failures.length === 0) return success ?? replies[0]!;

@@ -50,6 +50,8 @@ export interface Call {
    * whether it still is what the caller's map says.
    */
   readonly whole?: { readonly shard: number; readonly slots: number } | undefined;
+  /** Set for a command that the DefinitionCoordinator runs in all shards. 0.3.0 ignores it. */
+  readonly isOrdered?: boolean;
 }
 
 /**
@@ -72,7 +74,7 @@ export const LOST: Answer = { kind: "lost", bytes: NOTHING };
 export const done = (bytes: Uint8Array): Answer => ({ kind: "done", bytes });
 
 const READS = ["newest", "here", "logged"] as const;
-const [NO_TOUCH, WRITES, WHOLE, PERMISSIONS, NUMBERED, SLOT] = [1, 2, 4, 8, 16, 32];
+const [NO_TOUCH, WRITES, WHOLE, PERMISSIONS, NUMBERED, SLOT, ORDERED] = [1, 2, 4, 8, 16, 32, 64];
 
 /** Writes all fields of a call except its body. */
 export function writeCall(writer: FieldWriter, call: Call): void {
@@ -81,6 +83,7 @@ export function writeCall(writer: FieldWriter, call: Call): void {
   const flags =
     (caller.noTouch ? NO_TOUCH : 0) |
     (writes ? WRITES : 0) |
+    (call.isOrdered ? ORDERED : 0) |
     (slot === undefined ? 0 : SLOT) |
     (whole === undefined ? 0 : WHOLE) |
     (scriptPermissions === undefined ? 0 : PERMISSIONS) |
@@ -109,7 +112,9 @@ export function readCall(reader: FieldReader): Call {
   };
   const slot = flags & SLOT ? reader.u16() : undefined;
   const whole = flags & WHOLE ? { shard: reader.u16(), slots: reader.u16() } : undefined;
-  return { kind, caller, slot, whole, writes: (flags & WRITES) !== 0, body: reader.bytes() };
+  const writes = (flags & WRITES) !== 0;
+  const isOrdered = (flags & ORDERED) !== 0;
+  return { kind, caller, slot, whole, writes, isOrdered, body: reader.bytes() };
 }
 
 /** Returns the settings of a client at this moment, without permissions or a write number. */

@@ -15,10 +15,11 @@ import { ClientState } from "../client-state.ts";
 import { countsOf } from "../commands/info/keyspace.ts";
 import type { Notifier } from "../messages/notifier.ts";
 import type { CommandHost } from "../session-command.ts";
-import { commandCall, writeAll } from "./all-shards.ts";
+import { commandCall } from "./all-shards.ts";
 import { CallLinks } from "./call-links.ts";
 import { NOBODY, NOTHING } from "./calls.ts";
 import { ClusterHosts } from "./cluster-hosts.ts";
+import { DefinitionCoordinator, writeInOrder } from "./definition-coordinator.ts";
 import { ForwardedTransactions } from "./forwarded-transactions.ts";
 import { ForwardingDriver } from "./forwarding-driver.ts";
 import { countKeys } from "./key-counts.ts";
@@ -54,7 +55,7 @@ export class Forwarding implements ShardForwarding {
 
   /** `strict` must have shards. */
   constructor(node: RingletNode, host: CommandHost, strict: StrictKeyspace) {
-    const { runtime, settings, monitors } = host;
+    const { runtime, settings, monitors, log } = host;
     const shards = strict.shards!;
     const { map } = shards;
     this.#host = host;
@@ -69,9 +70,12 @@ export class Forwarding implements ShardForwarding {
       announced: ({ kind, body }) =>
         kind === "flushed" ? this.#scripts.forget() : hosts.add(latin1(body)),
     });
-    const links = new CallLinks(node.agreeing.links, runtime, server.serve);
+    const links: CallLinks = new CallLinks(node.agreeing.links, runtime, (served) =>
+      served.call.isOrdered ? definitions.serve(served) : server.serve(served),
+    );
     const timeoutMs = () => Math.min(settings.get("requestTimeoutMs"), this.#maxTimeoutMs);
     const router = new Router({ map, links, runtime, timeoutMs });
+    const definitions = new DefinitionCoordinator({ router, strict, runtime, log, timeoutMs });
     const announce = (kind: "flushed" | "clusterHost", body: Uint8Array) => {
       const call = { kind, caller: NOBODY, body, writes: false };
       for (const { place } of map.members) if (links.isServing(place)) links.open(place, call);
@@ -108,6 +112,8 @@ export class Forwarding implements ShardForwarding {
       publish: (...message) => this.#publish(...message),
     });
     map.onChange(() => changes.followMap());
+    map.onChange(() => definitions.compareSoon());
+    node.onTick(() => definitions.tick());
   }
 
   inFrontOf(driver: KernelDriver): RequestDriver {
@@ -132,7 +138,7 @@ export class Forwarding implements ShardForwarding {
   /** Runs a command whose only key is its first argument, or a write without keys in all shards. */
   runFor(client: ProposalClient, words: readonly Uint8Array[], isRead: boolean) {
     const call = commandCall({ ...client, id: 0 }, words, !isRead);
-    if (words.length === 1) return writeAll(this.#router, call);
+    if (words.length === 1) return writeInOrder(this.#router, call);
     return this.#router.call({ ...call, slot: keySlot(words[1]!) });
   }
 

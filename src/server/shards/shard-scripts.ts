@@ -8,6 +8,7 @@ import { contentOf, integerOf, isError, itemsOf } from "../../ring/commands/repl
 import { SCRIPT_READS } from "../../strict/scripts/scripts.ts";
 import { commandCall, writeAll } from "./all-shards.ts";
 import { type Caller, NOBODY } from "./calls.ts";
+import { writeInOrder } from "./definition-coordinator.ts";
 import { hasCode } from "./errors.ts";
 import { firstError, type Router } from "./router.ts";
 
@@ -65,7 +66,8 @@ export class ShardScripts {
     const router = this.#router;
     const action = latin1(words[1]!).toLowerCase();
     if (!SCRIPT_READS.has(action)) {
-      const reply = await writeAll(router, commandCall(caller, words, true));
+      const write = latin1(words[0]!).toLowerCase() === "function" ? writeInOrder : writeAll;
+      const reply = await write(router, commandCall(caller, words, true));
       if (action === "flush") this.#announceFlush();
       return reply;
     }

@@ -16,8 +16,9 @@ import { changeDenied } from "../../store/search/index-reader.ts";
 import type { ClientState } from "../client-state.ts";
 import type { CommandHost } from "../session-command.ts";
 import { refuseDeletingDocuments } from "../users/strict-indexes.ts";
-import { commandCall, writeAll } from "./all-shards.ts";
+import { commandCall } from "./all-shards.ts";
 import { callerOf } from "./calls.ts";
+import { writeInOrder } from "./definition-coordinator.ts";
 import type { Router } from "./router.ts";
 import { ShardSource } from "./shard-source.ts";
 
@@ -70,11 +71,12 @@ export class ShardSearch {
     const command = row.keyspace!;
     const isChecked = command.changesIndex === true && session.isRestricted;
     const mayChange = isChecked ? session.permissions!.indexCheckOf(command, args) : undefined;
-    if (mayChange === undefined || mayChange([""])) return writeAll(this.#router, call);
+    if (mayChange === undefined || mayChange([""])) return writeInOrder(this.#router, call);
     refuseDeletingDocuments(row, args);
     return source.definitionOf(latin1(words[1]!)).then(
       (index) => {
-        if (index !== undefined && mayChange(index.prefixes)) return writeAll(this.#router, call);
+        if (index !== undefined && mayChange(index.prefixes))
+          return writeInOrder(this.#router, call);
         return errorReply((index === undefined ? unknownIndex() : changeDenied()).message);
       },
       (error: unknown) => {

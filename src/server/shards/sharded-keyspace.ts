@@ -21,8 +21,9 @@ import { SCRIPT_READS, SCRIPTS_IN_LOG } from "../../strict/scripts/scripts.ts";
 import { sameSlot, slotOf } from "../../strict/shards/command-slot.ts";
 import type { ClientState } from "../client-state.ts";
 import type { CommandHost } from "../session-command.ts";
-import { commandCall, countAll, listAll, randomOfAll, scanAll, writeAll } from "./all-shards.ts";
+import { commandCall, countAll, listAll, randomOfAll, scanAll } from "./all-shards.ts";
 import { type Call, callerOf } from "./calls.ts";
+import { writeInOrder } from "./definition-coordinator.ts";
 import { notInTransaction } from "./errors.ts";
 import type { ForwardedTransactions } from "./forwarded-transactions.ts";
 import { ForwardedWait } from "./forwarded-wait.ts";
@@ -188,7 +189,8 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
       case "cursor":
         return scanAll(router, call.caller, words);
       default:
-        return writeAll(router, call);
+        // A flush also drops the search indexes.
+        return writeInOrder(router, call);
     }
   }
 
