@@ -4,6 +4,7 @@ import { readdirSync } from "node:fs";
 import { createConnection } from "node:net";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { breadth } from "../../breadth.ts";
+import { multiKeyDifferences } from "../../reference/multi-key-commands.ts";
 import { SEED } from "../../seed.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { Argument } from "../../unit/store/harness.ts";
@@ -376,4 +377,10 @@ it("the memcached and HTTP doors reach all shards", async () => {
   socket.write("flush_all\r\n");
   await once(socket, "data");
   expect(await spare.send(["DBSIZE"])).toEqual([":0\r\n"]);
+});
+
+it("commands on keys in different partitions follow the table of all routers", async () => {
+  const errorOf = async (words: string[]) =>
+    (await spare.send(["DEL", LOW, HIGH], words)).find((reply) => reply.startsWith("-"));
+  expect(await multiKeyDifferences("strictShards", { A: LOW, B: HIGH }, errorOf)).toEqual([]);
 });

@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { found } from "../../../../src/commands/generated/commands.ts";
 import { effectText, type GrowthReport } from "../../../../src/ring/growth/growth-report.ts";
+import { multiKeyDifferences } from "../../../reference/multi-key-commands.ts";
 import { type Connection, QUORUM, SIX, SimulatedRing, THREE } from "../simulated-ring.ts";
 
 const CROSSSLOT = { error: expect.stringMatching(/^CROSSSLOT .*require-hash-tags is on/) };
@@ -220,4 +221,15 @@ it("in a ring without a hash tag, the error and the report also name --hash-tag"
   expect(await client.run("RPOPLPUSH a a")).toBeNull();
   await client.run("CONFIG SET require-hash-tags no");
   expect(effectText(await reportOf(client))).toContain("Start all members with --hash-tag {}");
+});
+
+it("commands on keys in different partitions follow the table of all routers", async () => {
+  const { ring, client } = await start(SIX, QUORUM);
+  const positionInRack = (key: string) => ring.nodes.indexOf(ring.executorFirst(key)[0]) % 2;
+  const other = Array.from({ length: 100 }, (_, at) => `${at}:key`).find(
+    (key) => positionInRack(key) !== positionInRack("a"),
+  )!;
+  const errorOf = async (words: string[]) =>
+    ((await client.run(`DEL a ${other}`, words.join(" "))) as { error?: string } | null)?.error;
+  expect(await multiKeyDifferences("ring", { A: "a", B: other }, errorOf)).toEqual([]);
 });

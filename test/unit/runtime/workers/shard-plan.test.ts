@@ -1,6 +1,7 @@
 // The shards that run each command without keys.
 import { describe, expect, it } from "vitest";
 import { Planner } from "../../../../src/runtime/workers/shards/plan.ts";
+import { multiKeyDifferences } from "../../../reference/multi-key-commands.ts";
 
 const planner = new Planner(4, undefined);
 const shardsOf = (line: string) => planner.plan(line.split(" ")).parts.map(({ shard }) => shard);
@@ -30,4 +31,18 @@ describe("a command without keys", () => {
     expect(() => shardsOf(line)).toThrow(/could write keys to the wrong shard/);
     expect(() => planner.shardOfTransaction([line.split(" ")])).toThrow(/wrong shard/);
   });
+});
+
+it("commands on keys in different partitions follow the table of all routers", async () => {
+  const errorOf = (words: string[]) => {
+    try {
+      planner.plan(words);
+      return undefined;
+    } catch (error) {
+      return String(error);
+    }
+  };
+  const keys = { A: "a", B: "b" };
+  expect(await multiKeyDifferences("objectShards", keys, errorOf)).toEqual([]);
+  expect(await multiKeyDifferences("strictShards", keys, errorOf)).toEqual(["MSET A 1 B 2: runs"]);
 });
