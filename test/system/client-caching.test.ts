@@ -1,4 +1,5 @@
 // Tests node-redis's client-side cache in every mode, with writes at other members.
+import { createConnection } from "node:net";
 import { createClient } from "redis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
@@ -91,5 +92,29 @@ it("a ring still invalidates cached keys after another database has become stric
     expect(await cached.get(key)).toBeNull();
     await writer.set(key, "theirs");
     await expect.poll(() => cached.get(key)).toBe("theirs");
+  }
+});
+
+it("in strict databases, the invalidation of an acknowledged write precedes a later PONG", async () => {
+  const [node] = (await startNodes(1, { strict: "all" })) as [Node];
+  const writer = await connect(node);
+  const socket = createConnection(Number(new URL(node.url!).port), "127.0.0.1");
+  onTestFinished(() => {
+    socket.destroy();
+    writer.destroy();
+    return node.close();
+  });
+  let received = "";
+  socket.on("data", (bytes) => {
+    received += bytes;
+  });
+  socket.write("HELLO 3\r\nCLIENT TRACKING ON BCAST\r\n");
+  await expect.poll(() => received).toContain("+OK");
+  for (let round = 0; round < 20; round++) {
+    received = "";
+    await writer.incr("key");
+    socket.write("PING\r\n");
+    await expect.poll(() => received, { interval: 1 }).toContain("+PONG");
+    expect(received).toMatch(/invalidate.*PONG/s);
   }
 });

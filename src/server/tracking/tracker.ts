@@ -153,7 +153,7 @@ export class Tracker implements ScriptReads, ReadTracker {
     if (this.#isStandalone && row.reads && pause.mode === undefined) store.makeRoom(0);
     tracking.catchUp();
     // Earlier invalidations precede the reply, so that they do not discard the value in it.
-    const isNext = this.#isStandalone || (this.#isInRing && this.#unanswered === 0);
+    const isNext = this.#isStandalone || (!this.#isInShards && this.#unanswered === 0);
     if (isNext && replies === "on" && !this.pending.isHeld) this.pending.release(reply);
     if (transaction === undefined) this.#track(row, args);
     else if (row.fullName === "exec") this.#beforeExec(transaction);
