@@ -121,6 +121,7 @@ export { hintsAddress, hintsKeep, hintsLength, hintsTaken } from "./kernel/ring/
 export { readAround, replicate } from "./kernel/ring/waiting/host-quorums";
 export { ringLatency } from "./kernel/ring/latency";
 export { ringCounter, ringInstall, ringReserve } from "./kernel/ring/ring";
+export { ringUseOwnSlots } from "./kernel/ring/coordinate/own-slots";
 export { ringRoute, ringTakeAll } from "./kernel/ring/coordinate/route";
 export { dropForeign, droppedForeign } from "./kernel/ring/replica/foreign";
 export { expireSlots } from "./kernel/ring/waiting/expire";

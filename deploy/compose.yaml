@@ -13,6 +13,8 @@ x-member: &member
   environment:
     # Optional: the number of member processes in each container. Set it before the first start.
     RINGLET_MEMBERS: ${RINGLET_MEMBERS:-}
+    # Set it to yes for Redis Cluster clients. Plain clients then need RINGLET_MEMBERS.
+    RINGLET_CLUSTER_REDIRECTS: ${RINGLET_CLUSTER_REDIRECTS:-no}
     RINGLET_REQUIREPASS: ${RINGLET_REQUIREPASS:?set it to the password for clients}
     RINGLET_CLUSTER_SECRET: ${RINGLET_CLUSTER_SECRET:?set it to at least 16 random characters}
   restart: unless-stopped

@@ -65,6 +65,15 @@ spec:
               valueFrom: { secretKeyRef: { name: ringlet, key: password } }
             - name: RINGLET_CLUSTER_SECRET
               valueFrom: { secretKeyRef: { name: ringlet, key: cluster } }
+            - name: POD_NAME
+              valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # The name that Cluster and Sentinel clients get. It resolves in every namespace.
+            - name: RINGLET_ADVERTISE
+              value: $(POD_NAME).ringlet-peers.$(POD_NAMESPACE).svc
+            # Uncomment for Redis Cluster clients. Plain clients then need RINGLET_MEMBERS.
+            # - { name: RINGLET_CLUSTER_REDIRECTS, value: "yes" }
             # Uncomment before the first start to use four cores and up to 16 GiB in each pod, and
             # enlarge the volume. Pods then also use ports 8202-8205 and 8302-8304.
             # - { name: RINGLET_MEMBERS, value: "4" }

@@ -1,6 +1,17 @@
 /** Parses `--advertise`, the address at which clients reach a node behind NAT. */
 import { type HostPort, isAnywhere, parseHostPort } from "../base/host-port.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
+import type { Listener } from "../transport/stream.ts";
+
+/**
+ * Returns the port to which TLS clients are sent, if the listener has a separate one. It is mapped
+ * with the same offset as the plain port, unless the advertised port is the TLS port itself.
+ */
+export function advertisedTlsPort({ port, tlsPort }: Listener, advertised: number) {
+  if (tlsPort === undefined || tlsPort === advertised) return tlsPort;
+  const mapped = tlsPort + advertised - port;
+  return mapped > 0 && mapped <= 65_535 ? mapped : tlsPort;
+}
 
 /**
  * Parses `host:port` or a bare host. A bare host gets port 0, which stands for the listening port.

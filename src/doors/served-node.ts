@@ -33,7 +33,7 @@ import { ContainedStream } from "../store/kernel/contained-stream.ts";
 import type { TrapGuard } from "../store/kernel/trap-guard.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ByteStream, Listener, RefusedStream } from "../transport/stream.ts";
-import { readAdvertised } from "./advertised.ts";
+import { advertisedTlsPort, readAdvertised } from "./advertised.ts";
 import { DoorLimits } from "./door-limits.ts";
 import type { MemberDoors } from "./member-doors.ts";
 import { addChangeMetrics } from "./metrics/change-metrics.ts";
@@ -262,7 +262,9 @@ export class ServedNode {
       host: advertised?.host ?? listener.host,
       port: advertised?.port || listener.port,
     };
-    this.node.ring?.members.serveClients(this.#clientAddress);
+    const tlsPort = advertisedTlsPort(listener, this.#clientAddress.port);
+    this.dispatcher.clustering.listening(listener.tlsPort, tlsPort);
+    this.node.ring?.members.serveClients(this.#clientAddress, tlsPort);
     this.addListener(listener);
     return listener;
   }

@@ -20,6 +20,8 @@ export interface Client extends IndexReader {
   readonly fastRules: FastRules | undefined;
   /** Whether its commands on strict databases are redirected to the leader with MOVED. */
   readonly isMoved: boolean;
+  /** Whether it uses TLS, and must therefore be redirected to TLS ports. */
+  readonly isEncrypted?: boolean;
   /** Whether its database is strict and its requests may go to the Raft log without dispatch. */
   readonly isPlainAndStrict: boolean;
   /** Set if only CLIENT TRACKING makes `isPlainAndStrict` false, and its reads need no dispatch. */

@@ -37,6 +37,8 @@ export interface MemberRecord extends RecordVersion {
    * if the member has no such address or does not publish it.
    */
   readonly clients?: HostPort | undefined;
+  /** The port for TLS clients, if it differs from that of `clients`. */
+  readonly clientsTlsPort?: number | undefined;
   /** The address of the HTTP endpoints and the console, in the same form as `clients`. */
   readonly stats?: HostPort | undefined;
   /** True if `stats` uses HTTPS. */
@@ -115,6 +117,7 @@ export function decodeRecord(bytes: Uint8Array): MemberRecord | undefined {
     tokens,
     capabilities,
     ...(clients && { clients }),
+    ...(isCount(fields.clientsTlsPort) && { clientsTlsPort: fields.clientsTlsPort }),
     ...(stats && { stats, statsTls: fields.statsTls === true }),
     ...(isCondition(fields.condition) && { condition: fields.condition }),
     state,

@@ -5,6 +5,7 @@ import { ServerHealth } from "../backend/server-health.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { SettingError } from "../base/settings/setting-error.ts";
+import { SETTINGS } from "../base/settings/setting-table.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import { MemcachedRing } from "../ring/backends/memcached/memcached-ring.ts";
 import { PassedRequests } from "../ring/backends/redis/passed-requests.ts";
@@ -48,10 +49,11 @@ export class ProxyBackend {
   readonly #runtime: Runtime;
 
   constructor(parts: ProxyBackendParts, { runtime, log, settings, store, topology }: ProxyNode) {
-    if (settings.get("clusterEnabled")) {
+    for (const name of ["clusterRedirects", "clusterEnabled"] as const) {
+      if (!settings.get(name)) continue;
       throw new SettingError(
-        "clusterEnabled",
-        "in proxy mode the backend answers INFO and PUBSUB, so the node cannot act as a Redis Cluster node: remove --cluster-enabled",
+        name,
+        `in proxy mode the backend answers INFO and PUBSUB, so the node cannot act as a Redis Cluster node: remove --${SETTINGS[name].flag}`,
       );
     }
     const backend = new Backend({

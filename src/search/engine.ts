@@ -13,6 +13,7 @@ import type { LongReply, Steps, Unfinished } from "../store/slices/steps.ts";
 import { Cursors } from "./aggregate/cursors.ts";
 import type { SearchContext } from "./commands/context.ts";
 import { HANDLERS } from "./commands/handlers.ts";
+import { isInDump } from "./commands/in-dump.ts";
 import { unsupported } from "./errors.ts";
 import type { SearchSource } from "./source.ts";
 import type { SearchParts, SearchRuntime } from "./table/indexer.ts";
@@ -27,6 +28,7 @@ const SCRIPT_POLL_MS = 2;
 const WORD_BYTES = 64;
 
 export class SearchEngine implements SearchRunner {
+  readonly isInDump = isInDump;
   readonly indexes: TableIndexes;
   /** Returns what a command runs on. A ring replaces this function. */
   sourceOf: (call: Call) => SearchSource;

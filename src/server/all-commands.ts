@@ -2,6 +2,7 @@
 
 import { commands } from "../commands/commands.ts";
 import { followLeader } from "./clustering/follow-leader.ts";
+import { repeatedChanges } from "./clustering/repeated-changes.ts";
 import type { CommandSet } from "./command-set.ts";
 import { sessionCommands } from "./session-commands.ts";
 import { disableCommands } from "./users/disable-commands.ts";
@@ -15,4 +16,5 @@ export const allCommands: CommandSet = {
   disable: disableCommands,
   changeStrictIndex,
   followLeader,
+  repeatedChanges,
 };

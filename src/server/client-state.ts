@@ -105,6 +105,7 @@ export class ClientState implements Client {
    */
   knowsMoved = false;
   isMoved = false;
+  isEncrypted = false;
   /** True if the command that the host is running arrived together with another command. */
   isPipelined = false;
   /** The CLIENT REPLY mode. */

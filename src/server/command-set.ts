@@ -4,6 +4,7 @@ import type { Scripts } from "../scripts/scripts.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { Command } from "../store/command.ts";
 import type { followLeader } from "./clustering/follow-leader.ts";
+import type { repeatedChanges } from "./clustering/repeated-changes.ts";
 import type { MakeScripts } from "./script-commands.ts";
 import type { SessionCommand } from "./session-command.ts";
 import type { changeStrictIndex } from "./users/strict-indexes.ts";
@@ -24,6 +25,8 @@ export interface CommandSet {
   readonly changeStrictIndex?: typeof changeStrictIndex | undefined;
   /** Undefined in a partial set, like `changeStrictIndex`. */
   readonly followLeader?: typeof followLeader | undefined;
+  /** Undefined in a partial set, which only a standalone node has. */
+  readonly repeatedChanges?: typeof repeatedChanges | undefined;
   /**
    * Loads the remaining commands on demand (see lateCommands()). Undefined if the set is complete.
    */

@@ -109,6 +109,8 @@ export class Dispatcher implements CommandHost {
   readonly shortcuts: KernelShortcuts | undefined;
   readonly #late: LazyCommands | undefined;
   readonly #changeStrictIndex: CommandSet["changeStrictIndex"];
+  readonly #repeats: CommandSet["repeatedChanges"];
+  readonly #reader: RequestReader;
   readonly #queued: QueuedCommands;
   readonly #onStrict: ((strict: StrictKeyspace) => void)[] = [];
   #inTransaction = false;
@@ -123,6 +125,8 @@ export class Dispatcher implements CommandHost {
     this.table = new CommandTable(keyspace, session);
     this.#late = late?.(this);
     this.#changeStrictIndex = parts.commands.changeStrictIndex;
+    const getsBroadcasts = parts.members !== undefined && parts.settings.get("clusterRedirects");
+    this.#repeats = getsBroadcasts ? parts.commands.repeatedChanges : undefined;
     this.facts = parts.facts;
     this.shutdown = parts.shutdown;
     this.migrate = parts.migrate;
@@ -171,6 +175,7 @@ export class Dispatcher implements CommandHost {
     this.#queued = new QueuedCommands(parts.store);
     const isStandalone = !parts.store.hasRingKernel && !parts.ring && !parts.backend;
     this.shortcuts = isStandalone ? new KernelShortcuts(this) : undefined;
+    this.#reader = new RequestReader(parts.store);
     this.slicer = new Slicer(runtime, parts.store);
     const own = this.#keyspaceParts();
     this.ring = parts.ring?.(own);
@@ -196,7 +201,10 @@ export class Dispatcher implements CommandHost {
       members: parts.members,
       clientAddress: parts.clientAddress,
       name: this.ring?.ring.topology.cluster,
-      isEnabled: settings.get("clusterEnabled"),
+      settings,
+      log,
+      store: this.store,
+      hasBackend: this.backend !== undefined,
       port: () => parts.facts.port(),
       newSlotRedirects: this.ring?.newSlotRedirects,
       followLeader: parts.commands.followLeader,
@@ -236,9 +244,8 @@ export class Dispatcher implements CommandHost {
 
   #keyspaceParts(): KeyspaceParts {
     const { store, settings, runtime, log, clients, slicer, statistics, persisted } = this;
-    const reader = new RequestReader(store);
     const parse = (request: Uint8Array) =>
-      reader.read(request, (args) => ({ name: this.table.find(args).fullName }));
+      this.#reader.read(request, (args) => ({ name: this.table.find(args).fullName }));
     const codeOf = (digest: string) => this.scripts?.show(digest) ?? this.strict?.codeOf(digest);
     return {
       store,
@@ -455,17 +462,14 @@ export class Dispatcher implements CommandHost {
     session.lastCommand = row.fullName;
     session.lastCommandAt = this.store.now;
     reply.limitBytes = this.store.replyLimitBytes;
-    const inTransaction = this.#inTransaction;
     const { hostMs, awaited } = session;
-    let later: LaterReply | undefined;
-    try {
-      later =
-        row.session === undefined
-          ? this.#runOnKeys(session, row, args, reply)
-          : row.session.run({ host: this, session, args, reply, inTransaction });
-    } catch (error) {
-      reply.errorInstead(before, this.#errorTextOf(error, row, reply));
-    }
+    const later = this.#mayBeRepeated(session, row)
+      ? this.#repeats!.run(
+          { host: this, session, reader: this.#reader, run: this.#call.bind(this, session) },
+          row,
+          args,
+        )
+      : this.#call(session, row, args, reply);
     const ms = this.runtime.monotonic() - start;
     // The time of a command includes that of the commands that it wraps.
     session.hostMs = hostMs + ms;
@@ -479,6 +483,31 @@ export class Dispatcher implements CommandHost {
     if (later !== undefined && row.facts.flags.includes("blocking"))
       session.noteBlocked(row, args, later);
     return later;
+  }
+
+  /** Returns true for a change that a Cluster client may also have sent to the other masters. */
+  #mayBeRepeated(session: ClientState, row: ServerRow): boolean {
+    if (!this.#repeats?.covers(row) || this.#inTransaction) return false;
+    return this.clustering.ports.isClusterNode(session);
+  }
+
+  /** Calls the implementation of a command, and turns an exception into an error reply. */
+  #call(
+    session: ClientState,
+    row: ServerRow,
+    args: Arguments,
+    reply: RespWriter,
+  ): LaterReply | undefined {
+    const before = reply.length;
+    const inTransaction = this.#inTransaction;
+    try {
+      return row.session === undefined
+        ? this.#runOnKeys(session, row, args, reply)
+        : row.session.run({ host: this, session, args, reply, inTransaction });
+    } catch (error) {
+      reply.errorInstead(before, this.#errorTextOf(error, row, reply));
+      return undefined;
+    }
   }
 
   #runOnKeys(session: ClientState, row: ServerRow, args: Arguments, reply: RespWriter) {

@@ -80,6 +80,8 @@ export interface Listener {
   /** The bound address. If port 0 was requested, `port` is the port that was assigned. */
   readonly host: string;
   readonly port: number;
+  /** The TLS port of a listener that has both a plain port and a TLS port. */
+  readonly tlsPort?: number | undefined;
   /** Stops accepting streams. Open streams are not affected. */
   close(): Promise<void>;
   /**

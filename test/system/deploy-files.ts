@@ -40,9 +40,12 @@ const variablesOf = ({ password, cluster }: Secrets): Variables => ({
 const assignments = (words: readonly string[]): Variables =>
   Object.fromEntries(words.map((word) => word.split(/=(.*)/, 2)));
 
-/** Replaces `${NAME}`, `${NAME:-}` and `${NAME:?message}`. */
+/** Replaces `${NAME}`, `${NAME:-default}` and `${NAME:?message}`. */
 const expand = (text: string, variables: Variables): string =>
-  text.replace(/\$\{(\w+)(?::-|:\?[^}]*)?\}/g, (_, name) => variables[name] ?? "");
+  text.replace(
+    /\$\{(\w+)(?::-([^}]*)|:\?[^}]*)?\}/g,
+    (_, name, fallback = "") => variables[name] ?? fallback,
+  );
 
 /** Returns the argument of the Dockerfile's last instruction with this name. */
 function instruction(name: string): string {
@@ -115,7 +118,23 @@ export function systemdMembers(secrets: Secrets): DeployedMember[] {
 
 interface PodVariable {
   readonly name: string;
-  readonly valueFrom: { readonly secretKeyRef: { readonly key: keyof Secrets } };
+  readonly value?: string;
+  readonly valueFrom?: {
+    readonly secretKeyRef?: { readonly key: keyof Secrets };
+    readonly fieldRef?: { readonly fieldPath: "metadata.name" | "metadata.namespace" };
+  };
+}
+
+/** Returns the variables of a pod in the namespace "shop". */
+function podVariables(list: readonly PodVariable[], pod: string, secrets: Secrets): Variables {
+  const fields = { "metadata.name": pod, "metadata.namespace": "shop" };
+  const env: Record<string, string> = {};
+  for (const { name, value, valueFrom: { secretKeyRef, fieldRef } = {} } of list) {
+    if (secretKeyRef) env[name] = secrets[secretKeyRef.key];
+    else if (fieldRef) env[name] = fields[fieldRef.fieldPath];
+    else env[name] = value!.replace(/\$\((\w+)\)/g, (text, earlier) => env[earlier] ?? text);
+  }
+  return env;
 }
 
 export function kubernetesMembers(secrets: Secrets): DeployedMember[] {
@@ -123,14 +142,10 @@ export function kubernetesMembers(secrets: Secrets): DeployedMember[] {
   const { metadata, spec } = objects.find(({ kind }) => kind === "StatefulSet");
   const clients = objects.find(({ kind, spec }) => kind === "Service" && !spec.clusterIP);
   const [pod] = spec.template.spec.containers;
-  const env = pod.env.map(({ name, valueFrom }: PodVariable) => [
-    name,
-    secrets[valueFrom.secretKeyRef.key],
-  ]);
   return Array.from({ length: spec.replicas }, (_, ordinal) => ({
     host: `${metadata.name}-${ordinal}.${spec.serviceName}`,
     args: container(pod.args, {}).args,
-    env: container(pod.args, Object.fromEntries(env)).env,
+    env: container(pod.args, podVariables(pod.env, `${metadata.name}-${ordinal}`, secrets)).env,
     volume: pod.volumeMounts[0].mountPath,
     clientPort: clients.spec.ports[0].port,
     probes: [pod.startupProbe, pod.readinessProbe, pod.livenessProbe].map(

@@ -126,6 +126,12 @@ it.each([
   }
 });
 
+it("kubernetes.yaml announces names that include the namespace", () => {
+  for (const { host, env } of kubernetesMembers(SECRETS)) {
+    expect(env.RINGLET_ADVERTISE).toBe(`${host}.shop.svc`);
+  }
+});
+
 it("the image runs as a numeric user other than root, which Kubernetes can verify", () => {
   expect(readDeployFile("Dockerfile")).toMatch(/^USER [1-9]\d*:[1-9]\d*$/m);
 });

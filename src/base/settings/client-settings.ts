@@ -107,6 +107,14 @@ export const CLIENT_SETTINGS = {
     description:
       "Behave as a Redis Cluster node, for clients that combine the replies of all masters. INFO reports cluster_enabled:1, and DBSIZE, KEYS, SCAN, RANDOMKEY and PUBSUB cover only this member's share. Set it on all members.",
   },
+  clusterRedirects: {
+    type: "boolean",
+    default: false,
+    flag: "cluster-redirects",
+    atRunTime: false,
+    description:
+      "Make the ports that CLUSTER SLOTS announces answer every client as Redis Cluster nodes do: MOVED for other slots, and only their own keys in SCAN, KEYS and DBSIZE. Plain clients then need the shared port of --members. Implies --cluster-enabled. Set it on all members.",
+  },
   maxClients: {
     type: "integer",
     unit: "",

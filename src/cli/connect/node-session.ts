@@ -84,6 +84,14 @@ export class NodeSession {
     }
   }
 
+  /** Like open(), for a connection that uses the keys of all members. */
+  static async openForKeys(access: NodeAccess, codec: Codec): Promise<NodeSession> {
+    const session = await NodeSession.open(access, codec);
+    // Releases without --cluster-redirects reply with an error, and forward commands anyway.
+    if (access.web === undefined) await session.ask(["RINGLET", "FORWARD"]);
+    return session;
+  }
+
   async #logIn(access: NodeAccess, stream: ByteStream): Promise<void> {
     const { user, password, passwordFrom, web, tls } = access;
     const hello = password === undefined ? ["PING"] : ["AUTH", ...(user ? [user] : []), password];

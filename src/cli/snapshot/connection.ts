@@ -25,7 +25,7 @@ export async function withConnection<T>(
 ): Promise<T> {
   const nodes: NodeConnection[] = [];
   const connect = async (to: NodeAccess) => {
-    const { client, at } = await NodeSession.open(to, codec);
+    const { client, at } = await NodeSession.openForKeys(to, codec);
     nodes.push(new NodeConnection(client, at, progress));
   };
   try {
@@ -70,7 +70,7 @@ export async function enableFailover(
     // connection, and only that member can order the repeated commands after them.
     for (const address of candidates) {
       try {
-        const session = await NodeSession.open({ ...access, node: address }, codec);
+        const session = await NodeSession.openForKeys({ ...access, node: address }, codec);
         candidates = [address, ...candidates.filter((other) => other !== address)];
         return session;
       } catch (error) {

@@ -43,7 +43,7 @@ export async function migrate(
   const lines = new ProgressLines(stream);
   const progress = new Progress(lines);
   const connect = async () => {
-    const { client, at } = await NodeSession.open(options.target, codec);
+    const { client, at } = await NodeSession.openForKeys(options.target, codec);
     const node = new NodeConnection(client, at, progress);
     // In a ring, each read must see the writes before it. Other nodes have no levels.
     await node.ask("RINGLET", "CONSISTENCY", "dc_quorum", "dc_quorum");

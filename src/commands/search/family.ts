@@ -7,6 +7,8 @@ import type { SearchHooks } from "../../store/search/search-hooks.ts";
 
 export interface SearchRunner extends SearchHooks {
   run(call: Call, command: Command): void;
+  /** Returns true if a reply of FT._DUMP has what a command defines. */
+  isInDump(words: readonly string[], dump: readonly string[][]): boolean;
 }
 
 export const READING = {

@@ -53,7 +53,7 @@ export const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
     severity: "error",
     harmless: NO,
     advice:
-      "Ringlet cannot join a Redis Cluster. Form a Ringlet cluster with --peers, and add the flag --cluster-enabled yes for cluster clients",
+      "Ringlet cannot join a Redis Cluster. Form a Ringlet cluster with --peers, and add the flag --cluster-redirects yes for cluster clients",
   },
   sentinel: {
     severity: "error",

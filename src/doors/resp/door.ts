@@ -163,6 +163,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       isTrusted || access.isOpen,
     );
     session.isTrusted = isTrusted;
+    session.isEncrypted = stream.isEncrypted === true;
     const served = this.#serve(stream, session);
     const connection = new RespConnection(this, served, session, !isTrusted);
     this.#open.add(connection);

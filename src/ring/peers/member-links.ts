@@ -54,6 +54,7 @@ export interface MemberKnowledge {
   readonly finding: Finding | undefined;
   /** The address that the member advertises to Redis clients. See MemberRecord. */
   readonly clients?: HostPort | undefined;
+  readonly clientsTlsPort?: number | undefined;
   /** The address of the member's console, and whether it uses HTTPS. See MemberRecord. */
   readonly stats?: HostPort | undefined;
   readonly statsTls?: boolean | undefined;
@@ -181,6 +182,7 @@ export class MemberLinks {
     return {
       life: record?.state,
       clients: record?.clients,
+      clientsTlsPort: record?.clientsTlsPort,
       stats: record?.stats,
       statsTls: record?.statsTls,
       condition: record?.condition,
@@ -241,8 +243,8 @@ export class MemberLinks {
   }
 
   /** Announces this node's client address to all members. */
-  serveClients(address: HostPort): void {
-    this.#table.say({ clients: address }, this.#moment().wallMs);
+  serveClients(clients: HostPort, clientsTlsPort?: number): void {
+    this.#table.say({ clients, clientsTlsPort }, this.#moment().wallMs);
     this.#flush();
   }
 

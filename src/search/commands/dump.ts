@@ -28,7 +28,7 @@ export function* dump({ source, reply }: SearchContext): Work<void> {
   }
 }
 
-function createCommand(index: IndexDefinition): Words {
+export function createCommand(index: IndexDefinition): Words {
   return [
     ...["FT.CREATE", index.name, "ON", index.on.toUpperCase()],
     ...counted("PREFIX", index.prefixes),

@@ -1,11 +1,13 @@
 /** Support for Redis Cluster and Redis Sentinel clients, which connect to several members. */
 import type { HostPort } from "../../base/host-port.ts";
+import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { ClientState } from "../client-state.ts";
 import type { ClientRegistry } from "../clients.ts";
 import type { Channels } from "../messages/channels.ts";
 import type { ClusterMembers } from "../pushes/members-news.ts";
+import { ClientPorts, type ClientPortsParts } from "./client-ports.ts";
 import type { followLeader } from "./follow-leader.ts";
 import type { Redirects } from "./redirects.ts";
 import type { Following, Leading, Replication } from "./replication.ts";
@@ -14,7 +16,10 @@ import { Shares } from "./shares.ts";
 import type { SlotRedirects, SlotRedirectsParts } from "./slot-redirects.ts";
 import { SwitchNews } from "./switch-news.ts";
 
-export interface ClusteringParts {
+export interface ClusteringParts extends ClientPortsParts {
+  readonly log: Logger;
+  readonly store: SlotRedirectsParts["store"];
+  readonly hasBackend: boolean;
   readonly runtime: Pick<Runtime, "after" | "monotonic">;
   readonly clients: ClientRegistry;
   readonly channels: Pick<Channels, "deliver">;
@@ -25,10 +30,6 @@ export interface ClusteringParts {
   readonly runId: string;
   /** The cluster name. Undefined on a standalone node. */
   readonly name: string | undefined;
-  /** The setting --cluster-enabled. */
-  readonly isEnabled: boolean;
-  /** Returns the port for Redis clients. */
-  readonly port: () => number;
   /** Undefined on a standalone node, which does not load that code. */
   readonly newSlotRedirects: ((parts: SlotRedirectsParts) => SlotRedirects) | undefined;
   /** See CommandSet. */
@@ -39,30 +40,45 @@ export class Clustering {
   /** Whether the node presents itself as a Redis Cluster node (--cluster-enabled). */
   readonly isEnabled: boolean;
   readonly serving: ServingMembers;
+  readonly ports: ClientPorts;
   readonly shares: Shares;
   /** Undefined on a standalone node. */
   readonly slotRedirects: SlotRedirects | undefined;
   /** Undefined without strict databases, because there is no leader to redirect to. */
   redirects: Redirects | undefined;
-  /** Called by noteClusterClient(). */
+  /** Called for each connection that sends a command of Cluster clients. */
   onClusterClient: ((session: ClientState) => void) | undefined;
   readonly news: SwitchNews;
   /** Undefined without strict databases, in which case every node is a master. */
   replication: Replication | undefined;
   readonly #parts: ClusteringParts;
+  #hasAdvised = false;
 
   constructor(parts: ClusteringParts) {
-    const { channels, clientAddress = () => undefined, name } = parts;
+    const { settings, clients, clientAddress = () => undefined } = parts;
+    const ports = new ClientPorts(parts);
+    if (ports.redirectsAll) settings.impose("clusterEnabled", true);
+    const isEnabled = settings.get("clusterEnabled");
+    const serving = new ServingMembers({ ...parts, clientAddress, isEnabled });
     this.#parts = parts;
-    this.serving = new ServingMembers({ ...parts, clientAddress });
-    const { serving } = this;
-    this.news = new SwitchNews({ serving, channels, name });
-    this.isEnabled = parts.isEnabled;
-    this.shares = new Shares({ ...parts, serving });
+    this.ports = ports;
+    this.serving = serving;
+    this.isEnabled = isEnabled;
+    this.news = new SwitchNews({ ...parts, serving });
+    this.shares = new Shares({ isEnabled, serving, ports });
     const ring = parts.members?.ring;
     this.slotRedirects =
-      ring && parts.newSlotRedirects?.({ ...parts, ring, serving, shares: this.shares });
+      ring && parts.newSlotRedirects?.({ ...parts, ring, serving, ports, shares: this.shares });
     parts.members?.onTopology?.(() => this.slotRedirects?.followTopology());
+    clients.onAdd(({ session }) => this.#followPort(session));
+  }
+
+  /** Must be called when the client ports are open, with the bound and the advertised TLS port. */
+  listening(tlsPort: number | undefined, advertisedTlsPort: number | undefined): void {
+    this.ports.tlsPort = tlsPort;
+    this.serving.tlsPort = advertisedTlsPort;
+    // The first port accepts clients while the others are being opened.
+    for (const { session } of this.#parts.clients) this.#followPort(session);
   }
 
   /** Follows the leader of the strict databases from now on. */
@@ -91,8 +107,39 @@ export class Clustering {
 
   /** Records that a connection has shown that it understands MOVED. */
   noteClusterClient(session: ClientState): void {
-    this.redirects?.note(session);
     this.onClusterClient?.(session);
+    if (!this.ports.isWholeServer(session)) this.#redirect(session);
+  }
+
+  /** Records that a connection has fetched the slots, perhaps for other connections of its host. */
+  noteFetched(session: ClientState): void {
+    const { members, hasBackend, log } = this.#parts;
+    this.onClusterClient?.(session);
+    this.slotRedirects?.noteFetched(session);
+    if (this.#hasAdvised || this.ports.redirectsAll || members === undefined || hasBackend) return;
+    this.#hasAdvised = true;
+    log.info(
+      "A Cluster client has fetched the slots. It may miss keys or count them twice, unless all members run with --cluster-redirects yes, which also redirects plain clients on the announced ports. See docs/cluster/clients.md.",
+      { client: session.facts.remoteAddress },
+    );
+  }
+
+  /** Routes a connection's commands as those of a new connection, or forwards all of them. */
+  resetRouting(session: ClientState, routing: "default" | "forward"): void {
+    session.knowsMoved = false;
+    session.isMoved = false;
+    session.isRedirected = false;
+    if (routing === "forward") this.ports.forwarded.add(session);
+    else this.ports.forwarded.delete(session);
+    this.#followPort(session);
+  }
+
+  #followPort(session: ClientState): void {
+    if (this.ports.isClusterNode(session)) this.#redirect(session);
+  }
+
+  #redirect(session: ClientState): void {
+    this.redirects?.note(session);
     this.slotRedirects?.note(session);
   }
 
@@ -100,5 +147,6 @@ export class Clustering {
   tick(): void {
     this.replication?.tick();
     this.news.tick();
+    this.slotRedirects?.tick();
   }
 }

@@ -2,7 +2,7 @@
  * Redirects Redis Cluster clients to the Raft leader with MOVED errors. A connection is redirected
  * only after it has shown that it understands MOVED, by sending CLUSTER SLOTS, CLUSTER SHARDS,
  * READONLY, READWRITE or ASKING. For all other clients, the node forwards commands to the leader.
- * With shards, the SlotRouter decides.
+ * With --cluster-redirects, the port decides instead. With shards, the SlotRouter decides.
  */
 
 import { keySlot } from "../../base/key-slot.ts";
@@ -12,7 +12,7 @@ import type { Arguments } from "../../store/arguments.ts";
 import { type Command, CommandError } from "../../store/command.ts";
 import type { ClientState } from "../client-state.ts";
 import type { ClientRegistry } from "../clients.ts";
-import type { ServedDatabases, ServingMembers } from "./serving-members.ts";
+import { addressFor, type ServedDatabases, type ServingMembers } from "./serving-members.ts";
 
 export interface RedirectsParts {
   readonly strict: ServedDatabases;
@@ -37,7 +37,10 @@ export class Redirects {
     parts.strict.group.onLeader(followLeader);
     const router = parts.strict.shards?.router;
     if (router !== undefined) {
-      router.addressOf = (name) => parts.serving.all().find(({ place }) => place === name)?.address;
+      router.addressOf = (name, isEncrypted) => {
+        const member = parts.serving.all().find(({ place }) => place === name);
+        return member && addressFor(member, isEncrypted);
+      };
     }
     // After RINGLET MAKE-STRICT, there may already be clients and a leader.
     followLeader();

@@ -33,8 +33,10 @@ export interface ServingParts {
 export interface ServingMember {
   /** 40 hexadecimal digits. The ID of a cluster member is stable across restarts. */
   readonly id: string;
-  /** The address for clients. */
+  /** The address for the requesting client. */
   readonly address: HostPort;
+  /** The ports for clients without and with TLS. They are equal if the member has only one. */
+  readonly ports: { readonly plain: number; readonly tls: number };
   /** The port for other members, or 0 if there is none. */
   readonly peerPort: number;
   readonly datacenter: string;
@@ -66,6 +68,8 @@ const ID_DIGITS = 40;
 
 export class ServingMembers {
   strict: ServedDatabases | undefined;
+  /** The TLS port that this node advertises, if it also has a plain port. */
+  tlsPort: number | undefined;
   readonly #parts: ServingParts;
 
   constructor(parts: ServingParts) {
@@ -110,16 +114,24 @@ export class ServingMembers {
    * client.
    */
   all(session?: ClientState): readonly ServingMember[] {
+    const all = this.#all((session && hostOf(session.facts.localAddress)) || LOCAL_HOST);
+    if (!session?.isEncrypted) return all;
+    return all.map((member) => ({ ...member, address: addressFor(member, true) }));
+  }
+
+  /** `local` is the host at which the client has reached this node. */
+  #all(local: string): readonly ServingMember[] {
     const { members, clientAddress, runId } = this.#parts;
     const own = clientAddress();
-    const local = (session && hostOf(session.facts.localAddress)) || LOCAL_HOST;
     const views = members?.list() ?? [];
-    if (views.length !== 0) return views.flatMap((view) => memberOf(view, own, local));
+    if (views.length !== 0)
+      return views.flatMap((view) => memberOf(view, own, this.tlsPort, local));
     if (own === undefined) return [];
     return [
       {
         id: runId,
         address: placed(own, local),
+        ports: { plain: own.port, tls: this.tlsPort ?? own.port },
         peerPort: 0,
         datacenter: "",
         rack: "",
@@ -209,8 +221,9 @@ export class ServingMembers {
  * unknown.
  */
 function memberOf(
-  { member, state, since, life, clients, hints }: MemberView,
+  { member, state, since, life, clients, clientsTlsPort, hints }: MemberView,
   own: HostPort | undefined,
+  ownTlsPort: number | undefined,
   local: string,
 ): readonly ServingMember[] {
   const isSelf = hints === undefined;
@@ -223,7 +236,10 @@ function memberOf(
     {
       id: member.id.repeat(Math.ceil(ID_DIGITS / member.id.length)).slice(0, ID_DIGITS),
       address: placed(advertised, isHere ? local : host),
-
+      ports: {
+        plain: advertised.port,
+        tls: (isSelf ? ownTlsPort : clientsTlsPort) ?? advertised.port,
+      },
       peerPort: port,
       datacenter: member.datacenter,
       rack: member.rack,
@@ -234,6 +250,12 @@ function memberOf(
     },
   ];
 }
+
+/** Returns the address of a member for a client with or without TLS. */
+export const addressFor = ({ address, ports }: ServingMember, isEncrypted = false): HostPort => ({
+  host: address.host,
+  port: isEncrypted ? ports.tls : ports.plain,
+});
 
 /** Replaces a wildcard listen address with `host`, so that clients can connect to it. */
 const placed = (address: HostPort, host: string): HostPort =>

@@ -7,13 +7,13 @@
 import { keySlot } from "../../base/key-slot.ts";
 import type { KeyFilter } from "../../ring/commands/client-command.ts";
 import type { ClientState } from "../client-state.ts";
+import type { ClientPorts } from "./client-ports.ts";
 import type { ServingMembers } from "./serving-members.ts";
 
 export interface SharesParts {
   readonly isEnabled: boolean;
   readonly serving: ServingMembers;
-  /** Returns the port for Redis clients. */
-  readonly port: () => number;
+  readonly ports: ClientPorts;
 }
 
 export class Shares {
@@ -28,7 +28,8 @@ export class Shares {
 
   /**
    * Answers a connection for the whole cluster from now on. Cluster clients do not send SELECT, so
-   * a connection that does, such as that of an export, expects all keys from one member.
+   * a connection that does, such as that of an export, expects all keys from one member. This has
+   * no effect with --cluster-redirects.
    */
   exempt(session: ClientState): void {
     if (this.#parts.isEnabled) this.#exempt.add(session);
@@ -39,10 +40,11 @@ export class Shares {
    * WebSocket clients are never cluster clients.
    */
   scopeOf(session: ClientState | undefined): "member" | "cluster" {
-    const { isEnabled, port } = this.#parts;
-    if (!isEnabled || session === undefined || this.#exempt.has(session)) return "cluster";
-    if (this.mayBeOfCluster?.(session) === false) return "cluster";
-    return session.facts.localAddress.endsWith(`:${port()}`) ? "member" : "cluster";
+    const { isEnabled, ports } = this.#parts;
+    if (!isEnabled || session === undefined || !ports.isAnnounced(session)) return "cluster";
+    if (ports.redirectsAll) return "member";
+    const isPlain = this.#exempt.has(session) || this.mayBeOfCluster?.(session) === false;
+    return isPlain ? "cluster" : "member";
   }
 
   /** Selects the keys in the slots of this member; undefined if the connection sees all keys. */

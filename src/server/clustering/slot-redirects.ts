@@ -7,6 +7,9 @@
  * look like those of a standalone client. They fetch the slots again only after a MOVED. A member
  * that has lost slots therefore watches the first keys of each connection, and redirects it if both
  * its keys (slot-evidence.ts) and its host (client-hosts.ts) are those of a Cluster client.
+ *
+ * With --cluster-redirects, none of that is needed: in any ring, the announced ports send MOVED for
+ * every slot that has another master, even if this member stores its keys.
  */
 
 import { keySlot, SLOTS } from "../../base/key-slot.ts";
@@ -16,11 +19,13 @@ import type { Placement } from "../../ring/placement/placement.ts";
 import { takersOf } from "../../ring/placement/topology.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { ClientState } from "../client-state.ts";
 import type { ClientRegistry } from "../clients.ts";
 import { ClientHosts, type ClientHostsRing } from "./client-hosts.ts";
+import type { ClientPorts } from "./client-ports.ts";
 import type { Redirected } from "./redirects.ts";
-import type { ServingMembers } from "./serving-members.ts";
+import type { ServingMember, ServingMembers } from "./serving-members.ts";
 import type { Shares } from "./shares.ts";
 import { type Share, SlotEvidence, shareOf } from "./slot-evidence.ts";
 
@@ -30,8 +35,8 @@ export interface SlotRedirectsParts {
   readonly serving: ServingMembers;
   readonly shares: Shares;
   readonly clients: ClientRegistry;
-  /** Returns the port for Redis clients. */
-  readonly port: () => number;
+  readonly ports: ClientPorts;
+  readonly store: EmbeddedStore;
 }
 
 /** A connection that may belong to a Cluster client with an outdated map. */
@@ -51,6 +56,9 @@ const LISTS_KEYS: ReadonlySet<string> = new Set(["keys", "scan", "randomkey"]);
 /** The libraries that follow a MOVED for one command of a pipeline. ioredis fails that command. */
 const FOLLOWS_IN_PIPELINES = /^(node-redis|redis-py)/;
 
+const moved = (slot: number, { address }: ServingMember): CommandError =>
+  new CommandError(`MOVED ${slot} ${address.host}:${address.port}`);
+
 export class SlotRedirects {
   readonly #parts: SlotRedirectsParts;
   readonly #hosts: ClientHosts;
@@ -58,11 +66,14 @@ export class SlotRedirects {
   #shares: readonly Share[] = [];
   #outdated: readonly Share[] = [];
   readonly #watches = new WeakMap<ClientState, Watch>();
+  /** With --cluster-redirects, a bit for each slot whose master this member was at the last tick. */
+  readonly #ownSlots = new Uint8Array(SLOTS / 8);
 
   constructor(parts: SlotRedirectsParts) {
     this.#parts = parts;
     this.#hosts = new ClientHosts(parts.ring);
     this.followTopology();
+    if (parts.ports.redirectsAll) parts.store.kernel.ringUseOwnSlots();
     parts.clients.onAdd(({ session }) => this.#watch(session));
   }
 
@@ -70,7 +81,20 @@ export class SlotRedirects {
   note(session: ClientState): void {
     session.knowsMoved = true;
     this.#endWatch(session);
-    session.isRedirected = this.#parts.ring.placement.slotRanges.length !== 0;
+    const { ports, ring } = this.#parts;
+    session.isRedirected = ports.redirectsAll || ring.placement.slotRanges.length !== 0;
+  }
+
+  /** Updates the slots that the fast paths may serve. Call this several times a second. */
+  tick(): void {
+    const { ports, serving, store } = this.#parts;
+    if (!ports.redirectsAll || serving.isLed) return;
+    const own = this.#ownSlots.fill(0);
+    for (const { from, to, members } of serving.shards(serving.cluster())) {
+      if (!members[0]!.isSelf) continue;
+      for (let slot = from; slot <= to; slot++) own[slot >> 3]! |= 1 << (slot & 7);
+    }
+    store.memory.bytes.set(own, store.kernel.ringUseOwnSlots());
   }
 
   /** Records that a connection has fetched the slots, perhaps for other connections of its host. */
@@ -100,14 +124,14 @@ export class SlotRedirects {
 
   /** Throws a MOVED CommandError if the client should send this command to another member. */
   check(session: ClientState, row: Redirected & { fullName: string }, args: Arguments): void {
-    const { ring, serving, shares } = this.#parts;
-    if (shares.scopeOf(session) === "member" && LISTS_KEYS.has(row.fullName)) {
+    const { ring, serving, shares, ports } = this.#parts;
+    if (LISTS_KEYS.has(row.fullName) && shares.scopeOf(session) === "member") {
       this.#hosts.noteListed(session);
     }
     const watch = this.#watches.get(session);
     if (watch === undefined && !session.isRedirected) return;
     // Cluster clients use only database 0.
-    if (session.database !== 0 || serving.isLed) {
+    if (session.database !== 0 || serving.isLed || ports.forwarded.has(session)) {
       this.#endWatch(session);
       return;
     }
@@ -116,23 +140,29 @@ export class SlotRedirects {
     const [first] = keyIndexes(row.keyspace, words);
     if (first === undefined) return;
     const slot = keySlot(words[first]!);
+    if (ports.redirectsAll) {
+      if (this.#ownSlots[slot >> 3]! & (1 << (slot & 7))) return;
+      const master = this.#masterOf(slot, session);
+      if (master?.isSelf === false) throw moved(slot, master);
+      return;
+    }
     const set = ring.placement.replicasOf(words[first]!);
     const isStored = takersOf(set).includes(ring.topology.self);
     if (watch !== undefined && !this.#observe(session, watch, slot, isStored)) return;
     if (isStored) return;
-    const shard = serving.shards(serving.cluster(session)).find(({ to }) => slot <= to);
-    const target = shard?.members[0];
+    const target = this.#masterOf(slot, session);
     if (target === undefined || !set.local.some((one) => placeName(one) === target.place)) return;
     watch?.moved.add(slot);
-    throw new CommandError(`MOVED ${slot} ${target.address.host}:${target.address.port}`);
+    throw moved(slot, target);
+  }
+
+  #masterOf(slot: number, session: ClientState): ServingMember | undefined {
+    const { serving } = this.#parts;
+    return serving.shards(serving.cluster(session)).find(({ to }) => slot <= to)?.members[0];
   }
 
   #watch(session: ClientState): void {
-    // Embedded, HTTP and WebSocket clients are never Cluster clients.
-    if (
-      this.#outdated.length === 0 ||
-      !session.facts.localAddress.endsWith(`:${this.#parts.port()}`)
-    ) {
+    if (this.#outdated.length === 0 || !this.#parts.ports.isAnnounced(session)) {
       this.#endWatch(session);
       return;
     }

@@ -5,12 +5,15 @@
  */
 
 import type { AgreedDatabases } from "../../engine/group-view.ts";
+import type { ClientRegistry } from "../clients.ts";
 import type { Channels } from "../messages/channels.ts";
-import type { ServingMember, ServingMembers } from "./serving-members.ts";
+import type { Subscriber } from "../messages/subscriber.ts";
+import { addressFor, type ServingMember, type ServingMembers } from "./serving-members.ts";
 
 export interface SwitchNewsParts {
   readonly serving: ServingMembers;
   readonly channels: Pick<Channels, "deliver">;
+  readonly clients: ClientRegistry;
   /** The cluster name. Undefined on a standalone node. */
   readonly name: string | undefined;
 }
@@ -57,16 +60,16 @@ export class SwitchNews {
    * Returns the master that SENTINEL names. During an election this is the previous leader, as in
    * Redis, so the answer never changes without a +switch-master message.
    */
-  master(all: readonly ServingMember[]): ServingMember | undefined {
+  master(all: readonly ServingMember[], isEncrypted: boolean): ServingMember | undefined {
     const { serving } = this.#parts;
     this.#isWatched = true;
     this.tick();
     if (!serving.isLed) return serving.master(all);
     this.#master ??= serving.master(all);
     const master = this.#master;
-    return (
-      master && (all.find(({ place }) => place === master.place) ?? { ...master, isUp: false })
-    );
+    if (master === undefined) return undefined;
+    const known = all.find(({ place }) => place === master.place);
+    return known ?? { ...master, address: addressFor(master, isEncrypted), isUp: false };
   }
 
   /** Checks for a change of master. Call this several times a second. */
@@ -111,18 +114,32 @@ export class SwitchNews {
 
   #announce(before: ServingMember, master: ServingMember, all: readonly ServingMember[]): void {
     for (const name of this.#names) {
-      this.#publish("+switch-master", `${name} ${at(before)} ${at(master)}`);
+      this.#publish(
+        "+switch-master",
+        (isTls) => `${name} ${at(before, isTls)} ${at(master, isTls)}`,
+      );
       for (const member of all) {
         if (member === master) continue;
-        const { host, port } = member.address;
-        this.#publish("+slave", `slave ${host}:${port} ${at(member)} @ ${name} ${at(master)}`);
+        this.#publish("+slave", (isTls) => {
+          const { host, port } = addressFor(member, isTls);
+          return `slave ${host}:${port} ${host} ${port} @ ${name} ${at(master, isTls)}`;
+        });
       }
     }
   }
 
-  #publish(channel: string, text: string): void {
-    this.#parts.channels.deliver("channel", TEXT.encode(channel), TEXT.encode(text));
+  #publish(channel: string, textFor: (isTls: boolean) => string): void {
+    const { channels, clients } = this.#parts;
+    const withTls = new Set<Subscriber | undefined>();
+    for (const { session } of clients) if (session.isEncrypted) withTls.add(session.subscriber);
+    for (const isTls of [false, true]) {
+      const text = TEXT.encode(textFor(isTls));
+      channels.deliver("channel", TEXT.encode(channel), text, (one) => withTls.has(one) === isTls);
+    }
   }
 }
 
-const at = ({ address }: ServingMember): string => `${address.host} ${address.port}`;
+function at(member: ServingMember, isTls = false): string {
+  const { host, port } = addressFor(member, isTls);
+  return `${host} ${port}`;
+}

@@ -35,9 +35,7 @@ export const reset: SessionCommand = {
     session.noEvict = false;
     session.noTouch = false;
     session.reads = "newest";
-    session.knowsMoved = false;
-    session.isMoved = false;
-    session.isRedirected = false;
+    host.clustering.resetRouting(session, "default");
     setLevels(call, defaultLevels(host.settings));
     session.isOrderedByKey = host.settings.get("pipelineOrder") === "key";
     setReplies(session, "on");

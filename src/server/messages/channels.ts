@@ -46,6 +46,11 @@ const MIN_REST_MS = 0.3;
 /** The message type for each kind of subscription. */
 const MESSAGE_TYPES = { channel: "message", pattern: "pmessage", shard: "smessage" } as const;
 
+type SubscriberFilter = (subscriber: Subscriber) => boolean;
+
+const filtered = (all: ReadonlySet<Subscriber>, only: SubscriberFilter | undefined) =>
+  only === undefined ? all : new Set([...all].filter(only));
+
 export class Channels {
   readonly #parts: ChannelsParts;
   readonly #all: Readonly<Record<SubscriptionKind, Map<string, Subscription>>> = {
@@ -162,19 +167,30 @@ export class Channels {
   }
 
   /** Delivers a message to the subscribers on this node and returns their number. */
-  deliver(kind: SubscriptionKind, channel: Uint8Array, text: Uint8Array): number {
+  deliver(
+    kind: SubscriptionKind,
+    channel: Uint8Array,
+    text: Uint8Array,
+    only?: SubscriberFilter,
+  ): number {
     const named = this.#all[kind];
     const subscription = named.size === 0 ? undefined : named.get(latin1(channel));
     let count = 0;
     if (subscription !== undefined) {
-      count += this.#write(kind, undefined, subscription.subscribers, channel, text);
+      count += this.#write(
+        kind,
+        undefined,
+        filtered(subscription.subscribers, only),
+        channel,
+        text,
+      );
     }
     if (kind !== "channel" || this.#all.pattern.size === 0) return count;
     for (const pattern of this.#all.pattern.values()) {
       const { name, subscribers } = pattern;
       pattern.glob ??= new Glob(name);
       if (pattern.glob.matches(channel)) {
-        count += this.#write("pattern", name, subscribers, channel, text);
+        count += this.#write("pattern", name, filtered(subscribers, only), channel, text);
       }
     }
     return count;

@@ -41,6 +41,8 @@ export type Serve = (served: ServedCall) => Promise<Answer>;
 
 export class CallLinks {
   readonly self: string;
+  /** Called when another member starts to accept calls, for example after its restart. */
+  onServing: ((member: string) => void) | undefined;
   readonly #runtime: Pick<Runtime, "endOfTurn" | "after">;
   readonly #channel: PacketChannel;
   readonly #serve: Serve;
@@ -136,11 +138,14 @@ export class CallLinks {
     const type = reader.u8();
     const id = reader.u32();
     switch (type) {
-      case HELLO:
+      case HELLO: {
+        const isNew = peer.state === "unknown";
         // The peer may have started to listen only after this member's greeting.
-        if (peer.state === "unknown") this.#greet(from);
+        if (isNew) this.#greet(from);
         peer.state = "serving";
+        if (isNew) this.onServing?.(from);
         break;
+      }
       case LEAVING:
         peer.state = "leaving";
         this.#signal(from, GOODBYE);

@@ -18,11 +18,13 @@ import { isByDigest, type ShardScripts } from "./shard-scripts.ts";
 import { Slab } from "./slab.ts";
 
 export interface ForwardingDriverParts {
-  readonly host: Pick<CommandHost, "clients" | "clustering" | "store">;
+  readonly host: Pick<CommandHost, "clients" | "store">;
   readonly strict: StrictKeyspace;
   readonly router: Router;
   readonly scripts: ShardScripts;
   readonly isRouted: (session: Client) => boolean;
+  /** Records that a client has sent a key of another shard. */
+  readonly noteForeignKey: (session: ClientState, slot: number) => void;
 }
 
 const LF = 10;
@@ -111,11 +113,11 @@ export class ForwardingDriver implements RequestDriver {
     if (ends.length < count) ends.push(end);
     this.#requests += count;
     const { own } = router.map;
-    if (slots.every((slot) => own?.slots.has(slot))) this.#spanning.delete(session);
-    else if (!this.#spanning.has(session)) {
+    const foreign = slots.find((slot) => !own?.slots.has(slot));
+    if (foreign === undefined) this.#spanning.delete(session);
+    else {
       this.#spanning.add(session);
-      // A Cluster client would have sent these commands to another member.
-      host.clustering.shares.exempt(session);
+      this.#parts.noteForeignKey(session, foreign);
     }
     const requests = {
       bytes: this.#slab.copy(end === total ? input : input.subarray(0, end)),

@@ -11,6 +11,7 @@ import type { KernelDriver } from "../../engine/kernel-driver.ts";
 import type { RingletNode } from "../../node/node.ts";
 import type { ProposalClient } from "../../strict/clients/strict-driver.ts";
 import type { StrictKeyspace, StrictSeries } from "../../strict/keyspace.ts";
+import type { OwnedSlots } from "../../strict/shards/owned-slots.ts";
 import { ClientState } from "../client-state.ts";
 import { countsOf } from "../commands/info/keyspace.ts";
 import type { Notifier } from "../messages/notifier.ts";
@@ -51,6 +52,8 @@ export class Forwarding implements ShardForwarding {
   readonly #router: Router;
   readonly #scripts: ShardScripts;
   readonly #changes: ShardChanges;
+  readonly #hosts: ClusterHosts;
+  readonly #slotsAtConnect = new WeakMap<ClientState, OwnedSlots | undefined>();
   #maxTimeoutMs = Number.POSITIVE_INFINITY;
 
   /** `strict` must have shards. */
@@ -76,22 +79,28 @@ export class Forwarding implements ShardForwarding {
     const timeoutMs = () => Math.min(settings.get("requestTimeoutMs"), this.#maxTimeoutMs);
     const router = new Router({ map, links, runtime, timeoutMs });
     const definitions = new DefinitionCoordinator({ router, strict, runtime, log, timeoutMs });
-    const announce = (kind: "flushed" | "clusterHost", body: Uint8Array) => {
+    const announce = (kind: "flushed" | "clusterHost", body: Uint8Array, to?: string) => {
       const call = { kind, caller: NOBODY, body, writes: false };
-      for (const { place } of map.members) if (links.isServing(place)) links.open(place, call);
+      const places = to === undefined ? map.members.map(({ place }) => place) : [to];
+      for (const place of places) if (links.isServing(place)) links.open(place, call);
     };
     const scripts = new ShardScripts(router, () => announce("flushed", NOTHING));
     const hosts: ClusterHosts = new ClusterHosts(runtime, (name) =>
       announce("clusterHost", fromLatin1(name)),
     );
+    links.onServing = (member) => {
+      for (const name of hosts.names) announce("clusterHost", fromLatin1(name), member);
+    };
+    host.clients.onAdd(({ session }) => this.#slotsAtConnect.set(session, map.own?.slots));
     host.clustering.onClusterClient = (session) => hosts.note(session);
     host.clustering.shares.mayBeOfCluster = (session) =>
-      session.knowsMoved || (strict.group.leads && hosts.has(session));
+      session.knowsMoved || hosts.isOfCluster(session, strict.group.leads);
     const covers = (database: number) => strict.covers(database);
     const transactions = new ForwardedTransactions({ router, runtime, covers, table: host.table });
     const maxBytes = () => settings.get("changesBufferBytes");
     const changes = new ShardChanges({ router, runtime, timeoutMs, maxBytes });
     this.#links = links;
+    this.#hosts = hosts;
     this.#router = router;
     this.#scripts = scripts;
     this.#changes = changes;
@@ -104,6 +113,8 @@ export class Forwarding implements ShardForwarding {
       transactions,
       changes,
       isRouted,
+      hosts,
+      noteForeignKey: this.#noteForeignKey,
       seesAllShards: (session) => this.seesAllShards(session),
     });
     strict.attach({
@@ -117,9 +128,20 @@ export class Forwarding implements ShardForwarding {
   }
 
   inFrontOf(driver: KernelDriver): RequestDriver {
-    const parts = { host: this.#host, strict: this.#strict, isRouted };
+    const parts = {
+      host: this.#host,
+      strict: this.#strict,
+      isRouted,
+      noteForeignKey: this.#noteForeignKey,
+    };
     return new ForwardingDriver({ ...parts, router: this.#router, scripts: this.#scripts }, driver);
   }
+
+  /** A Cluster client sends a key of another shard only if it has not learned of a split. */
+  readonly #noteForeignKey = (session: ClientState, slot: number): void => {
+    if (this.#slotsAtConnect.get(session)?.has(slot)) this.#hosts.noteOutdated(session);
+    else this.#host.clustering.shares.exempt(session);
+  };
 
   seesAllShards(session: ClientState): boolean {
     return !session.knowsMoved && this.#host.clustering.shares.scopeOf(session) === "cluster";

@@ -23,6 +23,7 @@ import type { ClientState } from "../client-state.ts";
 import type { CommandHost } from "../session-command.ts";
 import { commandCall, countAll, listAll, randomOfAll, scanAll } from "./all-shards.ts";
 import { type Call, callerOf } from "./calls.ts";
+import type { ClusterHosts } from "./cluster-hosts.ts";
 import { writeInOrder } from "./definition-coordinator.ts";
 import { notInTransaction } from "./errors.ts";
 import type { ForwardedTransactions } from "./forwarded-transactions.ts";
@@ -42,6 +43,9 @@ export interface ShardedKeyspaceParts {
   readonly transactions: ForwardedTransactions;
   readonly changes: ShardChanges;
   readonly isRouted: (session: Client) => boolean;
+  readonly hosts: ClusterHosts;
+  /** Records that a client has sent a key of another shard. */
+  readonly noteForeignKey: (session: ClientState, slot: number) => void;
   /** Returns true if commands such as DBSIZE cover all shards for a client. */
   readonly seesAllShards: (session: ClientState) => boolean;
 }
@@ -64,6 +68,8 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
   readonly scriptLog: ScriptLog;
   readonly #parts: ShardedKeyspaceParts;
   readonly #search: ShardSearch;
+  /** The clients whose last SCAN covered all shards. */
+  readonly #scansAll = new WeakSet<ClientState>();
 
   constructor(parts: ShardedKeyspaceParts) {
     const { strict, scripts, changes } = parts;
@@ -95,7 +101,7 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     const { strict, isRouted } = this.#parts;
     const { fullName, facts } = row;
     const isQueued = session.transaction !== undefined;
-    if (this.#spansShards(session, row)) {
+    if (this.#spansShards(session, row, args)) {
       if (isQueued) throw notInTransaction(fullName);
       return;
     }
@@ -117,7 +123,12 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
   ): LaterReply | undefined {
     const { host, strict, router, isRouted } = this.#parts;
     if (isOnIndexes(row)) return this.#search.run(session, row, args, reply);
-    const spansShards = this.#spansShards(session, row);
+    const spansShards = this.#spansShards(session, row, args);
+    if (row.facts.shards === "cursor") this.#noteScan(session, spansShards);
+    if (!spansShards && isOnAllKeys(row) && router.map.own === undefined) {
+      replyWithoutKeys(row, reply);
+      return undefined;
+    }
     if (!spansShards && !isRouted(session)) return strict.run(session, row, args);
     const words = args.copy();
     const { numbered } = session;
@@ -126,16 +137,14 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
       row.facts.group === "scripting" ? session.scriptPermissions : undefined;
     const caller = { ...callerOf(session), numbered, scriptPermissions };
     const call = commandCall(caller, words, row.write || keepsResults(row.facts));
-    if (spansShards) {
-      // A scan must go on in all shards, even if the host starts a Cluster client meanwhile.
-      if (row.facts.shards === "cursor") host.clustering.shares.exempt(session);
-      return laterBytes(this.#runOnAll(row, words, call));
-    }
+    if (spansShards) return laterBytes(this.#runOnAll(row, words, call));
     if (isSplittable(row) && slotsDiffer(row, words)) {
       return laterBytes(this.#runSplit(row, words, call));
     }
     const routed = { ...call, slot: slotOf(row, words) };
-    if (router.shardFor(routed.slot) !== router.map.own) host.clustering.shares.exempt(session);
+    if (routed.slot !== undefined && router.shardFor(routed.slot) !== router.map.own) {
+      this.#parts.noteForeignKey(session, routed.slot);
+    }
     if (row.facts.flags.includes("blocking")) {
       const parts = { router, clients: host.clients, runtime: host.runtime };
       return new ForwardedWait(parts, routed).reply;
@@ -170,9 +179,24 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     return transactions.exec(session, ended, { slot, prepared }, runQueued);
   }
 
-  #spansShards(session: ClientState, row: CommandRow): boolean {
-    if (isOnAllKeys(row)) return this.#parts.seesAllShards(session);
-    return isOnIndexes(row) || changesScripts(row);
+  #spansShards(session: ClientState, row: CommandRow, args: Arguments): boolean {
+    const { host, seesAllShards } = this.#parts;
+    if (!isOnAllKeys(row)) return isOnIndexes(row) || changesScripts(row);
+    // A flush never depends on a guess about the client.
+    if (row.write) return !host.clustering.ports.isClusterNode(session);
+    // A scan must go on in all shards, even if the host starts a Cluster client meanwhile.
+    const continues = row.facts.shards === "cursor" && args.word(1) !== "0";
+    return (continues && this.#scansAll.has(session)) || seesAllShards(session);
+  }
+
+  #noteScan(session: ClientState, spansShards: boolean): void {
+    const { host, hosts } = this.#parts;
+    if (!spansShards) {
+      this.#scansAll.delete(session);
+      return;
+    }
+    this.#scansAll.add(session);
+    if (!hosts.wasOutdated(session)) host.clustering.shares.exempt(session);
   }
 
   #runOnAll(row: CommandRow, words: readonly Uint8Array[], call: Call): Promise<Uint8Array> {
@@ -219,6 +243,18 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     await scripts.provide(digest, call.slot);
     return router.call(call);
   }
+}
+
+/** Answers a command on all keys for a spare member, which is a master without slots. */
+function replyWithoutKeys({ facts }: CommandRow, reply: RespWriter): void {
+  if (facts.shards === "sum") reply.integer(0);
+  else if (facts.shards === "list") reply.array(0);
+  else if (facts.shards === "random") reply.null();
+  else if (facts.shards === "cursor") {
+    reply.array(2);
+    reply.bulk("0");
+    reply.array(0);
+  } else reply.ok();
 }
 
 function slotsDiffer(row: CommandRow, words: readonly Uint8Array[]): boolean {

@@ -291,6 +291,8 @@ export interface RingKernelExports {
    * has level 255, which means that it is not a client of the ring.
    */
   connectionLevels(connection: number, read: number, write: number): void;
+  /** Redirects by hash slot from now on. Returns the address of the bitmap of this member's slots. */
+  ringUseOwnSlots(): number;
   ringCounter(index: number): number;
   /**
    * Returns a cell of the request latency histograms. Each histogram starts at (level · 2 + (1 for

@@ -314,7 +314,8 @@ export class Proposals implements ProposalTaker {
       return undefined;
     }
     proposal.routedBy = machine.slots?.version;
-    return router!.owns(slot) ? undefined : router!.whenOwned(slot, this.#limits.requestTimeoutMs);
+    if (router!.owns(slot)) return undefined;
+    return router!.whenOwned(slot, this.#limits.requestTimeoutMs, proposal.isEncrypted);
   }
 
   #send(client: SessionClient, replies: Uint8Array): true | LongRead {

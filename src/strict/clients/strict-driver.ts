@@ -75,10 +75,13 @@ export interface LongRead {
 }
 
 /** The client settings that a proposal carries. */
-export type ProposalClient = Pick<Client, "database" | "protocol" | "noTouch" | "reads">;
+export type ProposalClient = Pick<
+  Client,
+  "database" | "protocol" | "noTouch" | "reads" | "isEncrypted"
+>;
 
 export const proposalOf = (
-  { database, protocol, noTouch, reads }: ProposalClient,
+  { database, protocol, noTouch, reads, isEncrypted }: ProposalClient,
   bytes: Uint8Array,
   isRead: boolean,
   readsClock = false,
@@ -92,6 +95,7 @@ export const proposalOf = (
   readsClock,
   runsLua,
   reads,
+  isEncrypted,
   routedBy: undefined,
   bytes,
 });

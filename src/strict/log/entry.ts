@@ -58,6 +58,8 @@ export interface Proposal {
    * shard change. Any other proposal fails with slotsMoved(). Not stored in the log.
    */
   readonly slot?: number | undefined;
+  /** Whether a MOVED reply must name a TLS port. Not stored in the log. */
+  readonly isEncrypted?: boolean | undefined;
   /** In a shard, the version of the slots against which the keys were checked. */
   routedBy?: number | undefined;
   readonly bytes: Uint8Array;

@@ -39,7 +39,7 @@ const CR = 13;
 
 export class SlotRouter {
   /** Returns the client address of a member, if it is known. The server sets it. */
-  addressOf: (place: string) => HostPort | undefined = () => undefined;
+  addressOf: (place: string, isEncrypted?: boolean) => HostPort | undefined = () => undefined;
   readonly #parts: RouterParts;
   #waiting: (() => void)[] = [];
 
@@ -71,10 +71,12 @@ export class SlotRouter {
     if (slot === undefined) return;
     const { map } = this.#parts;
     const shard = map.shardOf(slot);
-    if (shard !== map.own) throw new CommandError(this.#redirect(slot, shard).message);
+    if (shard !== map.own)
+      throw new CommandError(this.#redirect(slot, shard, client.isEncrypted).message);
     if (!isOnKeys || !client.isMoved || (client.reads === "here" && !row.write)) return;
     const leader = map.leaderOf(shard);
-    const moved = leader === undefined ? undefined : this.#movedTo(slot, leader);
+    const moved =
+      leader === undefined ? undefined : this.#movedTo(slot, leader, client.isEncrypted);
     if (moved !== undefined) throw new CommandError(moved);
   }
 
@@ -122,13 +124,13 @@ export class SlotRouter {
    * and briefly during a split. Rejects with a StrictError, such as MOVED, after which nothing has
    * run.
    */
-  async whenOwned(slot: number, timeoutMs: number): Promise<void> {
+  async whenOwned(slot: number, timeoutMs: number, isEncrypted?: boolean): Promise<void> {
     const { map, member, runtime } = this.#parts;
     const deadline = runtime.monotonic() + timeoutMs;
     while (!this.owns(slot)) {
       const shard = slot === ANY_SLOT ? map.own : map.shardOf(slot);
       if (shard === undefined) throw notRun(IS_SPARE);
-      if (shard !== map.own) throw this.#redirect(slot, shard);
+      if (shard !== map.own) throw this.#redirect(slot, shard, isEncrypted);
       if (member.outageReason !== undefined) throw notRun(member.outageReason);
       if (runtime.monotonic() >= deadline) {
         const why = this.slots ? `slot ${slot} is moving to another shard` : undefined;
@@ -156,17 +158,18 @@ export class SlotRouter {
   }
 
   /** Redirects to the leader of another shard, or during an election to any of its members. */
-  #redirect(slot: number, shard: Shard): StrictError {
+  #redirect(slot: number, shard: Shard, isEncrypted?: boolean): StrictError {
     const { map } = this.#parts;
     for (const place of [map.leaderOf(shard), ...shard.members]) {
-      const moved = place !== undefined && map.isUp(place) && this.#movedTo(slot, place);
+      const moved =
+        place !== undefined && map.isUp(place) && this.#movedTo(slot, place, isEncrypted);
       if (moved) return new StrictError("STRICT_MOVED", moved);
     }
     return notRun(`no member of shard ${shard.number}, which owns slot ${slot}, is connected`);
   }
 
-  #movedTo(slot: number, place: string): string | undefined {
-    const address = place === this.#parts.map.self ? undefined : this.addressOf(place);
+  #movedTo(slot: number, place: string, isEncrypted?: boolean): string | undefined {
+    const address = place === this.#parts.map.self ? undefined : this.addressOf(place, isEncrypted);
     return address && `MOVED ${slot} ${address.host}:${address.port}`;
   }
 }

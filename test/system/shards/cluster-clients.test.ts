@@ -101,7 +101,7 @@ it("a follower redirects to its leader, and serves reads after READONLY", async 
   ]);
 });
 
-it("ioredis spreads keys over the shards, and DBSIZE, KEYS and FLUSHALL cover one shard", async () => {
+it("ioredis spreads keys over the shards, DBSIZE and KEYS cover one shard, and FLUSHALL all", async () => {
   const client = new IoCluster(nodes());
   client.on("error", ignore);
   onTestFinished(() => client.disconnect());
@@ -115,7 +115,7 @@ it("ioredis spreads keys over the shards, and DBSIZE, KEYS and FLUSHALL cover on
   const sizes = () => Promise.all(masters.map((master) => master.dbsize()));
   expect(await sizes()).toEqual(ofShards.map(({ length }) => length));
   await masters[0]!.flushall();
-  expect(await sizes()).toEqual([0, ofShards[1]!.length]);
+  expect(await sizes()).toEqual([0, 0]);
 });
 
 it("node-redis runs transactions, scripts and blocking commands on both shards", async () => {

@@ -22,6 +22,7 @@ export function startOneShard(racks: number, flags: readonly string[] = []): Pro
 export async function addSpares(
   { members }: Cluster,
   flags: readonly string[] = [],
+  flagsOf: (index: number) => readonly string[] = () => [],
 ): Promise<Cluster> {
   const folder = testDirectory();
   const all = [...members];
@@ -32,7 +33,7 @@ export async function addSpares(
         ...["--listen", `${HOST}:${port}`, "--stats-listen", `${HOST}:${statsPort}`],
         ...["--dyn-listen", `${HOST}:${peerPort}`, "--join", `${HOST}:${members[0]!.peerPort}`],
         ...["--cluster-name", "tested", "--datacenter", "dc1", "--rack", `r${index + 1}`],
-        ...["--data", join(folder, String(index)), ...SHARDED, ...flags],
+        ...["--data", join(folder, String(index)), ...SHARDED, ...flags, ...flagsOf(index)],
       ],
       env: { RINGLET_GROUP_ELECTION: String(ELECTION.groupElectionMs ?? "") },
     });

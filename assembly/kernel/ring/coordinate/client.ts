@@ -11,6 +11,7 @@ import { hasAllTypes } from "../../ring-format";
 import { COMMANDS_LEFT, incrementCounter, QUORUMS_REFUSED, SLOTS_REFUSED } from "../counters";
 import { replyNoQuorum } from "../waiting/reply-replacement";
 import { slotsLeave } from "../waiting/release";
+import { hasOwnSlots, isInOwnSlot } from "./own-slots";
 import { routeMembers, setHasSelf, setNumber, setSelfBeside } from "./route";
 import { holdForTurn, isGated, markReady, streamPut } from "../waiting/streams";
 
@@ -99,6 +100,7 @@ export function noteWritten(set: u32): void {
 @inline
 export function mayBeRedirected(argv: u32): bool {
   if (!(connectionFlags(client) & CONNECTION_REDIRECTED) || connectionDatabase(client) != 0) return false;
+  if (hasOwnSlots) return !isInOwnSlot(argument(argv, 1), argumentLength(argv, 1));
   const set = routeMembers(argument(argv, 1), argumentLength(argv, 1));
   return !setHasSelf(set) && !setSelfBeside(set);
 }

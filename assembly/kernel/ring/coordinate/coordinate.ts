@@ -42,6 +42,7 @@ import { blind, effect, read } from "./one-key";
 import { hasSoleSet, routeMembers, setHasSelf, setReplicas } from "./route";
 import { mayBeServed, servedKeys } from "./served-keys";
 import { readMany, writeMany } from "./several-keys";
+import { hasOwnSlots } from "./own-slots";
 import { mayBeSole, runSole, soleSet } from "./sole";
 
 /**
@@ -52,7 +53,7 @@ export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply:
   const kind = <u32>load<u8>(ringKinds + command);
   if (kind == KEYLESS) return runHere(command, argv, argc, hash);
   const sole = hasSoleSet && mayBeSole() && !mayHaveToWait() ? soleSet(command, argv, argc) : 0;
-  if (sole == 0 && mayBeRedirected(argv)) return leaveToHost();
+  if ((sole == 0 || hasOwnSlots) && mayBeRedirected(argv)) return leaveToHost();
   if (hasCounter(command, argv, argc, kind >= READ_MANY)) return leaveToHost();
   const reads = kind == READ || kind == READ_MANY;
   // GET never reads a list or a sorted set, and stays on the fast path.

@@ -21,6 +21,7 @@
 // ("beside" the replicas). Each adds one to the acknowledgements that a write needs, so the write
 // reaches a quorum of the current replicas and of the new ones, whichever members fail to answer.
 
+import { crc16 } from "../../../codec/hash/crc16";
 import { hashToken, hashWord, HASH_MURMUR3, HASH_MURMUR3_X64_64 } from "../../../codec/token";
 import { sameBytes } from "../../memory/bytes";
 import { freePages } from "../../memory/pages";
@@ -358,6 +359,12 @@ export function haveSameTag(one: u32, oneLength: u32, other: u32, otherLength: u
   const otherTag = close == 0 ? 0 : tagOf(other, otherLength, open, close);
   if (length != (otherTag == 0 ? otherLength : tagLength)) return false;
   return sameBytes(oneTag == 0 ? one : oneTag, otherTag == 0 ? other : otherTag, length);
+}
+
+/** Returns the Redis Cluster hash slot of a key, whatever the ring's hash function and tags are. */
+export function slotOfKey(key: u32, length: u32): u32 {
+  const tag = tagOf(key, length, 0x7b, 0x7d);
+  return (tag == 0 ? crc16(key, length) : crc16(tag, tagLength)) & 16383;
 }
 
 let tagLength: u32 = 0;

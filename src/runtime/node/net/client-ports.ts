@@ -78,5 +78,12 @@ export async function openPorts(
     }
   }
   const { host, port } = opened[0]!;
-  return { host, port, close, adopt: (handle, index = 0) => byPort[index]!.adopt!(handle) };
+  const tlsPort = ports[1]?.tls === true ? byPort[1]?.port : undefined;
+  return {
+    host,
+    port,
+    tlsPort,
+    close,
+    adopt: (handle, index = 0) => byPort[index]!.adopt!(handle),
+  };
 }

@@ -19,6 +19,7 @@ export const nodes: SessionCommand = ofMembers(
       reply.error("ERR This instance has cluster support disabled");
       return;
     }
+    call.host.clustering.noteFetched(call.session);
     reply.verbatim("txt", linesOf(all, call).join(""));
   },
 );

@@ -17,7 +17,7 @@ export const slots: SessionCommand = ofMembers(
   },
   (reply, all, { host, session }) => {
     host.clustering.noteClusterClient(session);
-    host.clustering.slotRedirects?.noteFetched(session);
+    host.clustering.noteFetched(session);
     const ranges = host.clustering.serving.shards(all);
     reply.array(ranges.length);
     for (const { from, to, members } of ranges) {
@@ -49,13 +49,13 @@ export const shards: SessionCommand = ofMembers(
   },
   (reply, all, { host, session }) => {
     host.clustering.noteClusterClient(session);
-    host.clustering.slotRedirects?.noteFetched(session);
+    host.clustering.noteFetched(session);
     const byFirst = new Map<ServingMember, Shard[]>();
     for (const shard of host.clustering.serving.shards(all)) {
       const [first] = shard.members;
       byFirst.set(first!, [...(byFirst.get(first!) ?? []), shard]);
     }
-    const port = host.settings.get("tlsCertFile") === "" ? "port" : "tls-port";
+    const onlyPort = host.settings.get("tlsCertFile") === "" ? "port" : "tls-port";
     reply.array(byFirst.size);
     for (const [first, ranges] of byFirst) {
       reply.map(2);
@@ -68,10 +68,12 @@ export const shards: SessionCommand = ofMembers(
       reply.bulk("nodes");
       const { members } = ranges[0]!;
       reply.array(members.length);
-      for (const { id, address } of members) {
+      for (const { id, address, ports } of members) {
         writeFields(reply, {
           id,
-          [port]: address.port,
+          ...(ports.plain === ports.tls
+            ? { [onlyPort]: address.port }
+            : { port: ports.plain, "tls-port": ports.tls }),
           ip: address.host,
           endpoint: address.host,
           role: id === first.id ? "master" : "replica",

@@ -6,6 +6,7 @@ import { collection } from "./collection.ts";
 import { consistency } from "./consistency.ts";
 import { describe } from "./describe.ts";
 import { digest } from "./digest.ts";
+import { forward } from "./forward.ts";
 import { group } from "./group.ts";
 import { growth } from "./growth.ts";
 import { makeStrict } from "./make-strict.ts";
@@ -36,6 +37,7 @@ export const ringletCommand: SessionCommand = container(
     pipelineOrder,
     describe,
     digest,
+    forward,
     group,
     growth,
     makeStrict,

@@ -30,7 +30,7 @@ export function ofSentinel(
       if (name !== "") host.clustering.news.note(name);
       const look = (): Watched | undefined => {
         const all = host.clustering.serving.all(session);
-        const master = host.clustering.news.master(all);
+        const master = host.clustering.news.master(all, session.isEncrypted);
         return master && { name, all, master };
       };
       const led = inTransaction ? undefined : host.clustering.serving.whenLed();

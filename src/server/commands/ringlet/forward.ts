@@ -1,0 +1,20 @@
+// RINGLET FORWARD: lets a plain client use the whole cluster through a port for Cluster clients.
+
+import { type SessionCommand, subcommand } from "../../session-command.ts";
+import { RINGLET } from "./family.ts";
+
+export const forward: SessionCommand = subcommand(
+  RINGLET,
+  {
+    name: "forward",
+    isForAnyTicket: true,
+    arity: 2,
+    since: "1.0.0",
+    summary: "Serves the whole cluster on this connection, without MOVED.",
+    ofConnection: true,
+  },
+  ({ host, session, reply }) => {
+    host.clustering.resetRouting(session, "forward");
+    reply.ok();
+  },
+);
