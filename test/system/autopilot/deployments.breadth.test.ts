@@ -1,5 +1,6 @@
 // Deploys, scales and kills real processes with 100,000 keys, under continuous writes. Set
-// RINGLET_DEPLOYMENTS to change the number of rolling deployments in each order. Runs alone.
+// RINGLET_DEPLOYMENTS to change the number of rolling deployments in each order, and RINGLET_KEYS
+// to change the number of keys. Runs alone.
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { JoinClusterOptions } from "../../../src/runtime/node/exports.ts";
@@ -7,7 +8,7 @@ import { freePorts } from "../cluster-harness.ts";
 import { Fleet, NO_VIOLATIONS } from "./fleet.ts";
 
 const DEPLOYMENTS = Number(process.env.RINGLET_DEPLOYMENTS ?? 5);
-const KEYS = 100_000;
+const KEYS = Number(process.env.RINGLET_KEYS ?? 100_000);
 const LONG = { timeout: 1_800_000 };
 
 async function newFleet(options?: JoinClusterOptions): Promise<Fleet> {
@@ -30,6 +31,18 @@ describe.each([
     }
     await fleet.scaleTo(10);
     await fleet.scaleTo(3);
+    expect(fleet.errors).toEqual([]);
+    expect(await fleet.violations()).toEqual(NO_VIOLATIONS);
+  });
+
+  it("hands over to a standby, and prints the duration", LONG, async () => {
+    const fleet = await newFleet(options);
+    await fleet.scaleTo(3);
+    await fleet.fill(KEYS);
+    await fleet.start();
+    const startedAt = performance.now();
+    await fleet.stop(fleet.running[0]!);
+    console.log(`Handover of ${KEYS} keys: ${Math.round(performance.now() - startedAt)} ms`);
     expect(fleet.errors).toEqual([]);
     expect(await fleet.violations()).toEqual(NO_VIOLATIONS);
   });
