@@ -6,6 +6,7 @@ import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { adaptersBench } from "./adapters.ts";
 import { antiEntropyBench } from "./anti-entropy.ts";
+import { backupBench } from "./backup.ts";
 import { cliffsBench } from "./cliffs.ts";
 import { aesBench } from "./codec-aes.ts";
 import { hashBench } from "./codec-hash.ts";
@@ -150,6 +151,8 @@ async function run(
       return memoryBench(processes, options, say);
     case "pause":
       return pauseBench(processes, options, say);
+    case "backup":
+      return backupBench(processes, options, say);
     case "durable":
       return durableBench(processes, options, say);
     case "ring":

@@ -12,6 +12,7 @@ export const SECTIONS = [
   "programs",
   "memory",
   "pause",
+  "backup",
   "durable",
   "ring",
   "ring-commands",
@@ -88,6 +89,8 @@ export interface BenchOptions {
   readonly pipelines: readonly number[];
   /** The number of keys inserted while pauses are measured. */
   readonly pauseKeys: number;
+  /** The numbers of keys with which BGSAVE is measured. */
+  readonly backupKeys: readonly number[];
   /** The ring sizes, or undefined for the defaults of each part. */
   readonly members: readonly number[] | undefined;
   /** The upper-case names of the commands to measure, or undefined for all. */
@@ -143,6 +146,7 @@ export function readOptions(args: readonly string[]): BenchOptions | "help" {
     runMs: quick ? 1100 : 2500,
     valueBytes: wholeNumbers("sizes", sizes ?? (quick ? "3,1024" : "3,100,1024,16384")),
     pipelines: wholeNumbers("pipelines", pipelines ?? "1,16,128"),
+    backupKeys: quick ? [1_000_000] : [1_000_000, 10_000_000],
     pauseKeys: quick ? 1_000_000 : 5_000_000,
     members: values.members === undefined ? undefined : ringSizes(values.members),
     commands: values.commands?.toUpperCase().split(","),
