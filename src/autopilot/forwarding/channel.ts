@@ -28,7 +28,7 @@ export const MESSAGE = {
   mustMove: 6,
   halted: 7,
   lastInput: 8,
-  /** A Moved. A subscriber's messages continue until the relay closes the channel. */
+  /** A Moved. A subscriber's messages continue until the relay sends `end`. */
   moved: 9,
   /** Instead of `open`, asks another process of the machine for its status. Also each answer. */
   status: 10,

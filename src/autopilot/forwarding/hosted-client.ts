@@ -11,6 +11,8 @@ import { isMovable, restoreState, takeState, withTimeout } from "./moved-state.t
 const GRACE_MS = 1000;
 /** The interval at which a moving connection is checked for commands in progress, in ms. */
 const CHECK_MS = 5;
+/** How long a moved subscriber waits for the last messages of another member, in ms. */
+const LAST_MESSAGES_MS = 2000;
 
 export class HostedClient implements ByteStream {
   remoteAddress = "";
@@ -76,6 +78,7 @@ export class HostedClient implements ByteStream {
       case MESSAGE.end:
         // The relay repeats the message to the next node.
         if (this.#phase === "serving") this.#handler!.ended();
+        else if (this.hasMoved) void this.#endSubscription();
         return;
       case MESSAGE.mayMove:
       case MESSAGE.mustMove:
@@ -103,6 +106,12 @@ export class HostedClient implements ByteStream {
     this.#phase = "serving";
     this.#channel.send(MESSAGE.accepted);
     if (this.#wantsToMove) this.#checkSoon();
+  }
+
+  /** Closes a moved subscriber after the messages that were sent before it subscribed elsewhere. */
+  async #endSubscription(): Promise<void> {
+    await this.#served.node.messages?.receiveSent(LAST_MESSAGES_MS);
+    this.finish();
   }
 
   #refuse(): void {

@@ -53,7 +53,7 @@ export class HostedClients {
     for (const client of clients) client.move(true);
     await pollUntil(runtime, MOVE_TIMEOUT_MS, () => [...clients].every((one) => one.hasMoved));
     // Subscribers receive the messages of other members here until they have subscribed there.
-    if (ring !== undefined) await pollUntil(runtime, LINGER_MS, isEmpty);
+    if (ring !== undefined) await pollUntil(runtime, MOVE_TIMEOUT_MS, isEmpty);
     for (const client of clients) client.finish();
     await pollUntil(runtime, LINGER_MS, isEmpty);
     for (const client of clients) client.destroy();

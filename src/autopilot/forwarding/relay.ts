@@ -36,7 +36,7 @@ const CONNECT_TIMEOUT_MS = 30_000;
 const RETRY_STEP_MS = 5;
 const MAX_RETRY_MS = 200;
 /** How much later than one member another member may receive a Pub/Sub message, in ms. */
-const OVERLAP_MS = 250;
+const OVERLAP_MS = 500;
 
 export class Relay {
   readonly #parts: RelayParts;
@@ -44,7 +44,8 @@ export class Relay {
   /** The channel to a subscriber's previous node, and the merge of both nodes' messages. */
   #previous: Channel | undefined;
   #overlap: MessageOverlap | undefined;
-  #phase: "connecting" | "overlapping" | "serving" | "halted" | "closed" = "connecting";
+  #phase: "connecting" | "overlapping" | "deduplicating" | "serving" | "halted" | "closed" =
+    "connecting";
   #state: Uint8Array | undefined;
   /** The input that waits for the next node. */
   readonly #input: Uint8Array[] = [];
@@ -158,10 +159,11 @@ export class Relay {
       case MESSAGE.accepted:
         this.#state = undefined;
         if (this.#overlap === undefined) this.#serve();
-        else this.#endOverlapSoon(this.#overlap);
+        else this.#endOverlap();
         return;
       case MESSAGE.halted:
-        if (this.#phase === "overlapping") this.#isHaltDue = true;
+        if (this.#phase === "overlapping" || this.#phase === "deduplicating")
+          this.#isHaltDue = true;
         else this.#halt();
         return;
       case MESSAGE.moved:
@@ -198,7 +200,7 @@ export class Relay {
         if (type === MESSAGE.data) overlap?.fromOld(body);
         if (type === MESSAGE.end || overlap?.isFull) previous.close();
       },
-      closed() {},
+      closed: () => this.#takeOver(),
     };
     if (isSubscribed) previous.stream.resume();
     else previous.close();
@@ -211,19 +213,24 @@ export class Relay {
     this.#findNode();
   }
 
-  #endOverlapSoon(overlap: MessageOverlap): void {
-    const { runtime } = this.#parts;
+  /** Asks the previous node for its last messages, after which it ends its channel. */
+  #endOverlap(): void {
     this.#phase = "overlapping";
-    this.#timer = runtime.after(OVERLAP_MS, () => {
-      this.#previous!.close();
-      this.#timer = runtime.after(OVERLAP_MS, () => {
-        this.#overlap = undefined;
-        overlap.finish();
-        if (this.#isHaltDue) this.#halt();
-        else this.#serve();
-      });
-      overlap.takeOver();
+    if (this.#previous!.isClosed) this.#takeOver();
+    else this.#previous!.send(MESSAGE.end);
+  }
+
+  #takeOver(): void {
+    if (this.#phase !== "overlapping") return;
+    const overlap = this.#overlap!;
+    this.#phase = "deduplicating";
+    this.#timer = this.#parts.runtime.after(OVERLAP_MS, () => {
+      this.#overlap = undefined;
+      overlap.finish();
+      if (this.#isHaltDue) this.#halt();
+      else this.#serve();
     });
+    overlap.takeOver();
   }
 
   /** Closes the client's connection after its remaining replies. */

@@ -105,7 +105,9 @@ export class MessageLinks {
       else if (kind === "down") this.#end(member);
     });
     ring.onRequest(REQUEST_KIND.messages, ({ link, body }) => {
-      this.#take(link, body);
+      // The response to the empty request of receiveSent() must follow this turn's messages.
+      if (body.length === 0) this.#flush();
+      else this.#take(link, body);
       return NOTHING;
     });
   }
@@ -134,6 +136,13 @@ export class MessageLinks {
       );
     }
     this.#add(bytes, (to) => writeMessage(to, kind, channel, text));
+  }
+
+  /** Resolves when the messages that the other members have sent so far have arrived. */
+  async receiveSent(timeoutMs: number): Promise<void> {
+    const { ring } = this.#parts;
+    const ask = (member: Member) => ring.request(member, REQUEST_KIND.messages, NOTHING, timeoutMs);
+    await Promise.allSettled(ring.topology.members.filter((one) => this.#knows(one)).map(ask));
   }
 
   /** Returns true if a message is short enough to be sent to other members. */
