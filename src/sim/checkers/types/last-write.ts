@@ -118,7 +118,7 @@ export class KeyWrites {
       const winner = mustSee.find(
         (other) =>
           other.step !== write.step &&
-          ((isOnlyWriter && other.replaces === value) || this.#isOlder(write, other)),
+          ((isOnlyWriter && other.replaces === value) || this.#isOlder(write, other, all)),
       );
       if (winner === undefined) possible.push(write);
       else newer = winner;
@@ -126,13 +126,19 @@ export class KeyWrites {
     return { possible, newer };
   }
 
-  #isOlder(write: Write, other: Write): boolean {
+  #isOlder(write: Write, other: Write, all: readonly Write[]): boolean {
     const timing = this.#timing;
     const { delayMs = 0 } = write;
     const isInTime = timing.precedes(write.step, other.step, delayMs - (other.delayMs ?? 0));
     const isSeen = timing.sees(other.step, write.step);
     if (other.isIncrement === true) return isSeen && delayMs === 0;
-    if (other.isFieldExpiry === true) return isSeen;
+    if (other.isFieldExpiry === true) {
+      // The expiry belongs to the value that its side held, which is known if there was only one.
+      const values = all.filter(
+        (one) => !one.isFieldExpiry && one.value !== null && !isTooLate(one.step, other.step),
+      );
+      if (write.value === null || values.length > 1) return isSeen;
+    }
     return isInTime || (isSeen && delayMs === 0);
   }
 }

@@ -114,6 +114,16 @@ const CASES: Readonly<Record<string, Case>> = {
       words("hash", "a v1 b v2", { fieldExpiries: [9000, -1] }),
     ],
   },
+  "a field's expiry leaves a value that it has not seen": {
+    key: "fields:hash",
+    lines: [
+      ["HSET K a v1", 1],
+      ["HSET K a v2", 0],
+      ["HPEXPIREAT K 9000 FIELDS 1 a", [1]],
+    ],
+    right: [-1, 9000].map((time) => words("hash", "a v2", { fieldExpiries: [time] })),
+    wrong: [words("hash", "a v1", { fieldExpiries: [-1] })],
+  },
   "DEL removes earlier adds and no later ones": {
     key: "floors:set",
     lines: [
