@@ -222,6 +222,8 @@ export interface RingPort {
    * topology is the configured one.
    */
   readonly version?: number | undefined;
+  /** True from the start of a membership change until this node has deleted the keys that moved. */
+  readonly mayHoldForeignKeys?: boolean;
   /** All replica sets. replicasOf() returns one of them. */
   readonly sets: readonly ReplicaSet[];
   /** Identifies this node's data. It changes when the data is lost. */

@@ -137,6 +137,10 @@ export class Ring implements RingDriver {
     return this.#own.keeper;
   }
 
+  get mayHoldForeignKeys(): boolean {
+    return this.topology.moving !== undefined || !this.keeper.progress.isClean;
+  }
+
   /** See RingPort.version. */
   get version(): number | undefined {
     return this.#own.keeper.version === 0 ? undefined : this.#own.keeper.version;

@@ -15,8 +15,14 @@ export class ToldKeys {
   readonly #teller: Member;
   readonly #bySet = new Map<ReplicaSet, Member | undefined>();
 
-  constructor(port: Pick<RingPort, "replicasOf">, view: GatherView, teller: Member) {
-    this.all = view.isWhole && view.rack === teller.rack;
+  /** `hasForeignKeys` is true if the member may also store keys of other members of its rack. */
+  constructor(
+    port: Pick<RingPort, "replicasOf">,
+    view: GatherView,
+    teller: Member,
+    hasForeignKeys = false,
+  ) {
+    this.all = view.isWhole && view.rack === teller.rack && !hasForeignKeys;
     this.#port = port;
     this.#view = view;
     this.#teller = teller;

@@ -5,9 +5,11 @@
 //              scan only:  u32 cursor, u32 count,
 //                          u8 1 and the pattern, or u8 0
 //                          u8 1 and the type, or u8 0
+//              optional:   u32 topology version, if each key must be reported exactly once
 //   response   count:      u64
 //              scan:       u32 next cursor, list of keys
 //              random:     list of zero or one key
+//              The response is empty if keys are moving and the member has another version.
 
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { notHere } from "../commands/ring-error.ts";
@@ -38,34 +40,52 @@ export interface ScanStep {
 
 const KINDS = ["", "count", "scan", "random"] as const;
 
-export function encodeGather(request: GatherRequest, view: GatherView): Uint8Array {
+export function encodeGather(
+  request: GatherRequest,
+  view: GatherView,
+  version?: number,
+): Uint8Array {
   const writer = new FieldWriter().u8(KINDS.indexOf(request.kind)).u8(request.database);
   view.writeTo(writer);
-  if (request.kind !== "scan") return writer.done();
+  if (request.kind === "scan") writeScan(writer, request);
+  if (version !== undefined) writer.u32(version);
+  return writer.done();
+}
+
+function writeScan(writer: FieldWriter, request: ScanRequest): void {
   writer.u32(request.cursor).u32(Math.min(request.count, 0xffffffff));
   if (request.pattern === undefined) writer.u8(0);
   else writer.u8(1).bytes(request.pattern);
   if (request.type === undefined) writer.u8(0);
   else writer.u8(1).text(request.type);
-  return writer.done();
 }
 
 /** Decodes a request. Throws MALFORMED_REQUEST, or NOT_HERE if the kind is unknown. */
 export function decodeGather(
   body: Uint8Array,
   topology: Topology,
-): { readonly request: GatherRequest; readonly view: GatherView } {
+): {
+  readonly request: GatherRequest;
+  readonly view: GatherView;
+  readonly version: number | undefined;
+} {
   const reader = new FieldReader(body);
   const kind = KINDS[reader.u8()];
   const database = reader.u8();
   const view = GatherView.readFrom(reader, topology);
-  if (kind === "count" || kind === "random") return { request: { kind, database }, view };
+  const readVersion = () => (reader.isAtEnd ? undefined : reader.u32());
+  if (kind === "count" || kind === "random")
+    return { request: { kind, database }, view, version: readVersion() };
   if (kind !== "scan") throw notHere("the target node does not support the request");
   const cursor = reader.u32();
   const count = reader.u32();
   const pattern = reader.u8() === 1 ? reader.bytes() : undefined;
   const type = reader.u8() === 1 ? reader.text() : undefined;
-  return { request: { kind, database, cursor, count, pattern, type }, view };
+  return {
+    request: { kind, database, cursor, count, pattern, type },
+    view,
+    version: readVersion(),
+  };
 }
 
 export function decodeScan(body: Uint8Array): ScanStep {

@@ -57,10 +57,24 @@ export class GatherServer {
   async serve(body: Uint8Array): Promise<Uint8Array> {
     const { port, store, runtime } = this.#context;
     const { topology } = port;
-    const { request, view } = decodeGather(body, topology);
+    const { request, view, version } = decodeGather(body, topology);
     if (port.isFenced) throw notHere("the target node is still copying its data");
     store.setNow(runtime.now());
-    return tell(this.#keys, request, new ToldKeys(port, view, topology.self));
+    const isExact = version !== undefined;
+    // Members switch to the new owners at different moments.
+    const disagrees = () =>
+      isExact && topology.moving !== undefined && version !== (port.version ?? 0);
+    if (disagrees()) return new Uint8Array();
+    const hasForeignKeys =
+      isExact &&
+      port.mayHoldForeignKeys === true &&
+      port.sets.some((set) => view.tellerOf(set) !== topology.self);
+    const response = await tell(
+      this.#keys,
+      request,
+      new ToldKeys(port, view, topology.self, hasForeignKeys),
+    );
+    return disagrees() ? new Uint8Array() : response;
   }
 }
 

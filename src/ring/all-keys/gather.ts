@@ -43,7 +43,15 @@ interface Look {
   readonly view: GatherView;
   readonly tellers: readonly Member[];
   readonly deadline: number;
+  /** The topology version. SCAN has none, because it must repeat a moving key rather than miss it. */
+  readonly version?: number;
 }
+
+/** Thrown if the members that were asked may disagree on the owners of some keys. */
+class OwnersChanged extends Error {}
+
+/** The delay before a command starts again after OwnersChanged, in ms. */
+const RETRY_MS = 20;
 
 /** The number of keys that KEYS requests from a member at a time. */
 const KEYS_AT_ONCE = 5_000;
@@ -59,6 +67,23 @@ export class Gather {
   constructor(context: RingContext, server: GatherServer) {
     this.#context = context;
     this.#server = server;
+  }
+
+  /** Repeats a command until all members have answered it for the same owners. */
+  async withStableOwners(deadline: number, run: () => Promise<Uint8Array>): Promise<Uint8Array> {
+    const { runtime } = this.#context;
+    do {
+      try {
+        return await run();
+      } catch (error) {
+        if (!(error instanceof OwnersChanged)) throw error;
+      }
+      await new Promise<void>((resolve) => runtime.after(RETRY_MS, resolve));
+    } while (runtime.monotonic() < deadline);
+    throw new RingletError(
+      "RANGE_UNREACHABLE",
+      "Dynomite: keys are moving between members, so the reply would be incomplete: try again",
+    );
   }
 
   /**
@@ -222,7 +247,7 @@ export class Gather {
     const view = port.sets.every((set) => known.tellerOf(set) !== undefined)
       ? known
       : GatherView.now(port.topology, (member) => this.#mayTell(member, database));
-    return { view, tellers: view.tellers(port.sets), deadline };
+    return { view, tellers: view.tellers(port.sets), deadline, version: port.version ?? 0 };
   }
 
   /**
@@ -259,13 +284,20 @@ export class Gather {
     return decodeScan(await this.#ask(teller, look, { kind: "scan", ...request }));
   }
 
-  async #ask(
+  async #ask(member: Member, look: Look, request: GatherRequest): Promise<Uint8Array> {
+    const response = await this.#request(member, look, request);
+    const { version = 0 } = this.#context.port;
+    if (response.length === 0 || version !== (look.version ?? version)) throw new OwnersChanged();
+    return response;
+  }
+
+  async #request(
     member: Member,
-    { view, deadline }: Look,
+    { view, deadline, version }: Look,
     request: GatherRequest,
   ): Promise<Uint8Array> {
     const { port, runtime, store } = this.#context;
-    const body = encodeGather(request, view);
+    const body = encodeGather(request, view, version);
     try {
       const left = deadline - runtime.monotonic();
       if (left <= 0) throw new RingletError("DEADLINE", "the command timed out");

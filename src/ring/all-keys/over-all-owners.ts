@@ -23,11 +23,11 @@ export async function runOverAll(
 ): Promise<Uint8Array> {
   switch (name) {
     case "dbsize":
-      return gather.size(options, deadline);
+      return gather.withStableOwners(deadline, () => gather.size(options, deadline));
     case "randomkey":
-      return gather.random(options, deadline);
+      return gather.withStableOwners(deadline, () => gather.random(options, deadline));
     case "keys":
-      return gather.keys(options, deadline, args[1]!);
+      return gather.withStableOwners(deadline, () => gather.keys(options, deadline, args[1]!));
     case "scan":
       try {
         const listed = new ListedArguments(args);
