@@ -1,7 +1,6 @@
 // Implements `ringlet serve --members`. The supervisor owns the public listeners, the signals and
 // the data directory, and runs each member in a child process.
 
-import { availableParallelism } from "node:os";
 import { Settings } from "../../base/settings/settings.ts";
 import { logDiagnostic } from "../../conf/diagnostic.ts";
 import { MAX_PEERS } from "../../ring/placement/peer-list.ts";
@@ -19,6 +18,7 @@ import { Reload } from "../serve/reload.ts";
 import { completed, DRAINING } from "../serve/serve.ts";
 import type { ServeOptions } from "../serve/serve-options.ts";
 import { StopRequest } from "../serve/stop-request.ts";
+import { autoMembers } from "./auto.ts";
 import { checkMembers, isAlone, MAX_MEMBERS_PER_MACHINE } from "./check.ts";
 import { endpointsOf } from "./endpoints.ts";
 import { MembersFolder } from "./folder.ts";
@@ -143,7 +143,9 @@ class Supervisor {
     const machines = options.cluster!.options.peers?.length ?? 1;
     const most = Math.min(MAX_MEMBERS_PER_MACHINE, Math.floor(MAX_PEERS / machines));
     const members =
-      wanted === "auto" ? (folder?.members ?? Math.min(availableParallelism(), most)) : wanted;
+      wanted === "auto"
+        ? (folder?.members ?? Math.min(autoMembers(settings.get("maxMemoryBytes")), most))
+        : wanted;
     folder?.check(members, settings.get("acceptDataLoss"));
     return members;
   }
