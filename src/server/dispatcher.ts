@@ -61,6 +61,7 @@ import { silently } from "./silent-replies.ts";
 import { Statistics } from "./statistics.ts";
 import { Tracking } from "./tracking/tracking.ts";
 import { rejectRequireHashTags } from "./unchecked-hash-tags.ts";
+import type { WholeServer } from "./whole-server/whole-server.ts";
 import { WriteSeriesTable } from "./write-series.ts";
 
 export class Dispatcher implements CommandHost {
@@ -91,6 +92,8 @@ export class Dispatcher implements CommandHost {
   readonly channels: Channels;
   strict: StrictKeyspace | undefined;
   forwarding: Forwarding | undefined;
+  /** Undefined without `--members`. */
+  wholeServer: WholeServer | undefined;
   conversions: StrictConverter | undefined;
   /** Set while a database is being made strict. */
   fence: DatabaseFence | undefined;
@@ -501,6 +504,10 @@ export class Dispatcher implements CommandHost {
     const before = reply.length;
     const inTransaction = this.#inTransaction;
     try {
+      if (row.facts.scope !== undefined) {
+        const call = { host: this, session, args, reply, inTransaction };
+        if (this.wholeServer?.covers(call, row)) return this.wholeServer.run(call, row);
+      }
       return row.session === undefined
         ? this.#runOnKeys(session, row, args, reply)
         : row.session.run({ host: this, session, args, reply, inTransaction });

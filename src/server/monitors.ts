@@ -18,6 +18,7 @@ export class Monitors {
   readonly #clients: ClientRegistry;
   /** The monitoring clients, each with a function that ends its exemption from the idle timeout. */
   readonly #all = new Map<ClientHandle, () => void>();
+  #relay: ((line: string) => void) | undefined;
 
   constructor(runtime: Pick<Runtime, "now">, settings: Settings, clients: ClientRegistry) {
     this.#runtime = runtime;
@@ -29,7 +30,17 @@ export class Monitors {
   }
 
   get isActive(): boolean {
-    return this.#all.size !== 0;
+    return this.#all.size !== 0 || this.#relay !== undefined;
+  }
+
+  get clients(): Iterable<ClientHandle> {
+    return this.#all.keys();
+  }
+
+  /** Sets a function that receives every line, for the monitors at other members. */
+  relayTo(relay: ((line: string) => void) | undefined): void {
+    this.#relay = relay;
+    this.#note();
   }
 
   /** Starts streaming all commands to a client. */
@@ -76,11 +87,20 @@ export class Monitors {
     const words = withoutSecrets(texts).map(quoted);
     const time = (this.#runtime.now() / 1000).toFixed(6);
     const line = `+${time} [${source}] ${words.join(" ")}\r\n`;
-    const bytes = fromLatin1(line);
+    this.#relay?.(line);
+    // RESET ends monitoring, so its sender must receive only the reply.
+    const leaving = row.fullName === "reset" ? session : undefined;
+    this.send(
+      line,
+      [...this.clients].filter((client) => client.session !== leaving),
+    );
+  }
+
+  /** Sends formatted lines to monitors, and disconnects those that read too slowly. */
+  send(lines: string, clients: readonly ClientHandle[]): void {
+    const bytes = fromLatin1(lines);
     const most = this.#settings.get("subscriberLimitBytes") || Number.POSITIVE_INFINITY;
-    for (const client of this.#all.keys()) {
-      // RESET ends monitoring, so its sender must receive only the reply.
-      if (client.session === session && row.fullName === "reset") continue;
+    for (const client of clients) {
       if (client.unsentBytes !== 0 && client.unsentBytes + bytes.length > most) {
         client.cutOff(`client-output-buffer-limit pubsub: ${most}`);
       } else client.pushBytes(bytes);

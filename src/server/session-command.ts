@@ -38,6 +38,7 @@ import type { RingKeyspace } from "./ring-keyspace.ts";
 import type { ServingState } from "./serving-state.ts";
 import type { ShardForwarding } from "./shards/shard-forwarding.ts";
 import type { Statistics } from "./statistics.ts";
+import type { RemoteTarget } from "./tracking/invalidations.ts";
 import type { Tracking } from "./tracking/tracking.ts";
 import type { WriteSeriesTable } from "./write-series.ts";
 
@@ -146,6 +147,8 @@ export interface SessionCall {
   readonly reply: RespWriter;
   /** True if EXEC is running the command, in which case it must not block. */
   readonly inTransaction: boolean;
+  /** For CLIENT TRACKING: the target of REDIRECT, if another member of the machine has it. */
+  readonly remoteTarget?: RemoteTarget | undefined;
 }
 
 /**

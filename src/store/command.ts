@@ -151,6 +151,22 @@ export type ShardRule =
   | ("first" | "cursor" | "refused")
   | ("all" | "sum" | "max" | "list" | "union" | "every" | "random");
 
+/**
+ * Which members run a command without keys that arrives at the shared port of `--members`.
+ * - "any": the client's member. The command concerns the connection, or state that members share.
+ * - "owner": the member that has the client or cursor that the command names.
+ *
+ * With the other scopes, every member of the machine runs the command, and the client receives:
+ * - "all": the reply of the first member.
+ * - "sum", "max": the total or the largest of the numbers.
+ * - "lines", "reports": the texts of all members, without or with a heading for each.
+ * - otherwise: a combination that is specific to the command (src/server/whole-server/).
+ */
+export type MemberScope =
+  | ("any" | "owner" | "all" | "sum" | "max" | "lines" | "reports")
+  | ("info" | "monitor" | "logEntries" | "logLength" | "denials" | "memoryStats")
+  | ("latestSpikes" | "spikeHistory" | "histograms" | "redirect");
+
 /** The metadata of any command. COMMAND reports most of it. */
 export interface CommandFacts {
   /** The lower-case name. For a subcommand, it does not include the parent's name. */
@@ -194,6 +210,8 @@ export interface CommandFacts {
    * arguments. The default is "all" with the `write` or `admin` flag, and otherwise "first".
    */
   readonly shards?: ShardRule | ((words: readonly string[]) => ShardRule);
+  /** The scope, or a function that finds it in the lower-case arguments. The default is "any". */
+  readonly scope?: MemberScope | ((words: readonly string[]) => MemberScope);
   /**
    * The flags of each key, as in Redis's key specifications. The last entry applies to all
    * remaining keys. By default, a write updates its keys, and any other command reads them.

@@ -8,6 +8,7 @@ import type { SaveTarget } from "../../migration/save/saves.ts";
 import type { MachineOptions } from "../../ring/placement/cluster-options.ts";
 import type { Machine, Plan, RepairReport } from "../../server/machine.ts";
 import type { RdbFile, SaveStatus } from "../../server/rdb-file.ts";
+import type { Answers, MemberMessage, Question } from "../../server/whole-server/messages.ts";
 import type { NodeServeOptions } from "../serve/serve-options.ts";
 import type { RedisImport } from "./redis-files.ts";
 
@@ -80,6 +81,8 @@ export interface MemberCalls {
   configure(changes: Partial<SettingValues>): void;
   /** Stores a membership plan for RINGLET MEMBER COMMIT. */
   plan(plan: Plan): void;
+  /** Handles a message from another member. Returns undefined while this member is starting. */
+  answer(message: MemberMessage): unknown;
   repair(): Promise<RepairReport[]>;
   setLogLevel(level: LogLevel): void;
   /** Reloads the certificates and ticket keys. */
@@ -95,6 +98,7 @@ export interface MemberCalls {
 export interface SupervisorCalls
   extends Pick<Machine, "share" | "shareLogLevel" | "sharePlan" | "repairOthers"> {
   requestSave: RdbFile["request"];
+  askOthers(question: Question): Promise<Answers>;
   placed(position: Position): void;
   ready(): void;
   /** Stops all members, for SHUTDOWN. */

@@ -39,7 +39,13 @@ export interface ChildParts {
     child: Child,
   ): Pick<
     SupervisorCalls,
-    "share" | "shareLogLevel" | "sharePlan" | "repairOthers" | "requestSave" | "shutdown"
+    | "share"
+    | "shareLogLevel"
+    | "sharePlan"
+    | "repairOthers"
+    | "askOthers"
+    | "requestSave"
+    | "shutdown"
   >;
   /** Called after each change of the member's state. */
   changed(child: Child): void;

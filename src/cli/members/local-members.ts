@@ -18,6 +18,7 @@ import { Child } from "./child.ts";
 import { type MembersFolder, tooFewMembers } from "./folder.ts";
 import type { MachinePlan } from "./plan.ts";
 import type { RedisImport } from "./redis-files.ts";
+import { Relay } from "./relay.ts";
 
 export interface LocalMembersParts {
   readonly plan: MachinePlan;
@@ -45,6 +46,7 @@ export class LocalMembers {
   /** The failure that was last logged for each member. */
   readonly #reported = new Map<Child, string | undefined>();
   readonly #saves: Saves | undefined;
+  readonly #relay = new Relay();
   #changes: Partial<SettingValues> = {};
   #phase: "starting" | "running" | "stopping" = "starting";
   #resolve!: () => void;
@@ -77,6 +79,11 @@ export class LocalMembers {
             share: (changes) => this.#share(from, changes),
             shareLogLevel: (level) => this.#setLogLevel(level),
             sharePlan: (planned) => this.#sharePlan(from, planned),
+            askOthers: (question) =>
+              this.#relay.ask(
+                this.members.filter((child) => child !== from),
+                question,
+              ),
             repairOthers: () => this.#repairOthers(from),
             requestSave: (kind) => this.#saves!.request(kind),
             shutdown: () => parts.stop("SHUTDOWN"),

@@ -22,6 +22,8 @@ import type { SharedListeners } from "../../runtime/node/node-options.ts";
 import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
 import type { Machine, Plan, RepairReport } from "../../server/machine.ts";
 import type { SaveStatus } from "../../server/rdb-file.ts";
+import type { AskMembers } from "../../server/whole-server/messages.ts";
+import { WholeServer } from "../../server/whole-server/whole-server.ts";
 import { CannotServeError } from "../refusals.ts";
 import { cannotServe } from "../serve/cannot-serve.ts";
 import { type LevelledLog, openLog } from "../serve/log.ts";
@@ -95,6 +97,7 @@ class Member implements Machine {
   #answer!: HttpHandler;
   #saveStatus: SaveStatus | undefined;
   #rdbFile: NodeRdbFile | undefined;
+  #wholeServer: WholeServer | undefined;
   #hasLeft = false;
   /** Divides the machine's memory limit. A member learns its share after it has loaded its data. */
   #memoryDivisor = 1;
@@ -116,6 +119,7 @@ class Member implements Machine {
         if (typeof plan === "string") memberRequests.planHash(plan);
         else memberRequests.plan(plan);
       },
+      answer: (message) => this.#wholeServer?.answer(message),
       repair: () => this.#repair(),
       setLogLevel: (level) => this.#log.setLevel(level),
       reloadFiles: () => {
@@ -232,11 +236,25 @@ class Member implements Machine {
     );
     // This also marks the settings as changed, for CONFIG REWRITE.
     this.apply(ofMachine(this.#changes));
+    await this.#startWholeServer(served);
     const keepHandler = async (handler: HttpHandler) => {
       this.#answer = handler;
       return { host: "", port: 0, ...this.#start?.statsAddress, close: async () => {} };
     };
     await listenStats(served, keepHandler, loadClientCodec);
+  }
+
+  #startWholeServer({ dispatcher }: ServedNode): Promise<void> {
+    this.#wholeServer = new WholeServer({
+      host: dispatcher,
+      machine: this,
+      member: this.#start.index,
+      members: this.#start.machine.members,
+      processId: process.ppid,
+      ask: ((question) => this.#supervisor.call("askOthers", question)) as AskMembers,
+    });
+    dispatcher.wholeServer = this.#wholeServer;
+    return this.#wholeServer.start();
   }
 
   /** Reports the node's progress to the supervisor. */

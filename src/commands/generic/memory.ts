@@ -47,6 +47,7 @@ const PAGE_BYTES = 65536;
 
 const stats: Subcommand = {
   name: "stats",
+  scope: "memoryStats",
   arity: 2,
   flags: [],
   keys: NO_KEYS,
@@ -94,6 +95,7 @@ const FREED_PARTS = 100;
 const purge: Subcommand = {
   ...PLAIN,
   name: "purge",
+  scope: "all",
   shards: "all",
   summary: "Frees the memory of deleted keys now instead of in the background.",
   help: ["Frees what was removed, as the node does in the background anyway."],
@@ -107,6 +109,7 @@ const purge: Subcommand = {
 const doctor: Subcommand = {
   ...PLAIN,
   name: "doctor",
+  scope: "reports",
   summary: "Reports whether memory usage is close to the limit.",
   help: ["Says whether the memory for the data is nearly full."],
   run({ reply, store }) {
@@ -127,6 +130,7 @@ const NEARLY_FULL = 0.9;
 const mallocStats: Subcommand = {
   ...PLAIN,
   name: "malloc-stats",
+  scope: "reports",
   summary: "Reports a breakdown of the memory allocated for the data.",
   help: ["Shows what the memory for the data consists of."],
   run({ reply, store }) {

@@ -41,6 +41,7 @@ export const ftHybrid: Command = {
 export const ftCursor: Command = {
   ...QUERYING,
   name: "ft.cursor",
+  scope: "owner",
   arity: -4,
   syntax: "<READ | DEL> index:string cursor [COUNT count]",
   complexity: "O(N), N being the number of returned rows",

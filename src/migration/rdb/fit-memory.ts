@@ -162,7 +162,8 @@ interface NodeMemory extends MemoryState {
 
 async function memoryOf(node: NodeConnection): Promise<NodeMemory> {
   const info = new Map([...(await node.info("memory")), ...(await node.info("ringlet"))]);
-  const number = (name: string) => Number(info.get(name) ?? 0);
+  // On the shared port of --members, the usual fields are the totals of all members.
+  const number = (name: string) => Number(info.get(`member_${name}`) ?? info.get(name) ?? 0);
   // With a backend, INFO memory is the backend's, and the node's ceiling does not matter.
   const hasBackend = info.get("mem_allocator") !== "ringlet";
   const id = info.get("isolate_id");

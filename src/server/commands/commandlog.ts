@@ -30,6 +30,7 @@ export const commandlog: SessionCommand = container(
       LOG_FAMILY,
       {
         name: "get",
+        scope: "logEntries",
         arity: 4,
         shards: "first",
         syntax: `count ${TYPE}`,
@@ -46,6 +47,7 @@ export const commandlog: SessionCommand = container(
       LOG_FAMILY,
       {
         name: "len",
+        scope: "logLength",
         arity: 3,
         shards: "first",
         syntax: TYPE,
@@ -60,6 +62,7 @@ export const commandlog: SessionCommand = container(
       LOG_FAMILY,
       {
         name: "reset",
+        scope: "all",
         arity: 3,
         syntax: TYPE,
         since: SINCE,
@@ -94,10 +97,10 @@ const badCount = () => new CommandError("ERR count should be greater than or equ
 export function replyEntries({ reply }: SessionCall, log: CommandLog, count: number): void {
   const entries = log.newest(count);
   reply.array(entries.length);
-  for (const { id, time, value, words, address, clientName } of entries) {
+  for (const { id, timeMs, value, words, address, clientName } of entries) {
     reply.array(6);
     reply.integer(id);
-    reply.integer(time);
+    reply.integer(Math.floor(timeMs / 1000));
     reply.integer(value);
     reply.array(words.length);
     for (const word of words) reply.latin1(word);

@@ -20,6 +20,7 @@ export const latency: SessionCommand = container(
       FAMILY,
       {
         name: "latest",
+        scope: "latestSpikes",
         arity: 2,
         shards: "first",
         since: "2.8.13",
@@ -40,6 +41,7 @@ export const latency: SessionCommand = container(
       FAMILY,
       {
         name: "history",
+        scope: "spikeHistory",
         arity: 3,
         shards: "first",
         syntax: "event",
@@ -60,6 +62,7 @@ export const latency: SessionCommand = container(
       FAMILY,
       {
         name: "reset",
+        scope: "max",
         arity: -2,
         shards: "max",
         syntax: "[event [event ...]]",
@@ -76,6 +79,7 @@ export const latency: SessionCommand = container(
       FAMILY,
       {
         name: "doctor",
+        scope: "reports",
         arity: 2,
         shards: "first",
         since: "2.8.13",
@@ -89,6 +93,7 @@ export const latency: SessionCommand = container(
       FAMILY,
       {
         name: "graph",
+        scope: "reports",
         arity: 3,
         shards: "first",
         syntax: "event",
@@ -107,6 +112,7 @@ export const latency: SessionCommand = container(
       FAMILY,
       {
         name: "histogram",
+        scope: "histograms",
         arity: -2,
         shards: "first",
         syntax: "[command [command ...]]",

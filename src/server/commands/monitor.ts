@@ -7,6 +7,7 @@ import type { SessionCommand } from "../session-command.ts";
 
 export const monitor: SessionCommand = {
   name: "monitor",
+  scope: "monitor",
   arity: 1,
   shards: "first",
   flags: ["admin", "noscript", "loading", "stale"],

@@ -66,6 +66,7 @@ export const bgsave: SessionCommand = {
 export const bgrewriteaof: SessionCommand = {
   ...FAMILY,
   name: "bgrewriteaof",
+  scope: "all",
   arity: 1,
   complexity: "O(1)",
   summary: "Rewrites the data files in the background, dropping obsolete entries. Requires --data.",

@@ -19,6 +19,7 @@ export const slowlog: SessionCommand = container(
       LOG_FAMILY,
       {
         name: "get",
+        scope: "logEntries",
         arity: -2,
         shards: "first",
         syntax: "[count]",
@@ -36,6 +37,7 @@ export const slowlog: SessionCommand = container(
       LOG_FAMILY,
       {
         name: "len",
+        scope: "logLength",
         arity: 2,
         shards: "first",
         since: "2.2.12",
@@ -49,6 +51,7 @@ export const slowlog: SessionCommand = container(
       LOG_FAMILY,
       {
         name: "reset",
+        scope: "all",
         arity: 2,
         since: "2.2.12",
         complexity: PER_ENTRY,

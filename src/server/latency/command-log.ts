@@ -2,8 +2,8 @@
 
 export interface LogEntry {
   readonly id: number;
-  /** The time of the entry, in seconds since the epoch. */
-  readonly time: number;
+  /** The time of the entry, in ms since the epoch. */
+  readonly timeMs: number;
   /** The duration in microseconds, or the size in bytes. */
   readonly value: number;
   /** The command, with one character per byte. See loggedWords(). */
@@ -29,6 +29,10 @@ export class CommandLog {
 
   get length(): number {
     return this.#entries.size;
+  }
+
+  get maxEntries(): number {
+    return this.#maxEntries;
   }
 
   /** The number of commands that have reached the threshold since the node started. */

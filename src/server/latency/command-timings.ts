@@ -144,8 +144,13 @@ export class CommandTimings implements ScriptLogs {
   /** Adds a command to each log whose threshold it reaches, and to the latency monitor. */
   report(session: ClientState, words: readonly string[], cost: CommandCost): void {
     const { ms = -1, requestBytes = -1, replyBytes = -1 } = cost;
-    const time = Math.floor(this.#parts.runtime.now() / 1000);
-    const command = { time, words, address: session.facts.remoteAddress, clientName: session.name };
+    const timeMs = this.#parts.runtime.now();
+    const command = {
+      timeMs,
+      words,
+      address: session.facts.remoteAddress,
+      clientName: session.name,
+    };
     this.logs.slow.offer(Math.round(ms * 1000), command);
     this.logs["large-request"].offer(requestBytes, command);
     this.logs["large-reply"].offer(replyBytes, command);
@@ -153,7 +158,7 @@ export class CommandTimings implements ScriptLogs {
     const isFast = this.#parts.table.get(words[0]!.toLowerCase())?.facts.flags.includes("fast");
     const name = isFast ? "fast-command" : "command";
     if (!this.events.has(name)) this.events.set(name, new LatencyEvent());
-    this.events.get(name)!.add(time, Math.floor(ms));
+    this.events.get(name)!.add(Math.floor(timeMs / 1000), Math.floor(ms));
   }
 
   /** Implements CONFIG RESETSTAT. The logs and the latency events have their own RESET. */

@@ -8,7 +8,7 @@ export interface LatencySample {
 }
 
 /** The number of samples per event, as in Redis. */
-const MAX_SAMPLES = 160;
+export const MAX_SAMPLES = 160;
 
 export class LatencyEvent {
   /** The most recent samples, oldest first. */

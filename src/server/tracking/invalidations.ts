@@ -15,6 +15,14 @@ export interface InvalidationsHost {
   readonly runtime: Pick<Runtime, "endOfTurn" | "after">;
 }
 
+/** A target of REDIRECT that is connected to another member of the machine. */
+export interface RemoteTarget {
+  readonly isClosed: boolean;
+  readonly unsentBytes: number;
+  /** Calls `write` once for each protocol. */
+  push(write: (to: RespWriter) => void): void;
+}
+
 /** Messages are queued here while the recipient has more than this many unread bytes. */
 const MAX_UNSENT_BYTES = 256 * 1024;
 /** A longer queue is replaced by one message that flushes the client's cache. */
@@ -31,6 +39,7 @@ export class Invalidations {
   readonly #client: TrackedClient;
   /** The ID of the client that receives the messages, or 0 for the client itself. */
   redirect = 0;
+  remoteTarget: RemoteTarget | undefined;
   /** Set when the target of REDIRECT was found to have disconnected. */
   isBroken = false;
   /**
@@ -92,8 +101,10 @@ export class Invalidations {
     this.isHeld = false;
     if (!this.#maySend || this.#awaitsWrite()) return;
     const isAppended = this.redirect === 0 && this.#client.protocol === 3 && reply !== undefined;
-    if (isAppended && reply.length + this.#bytes < reply.limitBytes) this.#write(reply);
-    else this.#schedule();
+    if (isAppended && reply.length + this.#bytes < reply.limitBytes) {
+      this.#write(reply);
+      this.clear();
+    } else this.#schedule();
   }
 
   get #maySend(): boolean {
@@ -128,16 +139,28 @@ export class Invalidations {
   }
 
   #send(): void {
-    const target = this.redirect === 0 ? this.#client : this.#host.clients.get(this.redirect);
-    if (target === undefined || (this.redirect !== 0 && target.session.closing))
-      this.#reportBroken();
+    const target = this.#target();
+    if (target === undefined) this.#reportBroken();
     else if (target.unsentBytes > MAX_UNSENT_BYTES) {
       this.#schedule(RETRY_MS);
       return;
-    } else if (target.protocol === 3 || (this.redirect !== 0 && target.session.isSubscribed)) {
+    } else if (
+      !("session" in target) ||
+      target.protocol === 3 ||
+      (this.redirect !== 0 && target.session.isSubscribed)
+    ) {
       target.push((push) => this.#write(push));
     }
     this.clear();
+  }
+
+  /** Returns the recipient, or undefined if it has disconnected. */
+  #target(): TrackedClient | RemoteTarget | undefined {
+    if (this.redirect === 0) return this.#client;
+    const { remoteTarget } = this;
+    if (remoteTarget !== undefined) return remoteTarget.isClosed ? undefined : remoteTarget;
+    const target = this.#host.clients.get(this.redirect);
+    return target?.session.closing ? undefined : target;
   }
 
   #reportBroken(): void {
@@ -161,7 +184,6 @@ export class Invalidations {
       if (prefix === undefined) for (const key of keys) writeMessage(to, [key]);
       else if (keys.length !== 0) writeMessage(to, keys);
     }
-    this.clear();
   }
 }
 

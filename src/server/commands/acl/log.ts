@@ -8,6 +8,7 @@ export const log = subcommand(
   ACL_ADMIN,
   {
     name: "log",
+    scope: (words) => (words[2] === "reset" ? "all" : "denials"),
     arity: -2,
     shards: (words) => (words[2] === "reset" ? "all" : "first"),
     syntax: "[count:integer | RESET]",

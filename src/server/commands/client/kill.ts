@@ -11,6 +11,7 @@ export const kill: SessionCommand = subcommand(
   CLIENT_ADMIN,
   {
     name: "kill",
+    scope: (words) => (words.length === 3 ? "owner" : "sum"),
     arity: -3,
     // An ID or a single address comes from CLIENT LIST, which describes the first shard.
     shards: (words) =>

@@ -10,6 +10,7 @@ export const list: SessionCommand = subcommand(
   CLIENT_ADMIN,
   {
     name: "list",
+    scope: "lines",
     arity: -2,
     shards: "first",
     syntax: FILTERS_SYNTAX,

@@ -10,6 +10,7 @@ export const pause: SessionCommand = subcommand(
   CLIENT_ADMIN,
   {
     name: "pause",
+    scope: "all",
     arity: -3,
     syntax: "timeout:integer [WRITE | ALL]",
     since: "3.0.0",
@@ -34,6 +35,7 @@ export const unpause: SessionCommand = subcommand(
   CLIENT_ADMIN,
   {
     name: "unpause",
+    scope: "all",
     arity: 2,
     since: "6.2.0",
     summary: "Resumes clients that CLIENT PAUSE suspended.",

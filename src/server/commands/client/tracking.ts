@@ -27,6 +27,7 @@ export const tracking: SessionCommand = subcommand(
   CLIENT,
   {
     name: "tracking",
+    scope: "redirect",
     redisServer: { way: "stream", notInRing: NOT_TRACKED },
     isForAnyTicket: true,
     arity: -3,
@@ -50,7 +51,7 @@ export const tracking: SessionCommand = subcommand(
   },
 );
 
-function readRequest({ host, args }: SessionCall): TrackingRequest {
+function readRequest({ host, args, remoteTarget }: SessionCall): TrackingRequest {
   const words = new Set<string>();
   const prefixes: string[] = [];
   let redirect = 0;
@@ -63,7 +64,7 @@ function readRequest({ host, args }: SessionCall): TrackingRequest {
         throw new CommandError("ERR A client can only redirect to a single other client");
       }
       redirect = Number(readInteger(args, ++i));
-      if (host.clients.get(redirect) === undefined) {
+      if ((remoteTarget ?? host.clients.get(redirect)) === undefined) {
         throw new CommandError("ERR The client ID you want redirect to does not exist");
       }
     } else if (["bcast", "optin", "optout", "noloop"].includes(word)) words.add(word);
@@ -83,6 +84,7 @@ function turnOn(call: SessionCall, request: TrackingRequest): Tracker {
   session.track(tracker);
   tracker.options = options;
   tracker.pending.redirect = request.redirect;
+  tracker.pending.remoteTarget = call.remoteTarget;
   tracker.pending.isBroken = false;
   for (const prefix of prefixes) host.tracking.addPrefix(tracker, prefix);
   return tracker;

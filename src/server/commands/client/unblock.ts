@@ -9,6 +9,7 @@ export const unblock: SessionCommand = subcommand(
   CLIENT_ADMIN,
   {
     name: "unblock",
+    scope: "sum",
     arity: -3,
     shards: "first",
     syntax: "client-id [TIMEOUT | ERROR]",

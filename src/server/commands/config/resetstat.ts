@@ -7,6 +7,7 @@ export const resetstat: SessionCommand = subcommand(
   CONFIG,
   {
     name: "resetstat",
+    scope: "all",
     arity: 2,
     since: "2.0.0",
     summary: "Resets the counters that INFO reports. Metrics are not reset.",

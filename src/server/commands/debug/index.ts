@@ -17,6 +17,7 @@ const BY_NAME: ReadonlyMap<string, SessionCommand> = new Map(
 
 export const debug: SessionCommand = {
   name: "debug",
+  scope: ([, name]) => (name === "set-active-expire" ? "all" : "any"),
   arity: -2,
   shards: ([, name]) => {
     if (name === "populate") return "refused";

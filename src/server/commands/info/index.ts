@@ -24,6 +24,7 @@ import { stats } from "./stats.ts";
 
 export const info: SessionCommand = {
   name: "info",
+  scope: "info",
   arity: -1,
   syntax: "[section [section ...]]",
   flags: ["loading", "stale"],

@@ -1,0 +1,343 @@
+// Makes the shared port of `--members` act as one server. A command with a `scope` in its row runs
+// on the client's member and on the other members of the machine, and the replies are combined.
+
+import { latin1 } from "../../base/latin1.ts";
+import { RespWriter } from "../../codec/resp-writer.ts";
+import { errorText } from "../../engine/error-text.ts";
+import { type LaterReply, lateBytes, writeWhole } from "../../engine/kernel-driver.ts";
+import { RequestReader } from "../../engine/request-reader.ts";
+import { encodedCommand } from "../../engine/transaction.ts";
+import { errorReply, isError } from "../../ring/commands/reply-parts.ts";
+import type { Arguments } from "../../store/arguments.ts";
+import { CommandError, type MemberScope } from "../../store/command.ts";
+import { replyTooLong } from "../../store/reply.ts";
+import { ClientState } from "../client-state.ts";
+import type { Machine } from "../machine.ts";
+import type { CommandHost, ServerRow, SessionCall } from "../session-command.ts";
+import { mergeInfo } from "./merge-info.ts";
+import { logOf, MERGES, type MergedScope, textOf } from "./merge-replies.ts";
+import type {
+  Answers,
+  AskMembers,
+  CommandMessage,
+  CommandResult,
+  MemberMessage,
+  MemberResults,
+} from "./messages.ts";
+import { MAX_QUEUED_BYTES, MonitorRelay } from "./monitor-relay.ts";
+import { deliverInvalidations, RedirectTarget } from "./redirect-target.ts";
+
+export interface WholeServerParts {
+  readonly host: CommandHost;
+  readonly machine: Pick<Machine, "maxMemoryBytes" | "publicPort">;
+  /** The number of this member, and the value of --members. */
+  readonly member: number;
+  readonly members: number;
+  /** The process ID of the supervisor. */
+  readonly processId: number;
+  readonly ask: AskMembers;
+}
+
+/** Client libraries send INFO when they connect, so it does not wait long for a member. */
+const INFO_TIMEOUT_MS = 1000;
+
+/** The errors with which a member reports that it does not have a client or a cursor. */
+const NOT_FOUND = /^-(ERR )?(No such client|Cursor not found|Cursor does not exist)/;
+const isNotFound = (reply: Uint8Array) => isError(reply) && NOT_FOUND.test(latin1(reply));
+
+const wordsOf = (args: Arguments) => Array.from({ length: args.length }, (_, i) => args.word(i));
+
+/** Returns the argument of REDIRECT in CLIENT TRACKING, or 0 if there is none. */
+function redirectIdOf(args: Arguments): number {
+  for (let i = 3; i + 1 < args.length; i += args.word(i) === "prefix" ? 2 : 1) {
+    if (args.word(i) === "redirect") return Number(args.word(i + 1));
+  }
+  return 0;
+}
+
+const scopeOf = ({ facts: { scope = "any" } }: ServerRow, args: Arguments): MemberScope =>
+  typeof scope === "string" ? scope : scope(wordsOf(args));
+
+export class WholeServer {
+  readonly #parts: WholeServerParts;
+  readonly #host: CommandHost;
+  readonly #reader: RequestReader;
+  readonly #relay: MonitorRelay;
+  /** The kernel connection on which the commands of other members' clients run. */
+  #connection = 0;
+  /** Identifies the last pause of the whole server, as opposed to a pause of this member alone. */
+  #sharedPause: Promise<void> | undefined;
+  /** Until this time, a MONITOR command may still be waiting for the other members. */
+  #monitorStartsUntil = 0;
+
+  constructor(parts: WholeServerParts) {
+    this.#parts = parts;
+    this.#host = parts.host;
+    this.#reader = new RequestReader(parts.host.store);
+    this.#relay = new MonitorRelay(parts.host.monitors, parts.ask);
+  }
+
+  /** Adopts the pause and the monitors that began before this member started. */
+  async start(): Promise<void> {
+    const { pause } = this.#host;
+    const question = { message: { kind: "state" }, timeoutMs: INFO_TIMEOUT_MS } as const;
+    for (const { member, result } of (await this.#parts.ask(question)).results) {
+      if (result.hasMonitors) this.#relay.add(member);
+      if (result.pauseMode === undefined) continue;
+      pause.begin(result.pauseMs, result.pauseMode);
+      this.#sharedPause = pause.over;
+    }
+  }
+
+  /** Returns true if a command needs the other members, so that run() must run it. */
+  covers({ session, args, inTransaction }: SessionCall, row: ServerRow): boolean {
+    const scope = scopeOf(row, args);
+    if (scope === "any" || !this.#isOnSharedPort(session)) return false;
+    if (scope === "redirect") {
+      const id = redirectIdOf(args);
+      return !inTransaction && id > 0 && this.#host.clients.get(id) === undefined;
+    }
+    // Such a ticket may see only a few fields, which need no other member.
+    if (scope === "info") return session.ticket?.grant.isAdmin !== false;
+    return this.#parts.members > 1 && !(inTransaction && scope === "owner");
+  }
+
+  run(call: SessionCall, row: ServerRow): LaterReply | undefined {
+    const scope = scopeOf(row, call.args) as Exclude<MemberScope, "any">;
+    if (call.inTransaction) {
+      if (scope === "info") return this.#infoInTransaction(call, row);
+      throw new CommandError(
+        `ERR '${row.fullName}' covers all members of this server, which a transaction cannot wait for; the command was not run. Send it outside MULTI, or to a member's own port`,
+      );
+    }
+    if (scope === "monitor") return this.#monitor(call);
+    if (scope === "redirect") return this.#redirect(call, row);
+    const { session, args } = call;
+    const { database, protocol } = session;
+    const { request } = encodedCommand(args.copy());
+    const message: CommandMessage = { kind: "command", request, database, protocol };
+    const words = wordsOf(args);
+    const own = this.#runHere(call, row);
+    // A client that has killed itself is closed only after the combined reply.
+    const { closing } = session;
+    session.closing = false;
+    return own
+      .then((result) => {
+        if (scope === "info") return this.#info(message, result);
+        if (scope === "owner") return this.#findOwner(message, result);
+        return this.#runEverywhere(message, result, scope, words);
+      })
+      .then((bytes) => {
+        if (!closing) return lateBytes(bytes);
+        return (reply: RespWriter) => {
+          reply.raw(bytes);
+          session.closing = true;
+        };
+      });
+  }
+
+  /** Handles a message from another member. */
+  async answer(message: MemberMessage): Promise<MemberResults[keyof MemberResults]> {
+    const { pause, monitors } = this.#host;
+    switch (message.kind) {
+      case "command":
+        return this.#runForOther(message);
+      case "state": {
+        const pauseMode = pause.over === this.#sharedPause ? pause.mode : undefined;
+        return { pauseMode, pauseMs: pause.remainingMs, hasMonitors: this.#needsLines };
+      }
+      case "findClient":
+        return this.#host.clients.get(message.clientId) !== undefined && this.#host.runId;
+      case "invalidate":
+        return deliverInvalidations(this.#host, message);
+      case "monitor":
+        this.#relay.add(message.member);
+        return true;
+      case "lines":
+        if (message.lines !== undefined) monitors.send(message.lines, this.#monitors);
+        else {
+          const reason = `MONITOR output waiting at another member: ${MAX_QUEUED_BYTES}`;
+          for (const client of this.#monitors) client.cutOff(reason);
+        }
+        return this.#needsLines;
+    }
+  }
+
+  #isOnSharedPort(session: ClientState): boolean {
+    return !session.isTrusted && !this.#host.clustering.ports.isAnnounced(session);
+  }
+
+  get #timeoutMs(): number {
+    return this.#host.settings.get("requestTimeoutMs");
+  }
+
+  get #monitors() {
+    return [...this.#host.monitors.clients].filter(({ session }) => this.#isOnSharedPort(session));
+  }
+
+  get #needsLines(): boolean {
+    return this.#monitors.length > 0 || this.#host.runtime.monotonic() < this.#monitorStartsUntil;
+  }
+
+  /** Starts a command on this member at once, without counting or logging it. */
+  async #runHere(call: Omit<SessionCall, "reply">, row: ServerRow): Promise<CommandResult> {
+    const { host, session, args } = call;
+    const reply = writerFor(session);
+    reply.limitBytes = host.store.replyLimitBytes;
+    try {
+      const later =
+        row.session === undefined
+          ? host.keyspaces.of(session.database).run(session, row, args, reply, false)
+          : row.session.run({ ...call, reply });
+      if (later !== undefined) await writeWhole(later, reply);
+    } catch (error) {
+      const context = { command: row.fullName, log: host.log, tooLong: () => replyTooLong(reply) };
+      return { reply: errorReply(errorText(error, context)) };
+    }
+    if (row.fullName === "client|pause") this.#sharedPause = host.pause.over;
+    if (row.facts.scope !== "logEntries") return { reply: reply.view() };
+    const log = logOf(host, wordsOf(args));
+    const times = log.newest(log.length).map(({ timeMs }) => timeMs);
+    return { reply: reply.view(), log: { total: log.total, times } };
+  }
+
+  #runForOther({ request, database, protocol }: CommandMessage): Promise<CommandResult> {
+    const host = this.#host;
+    const { store, runtime, table } = host;
+    this.#connection ||= store.kernel.connectionOpen() >>> 0;
+    if (this.#connection === 0) throw store.outOfMemory();
+    store.setNow(runtime.now());
+    const facts = { id: 0, remoteAddress: "", localAddress: "", connectedAt: store.now };
+    const session = new ClientState(store, this.#connection, facts, true);
+    session.database = database;
+    session.protocol = protocol;
+    // As in a transaction, INFO does not ask the other shards. The client's member does that.
+    return this.#reader.read(request, (args) => ({
+      result: this.#runHere({ host, session, args, inTransaction: true }, table.find(args)),
+    })).result;
+  }
+
+  async #runEverywhere(
+    message: CommandMessage,
+    own: CommandResult,
+    scope: MergedScope,
+    words: readonly string[],
+  ): Promise<Uint8Array> {
+    // A member that has nothing to report replies with an error.
+    const isFailure = (reply: Uint8Array) => scope !== "reports" && isError(reply);
+    if (isFailure(own.reply)) return own.reply;
+    const answers = await this.#parts.ask({ message, timeoutMs: this.#timeoutMs });
+    if (answers.missing.length > 0) {
+      const isChange = scope === "all" || scope === "sum" || scope === "max";
+      return unreachable(answers, isChange ? PARTLY_DONE : "the reply would be incomplete");
+    }
+    const results = this.#inOrder(own, answers);
+    const replies = results.map(({ result }) => result.reply);
+    const failure = replies.find(isFailure);
+    if (failure !== undefined) return failure;
+    const merged = writerFor(message);
+    MERGES[scope]({ host: this.#host, words, results, replies }, merged);
+    return merged.view();
+  }
+
+  /** This member looks for a cursor only after it has checked that the client may read the index. */
+  async #findOwner(message: CommandMessage, own: CommandResult): Promise<Uint8Array> {
+    if (!isNotFound(own.reply)) return own.reply;
+    const answers = await this.#parts.ask({ message, timeoutMs: this.#timeoutMs });
+    const found = answers.results.find(({ result }) => !isNotFound(result.reply));
+    if (found !== undefined || answers.missing.length === 0) return (found?.result ?? own).reply;
+    return unreachable(answers, "the outcome is unknown");
+  }
+
+  async #info(message: CommandMessage, own: CommandResult): Promise<Uint8Array> {
+    const answers = await this.#parts.ask({ message, timeoutMs: INFO_TIMEOUT_MS, skipsSlow: true });
+    const replies = this.#inOrder(own, answers).map(({ result }) => result.reply);
+    return replies.find(isError) ?? this.#mergeInfo(message, own.reply, replies, answers.missing);
+  }
+
+  #infoInTransaction(call: SessionCall, row: ServerRow): undefined {
+    const { member, members } = this.#parts;
+    const own = writerFor(call.session);
+    void row.session!.run({ ...call, reply: own });
+    const others = [...Array(members).keys()].filter((other) => other !== member);
+    call.reply.raw(this.#mergeInfo(call.session, own.view(), [own.view()], others));
+  }
+
+  #mergeInfo(
+    client: Pick<ClientState, "protocol">,
+    own: Uint8Array,
+    replies: readonly Uint8Array[],
+    missing: readonly number[],
+  ): Uint8Array {
+    const { machine, processId, host } = this.#parts;
+    const text = mergeInfo(textOf(own), replies.map(textOf), {
+      processId,
+      missing,
+      port: machine.publicPort,
+      maxMemoryBytes: machine.maxMemoryBytes,
+      isStrict: (database) => host.strict?.covers(database) === true,
+    });
+    const merged = writerFor(client);
+    merged.verbatim("txt", text);
+    return merged.view();
+  }
+
+  async #monitor({ host, session }: SessionCall): LaterReply {
+    const { member, ask } = this.#parts;
+    const timeoutMs = this.#timeoutMs;
+    this.#monitorStartsUntil = host.runtime.monotonic() + 2 * timeoutMs;
+    const answers = await ask({ message: { kind: "monitor", member }, timeoutMs });
+    if (answers.missing.length > 0)
+      return lateBytes(unreachable(answers, "MONITOR was not started"));
+    return (reply) => {
+      reply.ok();
+      host.monitors.join(session);
+    };
+  }
+
+  /** Runs CLIENT TRACKING after it has looked for the target of REDIRECT on the other members. */
+  async #redirect(call: SessionCall, row: ServerRow): LaterReply {
+    const { host, session } = call;
+    const { ask } = this.#parts;
+    const clientId = redirectIdOf(call.args);
+    const { request } = encodedCommand(call.args.copy());
+    const answers = await ask({
+      message: { kind: "findClient", clientId },
+      timeoutMs: this.#timeoutMs,
+    });
+    if (host.clients.get(session.id) === undefined) return () => {};
+    const [remoteTarget] = answers.results.flatMap(({ member, result: runId }) =>
+      runId === false ? [] : new RedirectTarget(ask, { member, clientId, runId }),
+    );
+    if (remoteTarget === undefined && answers.missing.length > 0) {
+      return lateBytes(unreachable(answers, "tracking was not changed"));
+    }
+    const { result } = this.#reader.read(request, (args) => ({
+      result: this.#runHere({ ...call, args, remoteTarget }, row),
+    }));
+    const { reply } = await result;
+    // A new tracker holds its messages until it has started.
+    session.tracker?.pending.release(undefined);
+    return lateBytes(reply);
+  }
+
+  #inOrder(result: CommandResult, { results }: Answers<CommandResult>) {
+    const own = { member: this.#parts.member, result };
+    return [own, ...results].sort((one, other) => one.member - other.member);
+  }
+}
+
+function writerFor({ protocol }: Pick<ClientState, "protocol">): RespWriter {
+  const writer = new RespWriter();
+  writer.protocol = protocol;
+  return writer;
+}
+
+const PARTLY_DONE = "the command may have taken effect only on the other members";
+
+function unreachable({ missing }: Answers, consequence: string): Uint8Array {
+  const members = `${missing.length === 1 ? "member" : "members"} ${missing.join(", ")}`;
+  return errorReply(
+    `ERR ${members} of this server did not answer, so ${consequence}. Try again, or send the command to a member's own port`,
+  );
+}
