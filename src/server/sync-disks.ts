@@ -2,10 +2,12 @@
 
 import type { Keyspaces } from "../engine/keyspace.ts";
 import type { ClientState } from "./client-state.ts";
-import type { CommandHost } from "./session-command.ts";
 
 /** Syncs this node and the members that store other slots. Resolves to the error reply, if any. */
-export async function syncWithOthers(host: CommandHost): Promise<string | undefined> {
+export async function syncWithOthers(host: {
+  readonly keyspaces: Keyspaces<ClientState>;
+  readonly keyOwners: { saveOthers(): Promise<string | undefined> } | undefined;
+}): Promise<string | undefined> {
   const [isSaved, refusal] = await Promise.all([syncAll(host), host.keyOwners?.saveOthers()]);
   if (refusal || isSaved) return refusal;
   return "ERR writing to the disk failed; data that was not saved earlier may be lost in a power failure";

@@ -10,7 +10,7 @@ import { DiskFolder } from "../../runtime/node/disk/disk-folder.ts";
 import { ImportRecord } from "../../runtime/node/disk/import-record.ts";
 import { findAppendOnly } from "../find.ts";
 import { SaveRecord } from "./file-identity.ts";
-import type { SaveTarget } from "./saves.ts";
+import type { SaveTarget } from "./target.ts";
 import { withDiskAdvice, writeRdb } from "./write-rdb.ts";
 
 export async function replaceDump(served: ServedNode, target: SaveTarget): Promise<void> {

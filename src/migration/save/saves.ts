@@ -7,23 +7,11 @@ import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
-import type { RedisFiles } from "../../runtime/node/redis-files-option.ts";
 import type { RdbFile, SaveRequest, SaveStatus } from "../../server/rdb-file.ts";
 import { namesOf } from "../find.ts";
+import type { RdbPlace, SaveTarget } from "./target.ts";
 
-export interface RdbPlace {
-  readonly files: RedisFiles;
-  /** The data directory of the server, or "" without persistence. */
-  readonly folder: string;
-  /** True in a cluster, where no member imports the file. */
-  readonly isMember: boolean;
-}
-
-export interface SaveTarget extends RdbPlace {
-  readonly path: string;
-  /** The modification time that the file had when the server started, if it existed. */
-  readonly modifiedAtStart: number | undefined;
-}
+export type { RdbPlace, SaveTarget };
 
 interface SavesParts {
   readonly settings: Settings;
