@@ -1,9 +1,11 @@
 /** Finds the keys of a command, and whether it writes, for clients that have the command table. */
+
 import { RingletError } from "../base/errors.ts";
 import { latin1 } from "../base/latin1.ts";
 import { copyArguments, writeRequest } from "../codec/request-writer.ts";
 import { type CommandRow, type CommandTable, fitsArity } from "../engine/command-table.ts";
 import { unknownSubcommand, wrongArity } from "../store/command.ts";
+import { findKeyIndexes } from "../store/key-indexes.ts";
 import { notSent } from "./not-sent.ts";
 import type { CommandArgument } from "./pipelined-client.ts";
 
@@ -57,10 +59,6 @@ export const isBlocking = ({ row, words, keys }: ParsedCommand): boolean =>
 const STORES: ReadonlySet<string> = new Set(["sort", "georadius", "georadiusbymember"]);
 
 function keysOf({ facts, findKeys }: CommandRow, words: Words): string[] {
-  if (findKeys !== undefined) return findKeys(words).flatMap((index) => words[index] ?? []);
-  const { first, last, step } = facts.keys;
-  const keys: string[] = [];
-  const end = last < 0 ? words.length + last : Math.min(last, words.length - 1);
-  for (let index = first; index !== 0 && index <= end; index += step) keys.push(words[index]!);
-  return keys;
+  const indexes = findKeyIndexes({ keys: facts.keys, findKeys }, words.length, () => words);
+  return indexes.flatMap((index) => words[index] ?? []);
 }

@@ -5,6 +5,7 @@ import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { RING_FORMAT } from "../base/ring-format.ts";
 import type { QueuedCommand, WatchedKey } from "../engine/transaction.ts";
 import { CommandError } from "../store/command.ts";
+import { keyIndexes } from "../store/key-indexes.ts";
 import { Slicer } from "../store/slices/slicer.ts";
 import { Flush } from "./all-keys/flush.ts";
 import { Gather } from "./all-keys/gather.ts";
@@ -19,7 +20,6 @@ import {
   WaitingCaller,
 } from "./commands/client-command.ts";
 import {
-  keyIndexes,
   ownersOfAll,
   type Part,
   partsOf,

@@ -3,10 +3,11 @@
  * it. A unit of work is about a nanosecond. The sizes of the request and the reply are counted
  * separately (assembly/scripts/call.ts).
  */
-import { keyIndexes } from "../ring/commands/command-keys.ts";
+
 import type { Arguments } from "../store/arguments.ts";
 import type { CommandFacts } from "../store/command.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { keyIndexes } from "../store/key-indexes.ts";
 import type { ScriptCommand } from "./script-host.ts";
 
 /** The base cost of a command that the host handles. */

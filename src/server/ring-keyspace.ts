@@ -25,7 +25,7 @@ import { type BlockingCommand, readBlocking } from "../ring/blocking/blocking-co
 import { ServedKeys } from "../ring/blocking/served-keys.ts";
 import { Waiters } from "../ring/blocking/waiters.ts";
 import type { ClientCommand, ClientOptions } from "../ring/commands/client-command.ts";
-import { isSameSet, keyIndexes } from "../ring/commands/command-keys.ts";
+import { isSameSet } from "../ring/commands/command-keys.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/own-copy.ts";
 import { isNull } from "../ring/commands/reply-parts.ts";
 import { crossOwnerTransaction, ringErrorText } from "../ring/commands/ring-error.ts";
@@ -53,6 +53,7 @@ import type { RingSearch } from "../ring/search/ring-search.ts";
 import type { RetryHandler } from "../ring/turns.ts";
 import type { Arguments } from "../store/arguments.ts";
 import { CommandError, runsScripts } from "../store/command.ts";
+import { keyIndexes } from "../store/key-indexes.ts";
 import { replyTooLong } from "../store/reply.ts";
 import type { StrictKeyspace } from "../strict/keyspace.ts";
 import type { ClientState, SessionLevels } from "./client-state.ts";

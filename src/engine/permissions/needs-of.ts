@@ -1,6 +1,8 @@
 // Derives from a command's row and arguments what the command accesses.
 
+import { listOf } from "../../base/list-of.ts";
 import type { ArgumentReader } from "../../store/arguments.ts";
+import { findKeyIndexes } from "../../store/key-indexes.ts";
 import { type Need, READS_ALL, WRITES_ALL } from "../../store/needs.ts";
 import type { CommandRow } from "../command-table.ts";
 import { keyFlagsOf } from "./key-flags.ts";
@@ -35,15 +37,8 @@ export function keyIndexesOf(
   start = 0,
 ): number[] {
   const length = args.length - start;
-  if (findKeys !== undefined) {
-    const words = Array.from({ length }, (_, index) => args.text(start + index));
-    return findKeys(words).map((index) => start + index);
-  }
-  const { first, last, step } = facts.keys;
-  const end = last < 0 ? length + last : Math.min(last, length - 1);
-  const indexes: number[] = [];
-  for (let index = first; first !== 0 && index <= end; index += step) indexes.push(start + index);
-  return indexes;
+  const texts = () => listOf(length, (index) => args.text(start + index));
+  return findKeyIndexes({ keys: facts.keys, findKeys }, length, texts).map((at) => start + at);
 }
 
 /** The index of SET's first option, after the command name, the key and the value. */

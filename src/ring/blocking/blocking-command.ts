@@ -6,7 +6,7 @@ import { readSeconds } from "../../commands/waiting.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
-import { keyIndexes } from "../commands/command-keys.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import type { Wanted } from "./messages.ts";
 
 export interface BlockingCommand extends Pick<Wanted, "type" | "group" | "count"> {

@@ -13,8 +13,9 @@ import { fromLatin1 } from "../../base/latin1.ts";
 import { HALF_WRITTEN } from "../../base/outcome-texts.ts";
 import { concat } from "../../codec/concat.ts";
 import { syntaxError, wrongArity } from "../../store/command.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import type { RingPort } from "../ring-api.ts";
-import { keyIndexes, type Merge, type Part } from "./command-keys.ts";
+import type { Merge, Part } from "./command-keys.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
 import { isError, isNull, mergeReplies, withMore } from "./reply-parts.ts";
 

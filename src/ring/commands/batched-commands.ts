@@ -3,11 +3,12 @@
 
 import { RingletError } from "../../base/errors.ts";
 import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import { mayBeRead } from "../quorum/quorum.ts";
 import { AcrossOwners, IN_ONE_STEP } from "./across-owners.ts";
 import { isBlind } from "./blind-writes.ts";
-import { keyIndexes, partsOf } from "./command-keys.ts";
+import { partsOf } from "./command-keys.ts";
 import { ifNotHere } from "./elsewhere.ts";
 import type { EntrySender, RoutedEntry, Splittable } from "./entries.ts";
 import { EntryQueue } from "./entry-queue.ts";

@@ -1,8 +1,9 @@
-// Finds the keys of a command and their replica sets, and splits the command by replica set.
+// Finds the replica sets of a command's keys, and splits the command by replica set.
 
 import { latin1 } from "../../base/latin1.ts";
 import { patternIndexes } from "../../commands/generic/sort-patterns.ts";
-import type { Command, KeyRange, RingFacts } from "../../store/command.ts";
+import type { Command, RingFacts } from "../../store/command.ts";
+import { keyIndexes, rangeOf } from "../../store/key-indexes.ts";
 import { hashedPart } from "../placement/placement.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
@@ -20,23 +21,6 @@ export interface Part {
   readonly positions: readonly number[];
 }
 
-/** The length of the longest keyword or number, with a margin. */
-const MAX_WORD_BYTES = 64;
-
-/** Returns the indexes of the arguments that are keys. `args` includes the command name. */
-export function keyIndexes(
-  { keys, findKeys }: Pick<Command, "keys" | "findKeys">,
-  args: readonly Uint8Array[],
-): number[] {
-  if (findKeys !== undefined) {
-    // A long first argument is a script or a key, whose text has no effect on the positions.
-    return findKeys(
-      args.map((one, i) => (i === 1 && one.length > MAX_WORD_BYTES ? "" : latin1(one))),
-    );
-  }
-  return rangeOf(keys, args.length);
-}
-
 /**
  * Returns the hash fields that a command uses at its only key, or undefined if it may use any
  * field.
@@ -47,15 +31,6 @@ export function elementsOf(
 ): ReadonlySet<string> | undefined {
   if (elements === undefined) return undefined;
   return new Set(rangeOf(elements, args.length).map((index) => latin1(args[index]!)));
-}
-
-/** Returns the indexes that a range covers in a command with `length` arguments. */
-export function rangeOf({ first, last, step }: KeyRange, length: number): number[] {
-  if (first === 0) return [];
-  const end = last < 0 ? length + last : Math.min(last, length - 1);
-  const indexes: number[] = [];
-  for (let i = first; i <= end; i += step) indexes.push(i);
-  return indexes;
 }
 
 /** The ways in which mergeReplies() combines the replies to the parts of a command. */

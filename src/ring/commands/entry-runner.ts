@@ -1,9 +1,9 @@
 // Runs one entry of a host run on this node's table, while its batch holds the claim.
 
 import { troubleIn } from "../../backend/server-trouble.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
-import { keyIndexes } from "./command-keys.ts";
 import type { HostEntry } from "./entries.ts";
 import type { CommandTable, KeyspaceCommand } from "./local-commands.ts";
 import { findCommand } from "./local-commands.ts";

@@ -7,18 +7,11 @@
 import { latin1 } from "../../base/latin1.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { Command } from "../../store/command.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
 import type { RingPort } from "../ring-api.ts";
-import {
-  isSameSet,
-  keyIndexes,
-  ownersOfAll,
-  patternsIn,
-  patternsStayIn,
-  type Route,
-  rangeOf,
-} from "./command-keys.ts";
+import { isSameSet, ownersOfAll, patternsIn, patternsStayIn, type Route } from "./command-keys.ts";
 
 export interface ScriptReachParts {
   readonly route: Route;
@@ -79,10 +72,7 @@ export class ScriptReach {
     if (command.ring?.overAll) {
       return `ERR '${command.name}' works on the keys of all members, so a script can use it only at DC_ONE, and only if every member holds all keys; this command was not run`;
     }
-    const indexes =
-      command.findKeys === undefined
-        ? rangeOf(command.keys, args.length)
-        : keyIndexes(command, args.views());
+    const indexes = keyIndexes(command, args);
     for (const index of indexes) {
       const isNamed = this.#named?.has(args.text(index)) ?? keys.some((key) => args.is(index, key));
       if (isNamed && database === this.#parts.database) continue;

@@ -5,9 +5,9 @@
 import type { Arguments } from "../../store/arguments.ts";
 import { type Command, runsScripts } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { keyIndexes, rangeOf } from "../../store/key-indexes.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
-import { keyIndexes, rangeOf } from "./command-keys.ts";
 import { runKernelOf } from "./run-kernel.ts";
 
 /** The index of the first key of a script, after the script and the number of keys. */

@@ -4,7 +4,7 @@
 
 import { COMMANDS_ABOUT_SERVERS } from "../../base/generated/commands.ts";
 import { keywordOf } from "../../base/latin1.ts";
-import { keyIndexes } from "../commands/command-keys.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import type { CommandTable } from "../commands/local-commands.ts";
 
 export interface PassedOnCommand {

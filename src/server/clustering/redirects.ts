@@ -7,9 +7,9 @@
 
 import { keySlot } from "../../base/key-slot.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
-import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { type Command, CommandError } from "../../store/command.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import type { ClientState } from "../client-state.ts";
 import type { ClientRegistry } from "../clients.ts";
 import { addressFor, type ServedDatabases, type ServingMembers } from "./serving-members.ts";

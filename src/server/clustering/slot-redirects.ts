@@ -13,13 +13,13 @@
  */
 
 import { keySlot, SLOTS } from "../../base/key-slot.ts";
-import { keyIndexes } from "../../ring/commands/command-keys.ts";
 import { placeName } from "../../ring/placement/member.ts";
 import type { Placement } from "../../ring/placement/placement.ts";
 import { takersOf } from "../../ring/placement/topology.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import type { ClientState } from "../client-state.ts";
 import type { ClientRegistry } from "../clients.ts";
 import { ClientHosts, type ClientHostsRing } from "./client-hosts.ts";

@@ -6,10 +6,10 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import type { Keyspace } from "../../engine/keyspace.ts";
-import { keyIndexes, rangeOf } from "../../ring/commands/command-keys.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { CommandWatch, WatchedCommand } from "../../store/command-watch.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import { wantsCommands } from "./event-classes.ts";
 import {
   type EventsOf,
@@ -111,10 +111,7 @@ export class KeyspaceEvents implements CommandWatch<EmbeddedStore> {
 
   #look(watched: WatchedCommand<EmbeddedStore>, words: readonly string[]): ObservedKey[] {
     const { command, args, database } = watched;
-    const indexes =
-      command.findKeys === undefined
-        ? rangeOf(command.keys, args.length)
-        : keyIndexes(command, args.views());
+    const indexes = keyIndexes(command, args);
     const [name] = words;
     const target = name === "copy" ? numberAfter(words, "db") : undefined;
     const keys = indexes.map((index, position) => ({

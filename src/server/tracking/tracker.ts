@@ -9,10 +9,10 @@ import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
 import type { Keyspace, Keyspaces } from "../../engine/keyspace.ts";
 import type { Transaction } from "../../engine/transaction.ts";
 import { VISIBLE_TO, type Visibility } from "../../ring/changes/visibility.ts";
-import { keyIndexes, rangeOf } from "../../ring/commands/command-keys.ts";
 import { type Arguments, ListedArguments } from "../../store/arguments.ts";
 import type { ScriptReads } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 import { Invalidations, type InvalidationsHost } from "./invalidations.ts";
 import type { Levels, TrackedClient } from "./tracked-client.ts";
 import type { Tracking } from "./tracking.ts";
@@ -326,10 +326,7 @@ export class Tracker implements ScriptReads, ReadTracker {
     this.#track(this.#host.table.get(name)!, new ListedArguments(commands[index]!));
   }
 
-  #track(
-    { facts, findKeys, write, reads: isReadOnly }: CommandRow,
-    args: Arguments | ListedArguments,
-  ): void {
+  #track({ facts, write, reads: isReadOnly }: CommandRow, args: Arguments | ListedArguments): void {
     const { mode } = this.options;
     const { tracking } = this.#host;
     const isScript = facts.group === "scripting";
@@ -342,8 +339,7 @@ export class Tracker implements ScriptReads, ReadTracker {
     if (isRemoteWrite) this.#written ??= [];
     if ((isReadOnly || isScript) && !facts.flags.includes("blocking")) this.pending.isHeld = true;
     if (!isTracked && !isRemoteWrite) return;
-    const indexes =
-      findKeys === undefined ? rangeOf(facts.keys, args.length) : keyIndexes(facts, args.views());
+    const indexes = keyIndexes(facts, args);
     for (const index of indexes) {
       const key = args.text(index);
       if (isTracked) tracking.addKey(this, key);

@@ -2,6 +2,7 @@
 // its keys are.
 
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
+import { rangeOf } from "../../store/key-indexes.ts";
 import { type Command, nameOf } from "./read-commands.ts";
 import { errorOf, itemsOf, numberOf } from "./reply-values.ts";
 
@@ -62,11 +63,9 @@ export function keysOf(
   command: Command,
   { first, last, step }: Pick<CommandFacts, "first" | "last" | "step">,
 ): readonly Uint8Array[] {
-  if (first <= 0) return [];
-  const end = last < 0 ? command.length + last : Math.min(last, command.length - 1);
-  const keys: Uint8Array[] = [];
-  for (let at = first; at <= end; at += Math.max(1, step)) keys.push(command[at]!);
-  return keys;
+  return rangeOf({ first, last, step: Math.max(1, step) }, command.length).map(
+    (at) => command[at]!,
+  );
 }
 
 function factsOf(row: RespValue): CommandFacts {

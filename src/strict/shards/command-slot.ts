@@ -3,8 +3,9 @@ import { keySlot } from "../../base/key-slot.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { memcachedCommands } from "../../commands/memcached/index.ts";
 import type { CommandRow, CommandTable } from "../../engine/command-table.ts";
-import { keyIndexes, patternsIn } from "../../ring/commands/command-keys.ts";
+import { patternsIn } from "../../ring/commands/command-keys.ts";
 import { CommandError } from "../../store/command.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
 
 export type KeyedRow = Pick<CommandRow, "facts" | "fullName" | "findKeys">;
 
@@ -60,7 +61,7 @@ function indexesOf({ facts, findKeys }: KeyedRow, words: readonly Uint8Array[]):
   if (facts.group === "scripting" && findKeys !== undefined) {
     return findKeys(words.map((word, index) => (index === KEY_COUNT_AT ? latin1(word) : "")));
   }
-  return keyIndexes({ keys: facts.keys, ...(findKeys && { findKeys }) }, words);
+  return keyIndexes({ keys: facts.keys, findKeys }, words);
 }
 
 function requirePatternsIn(slot: number, words: readonly Uint8Array[]): void {

@@ -1,7 +1,7 @@
 // Tests which keys each command has, and whether it writes, in a ring with Redis backends.
 import { describe, expect, it } from "vitest";
 import { ServerCommands } from "../../../src/ring/backends/redis/server-commands.ts";
-import { keyIndexes } from "../../../src/ring/commands/command-keys.ts";
+import { keyIndexes } from "../../../src/store/key-indexes.ts";
 
 const TEXT = new TextEncoder();
 const commands = new ServerCommands();

@@ -8,7 +8,7 @@ import { collect } from "../../../backend/collect.ts";
 import type { BackendConnection, SendOptions } from "../../../backend/connection.ts";
 import { BackendError, failureText } from "../../../backend/failure.ts";
 import { concat } from "../../../codec/concat.ts";
-import { keyIndexes } from "../../commands/command-keys.ts";
+import { keyIndexes } from "../../../store/key-indexes.ts";
 import { errorReply } from "../../commands/reply-parts.ts";
 import { passedOnCommand } from "../../dynomite/passed-on-commands.ts";
 import { withoutKeyspace } from "../../dynomite/peer-commands.ts";

@@ -6,7 +6,7 @@ import { commands } from "../../../commands/commands.ts";
 import { serverOnlyCommands } from "../../../commands/server-only/index.ts";
 import type { ServerCommand } from "../../../commands/server-only/server-command.ts";
 import type { Command } from "../../../store/command.ts";
-import { keyIndexes } from "../../commands/command-keys.ts";
+import { keyIndexes } from "../../../store/key-indexes.ts";
 import type { CommandTable, KeyspaceCommand } from "../../commands/local-commands.ts";
 
 export class ServerCommands implements CommandTable {

@@ -6,7 +6,7 @@ import { troubleIn } from "../../../backend/server-trouble.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import { keywordOf, latin1 } from "../../../base/latin1.ts";
 import type { Runtime } from "../../../base/runtime.ts";
-import { keyIndexes } from "../../commands/command-keys.ts";
+import { keyIndexes } from "../../../store/key-indexes.ts";
 import type { CommandTable, KeyspaceCommand } from "../../commands/local-commands.ts";
 import { errorReply, integerOf, isError, storageRefused } from "../../commands/reply-parts.ts";
 import { decodeParts, encodeAnswers, RequestBatches } from "../../peers/request-batches.ts";

@@ -1,4 +1,5 @@
 /** Decides which shards run a command, and how their replies are combined. */
+
 import { RingletError } from "../../../base/errors.ts";
 import { keySlot, SLOTS } from "../../../base/key-slot.ts";
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
@@ -9,6 +10,7 @@ import { patternIndexes } from "../../../commands/generic/sort-patterns.ts";
 import { type CommandRow, CommandTable, fitsArity } from "../../../engine/command-table.ts";
 import { sessionCommands } from "../../../server/session-commands.ts";
 import type { KeyRange, ShardRule } from "../../../store/command.ts";
+import { findKeyIndexes } from "../../../store/key-indexes.ts";
 import { searchKeys } from "./search-keys.ts";
 
 export type Words = readonly CommandArgument[];
@@ -192,7 +194,8 @@ export class Planner {
         "an index covers one shard: give its name, its prefixes, its aliases and its dictionaries the same {hash tag}",
       );
     }
-    const indexes = row.findKeys?.(command.map(argumentText)) ?? indexesIn(row.facts.keys, command);
+    const finder = { keys: row.facts.keys, findKeys: row.findKeys };
+    const indexes = findKeyIndexes(finder, command.length, () => command.map(argumentText));
     const keys = indexes.filter((at) => at < command.length).map((at) => command[at]!);
     if (row.keyspace?.patterns === undefined) return keys;
     // The keys that a pattern of SORT names have a known slot only if it has a fixed hash tag.
@@ -241,13 +244,6 @@ export function mergeReplies({ merge, isChange }: Plan, replies: readonly Reply[
 
 const SHARDS_DIFFER =
   ". The shards may now differ: repeat a change of users, settings or scripts until it succeeds";
-
-function indexesIn({ first, last, step }: KeyRange, command: Words): number[] {
-  const indexes: number[] = [];
-  const end = last < 0 ? command.length + last : last;
-  for (let at = first; first !== 0 && at <= end; at += step) indexes.push(at);
-  return indexes;
-}
 
 export const crossSlot = (remedy: string): RingletError =>
   new RingletError(
