@@ -3,6 +3,7 @@
 import type { RingletError } from "../base/errors.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { RING_FORMAT } from "../base/ring-format.ts";
+import { errorReply } from "../engine/encoded-replies.ts";
 import type { QueuedCommand, WatchedKey } from "../engine/transaction.ts";
 import { CommandError } from "../store/command.ts";
 import { keyIndexes } from "../store/key-indexes.ts";
@@ -40,7 +41,6 @@ import { type KeyspaceCommand, LocalCommands } from "./commands/local-commands.t
 import type { TransactionReplies } from "./commands/own-copy.ts";
 import { PartRunner } from "./commands/part-runner.ts";
 import { RememberedWrites } from "./commands/remembered-writes.ts";
-import { errorReply } from "./commands/reply-parts.ts";
 import type { RingContext } from "./commands/ring-context.ts";
 import {
   changesIndexes,

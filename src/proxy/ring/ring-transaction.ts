@@ -3,10 +3,10 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
+import { errorReply } from "../../engine/encoded-replies.ts";
 import type { QueuedCommand } from "../../engine/transaction.ts";
 import { transactionTooLong, WatchedKeys } from "../../engine/transaction.ts";
 import type { KeyspaceCommand } from "../../ring/commands/local-commands.ts";
-import { errorReply } from "../../ring/commands/reply-parts.ts";
 import type { ReplicaSet } from "../../ring/placement/topology.ts";
 import type { RingKeyspace, SessionOptions } from "../../server/ring-keyspace.ts";
 import { wrongArity } from "../../store/command.ts";

@@ -7,8 +7,8 @@ import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
 import { UNBLOCKED } from "../../engine/client.ts";
 import { fitsArity } from "../../engine/command-table.ts";
+import { integerOf } from "../../engine/encoded-replies.ts";
 import type { KeyspaceCommand } from "../../ring/commands/local-commands.ts";
-import { integerOf } from "../../ring/commands/reply-parts.ts";
 import { wrongArity } from "../../store/command.ts";
 
 /** A blocking command, expressed as the non-blocking commands to poll with. */

@@ -2,10 +2,10 @@
 // FLUSHDB and FLUSHALL.
 
 import { readCursor, readScanOptions } from "../../commands/scan-options.ts";
+import { errorReply } from "../../engine/encoded-replies.ts";
 import { ListedArguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
 import type { KeyspaceCommand } from "../commands/local-commands.ts";
-import { errorReply } from "../commands/reply-parts.ts";
 import type { Flush } from "./flush.ts";
 import type { Gather, GatherOptions } from "./gather.ts";
 

@@ -3,7 +3,7 @@
 
 import { RingletError } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
-import { contentOf, integerOf, isError, itemsOf } from "../commands/reply-parts.ts";
+import { contentOf, integerOf, isError, itemsOf } from "../../engine/encoded-replies.ts";
 import type { ToldKeys } from "./assigned-keys.ts";
 import type { ScanRequest, ScanStep } from "./gather-request.ts";
 import type { KeyTeller } from "./gather-server.ts";

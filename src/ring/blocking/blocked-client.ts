@@ -9,7 +9,7 @@ import { parseId } from "../../commands/stream/ids.ts";
 import { isNothing } from "../../commands/waiting.ts";
 import { BlockedWait, UNBLOCKED_REPLY } from "../../engine/blocked-wait.ts";
 import type { BlockedClients, Client } from "../../engine/client.ts";
-import { isError } from "../commands/reply-parts.ts";
+import { isError } from "../../engine/encoded-replies.ts";
 import type { BlockingCommand } from "./blocking-command.ts";
 import type { ServedKeys } from "./served-keys.ts";
 import type { Waiters } from "./waiters.ts";

@@ -12,12 +12,13 @@
 import { fromLatin1 } from "../../base/latin1.ts";
 import { HALF_WRITTEN } from "../../base/outcome-texts.ts";
 import { concat } from "../../codec/concat.ts";
+import { isError, isNull, withMore } from "../../engine/encoded-replies.ts";
 import { syntaxError, wrongArity } from "../../store/command.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import type { RingPort } from "../ring-api.ts";
 import type { Merge, Part } from "./command-keys.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
-import { isError, isNull, mergeReplies, withMore } from "./reply-parts.ts";
+import { mergeReplies } from "./reply-parts.ts";
 
 /** A command before it has been assigned to a replica set. */
 export type Unplaced = Pick<ReplicaCommand, "found" | "args" | "options" | "deadline" | "queue">;

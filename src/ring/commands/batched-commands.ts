@@ -2,6 +2,7 @@
 // ring in format 4 runs them. Older formats and backends send one request each (part-runner.ts).
 
 import { RingletError } from "../../base/errors.ts";
+import { errorReply } from "../../engine/encoded-replies.ts";
 import type { QueuedCommand, WatchedKey } from "../../engine/transaction.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
@@ -17,7 +18,6 @@ import type { Executor } from "./executor.ts";
 import { walkerOf } from "./key-walks.ts";
 import { bytesOf } from "./local-commands.ts";
 import type { ReplicaCommand, TransactionReplies } from "./own-copy.ts";
-import { errorReply } from "./reply-parts.ts";
 import type { RingContext } from "./ring-context.ts";
 import { failureText } from "./ring-error.ts";
 import { decodeReplies, decodeVersions } from "./transactions.ts";

@@ -1,6 +1,7 @@
 // Implements OwnCopy for a node that stores its keys in the embedded table.
 
 import type { Runtime } from "../../base/runtime.ts";
+import { errorReply } from "../../engine/encoded-replies.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { effectOf } from "../../store/replication/effect.ts";
 import { splitFrames } from "../../store/replication/state-frames.ts";
@@ -19,7 +20,6 @@ import type {
   Run,
   TransactionReplies,
 } from "./own-copy.ts";
-import { errorReply } from "./reply-parts.ts";
 import { ScriptReach } from "./script-reach.ts";
 import type { SoleReplica } from "./sole-replica.ts";
 

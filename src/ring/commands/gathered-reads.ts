@@ -10,6 +10,7 @@ import { RingletError } from "../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import { expandPattern, patternIndexes } from "../../commands/generic/sort-patterns.ts";
+import { contentOf, isError, isNull } from "../../engine/encoded-replies.ts";
 import { CommandError } from "../../store/command.ts";
 import { POLICIES } from "../../store/kernel/kernel.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
@@ -20,7 +21,6 @@ import type { RequestOptions } from "./execute-request.ts";
 import { elementsIn, inputsCommand, inputsRequest, loadInputs } from "./gathered-inputs.ts";
 import type { KeyspaceCommand } from "./local-commands.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
-import { contentOf, isError, isNull } from "./reply-parts.ts";
 import type { RingContext } from "./ring-context.ts";
 
 /** The maximum size of a command's inputs. An element counts 4 bytes more, and a score 12 bytes. */

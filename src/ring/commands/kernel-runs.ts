@@ -3,12 +3,12 @@
 import type { GrowingBytes } from "../../base/growing-bytes.ts";
 import { latin1 } from "../../base/latin1.ts";
 import { FIRST_RUN_COMMAND, NUMBERED_COMMANDS } from "../../base/run-commands.ts";
+import { errorReply, isError, isNull, itemEnd } from "../../engine/encoded-replies.ts";
 import { Arguments } from "../../store/arguments.ts";
 import { CONNECTION, CONTEXT } from "../../store/kernel/kernel.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import { makeRoomForWrites } from "../../store/write-memory.ts";
 import type { RunOptions } from "./local-commands.ts";
-import { errorReply, isError, isNull, itemEnd } from "./reply-parts.ts";
 import type { RingContext } from "./ring-context.ts";
 import type { RunContext } from "./run-context.ts";
 import {

@@ -5,6 +5,7 @@
 import { FieldReader } from "../../base/fields.ts";
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import type { Timer } from "../../base/runtime.ts";
+import { errorReply } from "../../engine/encoded-replies.ts";
 import { type ForwardedRun, type LaterReply, lateBytes } from "../../engine/kernel-driver.ts";
 import type { WatchedKeys } from "../../engine/transaction.ts";
 import { view } from "../../link/frame.ts";
@@ -16,7 +17,6 @@ import type { EntryReplies, EntryRoute, EntrySender, KeyedEntry, RoutedEntry } f
 import { countFailure } from "./failure-counts.ts";
 import type { Forwarding } from "./forwarding.ts";
 import { HostRunWriter } from "./host-run.ts";
-import { errorReply } from "./reply-parts.ts";
 import type { RingContext } from "./ring-context.ts";
 import { failureText } from "./ring-error.ts";
 import type { RunExecutor } from "./run-executor.ts";

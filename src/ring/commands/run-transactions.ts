@@ -4,7 +4,7 @@
 import type { GrowingBytes } from "../../base/growing-bytes.ts";
 import { fromLatin1, keywordOf } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
-import { contentOf, itemEnd, itemsOf } from "./reply-parts.ts";
+import { contentOf, itemEnd, itemsOf } from "../../engine/encoded-replies.ts";
 
 const OK = fromLatin1("+OK\r\n");
 const QUEUED = fromLatin1("+QUEUED\r\n");

@@ -5,6 +5,7 @@
 
 import { GrowingBytes } from "../../base/growing-bytes.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
+import { errorReply, itemEnd } from "../../engine/encoded-replies.ts";
 import {
   type ForwardedRun,
   type LaterReply,
@@ -14,7 +15,6 @@ import {
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
-import { errorReply, itemEnd } from "./reply-parts.ts";
 import { runKernelOf } from "./run-kernel.ts";
 import { replying, type Unanswered } from "./run-transactions.ts";
 

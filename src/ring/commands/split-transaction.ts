@@ -2,10 +2,11 @@
  * Runs a transaction whose commands have different owners as one transaction per replica set
  * (--split-transactions). Each part is atomic, but the whole is not.
  */
+
+import { errorReply } from "../../engine/encoded-replies.ts";
 import type { QueuedCommand } from "../../engine/transaction.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import { isSameSet } from "./command-keys.ts";
-import { errorReply } from "./reply-parts.ts";
 
 export interface SplitParts {
   /** Returns the replicas of a command's keys. Throws CROSS_OWNER if they differ. */

@@ -7,6 +7,7 @@ import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { Codec } from "../../codec/codec.ts";
+import { errorReply } from "../../engine/encoded-replies.ts";
 import type { DnodePeers } from "../../link/dnode/dialled-connections.ts";
 import type { DnodeOptions } from "../../link/dnode/dnode-options.ts";
 import { SESSION_KEY_BYTES } from "../../link/dnode/peer-key.ts";
@@ -19,7 +20,6 @@ import {
 import type { ServeRequest } from "../../link/dnode/served-connection.ts";
 import type { ServedConnectionsOptions } from "../../link/dnode/served-connections.ts";
 import type { CatchingUp } from "../catch-up/catch-up-driver.ts";
-import { errorReply } from "../commands/reply-parts.ts";
 import type { FormatSwitch } from "../peers/format-switch.ts";
 import type { StorageKind } from "../peers/peer-admission.ts";
 import type { Peers } from "../peers/peers.ts";

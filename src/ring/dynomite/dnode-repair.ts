@@ -3,9 +3,9 @@
 // replica's value has not changed since it was read.
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { isError } from "../../engine/encoded-replies.ts";
 import type { DynomiteFacts } from "../../store/other-engines.ts";
 import type { ReplicaCommand } from "../commands/own-copy.ts";
-import { isError } from "../commands/reply-parts.ts";
 import type { RingContext } from "../commands/ring-context.ts";
 import type { Member } from "../placement/topology.ts";
 import { isMajority } from "../quorum/levels.ts";

@@ -2,13 +2,13 @@
 import { RingletError } from "../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { HALF_WRITTEN } from "../../base/outcome-texts.ts";
+import { isError } from "../../engine/encoded-replies.ts";
 import { errorText } from "../../engine/error-text.ts";
 import type { Scope } from "../../search/index/view.ts";
 import type { Work } from "../../search/source.ts";
 import { Deadline } from "../../search/table/deadline.ts";
 import { CommandError } from "../../store/command.ts";
 import type { Steps } from "../../store/slices/steps.ts";
-import { isError } from "../commands/reply-parts.ts";
 import { notHere } from "../commands/ring-error.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import { lagsOf } from "./assignment.ts";

@@ -7,6 +7,7 @@ import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import { formatOf } from "../../commands/generic/dump.ts";
 import type { SearchRunner } from "../../commands/search/family.ts";
+import { contentOf, isError, itemsOf } from "../../engine/encoded-replies.ts";
 import {
   encodeRequest,
   type LaterReply,
@@ -14,7 +15,6 @@ import {
   writeWhole,
 } from "../../engine/kernel-driver.ts";
 import type { RequestReader } from "../../engine/request-reader.ts";
-import { contentOf, isError, itemsOf } from "../../ring/commands/reply-parts.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { ClientState } from "../client-state.ts";
 import type { CommandHost, ServerRow } from "../session-command.ts";

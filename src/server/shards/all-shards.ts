@@ -2,7 +2,6 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import { readCursor } from "../../commands/scan-options.ts";
-import { encodeRequest } from "../../engine/kernel-driver.ts";
 import {
   contentOf,
   errorReply,
@@ -10,7 +9,8 @@ import {
   isError,
   isNull,
   itemsOf,
-} from "../../ring/commands/reply-parts.ts";
+} from "../../engine/encoded-replies.ts";
+import { encodeRequest } from "../../engine/kernel-driver.ts";
 import { ListedArguments } from "../../store/arguments.ts";
 import type { Call, Caller } from "./calls.ts";
 import { hasCode, partlyRun } from "./errors.ts";

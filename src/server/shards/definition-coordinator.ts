@@ -7,7 +7,7 @@ import { fromLatin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
-import { errorReply } from "../../ring/commands/reply-parts.ts";
+import { errorReply } from "../../engine/encoded-replies.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { CHEAP_READ, combinedReply, commandCall, isShardFailure, writeAll } from "./all-shards.ts";
 import { type Answer, type Call, done, NOBODY, NOT_RUN, NOTHING } from "./calls.ts";

@@ -3,7 +3,7 @@
  * libraries, search indexes, aliases, synonyms and dictionaries.
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import { contentOf, itemsOf } from "../../ring/commands/reply-parts.ts";
+import { contentOf, itemsOf } from "../../engine/encoded-replies.ts";
 
 /** The commands that create some definitions, by the name of what they create. */
 export type Definitions = ReadonlyMap<string, readonly string[]>;

@@ -4,7 +4,7 @@
  */
 import { latin1 } from "../../base/latin1.ts";
 import { UNKNOWN } from "../../base/outcome-texts.ts";
-import { errorReply } from "../../ring/commands/reply-parts.ts";
+import { errorReply } from "../../engine/encoded-replies.ts";
 import { CommandError } from "../../store/command.ts";
 
 export const shardUnavailable = (shard: number): Uint8Array =>

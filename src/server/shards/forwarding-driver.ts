@@ -5,8 +5,8 @@
  */
 import { joined } from "../../codec/concat.ts";
 import type { Client, RequestDriver, SessionClient } from "../../engine/client.ts";
+import { contentOf, itemEnd } from "../../engine/encoded-replies.ts";
 import type { FeedOutcome, KernelDriver } from "../../engine/kernel-driver.ts";
-import { contentOf, itemEnd } from "../../ring/commands/reply-parts.ts";
 import type { SlotFilter } from "../../strict/clients/request-scanner.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { ClientState } from "../client-state.ts";

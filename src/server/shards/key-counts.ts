@@ -1,7 +1,7 @@
 /** Adds up the key counts of all shards, for INFO keyspace. */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import type { Runtime } from "../../base/runtime.ts";
-import { isError } from "../../ring/commands/reply-parts.ts";
+import { isError } from "../../engine/encoded-replies.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { countsOf } from "../commands/info/keyspace.ts";

@@ -3,7 +3,7 @@
  * A write is sent again only after a member has answered that it was not run.
  */
 import type { Runtime } from "../../base/runtime.ts";
-import { isError } from "../../ring/commands/reply-parts.ts";
+import { isError } from "../../engine/encoded-replies.ts";
 import type { Shard, ShardMap } from "../../strict/shards/shard-map.ts";
 import type { CallLinks } from "./call-links.ts";
 import { type Call, NOT_RUN } from "./calls.ts";

@@ -7,6 +7,7 @@
 import { RingletError } from "../../base/errors.ts";
 import { keySlot } from "../../base/key-slot.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
+import { isError } from "../../engine/encoded-replies.ts";
 import { frameHead } from "../../link/frame.ts";
 import {
   decodeChangesResponse,
@@ -14,7 +15,6 @@ import {
   identityOfFollowed,
 } from "../../ring/changes/messages.ts";
 import type { Cover } from "../../ring/changes/relay.ts";
-import { isError } from "../../ring/commands/reply-parts.ts";
 import { readChange } from "../../store/changes/change.ts";
 import type { FollowedKeys } from "../../store/changes/followers.ts";
 import { ChangeStreams, type ChangeStreamsParts, LINGER_MS } from "../../store/changes/streams.ts";

@@ -4,7 +4,7 @@
  */
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
-import { contentOf, integerOf, isError, itemsOf } from "../../ring/commands/reply-parts.ts";
+import { contentOf, integerOf, isError, itemsOf } from "../../engine/encoded-replies.ts";
 import { SCRIPT_READS } from "../../strict/scripts/scripts.ts";
 import { commandCall, writeAll } from "./all-shards.ts";
 import { type Caller, NOBODY } from "./calls.ts";

@@ -2,11 +2,11 @@
 import { latin1 } from "../../base/latin1.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
+import { errorReply } from "../../engine/encoded-replies.ts";
 import { errorText } from "../../engine/error-text.ts";
 import { type LaterReply, laterBytes } from "../../engine/kernel-driver.ts";
 import { runCommand } from "../../engine/run-command.ts";
 import { SlicedReply } from "../../engine/sliced-reply.ts";
-import { errorReply } from "../../ring/commands/reply-parts.ts";
 import type { SearchEngine } from "../../search/engine.ts";
 import { unknownIndex } from "../../search/errors.ts";
 import type { Arguments } from "../../store/arguments.ts";

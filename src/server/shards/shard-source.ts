@@ -6,7 +6,7 @@
  */
 import { Packr } from "msgpackr/pack";
 import { concat } from "../../codec/concat.ts";
-import { isError } from "../../ring/commands/reply-parts.ts";
+import { isError } from "../../engine/encoded-replies.ts";
 import { awaited } from "../../ring/search/waiting.ts";
 import { OPERATIONS } from "../../search/commands/operations.ts";
 import type { ByteString, IndexDefinition } from "../../search/definition.ts";

@@ -1,8 +1,8 @@
 /** Represents a client of any member at the member that runs its command. */
 import type { Client, NumberedWrite, ReadsFrom } from "../../engine/client.ts";
 import type { CommandRow, CommandTable } from "../../engine/command-table.ts";
+import { contentOf, itemsOf } from "../../engine/encoded-replies.ts";
 import { WatchedKeys } from "../../engine/transaction.ts";
-import { contentOf, itemsOf } from "../../ring/commands/reply-parts.ts";
 import { type Arguments, ListedArguments } from "../../store/arguments.ts";
 import type { WaitRequest } from "../../store/waits/wait-request.ts";
 import type { Caller } from "./calls.ts";

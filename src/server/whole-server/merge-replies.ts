@@ -2,13 +2,7 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
-import {
-  contentOf,
-  integerOf,
-  isError,
-  itemEnd,
-  itemsOf,
-} from "../../ring/commands/reply-parts.ts";
+import { contentOf, integerOf, isError, itemEnd, itemsOf } from "../../engine/encoded-replies.ts";
 import type { MemberScope } from "../../store/command.ts";
 import type { CommandLog } from "../latency/command-log.ts";
 import { MAX_SAMPLES } from "../latency/latency-event.ts";

@@ -3,11 +3,11 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
+import { errorReply, isError } from "../../engine/encoded-replies.ts";
 import { errorText } from "../../engine/error-text.ts";
 import { type LaterReply, lateBytes, writeWhole } from "../../engine/kernel-driver.ts";
 import { RequestReader } from "../../engine/request-reader.ts";
 import { encodedCommand } from "../../engine/transaction.ts";
-import { errorReply, isError } from "../../ring/commands/reply-parts.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError, type MemberScope } from "../../store/command.ts";
 import { replyTooLong } from "../../store/reply.ts";

@@ -3,7 +3,7 @@
 
 import { latin1 } from "../../../base/latin1.ts";
 import { concat } from "../../../codec/concat.ts";
-import { integerOf, isError, itemsOf } from "../../commands/reply-parts.ts";
+import { integerOf, isError, itemsOf } from "../../../engine/encoded-replies.ts";
 
 const TEXT = new TextEncoder();
 

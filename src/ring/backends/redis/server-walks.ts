@@ -4,10 +4,10 @@
 import { latin1 } from "../../../base/latin1.ts";
 import { concat } from "../../../codec/concat.ts";
 import { readCursor } from "../../../commands/scan-options.ts";
+import { contentOf, errorReply, isError, itemsOf } from "../../../engine/encoded-replies.ts";
 import { ListedArguments } from "../../../store/arguments.ts";
 import { CommandError } from "../../../store/command.ts";
 import type { Walker } from "../../../store/walker.ts";
-import { contentOf, errorReply, isError, itemsOf } from "../../commands/reply-parts.ts";
 
 /**
  * Runs a command whose argument at index `at` is a cursor. `query` sends the command to the
