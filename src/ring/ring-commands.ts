@@ -12,8 +12,12 @@ import { Flush } from "./all-keys/flush.ts";
 import { Gather } from "./all-keys/gather.ts";
 import { EmbeddedKeys, GatherServer } from "./all-keys/gather-server.ts";
 import { runOverAll } from "./all-keys/over-all-owners.ts";
-import { AcrossOwners, IN_ONE_STEP, type Unplaced } from "./commands/across-owners.ts";
-import { BatchedCommands } from "./commands/batched-commands.ts";
+import { BatchedCommands } from "./commands/batches/batched-commands.ts";
+import type { EntryQueue } from "./commands/batches/entry-queue.ts";
+import { transactionCommand } from "./commands/batches/entry-runner.ts";
+import { RunBatches } from "./commands/batches/run-batches.ts";
+import { RunExecutor } from "./commands/batches/run-executor.ts";
+import { execReply } from "./commands/batches/run-transactions.ts";
 import {
   type ClientCommand,
   type ClientOptions,
@@ -27,20 +31,20 @@ import {
   patternsIn,
   patternsStayIn,
 } from "./commands/command-keys.ts";
-import { aborted, ifNotHere, isOutdone } from "./commands/elsewhere.ts";
-import { EmbeddedCopy } from "./commands/embedded-copy.ts";
-import type { EntryQueue } from "./commands/entry-queue.ts";
-import { transactionCommand } from "./commands/entry-runner.ts";
-import type { RequestOptions } from "./commands/execute-request.ts";
-import { ExecuteServer } from "./commands/execute-server.ts";
-import { Executor } from "./commands/executor.ts";
 import { countFailure } from "./commands/failure-counts.ts";
-import { Forwarding } from "./commands/forwarding.ts";
-import { GatheredReads } from "./commands/gathered-reads.ts";
 import { type KeyspaceCommand, LocalCommands } from "./commands/local-commands.ts";
-import type { TransactionReplies } from "./commands/own-copy.ts";
-import { PartRunner } from "./commands/part-runner.ts";
-import { RememberedWrites } from "./commands/remembered-writes.ts";
+import { AcrossOwners, IN_ONE_STEP, type Unplaced } from "./commands/multi-key/across-owners.ts";
+import { GatheredReads } from "./commands/multi-key/gathered-reads.ts";
+import { runSplit } from "./commands/multi-key/split-transaction.ts";
+import { aborted, ifNotHere, isOutdone } from "./commands/requests/elsewhere.ts";
+import { EmbeddedCopy } from "./commands/requests/embedded-copy.ts";
+import type { RequestOptions } from "./commands/requests/execute-request.ts";
+import { ExecuteServer } from "./commands/requests/execute-server.ts";
+import { Executor } from "./commands/requests/executor.ts";
+import { Forwarding } from "./commands/requests/forwarding.ts";
+import type { TransactionReplies } from "./commands/requests/own-copy.ts";
+import { PartRunner } from "./commands/requests/part-runner.ts";
+import { RememberedWrites } from "./commands/requests/remembered-writes.ts";
 import type { RingContext } from "./commands/ring-context.ts";
 import {
   changesIndexes,
@@ -53,12 +57,8 @@ import {
   outcomeUnknown,
 } from "./commands/ring-error.ts";
 import { RingScripts } from "./commands/ring-scripts.ts";
-import { RunBatches } from "./commands/run-batches.ts";
-import { RunExecutor } from "./commands/run-executor.ts";
-import { execReply } from "./commands/run-transactions.ts";
 import type { ScriptReach } from "./commands/script-reach.ts";
 import { SoleReplica } from "./commands/sole-replica.ts";
-import { runSplit } from "./commands/split-transaction.ts";
 import {
   decodeReplies,
   decodeVersions,

@@ -16,7 +16,7 @@ import type { Listener } from "../transport/stream.ts";
 import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
 import type { TombstoneReport } from "./anti-entropy/retention.ts";
 import { type CatchingUp, PATIENT_MS } from "./catch-up/catch-up-driver.ts";
-import { Claims } from "./commands/claims.ts";
+import { Claims } from "./commands/claims/claims.ts";
 import { maxDnodeKeyBytes } from "./dynomite/dnode-commands.ts";
 import type {
   PeerCommandHandler,

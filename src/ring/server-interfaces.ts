@@ -2,9 +2,9 @@
 
 import type { FlushedServers } from "./all-keys/flush.ts";
 import type { KeyTeller } from "./all-keys/gather-server.ts";
-import type { CommandRunner } from "./commands/execute-server.ts";
 import type { CommandTable, KeyspaceCommand } from "./commands/local-commands.ts";
-import type { OwnCopy } from "./commands/own-copy.ts";
+import type { CommandRunner } from "./commands/requests/execute-server.ts";
+import type { OwnCopy } from "./commands/requests/own-copy.ts";
 
 /** The items in a memcached backend. */
 export interface ServedItems {

@@ -6,7 +6,7 @@ import type { DisabledCommands } from "../engine/permissions/disabled-commands.t
 import type { FastRules } from "../engine/permissions/fast-rules.ts";
 import type { Permissions } from "../engine/permissions/permissions.ts";
 import { type Transaction, WatchedKeys } from "../engine/transaction.ts";
-import type { EntryQueue } from "../ring/commands/entry-queue.ts";
+import type { EntryQueue } from "../ring/commands/batches/entry-queue.ts";
 import { type ConsistencyLevel, LEVELS } from "../ring/quorum/levels.ts";
 import { type Arguments, ListedArguments } from "../store/arguments.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";

@@ -1,5 +1,5 @@
 // Lets the pipelined host commands of a ring client start without waiting for each other's replies.
-// The queue keeps their order (ring/commands/entry-queue.ts), and this class that of their replies.
+// The queue keeps their order (ring/commands/batches/entry-queue.ts), and this class that of their replies.
 
 import type { RespWriter } from "../codec/resp-writer.ts";
 import {
@@ -9,7 +9,7 @@ import {
   type Pipeline,
   type RestOfReply,
 } from "../engine/kernel-driver.ts";
-import type { EntryQueue } from "../ring/commands/entry-queue.ts";
+import type { EntryQueue } from "../ring/commands/batches/entry-queue.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { ClientState } from "./client-state.ts";
 import type { ReplyMeasurement } from "./latency/reply-measurement.ts";

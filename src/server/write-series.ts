@@ -5,7 +5,7 @@ import { toHex } from "../base/hex.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import type { Runtime } from "../base/runtime.ts";
 import { MAX_SERIES_WRITES } from "../edge/protocol.ts";
-import { RememberedWrites } from "../ring/commands/remembered-writes.ts";
+import { RememberedWrites } from "../ring/commands/requests/remembered-writes.ts";
 
 /** The maximum bytes of cached replies per series. */
 const MAX_SERIES_BYTES = 16 * 1024;

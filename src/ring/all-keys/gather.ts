@@ -9,7 +9,7 @@ import { replyTooLong } from "../../store/reply.ts";
 import { BufferedReplies } from "../../store/slices/buffered-replies.ts";
 import { runNow } from "../../store/slices/steps.ts";
 import type { KeyFilter } from "../commands/client-command.ts";
-import type { RequestOptions } from "../commands/execute-request.ts";
+import type { RequestOptions } from "../commands/requests/execute-request.ts";
 import type { RingContext } from "../commands/ring-context.ts";
 import { hasSuccessor } from "../placement/executors.ts";
 import { memberName } from "../placement/member.ts";

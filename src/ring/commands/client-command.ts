@@ -3,7 +3,7 @@ import type { ForwardedRun } from "../../engine/kernel-driver.ts";
 import { CONNECTION } from "../../store/kernel/kernel.ts";
 import type { IndexReader, ReadableKeys } from "../../store/search/index-reader.ts";
 import { type ConsistencyLevel, LEVELS } from "../quorum/levels.ts";
-import type { EntryQueue } from "./entry-queue.ts";
+import type { EntryQueue } from "./batches/entry-queue.ts";
 
 export type KeyFilter = (key: Uint8Array) => boolean;
 

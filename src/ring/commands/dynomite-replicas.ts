@@ -2,7 +2,7 @@
 // node.
 
 import type { ReplicaSet } from "../placement/topology.ts";
-import type { ReplicaCommand } from "./own-copy.ts";
+import type { ReplicaCommand } from "./requests/own-copy.ts";
 
 /** Runs commands on such keys. Dynomite nodes do not support stamps. */
 export interface DynomiteReplicas {

@@ -4,8 +4,8 @@
 import { RingletError } from "../../base/errors.ts";
 import { UNKNOWN } from "../../base/outcome-texts.ts";
 import { RING_COUNTER } from "../../store/kernel/kernel-ring.ts";
+import { runKernelOf } from "./batches/run-kernel.ts";
 import type { RingContext } from "./ring-context.ts";
-import { runKernelOf } from "./run-kernel.ts";
 
 const UNANSWERED: ReadonlySet<string> = new Set(["NO_QUORUM", "OUTCOME_UNKNOWN", "NO_ANSWER"]);
 

@@ -5,7 +5,7 @@ import { latin1 } from "../../base/latin1.ts";
 import { Walker } from "../../store/walker.ts";
 import { indexesIn, type Member } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
-import type { ReplicaCommand } from "./own-copy.ts";
+import type { ReplicaCommand } from "./requests/own-copy.ts";
 
 /** The maximum length of a valid cursor, in bytes. */
 const MAX_CURSOR_BYTES = 20;

@@ -19,7 +19,7 @@ import type { Slicer } from "../../store/slices/slicer.ts";
 import type { LongWork, Steps, Unfinished } from "../../store/slices/steps.ts";
 import { makeRoomForWrites } from "../../store/write-memory.ts";
 import type { WaitingCaller } from "./client-command.ts";
-import { inputsCommand } from "./gathered-inputs.ts";
+import { inputsCommand } from "./multi-key/gathered-inputs.ts";
 import { notHere, ringErrorText } from "./ring-error.ts";
 import type { ScriptReach } from "./script-reach.ts";
 

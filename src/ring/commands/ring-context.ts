@@ -3,9 +3,9 @@ import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { RingPort } from "../ring-api.ts";
-import type { EmbeddedCopy } from "./embedded-copy.ts";
 import type { CommandTable, LocalCommands } from "./local-commands.ts";
-import type { OwnCopy } from "./own-copy.ts";
+import type { EmbeddedCopy } from "./requests/embedded-copy.ts";
+import type { OwnCopy } from "./requests/own-copy.ts";
 import type { SoleReplica } from "./sole-replica.ts";
 
 export interface RingContext {

@@ -9,7 +9,7 @@ import type { ReplicaSet } from "../placement/topology.ts";
 import type { ClientCommand } from "./client-command.ts";
 import { ownersOfAll, partsOf } from "./command-keys.ts";
 import type { DynomiteReplicas } from "./dynomite-replicas.ts";
-import type { PartRunner } from "./part-runner.ts";
+import type { PartRunner } from "./requests/part-runner.ts";
 import type { RingContext } from "./ring-context.ts";
 import { crossOwner, notWithDnode } from "./ring-error.ts";
 

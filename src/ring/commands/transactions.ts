@@ -9,9 +9,9 @@ import type { ReplicaSet } from "../placement/topology.ts";
 import { requireTakers } from "../quorum/quorum.ts";
 import type { RingPort } from "../ring-api.ts";
 import { elementsOf, isSameSet, partsOf, type Route } from "./command-keys.ts";
-import type { RequestOptions } from "./execute-request.ts";
-import type { Executor } from "./executor.ts";
-import type { PlacedKey, TransactionReplies } from "./own-copy.ts";
+import type { RequestOptions } from "./requests/execute-request.ts";
+import type { Executor } from "./requests/executor.ts";
+import type { PlacedKey, TransactionReplies } from "./requests/own-copy.ts";
 import type { RingContext } from "./ring-context.ts";
 import { crossOwnerTransaction, notHere } from "./ring-error.ts";
 

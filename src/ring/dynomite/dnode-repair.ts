@@ -5,7 +5,7 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { isError } from "../../engine/encoded-replies.ts";
 import type { DynomiteFacts } from "../../store/other-engines.ts";
-import type { ReplicaCommand } from "../commands/own-copy.ts";
+import type { ReplicaCommand } from "../commands/requests/own-copy.ts";
 import type { RingContext } from "../commands/ring-context.ts";
 import type { Member } from "../placement/topology.ts";
 import { isMajority } from "../quorum/levels.ts";

@@ -6,9 +6,9 @@
 import { RingletError } from "../../base/errors.ts";
 import { isBlind, isRemoval } from "../commands/blind-writes.ts";
 import type { DynomiteReplicas } from "../commands/dynomite-replicas.ts";
-import { encodeExecute } from "../commands/execute-request.ts";
 import { KeyOrder } from "../commands/key-order.ts";
-import type { OwnCopy, ReplicaCommand, Run } from "../commands/own-copy.ts";
+import { encodeExecute } from "../commands/requests/execute-request.ts";
+import type { OwnCopy, ReplicaCommand, Run } from "../commands/requests/own-copy.ts";
 import type { RingContext } from "../commands/ring-context.ts";
 import { notWithDnode } from "../commands/ring-error.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";

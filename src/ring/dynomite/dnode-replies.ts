@@ -4,7 +4,7 @@
 import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { concat } from "../../codec/concat.ts";
 import { isError, itemsOf } from "../../engine/encoded-replies.ts";
-import type { ReplicaCommand } from "../commands/own-copy.ts";
+import type { ReplicaCommand } from "../commands/requests/own-copy.ts";
 import type { ConsistencyLevel } from "../quorum/levels.ts";
 import { QuorumFailure } from "../quorum/quorum.ts";
 

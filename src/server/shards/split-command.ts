@@ -5,7 +5,7 @@ import { RespWriter } from "../../codec/resp-writer.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
 import { errorReply, isError, itemEnd } from "../../engine/encoded-replies.ts";
 import { encodeRequest, type RestOfReply } from "../../engine/kernel-driver.ts";
-import { mergeReplies } from "../../ring/commands/reply-parts.ts";
+import { mergeReplies } from "../../ring/commands/multi-key/reply-parts.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import type { Caller } from "./calls.ts";

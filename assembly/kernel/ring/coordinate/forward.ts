@@ -5,7 +5,7 @@
 //
 // Plain SETs, DELs and GETs are the exception: like those that the kernel coordinates itself, they do
 // not wait for each other if their replicas differ. They form one run over several groups, which the
-// host splits (src/ring/commands/split-run.ts). With the pipeline order "key", all commands do.
+// host splits (src/ring/commands/batches/split-run.ts). With the pipeline order "key", all commands do.
 // The host also splits an MGET whose keys have different replicas.
 //
 // Runs also take the host's commands of run-commands.ts. A transaction qualifies if it has arrived

@@ -1,4 +1,4 @@
-// The kernel's exports for forwarding and executing runs. src/ring/commands/run-kernel.ts has their
+// The kernel's exports for forwarding and executing runs. src/ring/commands/batches/run-kernel.ts has their
 // TypeScript interface.
 
 export { failCall } from "../../calls";

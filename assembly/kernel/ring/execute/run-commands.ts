@@ -1,5 +1,5 @@
 // The commands that a run may contain although the kernel does not implement them. The host defines
-// them at startup (src/ring/commands/run-commands.ts), and runs them at the executor.
+// them at startup (src/ring/commands/batches/run-commands.ts), and runs them at the executor.
 
 /** Their numbers: MULTI and EXEC, then the blocking pops, and then the ordinary commands. */
 export const MULTI: u32 = 122;

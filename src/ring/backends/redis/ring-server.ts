@@ -23,7 +23,7 @@ import type { KeyTeller } from "../../all-keys/gather-server.ts";
 import { ScannedKeys } from "../../all-keys/scanned-keys.ts";
 import type { RecordPages } from "../../catch-up/copies.ts";
 import type { CommandTable } from "../../commands/local-commands.ts";
-import type { OwnCopy } from "../../commands/own-copy.ts";
+import type { OwnCopy } from "../../commands/requests/own-copy.ts";
 import type { MemberEvent } from "../../peers/peers.ts";
 import { digestOf } from "../../placement/digest.ts";
 import { parseLevel } from "../../quorum/levels.ts";

@@ -27,7 +27,7 @@ import type {
   ReplicaTransaction,
   Run,
   TransactionReplies,
-} from "../../commands/own-copy.ts";
+} from "../../commands/requests/own-copy.ts";
 import { notHere, outcomeUnknown, refusedByServer } from "../../commands/ring-error.ts";
 import type { Member } from "../../placement/topology.ts";
 import { quorumOf, type Said } from "../../quorum/quorum-of.ts";

@@ -18,7 +18,7 @@ import { latin1 } from "../../../base/latin1.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { Runtime } from "../../../base/runtime.ts";
 import { contentOf, isError } from "../../../engine/encoded-replies.ts";
-import { storageRefused } from "../../commands/reply-parts.ts";
+import { storageRefused } from "../../commands/multi-key/reply-parts.ts";
 import type { MemberEvent } from "../../peers/peers.ts";
 import type { Member } from "../../placement/topology.ts";
 import { REQUEST_KIND } from "../../ring-api.ts";

@@ -9,7 +9,7 @@ import type { Runtime } from "../../../base/runtime.ts";
 import { errorReply, integerOf, isError } from "../../../engine/encoded-replies.ts";
 import { keyIndexes } from "../../../store/key-indexes.ts";
 import type { CommandTable, KeyspaceCommand } from "../../commands/local-commands.ts";
-import { storageRefused } from "../../commands/reply-parts.ts";
+import { storageRefused } from "../../commands/multi-key/reply-parts.ts";
 import { decodeParts, encodeAnswers, RequestBatches } from "../../peers/request-batches.ts";
 import type { Member } from "../../placement/topology.ts";
 import { REQUEST_KIND } from "../../ring-api.ts";

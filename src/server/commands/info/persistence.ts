@@ -1,7 +1,7 @@
 // INFO persistence: the loading state, the state of the RDB file, and the state of the data files
 // under Redis's AOF field names.
 
-import { isLoading } from "../../../ring/commands/elsewhere.ts";
+import { isLoading } from "../../../ring/commands/requests/elsewhere.ts";
 import type { CommandHost } from "../../session-command.ts";
 import type { Line, Section } from "./section.ts";
 

@@ -1,7 +1,7 @@
 // Tests that a replica set has one acknowledged executor, through restarts and partial partitions.
 
 import { describe, expect, it } from "vitest";
-import { Promises } from "../../../../src/ring/commands/promises.ts";
+import { Promises } from "../../../../src/ring/commands/claims/promises.ts";
 import type { Placement } from "../../../../src/ring/placement/placement.ts";
 import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import type { Reply } from "../../../../src/sim/client/replies.ts";

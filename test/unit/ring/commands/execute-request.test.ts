@@ -2,7 +2,10 @@
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
 import { fromLatin1 } from "../../../../src/base/latin1.ts";
-import { decodeExecute, encodeExecute } from "../../../../src/ring/commands/execute-request.ts";
+import {
+  decodeExecute,
+  encodeExecute,
+} from "../../../../src/ring/commands/requests/execute-request.ts";
 
 describe("a request to run a command", () => {
   const options = { database: 3, protocol: 3, noTouch: true, level: "DC_SAFE_QUORUM" } as const;

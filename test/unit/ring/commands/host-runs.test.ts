@@ -1,9 +1,9 @@
 // Tests that scripts, transactions, JSON and the other commands of the host are sent in batches.
 
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { Executor } from "../../../../src/ring/commands/executor.ts";
-import { Forwarding } from "../../../../src/ring/commands/forwarding.ts";
-import { RunExecutor } from "../../../../src/ring/commands/run-executor.ts";
+import { RunExecutor } from "../../../../src/ring/commands/batches/run-executor.ts";
+import { Executor } from "../../../../src/ring/commands/requests/executor.ts";
+import { Forwarding } from "../../../../src/ring/commands/requests/forwarding.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { type Command, type RingOptions, startRing, TWO_PER_RACK } from "./simulated-ring.ts";
 

@@ -9,9 +9,9 @@ import {
   type LateWrite,
   lateBytes,
 } from "../../../../src/engine/kernel-driver.ts";
-import type { RoutedEntry } from "../../../../src/ring/commands/entries.ts";
-import { EntryQueue } from "../../../../src/ring/commands/entry-queue.ts";
-import { SplitRun } from "../../../../src/ring/commands/split-run.ts";
+import type { RoutedEntry } from "../../../../src/ring/commands/batches/entries.ts";
+import { EntryQueue } from "../../../../src/ring/commands/batches/entry-queue.ts";
+import { SplitRun } from "../../../../src/ring/commands/batches/split-run.ts";
 import type { ClientState } from "../../../../src/server/client-state.ts";
 import { RingPipeline } from "../../../../src/server/ring-pipeline.ts";
 import { CLIENT_PORT } from "../../../../src/sim/places.ts";

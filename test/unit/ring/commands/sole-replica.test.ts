@@ -1,8 +1,8 @@
 // Tests rings with one replica of each key, whose members run commands without batches or looks.
 
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { Looks } from "../../../../src/ring/commands/looks.ts";
-import { RunBatches } from "../../../../src/ring/commands/run-batches.ts";
+import { RunBatches } from "../../../../src/ring/commands/batches/run-batches.ts";
+import { Looks } from "../../../../src/ring/commands/claims/looks.ts";
 import { isError, type Reply } from "../../../../src/sim/client/replies.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { breadth } from "../../../breadth.ts";

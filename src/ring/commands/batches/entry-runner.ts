@@ -1,0 +1,79 @@
+// Runs one entry of a host run on this node's table, while its batch holds the claim.
+
+import { troubleIn } from "../../../backend/server-trouble.ts";
+import { keyIndexes } from "../../../store/key-indexes.ts";
+import type { ReplicaSet } from "../../placement/topology.ts";
+import type { ConsistencyLevel } from "../../quorum/levels.ts";
+import type { CommandTable, KeyspaceCommand } from "../local-commands.ts";
+import { findCommand } from "../local-commands.ts";
+import type { TransactionCommand } from "../requests/own-copy.ts";
+import type { RingContext } from "../ring-context.ts";
+import { refusedByServer, refusedForMemory } from "../ring-error.ts";
+import { encodeReplies, encodeVersions } from "../transactions.ts";
+import type { HostEntry } from "./entries.ts";
+
+/** The replicas and the level of a batch. */
+export interface BatchPlace {
+  readonly set: ReplicaSet;
+  readonly level: ConsistencyLevel;
+}
+
+export class EntryRunner {
+  readonly #context: RingContext;
+
+  constructor(context: RingContext) {
+    this.#context = context;
+  }
+
+  /**
+   * Returns the encoded reply, or a promise of it if a long read takes several turns. Passes the
+   * frames of a write to `written`. Throws NOT_HERE if nothing was done, because this node is full or
+   * does not know a command.
+   */
+  run(
+    entry: HostEntry,
+    { set, level }: BatchPlace,
+    written: (frames: Uint8Array) => void,
+  ): Uint8Array | Promise<Uint8Array> {
+    const { embedded, local, port, sole, store } = this.#context;
+    const { database, protocol, noTouch, permissions } = entry.options;
+    const options = { database, protocol, noTouch, permissions, level };
+    if (entry.kind === "versions") {
+      return encodeVersions(port, embedded.versions(entry.keys.map((key) => ({ database, key }))));
+    }
+    if (entry.kind === "command") {
+      const { args } = entry;
+      const found = findCommand(local, args);
+      const command = { found, args, keys: scriptKeys(found, args), set, options };
+      if (!found.writes) return embedded.read(command);
+      const { result, frames } = embedded.withFrames(() => embedded.run(command));
+      const says = frames.length === 0 && !sole.isRunning ? troubleIn(result) : undefined;
+      if (says !== undefined) throw refusedByServer(says);
+      written(frames);
+      return result;
+    }
+    const commands = entry.commands.map(({ database, args }) =>
+      transactionCommand(local, database, args),
+    );
+    if (!local.makeRoomFor(commands)) throw refusedForMemory(store.outOfMemory());
+    const transaction = { commands, watched: entry.watched, options, set };
+    const { result, frames } = embedded.withFrames(() => embedded.runAll(transaction));
+    written(frames);
+    return encodeReplies(result);
+  }
+}
+
+/** Looks up a queued command. Throws NOT_HERE if this node does not know it. */
+export function transactionCommand(
+  table: CommandTable,
+  database: number,
+  args: readonly Uint8Array[],
+): TransactionCommand {
+  const found = findCommand(table, args);
+  return { found, database, args, keys: scriptKeys(found, args) };
+}
+
+/** Returns the keys that a script may use. Other commands find their keys themselves. */
+function scriptKeys(found: KeyspaceCommand, args: readonly Uint8Array[]): readonly Uint8Array[] {
+  return found.isScript ? keyIndexes(found.command, args).map((index) => args[index]!) : [];
+}

@@ -1,0 +1,222 @@
+// Executes the runs in a batch that the kernel has gathered, including the host's commands in them.
+
+import type { GrowingBytes } from "../../../base/growing-bytes.ts";
+import { latin1 } from "../../../base/latin1.ts";
+import { FIRST_RUN_COMMAND, NUMBERED_COMMANDS } from "../../../base/run-commands.ts";
+import { errorReply, isError, isNull, itemEnd } from "../../../engine/encoded-replies.ts";
+import { Arguments } from "../../../store/arguments.ts";
+import { CONNECTION, CONTEXT } from "../../../store/kernel/kernel.ts";
+import { replyTooLong } from "../../../store/reply.ts";
+import { makeRoomForWrites } from "../../../store/write-memory.ts";
+import type { RunOptions } from "../local-commands.ts";
+import type { RingContext } from "../ring-context.ts";
+import type { RunContext } from "./run-context.ts";
+import {
+  endRunResult,
+  MAX_BYTES_BEFORE_ENTRY,
+  RESULT_HEADER_BYTES,
+  type RunPlace,
+} from "./run-format.ts";
+import { EXECUTE, runKernelOf } from "./run-kernel.ts";
+import { appendQueued } from "./run-transactions.ts";
+
+/** What a batch has produced so far. */
+export interface RunOutput {
+  readonly result: GrowingBytes;
+  /** The frames that replicas must apply in one step each. */
+  readonly changes: Uint8Array[];
+  /** For each error reply, the number of its command and the first letter of its code. */
+  readonly failures: number[];
+  /** The Runtime.monotonic() time after which the host starts no further command. */
+  readonly endsAt: number;
+}
+
+/**
+ * No further commands of a batch run once its replies have this many bytes. The client's member
+ * sends them again when the client has read the earlier replies.
+ */
+const MAX_RESULT_BYTES = 4 * 1024 * 1024;
+
+/** The first byte of a single value, which is sent whatever its length. */
+const DOLLAR = 36;
+/** The errors that the kernel can count, and that every replica would give. */
+const COMMON_ERROR = /^-(ERR|WRONGTYPE) /;
+
+export class KernelRuns {
+  readonly #context: RingContext;
+  readonly #kernelContext: RunContext;
+  readonly #args: Arguments;
+
+  constructor(context: RingContext, kernelContext: RunContext) {
+    this.#context = context;
+    this.#kernelContext = kernelContext;
+    this.#args = new Arguments(context.store.memory);
+  }
+
+  /** Executes consecutive runs. Kernel commands in a row replicate only the final state of a key. */
+  execute(batch: Uint8Array, runs: readonly RunPlace[], writes: boolean, output: RunOutput): void {
+    const { runtime, sole, store } = this.#context;
+    store.setNow(runtime.now());
+    const input = this.#kernelContext.place(batch);
+    const replicates = writes && !sole.isRunning;
+    if (replicates) store.beginEffects(false);
+    try {
+      for (const run of runs) this.#run(run, input, writes, output);
+    } finally {
+      if (replicates) output.changes.push(store.endFrames());
+    }
+    if (writes) store.afterCommand();
+  }
+
+  /** Executes as much of a run as possible, and appends the outcome. */
+  #run(run: RunPlace, input: number, writes: boolean, output: RunOutput): void {
+    const { result } = output;
+    const context = this.#kernelContext;
+    const header = result.take(RESULT_HEADER_BYTES);
+    const [start, end] = [input + run.start, input + run.end];
+    let at = start;
+    // The kernel does not generate keyspace notifications.
+    let toHost = this.#context.store.watch !== undefined;
+    while (at < end && !toHost && result.length < MAX_RESULT_BYTES) {
+      const status = this.#step(run, at, end, output);
+      at = context.field(CONTEXT.consumed);
+      if (status === EXECUTE.stopped) break;
+      if (status === EXECUTE.failed) continue;
+      const isRunCommand = context.field(CONTEXT.command) >= FIRST_RUN_COMMAND;
+      if (isRunCommand && this.#isSpent(output)) break;
+      const next = context.field(CONTEXT.large);
+      if (status === EXECUTE.returned) toHost = true;
+      else if (status === EXECUTE.host) toHost = !this.#runOnHost(run, writes, output);
+      else toHost = !writes || !this.#transaction(run, output);
+      if (!toHost) at = next;
+    }
+    endRunResult(result, header, at - start, toHost);
+  }
+
+  /** Returns true if a batch has made some progress, and should now send its replies. */
+  #isSpent({ result, endsAt }: RunOutput): boolean {
+    if (result.length === RESULT_HEADER_BYTES) return false;
+    return result.length > MAX_BYTES_BEFORE_ENTRY || this.#context.runtime.monotonic() > endsAt;
+  }
+
+  /** Runs commands until the kernel stops, and appends their replies. Returns one of EXECUTE. */
+  #step({ database, flags }: RunPlace, at: number, end: number, output: RunOutput): number {
+    const { store } = this.#context;
+    const context = this.#kernelContext;
+    const status = runKernelOf(store).executeRun(context.address, database, flags, at, end);
+    const { bytes } = store.memory;
+    const start = context.field(CONTEXT.output);
+    const length = context.field(CONTEXT.outLength);
+    if (length > 0) output.result.add(bytes.subarray(start, start + length));
+    if (status === EXECUTE.failed) {
+      output.failures.push(
+        context.field(CONTEXT.command),
+        bytes[context.field(CONTEXT.large) + 1]!,
+      );
+    }
+    return status;
+  }
+
+  /**
+   * Runs the command that the kernel has handed over. Returns false if it has had no effect and must
+   * go through the client's host: a long read, a pop that must block, or an error such as OOM.
+   */
+  #runOnHost(run: RunPlace, writes: boolean, output: RunOutput): boolean {
+    const { local, sole, store } = this.#context;
+    const number = this.#kernelContext.field(CONTEXT.command);
+    const args = this.#handedOver();
+    const found = local.find(args);
+    // The kernel hands over its own reads if they are long.
+    if (found === undefined || (found.writes ? !writes : number < FIRST_RUN_COMMAND)) return false;
+    const isOwnChange = found.writes && isOrdinary(number) && !sole.isRunning;
+    if (isOwnChange) this.#nextChange(output, true);
+    const reply = found.writes
+      ? local.run(found, args, optionsOf(run))
+      : local.readAtOnce(found, args, optionsOf(run));
+    const mayHaveWritten = isOwnChange ? this.#nextChange(output, false) : found.writes;
+    if (reply === undefined || (isPop(number) && isNull(reply))) return false;
+    if (!mayHaveWritten && isError(reply) && !COMMON_ERROR.test(latin1(reply))) return false;
+    const isTooLong = reply.length > store.replyLimitBytes && reply[0] !== DOLLAR;
+    this.#append(isTooLong ? this.#tooLong() : reply, output);
+    return true;
+  }
+
+  /** Runs the transaction that the kernel has described. Returns false if there is no memory for it. */
+  #transaction(run: RunPlace, output: RunOutput): boolean {
+    const { local, sole, store } = this.#context;
+    const { result } = output;
+    const context = this.#kernelContext;
+    let at = context.field(CONTEXT.argv);
+    const end = at + context.field(CONTEXT.argc);
+    const writes = context.field(CONTEXT.runWrites);
+    if (writes > 0 && !makeRoomForWrites(store, end - at, writes)) return false;
+    appendQueued(result, context.field(CONTEXT.runCommands));
+    const replicates = writes > 0 && !sole.isRunning;
+    if (replicates) this.#nextChange(output, true);
+    let left = store.replyLimitBytes;
+    while (at < end) {
+      const start = result.length;
+      const status = this.#step(run, at, end, output);
+      at = context.field(CONTEXT.consumed);
+      left = this.#limit(result, start, left);
+      if (status === EXECUTE.stopped || status === EXECUTE.failed) continue;
+      at = context.field(CONTEXT.large);
+      const args = this.#handedOver();
+      const reply = local.run(local.find(args)!, args, { ...optionsOf(run), readLimitBytes: left });
+      const fits = reply.length <= left;
+      this.#append(fits ? reply : this.#tooLong(), output);
+      if (fits) left -= reply.length;
+    }
+    if (replicates) this.#nextChange(output, false);
+    return true;
+  }
+
+  /** Ends the current change and starts another. Returns false if the ended change is empty. */
+  #nextChange({ changes }: RunOutput, hasOneStamp: boolean): boolean {
+    const { store } = this.#context;
+    const frames = store.endFrames();
+    if (frames.length > 0) changes.push(frames);
+    store.beginEffects(hasOneStamp);
+    return frames.length > 0;
+  }
+
+  /** Replaces the replies from `start` on that exceed `left` bytes with errors. Returns the bytes left. */
+  #limit(result: GrowingBytes, start: number, left: number): number {
+    if (result.length - start <= left) return left - (result.length - start);
+    const replies = result.bytes.slice(start, result.length);
+    result.length = start;
+    for (let at = 0; at < replies.length; ) {
+      const reply = replies.subarray(at, itemEnd(replies, at));
+      at += reply.length;
+      const fits = reply.length <= left;
+      result.add(fits ? reply : this.#tooLong());
+      if (fits) left -= reply.length;
+    }
+    return left;
+  }
+
+  #tooLong(): Uint8Array {
+    return errorReply(replyTooLong({ limitBytes: this.#context.store.replyLimitBytes }));
+  }
+
+  /** Returns the arguments of the command that the kernel has handed to the host. */
+  #handedOver(): Uint8Array[] {
+    const context = this.#kernelContext;
+    return this.#args.point(context.field(CONTEXT.argv), context.field(CONTEXT.argc)).copy();
+  }
+
+  /** Appends the reply to that command. */
+  #append(reply: Uint8Array, { result, failures }: RunOutput): void {
+    result.add(reply);
+    if (isError(reply)) failures.push(this.#kernelContext.field(CONTEXT.command), reply[1]!);
+  }
+}
+
+const isOrdinary = (number: number): boolean => number >= NUMBERED_COMMANDS.length;
+const isPop = (number: number): boolean => number >= FIRST_RUN_COMMAND && !isOrdinary(number);
+
+const optionsOf = ({ database, flags }: RunPlace): RunOptions => ({
+  database,
+  protocol: flags & CONNECTION.resp3 ? 3 : 2,
+  noTouch: (flags & CONNECTION.noTouch) !== 0,
+});

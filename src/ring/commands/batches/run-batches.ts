@@ -1,0 +1,356 @@
+// Forwards the runs of this member's clients to their executors. All runs of one turn of the event
+// loop that have the same replicas and level are sent as one batch. A batch costs up to ten messages
+// whatever its size, so while one batch is in flight the next briefly collects further runs.
+
+import { FieldReader } from "../../../base/fields.ts";
+import { GrowingBytes } from "../../../base/growing-bytes.ts";
+import type { Timer } from "../../../base/runtime.ts";
+import { errorReply } from "../../../engine/encoded-replies.ts";
+import { type ForwardedRun, type LaterReply, lateBytes } from "../../../engine/kernel-driver.ts";
+import type { WatchedKeys } from "../../../engine/transaction.ts";
+import { view } from "../../../link/frame.ts";
+import { groupsOfSets } from "../../placement/executors.ts";
+import type { Member, ReplicaSet } from "../../placement/topology.ts";
+import { isSafe, LEVELS } from "../../quorum/levels.ts";
+import { mayBeRead, OnlyReplicaFailure } from "../../quorum/quorum.ts";
+import { countFailure } from "../failure-counts.ts";
+import type { Forwarding } from "../requests/forwarding.ts";
+import type { RingContext } from "../ring-context.ts";
+import { failureText } from "../ring-error.ts";
+import type { EntryReplies, EntryRoute, EntrySender, KeyedEntry, RoutedEntry } from "./entries.ts";
+import { HostRunWriter } from "./host-run.ts";
+import type { RunExecutor } from "./run-executor.ts";
+import { appendRun, RESULT_HEADER_BYTES, RUN_HEADER_BYTES, runResultAt } from "./run-format.ts";
+import { GATE, runKernelOf } from "./run-kernel.ts";
+import { failedReplies, type Unanswered } from "./run-transactions.ts";
+import { SEVERAL_GROUPS, SplitRun } from "./split-run.ts";
+
+/** A batch takes no further runs once it has this many bytes. */
+const FULL_BATCH_BYTES = 128 * 1024;
+
+/** The longest time that a batch waits for the previous batch to be answered, in ms. */
+const MAX_DELAY_MS = 4;
+
+/** How long a batch waits for all members to learn of a range's new owner, in ms per attempt. */
+const MOVE_PAUSE_MS = 10;
+
+/** The batches with the same replicas and level that either all write or all only read. */
+interface Lane {
+  /** The batch that is collecting runs, and the timer that limits its delay. */
+  open: Batch | undefined;
+  timer: Timer | undefined;
+  inFlight: number;
+}
+
+/** Where a batch is sent. */
+interface Destination {
+  readonly set: ReplicaSet;
+  readonly level: number;
+  readonly writes: boolean;
+  /** The replica that is asked for a read before the executor. */
+  readonly first?: Member | undefined;
+}
+
+interface Batch {
+  readonly to: Destination;
+  readonly bytes: GrowingBytes;
+  hostRuns: HostRunWriter | undefined;
+  readonly runs: WaitingRun[];
+  /** The Runtime.monotonic() time at which the first run was added. */
+  readonly openedAt: number;
+}
+
+interface WaitingRun {
+  readonly commands: number;
+  /** The offsets of the run's requests in the batch. */
+  readonly start: number;
+  readonly end: number;
+  readonly answer: Answer;
+  /** Receives the error of a failed batch. By default, it becomes the reply to every command. */
+  readonly fail?: (error: unknown) => void;
+}
+
+/**
+ * Receives the replies to a run. `unrun` has the requests that the executor did not run, and with
+ * `toHost` the first of them must go through the host.
+ */
+type Answer = (replies: Uint8Array, unrun?: Uint8Array, toHost?: boolean) => void;
+
+/** Runs single commands and transactions of a run through the host. */
+export type RunAlone = (run: ForwardedRun) => Unanswered<Promise<Uint8Array>>;
+
+export class RunBatches implements EntrySender {
+  readonly #context: RingContext;
+  readonly #executor: RunExecutor;
+  readonly #forwarding: Forwarding;
+  readonly #runAlone: RunAlone;
+  /** The lanes of each set, indexed by kindOf() and by the member that is asked first. */
+  readonly #lanes = new WeakMap<ReplicaSet, Lane[]>();
+  /** For each list of sets, maps a set to the first one with the same members. */
+  readonly #groups = new WeakMap<readonly ReplicaSet[], Map<ReplicaSet, ReplicaSet>>();
+
+  constructor(
+    context: RingContext,
+    executor: RunExecutor,
+    forwarding: Forwarding,
+    runAlone: RunAlone,
+  ) {
+    this.#context = context;
+    this.#executor = executor;
+    this.#forwarding = forwarding;
+    this.#runAlone = runAlone;
+  }
+
+  /** Keeps the transactions of a connection out of runs until its watched keys are cleared. */
+  noteWatching(connection: number, watched: WatchedKeys): void {
+    const { memory } = this.#context.store;
+    const at = connection + GATE.offset;
+    if (memory.bytes[at]! & GATE.watching) return;
+    memory.bytes[at]! |= GATE.watching;
+    watched.onceCleared(() => {
+      memory.bytes[at]! &= ~GATE.watching;
+    });
+  }
+
+  /** Forwards a run. `after` resolves when the client's earlier commands have been answered. */
+  add(run: ForwardedRun, after: Promise<void> | undefined): LaterReply {
+    if (run.group === SEVERAL_GROUPS) return this.#addSplit(run, after);
+    const set = this.#context.port.sets[run.group]!;
+    const { level, writes } = run;
+    const readsOnHost = !writes && runKernelOf(this.#context.store).hasHostReads() !== 0;
+    const first = readsOnHost ? this.#readerOf({ set, level: LEVELS[level]!, writes }) : undefined;
+    const to = { set, level, writes, first };
+    if (after === undefined) return this.#addWhole(to, run);
+    const copy = { ...run, requests: run.requests.slice() };
+    return after.then(() => this.#addWhole(to, copy));
+  }
+
+  #addWhole(to: Destination, run: ForwardedRun): LaterReply {
+    return new Promise((resolve) => {
+      this.#add(to, run, (replies, left, toHost) => {
+        const write = lateBytes(replies);
+        if (left === undefined) return resolve(write);
+        resolve(Object.assign(write, { unrun: () => this.#giveBack(run, left, toHost === true) }));
+      });
+    });
+  }
+
+  async #addSplit(run: ForwardedRun, after: Promise<void> | undefined): LaterReply {
+    const { port, store } = this.#context;
+    const split = new SplitRun(store, port.sets, run, this.#runAlone(run));
+    if (after !== undefined) await after;
+    await new Promise<void>((resolve) => {
+      let waiting = split.parts.length;
+      for (const part of split.parts) {
+        const { set, commands, requests } = part;
+        const to = { set, level: run.level, writes: run.writes };
+        this.#add(to, { ...run, commands, requests: requests.taken }, (replies) => {
+          part.replies = replies;
+          if (--waiting === 0) resolve();
+        });
+      }
+    });
+    return split.replies();
+  }
+
+  groupOf({ set, keys }: RoutedEntry): ReplicaSet {
+    const { port } = this.#context;
+    const { sets } = port;
+    let groups = this.#groups.get(sets);
+    if (groups === undefined) {
+      groups = new Map(groupsOfSets(sets).map((group, i) => [sets[i]!, sets[group]!]));
+      this.#groups.set(sets, groups);
+    }
+    // A membership change replaces the sets.
+    const now = groups.has(set) ? set : keys[0] ? port.replicasOf(keys[0].key) : sets[0]!;
+    return groups.get(now) ?? now;
+  }
+
+  addEntries(
+    route: EntryRoute,
+    entries: readonly KeyedEntry[],
+    isAlone: boolean,
+  ): Promise<EntryReplies> {
+    const { set, writes } = route;
+    const to = { set, writes, level: LEVELS.indexOf(route.level), first: this.#readerOf(route) };
+    const lane = isAlone ? newLane() : this.#laneOf(to);
+    const batch = this.#batchOf(lane, to);
+    const start = batch.bytes.length + RUN_HEADER_BYTES;
+    batch.hostRuns ??= new HostRunWriter(batch.bytes);
+    appendRun(batch.bytes, 0, 0, () => batch.hostRuns!.append(entries));
+    return new Promise((resolve, fail) => {
+      const answer: Answer = (encoded, _, isNextAlone = false) => {
+        const replies = [];
+        for (const reader = new FieldReader(encoded); !reader.isAtEnd; )
+          replies.push(reader.bytes());
+        resolve({ replies, isNextAlone });
+      };
+      batch.runs.push({ commands: entries.length, start, end: batch.bytes.length, answer, fail });
+    });
+  }
+
+  /**
+   * Returns the replica that should run the host's reads. That is this node if it can, because
+   * the replies may be long. Only the executor answers safe reads.
+   */
+  #readerOf({ set, level, writes, walker }: EntryRoute): Member | undefined {
+    const { port } = this.#context;
+    const { self } = port.topology;
+    if (writes || walker !== undefined) return walker;
+    return !isSafe(level) && set.local.includes(self) && mayBeRead(port, self) ? self : undefined;
+  }
+
+  #add(to: Destination, run: ForwardedRun, answer: Answer): void {
+    const batch = this.#batchOf(this.#laneOf(to), to);
+    const start = batch.bytes.length + RUN_HEADER_BYTES;
+    appendRun(batch.bytes, run.database, run.flags, () => batch.bytes.add(run.requests));
+    batch.runs.push({ commands: run.commands, start, end: batch.bytes.length, answer });
+  }
+
+  #laneOf(to: Destination): Lane {
+    let lanes = this.#lanes.get(to.set);
+    if (lanes === undefined) {
+      lanes = [];
+      this.#lanes.set(to.set, lanes);
+    }
+    const index = kindOf(to) + KINDS * ((to.first?.index ?? -1) + 1);
+    lanes[index] ??= newLane();
+    return lanes[index];
+  }
+
+  /** Returns the batch that takes the next run of a lane. */
+  #batchOf(lane: Lane, to: Destination): Batch {
+    const { runtime } = this.#context;
+    const full = lane.open;
+    if (full !== undefined && full.bytes.length >= FULL_BATCH_BYTES) {
+      this.#close(lane);
+      // Sending uses the kernel's memory, which still holds the requests that are being added.
+      void Promise.resolve().then(() => this.#complete(lane, full));
+    }
+    if (lane.open !== undefined) return lane.open;
+    const bytes = new GrowingBytes(2048);
+    lane.open = { to, bytes, hostRuns: undefined, runs: [], openedAt: runtime.monotonic() };
+    if (lane.inFlight === 0) runtime.endOfTurn(() => this.#flush(lane));
+    else lane.timer = runtime.after(MAX_DELAY_MS, () => this.#flush(lane));
+    return lane.open;
+  }
+
+  /** Sends the open batch of a lane, if there is one. */
+  #flush(lane: Lane): void {
+    const { open } = lane;
+    this.#close(lane);
+    if (open !== undefined) void this.#complete(lane, open);
+  }
+
+  #close(lane: Lane): void {
+    if (lane.open !== undefined) lane.inFlight++;
+    lane.timer?.cancel();
+    lane.open = undefined;
+    lane.timer = undefined;
+  }
+
+  async #complete(lane: Lane, batch: Batch): Promise<void> {
+    const { runtime, store, requestTimeoutMs } = this.#context;
+    const commands = batch.runs.reduce((sum, run) => sum + run.commands, 0);
+    const deadline = batch.openedAt + requestTimeoutMs();
+    try {
+      this.#answer(batch, await this.#sendToCurrent(batch, deadline));
+    } catch (error) {
+      this.#fail(batch, error, deadline);
+    }
+    lane.inFlight--;
+    this.#flush(lane);
+    runKernelOf(store).countLatency(
+      kindOf(batch.to),
+      (runtime.monotonic() - batch.openedAt) * 64,
+      commands,
+    );
+  }
+
+  /**
+   * Sends a batch. When a range with one replica changes its owner, the former owner may refuse the
+   * batch before this node knows of the change, or the new owner before it knows itself. There is
+   * no other replica to ask, so the batch is sent again.
+   */
+  #sendToCurrent({ to, bytes }: Batch, deadline: number): Promise<Uint8Array> {
+    const { port, runtime } = this.#context;
+    const runs = bytes.taken;
+    if (to.set.local.length !== 1) return this.#send(to, runs, deadline);
+    const attempt = (now: Destination): Promise<Uint8Array> =>
+      this.#send(now, runs, deadline).catch(async (error: unknown) => {
+        const { set } = now;
+        const isMoving = set.beside !== undefined && port.isUp(set.local[0]!);
+        const mayHaveMoved =
+          error instanceof OnlyReplicaFailure && (isMoving || !port.sets.includes(set));
+        if (!mayHaveMoved || runtime.monotonic() + MOVE_PAUSE_MS >= deadline) throw error;
+        await new Promise<void>((resolve) => runtime.after(MOVE_PAUSE_MS, resolve));
+        return attempt({ ...now, first: undefined, set: this.#executor.replicasOf(runs) ?? set });
+      });
+    return attempt(to);
+  }
+
+  #send(to: Destination, runs: Uint8Array, deadline: number): Promise<Uint8Array> {
+    const { set, writes, first } = to;
+    const level = LEVELS[to.level]!;
+    const options = { database: 0, protocol: 2, noTouch: false, level } as const;
+    const here = () => this.#executor.execute({ runs, writes, level, deadline });
+    const isHere = (first ?? this.#forwarding.executorOf(set)) === this.#context.port.topology.self;
+    const offer = isHere ? undefined : this.#executor.offerFor({ runs, writes, level }, set);
+    return writes
+      ? this.#forwarding.write({ kind: "writeRuns", options, runs, offer }, { set, deadline }, here)
+      : this.#forwarding.read({ kind: "readRuns", options, runs, offer }, set, deadline, {
+          first,
+          here,
+        });
+  }
+
+  #answer(batch: Batch, result: Uint8Array): void {
+    const data = view(result);
+    let at = 0;
+    for (const run of batch.runs) {
+      const { ran, toHost, end } = runResultAt(data, at);
+      const replies = result.subarray(at + RESULT_HEADER_BYTES, end);
+      at = end;
+      if (run.start + ran === run.end) run.answer(replies, undefined, toHost);
+      else run.answer(replies, batch.bytes.bytes.slice(run.start + ran, run.end), toHost);
+    }
+    const kernel = runKernelOf(this.#context.store);
+    for (; at < result.length; at += 2) kernel.failCall(result[at]!, result[at + 1]!);
+  }
+
+  /** Prepares the connection to feed requests again that the executor did not run. */
+  #giveBack({ connection }: ForwardedRun, requests: Uint8Array, toHost: boolean): Uint8Array {
+    const { store } = this.#context;
+    const { pointer, length } = store.place(requests);
+    runKernelOf(store).returnRun(connection, pointer, pointer + length, toHost);
+    return requests;
+  }
+
+  /** Answers every command and transaction of a batch with the same error. */
+  #fail({ runs, bytes }: Batch, error: unknown, deadline: number): void {
+    const { store, log } = this.#context;
+    let reply: Uint8Array | undefined;
+    for (const { start, end, answer, fail } of runs) {
+      if (fail !== undefined) {
+        fail(error);
+        continue;
+      }
+      reply ??= errorReply(failureText(error, "a batch of commands", log));
+      const requests = bytes.bytes.subarray(start, end);
+      const countedReply = () => {
+        countFailure(this.#context, error, deadline);
+        return reply!;
+      };
+      answer(failedReplies(requests, countedReply));
+      const { pointer, length } = store.place(requests);
+      runKernelOf(store).countRunFailed(pointer, pointer + length, reply[1]!);
+    }
+  }
+}
+
+const newLane = (): Lane => ({ open: undefined, timer: undefined, inFlight: 0 });
+
+const KINDS = 2 * LEVELS.length;
+
+/** Numbers the combinations of level and access as the kernel's latency histograms do. */
+const kindOf = ({ level, writes }: Destination): number => level * 2 + (writes ? 1 : 0);

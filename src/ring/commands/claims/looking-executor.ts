@@ -1,0 +1,259 @@
+// Runs work on this node's table after a look, and replicates what it writes under the executor's
+// claim. Batches of kernel commands, host commands, transactions and scripts all go through here
+// once the cluster has switched to the current format.
+
+import { RING_FORMAT } from "../../../base/ring-format.ts";
+import { executorOrder } from "../../placement/executors.ts";
+import {
+  besideOf,
+  type ReplicaSet,
+  receiversOf,
+  withinDatacenter,
+} from "../../placement/topology.ts";
+import { type ExecutedHeader, executedFrames, NO_BALLOT } from "../../quorum/executed-frames.ts";
+import {
+  countsEveryDatacenter,
+  isSafe,
+  neededReplicas,
+  neededToWrite,
+  readLevelOfWrite,
+} from "../../quorum/levels.ts";
+import { groupsOf, QuorumFailure, type Reach, requireTakers } from "../../quorum/quorum.ts";
+import { LIMIT_AHEAD_MS, latestStart, nextStamp, stampLimit } from "../../stamps/stamp-limit.ts";
+import type { RingContext } from "../ring-context.ts";
+import { afterSlowScript, notHere, tooLate } from "../ring-error.ts";
+import { type Claims, TRY_AGAIN } from "./claims.ts";
+import { entryAt, groupsOfKeys } from "./key-lists.ts";
+import { Looks } from "./looks.ts";
+
+/** The result of work that may write, and what it wrote. */
+export interface Written<T> {
+  readonly result: T;
+  /** Each element has the FLOOR and WRITE frames of a change that replicas apply in one step. */
+  readonly changes: readonly Uint8Array[];
+}
+
+/** Work that takes this many ms, such as a slow script, extends the deadlines of replication. */
+const SLOW_WORK_MS = 500;
+
+export class LookingExecutor {
+  readonly claims: Claims;
+  readonly looks: Looks;
+  readonly #context: RingContext;
+  /** The replication of the latest write under a claim, by replica set. It never rejects. */
+  readonly #replicating = new WeakMap<ReplicaSet, Promise<unknown>>();
+  /** The earliest deadline of a replication, so that waiting for slow work does not use up its time. */
+  #minDeadline = 0;
+
+  constructor(context: RingContext, claims: Claims) {
+    this.#context = context;
+    this.claims = claims;
+    this.looks = new Looks(context, claims);
+  }
+
+  /**
+   * Calls `work` when this node holds the newest data of a quorum for a key list. At the safe
+   * levels, a quorum must also hold the data that `work` saw, so the look follows the work, and both
+   * are repeated if the look brings newer data. `offer` may replace the look (see looks.ts).
+   * Throws QuorumFailure.
+   */
+  async read<T>(
+    keys: Uint8Array,
+    reach: Reach,
+    work: () => T | Promise<T>,
+    offer?: Uint8Array,
+  ): Promise<T> {
+    const { level, deadline } = reach;
+    if (level === "DC_ONE" || keys.length === 0) return work();
+    if (!isSafe(level)) {
+      const isOffered = offer && this.looks.accept(offer, keys, reach.set) !== undefined;
+      if (!isOffered) await this.looks.look(keys, reach);
+      return work();
+    }
+    for (;;) {
+      // Work that takes several turns replies as of its first turn.
+      const [result, outcome] = await Promise.all([work(), this.looks.look(keys, reach)]);
+      if (outcome === "stable") return result;
+      if (this.#context.runtime.monotonic() < deadline) continue;
+      const n = reach.set.local.length;
+      throw new QuorumFailure(1, neededReplicas(level, n), n, false);
+    }
+  }
+
+  /**
+   * Calls `work` once, and resolves when the replicas that the level requires have acknowledged its
+   * frames. Above DC_ONE, the work runs under the claim and after a look at the key list. Throws
+   * NOT_HERE, TOO_LATE or AFTER_SLOW_SCRIPT before the work has run, and QuorumFailure before or
+   * after.
+   */
+  async write<T>(
+    keys: Uint8Array,
+    reach: Reach,
+    work: () => Written<T>,
+    offer?: Uint8Array,
+  ): Promise<T> {
+    const { port, runtime, store } = this.#context;
+    const { sets } = port;
+    const { level, deadline } = reach;
+    requireTakers(reach.set, level, port.topology.self, (member) => port.isUp(member));
+    if (level === "DC_ONE" || keys.length === 0) {
+      const set = this.#currentSet(keys, reach.set);
+      const header = { ballot: NO_BALLOT, since: nextStamp(store, runtime.now()) };
+      const { result, sent } = this.#commit({ set, level, deadline }, header, () =>
+        this.#withSeparateExpiry(RING_FORMAT.orderedWrites, work),
+      );
+      await this.claims.track(Promise.all(sent));
+      return result;
+    }
+    const startedAt = runtime.monotonic();
+    return this.claims.run(keys, deadline, async (claim) => {
+      // All writes go to one replica set, so the keys must be routed again if their range has split.
+      if (port.sets !== sets && groupsOfKeys(store, keys).length > 1) {
+        throw notHere("the keys have different owners now");
+      }
+      const set = this.#currentSet(keys, reach.set);
+      const lookReach = { ...reach, set, level: readLevelOfWrite(level) };
+      let limit =
+        offer && !countsEveryDatacenter(level)
+          ? this.looks.accept(offer, keys, set, claim)
+          : undefined;
+      let since = nextStamp(store, runtime.now());
+      if (limit === undefined || since > latestStart(limit)) {
+        // A look that took too long is repeated with a limit that allows for more time.
+        const waitedMs = runtime.monotonic() - startedAt;
+        const leastMs = LIMIT_AHEAD_MS + (port.slowMembers?.commonRttMs ?? 0);
+        limit = stampLimit(store, runtime.now(), Math.max(leastMs, 2 * waitedMs));
+        const outcome = await this.looks.look(keys, lookReach, claim, limit);
+        since = nextStamp(store, runtime.now());
+        if (outcome === "refused" || !claim.isValid() || since > latestStart(limit))
+          return TRY_AGAIN;
+      }
+      this.#requireInTime(reach);
+      const { result, sent } = this.#commit(
+        { set, level, deadline },
+        { ballot: claim.ballot, since },
+        () =>
+          this.#belowLimit(limit, () => this.#withSeparateExpiry(RING_FORMAT.datacenters, work)),
+      );
+      await this.#replicated(port.sets[groupsOfKeys(store, entryAt(keys, 0))[0]!]!, sent);
+      return result;
+    });
+  }
+
+  /** Like write(), for keys of which this node is the sole replica. */
+  writeAlone<T>(reach: Pick<Reach, "startBy">, work: () => T): T {
+    this.#requireInTime(reach);
+    return this.#context.sole.run(() => this.#timed(work));
+  }
+
+  #requireInTime({ startBy }: Pick<Reach, "startBy">): void {
+    const { runtime } = this.#context;
+    if (startBy === undefined || runtime.now() <= startBy) return;
+    throw runtime.monotonic() < this.#minDeadline ? afterSlowScript() : tooLate();
+  }
+
+  /** Runs work, and extends the deadlines of the waiting writes if it was slow. */
+  #timed<T>(work: () => T): T {
+    const { runtime, requestTimeoutMs } = this.#context;
+    const startedAt = runtime.monotonic();
+    const result = work();
+    const endedAt = runtime.monotonic();
+    if (endedAt - startedAt > SLOW_WORK_MS) this.#minDeadline = endedAt + requestTimeoutMs();
+    return result;
+  }
+
+  /** Runs work with stamps below a limit, even if the process is paused just before. */
+  #belowLimit<T>(limit: bigint, work: () => T): T {
+    const { kernel } = this.#context.store;
+    kernel.limitStamps(latestStart(limit));
+    try {
+      return work();
+    } finally {
+      kernel.limitStamps(0n);
+    }
+  }
+
+  /**
+   * Runs work in which a change of an expiry does not give the value a new stamp, provided that the
+   * ring has reached `format`. Writes at DC_ONE and in other datacenters bypass this executor, so a new
+   * stamp would bring back what they have replaced.
+   */
+  #withSeparateExpiry<T>(format: number, work: () => T): T {
+    const { port, store } = this.#context;
+    const isSeparate = store.ringFormat >= format && port.topology.members.length > 1;
+    store.kernel.setSeparateExpiry(isSeparate ? 1 : 0);
+    try {
+      return work();
+    } finally {
+      store.kernel.setSeparateExpiry(0);
+    }
+  }
+
+  /**
+   * Waits for the acknowledgements of a write. Work that has written nothing, such as a SET NX that
+   * failed, waits for the previous write instead, because its reply may reveal that write.
+   */
+  #replicated(set: ReplicaSet, sent: readonly Promise<void>[]): Promise<unknown> | undefined {
+    if (sent.length === 0) return this.#replicating.get(set);
+    const all = Promise.all(sent);
+    this.#replicating.set(
+      set,
+      all.catch(() => {}),
+    );
+    return all;
+  }
+
+  /** Returns the present replicas of the keys, whose range may have moved since the command came. */
+  #currentSet(keys: Uint8Array, before: ReplicaSet): ReplicaSet {
+    const { port, store } = this.#context;
+    if (port.version === undefined || keys.length === 0) return before;
+    const set = port.sets[groupsOfKeys(store, keys)[0]!]!;
+    return before.remote.length === 0 ? withinDatacenter(set) : set;
+  }
+
+  /**
+   * Runs the work and queues its frames in one step, so that no later look overtakes them. The
+   * promises in `sent` reject with QuorumFailure.
+   */
+  #commit<T>(
+    { set, level, deadline: requested }: Reach,
+    { ballot, since }: Pick<ExecutedHeader, "ballot" | "since">,
+    work: () => Written<T>,
+  ): { readonly result: T; readonly sent: readonly Promise<void>[] } {
+    const { port } = this.#context;
+    const { self } = port.topology;
+    const origin = { since, node: self.index };
+    const { result, changes } = this.#timed(work);
+    const deadline = Math.max(requested, this.#minDeadline);
+    if (changes.every(({ length }) => length === 0)) return { result, sent: [] };
+    if (!countsEveryDatacenter(level)) {
+      for (const members of receiversOf(set)) {
+        // The executor of that datacenter sees the write first, so its looks find nothing newer.
+        const order = executorOrder(members, port);
+        const receiver = order.find((member) => port.isUp(member)) ?? order[0];
+        if (receiver === undefined) continue;
+        for (const frame of executedFrames(changes, {
+          ...origin,
+          ballot: NO_BALLOT,
+          spread: true,
+        })) {
+          void port.send([receiver], frame, 0);
+        }
+      }
+    }
+    const sent = groupsOf(set, level).flatMap((replicas, datacenter) => {
+      const beside = besideOf(set, datacenter);
+      const all = [...replicas, ...beside];
+      const others = all.filter((member) => member !== self);
+      if (others.length === 0) return [];
+      const own = all.length - others.length;
+      const need = neededToWrite(level, replicas.length, beside.length);
+      const header = { ...origin, ballot: datacenter === 0 ? ballot : NO_BALLOT, spread: false };
+      return executedFrames(changes, header).map(async (frame) => {
+        const { ok, got } = await port.send(others, frame, need - own, { deadline });
+        if (!ok) throw new QuorumFailure(got + own, need, all.length, true);
+      });
+    });
+    return { result, sent };
+  }
+}
