@@ -28,7 +28,7 @@ const SIMULATED = ["test/long/sim-*.test.ts", "test/long/{*-histories,convergenc
  * build. Most of the other unit tests simulate whole clusters or fill large tables.
  */
 const QUICK_UNIT = [
-  "test/unit/{base,cli,client,codec,commands,conf,link,members,raft,rdb,server}/**/*.test.ts",
+  "test/unit/{base,cli,client,codec,commands,conf,gossip,link,raft,rdb,server}/**/*.test.ts",
   "test/unit/ring/{quorum,rules}/*.test.ts",
   "test/unit/{layers,package}.test.ts",
 ];

@@ -1,12 +1,12 @@
 // Publishes this member's condition to the other members, and reports the health of the cluster.
 
-import type { GroupMember, GroupStatus } from "../group/status/status.ts";
 import {
   type GroupCondition,
   type MemberCondition,
   shardName,
-} from "../members/member-condition.ts";
-import { MAX_RECORD_BYTES } from "../members/member-record.ts";
+} from "../gossip/member-condition.ts";
+import { MAX_RECORD_BYTES } from "../gossip/member-record.ts";
+import type { GroupMember, GroupStatus } from "../group/status/status.ts";
 import type { RingletNode } from "../node/node.ts";
 import { placeName } from "../ring/placement/member.ts";
 import { type ClusterHealth, healthOf, LAG_SECONDS } from "../ring/report/health.ts";

@@ -9,7 +9,7 @@
 import { RingletError } from "../base/errors.ts";
 import { type ReadOptions, readOptions } from "../base/options/options.ts";
 import { text, texts, truth } from "../base/options/readers.ts";
-import { hash64 } from "../members/hash64.ts";
+import { hash64 } from "../gossip/hash64.ts";
 import { DEFAULT_GROUP } from "./default-group.ts";
 import { OWN_SETTING_READERS, type OwnSettings } from "./own-settings.ts";
 

@@ -16,7 +16,7 @@
  *                   20 body
  *   RESPONSE 0x31   8 u32 id   12 u32 status (0 ok, 1 error)   16 body (UTF-8 text for an error)
  *   STATUS   0x32   8 JSON in UTF-8
- *   MEMBERS  0x33   8 a membership message (members/member-messages.ts)
+ *   MEMBERS  0x33   8 a membership message (gossip/member-messages.ts)
  *
  * The stamp and node identify the requester's version of the key in READ, and the replica's version
  * in STALE and OLDER.

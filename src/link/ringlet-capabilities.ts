@@ -40,7 +40,7 @@ export const MEMBERS_CHANGE = 2;
 
 /**
  * Support for MEMBERS frames. 0: none. 1: member records, gossip and pings
- * (members/member-messages.ts). 2: also topologies.
+ * (gossip/member-messages.ts). 2: also topologies.
  */
 export const MEMBERS = numbers("ringlet_members", [0, 1, MEMBERS_CHANGE]);
 

@@ -1,6 +1,6 @@
 /** Lets a node send the cluster-wide map to external gossip JSON peers. */
 import type { Crc32Face } from "../codec/crc32.ts";
-import { GossipPeers } from "../members/gossip-peers.ts";
+import { GossipPeers } from "../gossip/gossip-peers.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { NodeConfig } from "./membership.ts";
 import type { NodeMapParts } from "./node-map.ts";

@@ -47,7 +47,7 @@ export const REQUEST_KIND = {
    * response is the reply.
    */
   peerCommand: 7,
-  /** Carries entries or the digest of the cluster-wide map (members/map-messages.ts). */
+  /** Carries entries or the digest of the cluster-wide map (gossip/map-messages.ts). */
   map: 8,
   /** Reads and writes items in the memcached backends of replicas. */
   items: 9,

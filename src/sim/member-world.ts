@@ -3,10 +3,10 @@
  * delayed or lost independently. This scales to a thousand members, which would be too many for
  * full nodes. Members can crash, pause and restart, and the traffic that they send is counted.
  */
-import type { Health } from "../members/failure-detector.ts";
-import type { Fanout } from "../members/fanout.ts";
-import { MemberTable, type OwnFacts } from "../members/member-table.ts";
-import { Membership, type Moment, type Outgoing } from "../members/membership.ts";
+import type { Health } from "../gossip/failure-detector.ts";
+import type { Fanout } from "../gossip/fanout.ts";
+import { MemberTable, type OwnFacts } from "../gossip/member-table.ts";
+import { Membership, type Moment, type Outgoing } from "../gossip/membership.ts";
 import { EventQueue, type SimEvent } from "./event-queue.ts";
 import { Random } from "./random.ts";
 

@@ -9,7 +9,7 @@ export const LAYERS = [
   "codec",
   "transport",
   "link",
-  "members",
+  "gossip",
   "store",
   "commands",
   "rdb",

@@ -2,7 +2,7 @@
 // too many replies are unsent.
 
 import { messageOf, RingletError } from "../../base/errors.ts";
-import type { GossipJsonPeer } from "../../members/gossip-json-peer.ts";
+import type { GossipJsonPeer } from "../../gossip/gossip-json-peer.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 
 /** Reading from a peer pauses when its unsent replies exceed this size. */

@@ -2,16 +2,16 @@
 // that the node is alive.
 
 import type { Crc32Face } from "../../codec/crc32.ts";
-import { countOne } from "../../link/counters.ts";
-import { hostOf } from "../../link/failure.ts";
-import { RepeatedLog } from "../../link/repeated-log.ts";
 import {
   type GossipJsonLimits,
   GossipJsonPeer,
   type GossipRefusal,
   gossipJsonLimits,
-} from "../../members/gossip-json-peer.ts";
-import type { MapEntry } from "../../members/map-entry.ts";
+} from "../../gossip/gossip-json-peer.ts";
+import type { MapEntry } from "../../gossip/map-entry.ts";
+import { countOne } from "../../link/counters.ts";
+import { hostOf } from "../../link/failure.ts";
+import { RepeatedLog } from "../../link/repeated-log.ts";
 import type { RingletNode } from "../../node/node.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { isLoopback } from "../open-connections.ts";

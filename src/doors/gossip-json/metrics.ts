@@ -1,8 +1,8 @@
 // The metrics of the gossip JSON door.
 
 import type { MetricRegistry, Sample } from "../../base/metrics.ts";
-import { GOSSIP_TYPES } from "../../members/gossip-json.ts";
-import { GOSSIP_REFUSALS } from "../../members/gossip-json-peer.ts";
+import { GOSSIP_TYPES } from "../../gossip/gossip-json.ts";
+import { GOSSIP_REFUSALS } from "../../gossip/gossip-json-peer.ts";
 import { GOSSIP_CLOSINGS } from "./connection.ts";
 import type { GossipJsonDoor } from "./door.ts";
 

@@ -1,7 +1,7 @@
 // HTTP endpoints for the cluster-wide map: read the whole map, read one key, or delete a key.
 
 import { RingletError } from "../../base/errors.ts";
-import type { MapEntry } from "../../members/map-entry.ts";
+import type { MapEntry } from "../../gossip/map-entry.ts";
 import { DELETE, type Page, READ_METHODS, type StatsSource } from "./page.ts";
 import { json, text } from "./responses.ts";
 

@@ -5,11 +5,11 @@ import type { Logger } from "../../base/logger.ts";
 import type { MetricRegistry } from "../../base/metrics.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import type { GroupView } from "../../engine/group-view.ts";
+import type { ClusterMap } from "../../gossip/cluster-map.ts";
 import type { Groups } from "../../group/groups.ts";
 import type { DescribedGroup } from "../../group/status/described-group.ts";
 import type { DescribedShards } from "../../group/status/described-shards.ts";
 import type { LinkHub } from "../../link/hub.ts";
-import type { ClusterMap } from "../../members/cluster-map.ts";
 import type { NodeMap } from "../../node/node-map.ts";
 import type { GrowthSurvey } from "../../ring/growth/growth-survey.ts";
 import {

@@ -1,7 +1,7 @@
 // Metrics of membership gossip and failure detection.
 
 import type { MetricRegistry } from "../../base/metrics.ts";
-import { HEALTH_STATES } from "../../members/failure-detector.ts";
+import { HEALTH_STATES } from "../../gossip/failure-detector.ts";
 import type { RingView } from "../../ring/report/view.ts";
 import { perPeer } from "./samples.ts";
 

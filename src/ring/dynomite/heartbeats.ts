@@ -15,9 +15,9 @@ import { formatHostPort, type HostPort, isAnywhere, parseHostPort } from "../../
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { DNODE_TYPE } from "../../codec/dnode.ts";
+import type { Finding, Health } from "../../gossip/failure-detector.ts";
+import { Phi } from "../../gossip/phi.ts";
 import { RepeatedLog } from "../../link/repeated-log.ts";
-import type { Finding, Health } from "../../members/failure-detector.ts";
-import { Phi } from "../../members/phi.ts";
 import type { Peers } from "../peers/peers.ts";
 import { type Member, memberName } from "../placement/member.ts";
 import type { Topology } from "../placement/topology.ts";

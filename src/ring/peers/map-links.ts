@@ -5,8 +5,8 @@
 import { RingletError } from "../../base/errors.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import type { ClusterMap } from "../../members/cluster-map.ts";
-import { MapReplication } from "../../members/map-replication.ts";
+import type { ClusterMap } from "../../gossip/cluster-map.ts";
+import { MapReplication } from "../../gossip/map-replication.ts";
 import type { Member } from "../placement/member.ts";
 import { REQUEST_KIND } from "../ring-api.ts";
 import type { RingLinks } from "./ring-links.ts";

@@ -6,7 +6,7 @@
  */
 import { formatHostPort, type HostPort } from "../../base/host-port.ts";
 import type { Logger } from "../../base/logger.ts";
-import type { MemberRecord } from "../../members/member-record.ts";
+import type { MemberRecord } from "../../gossip/member-record.ts";
 import { type Member, memberName, moveMember } from "../placement/member.ts";
 import type { Peers } from "./peers.ts";
 

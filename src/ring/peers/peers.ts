@@ -1,9 +1,10 @@
 /**
  * Tracks the other members of the ring: their open sessions and the state that each last reported.
  */
+
+import type { Health } from "../../gossip/failure-detector.ts";
 import type { DnodeSession } from "../../link/dnode/dialled-connection.ts";
 import type { LinkSession } from "../../link/link.ts";
-import type { Health } from "../../members/failure-detector.ts";
 import type { Member, Topology } from "../placement/topology.ts";
 import type { NodeState } from "./node-state.ts";
 

@@ -8,7 +8,7 @@ import { crc32 } from "../../base/crc32.ts";
 import { messageOf } from "../../base/errors.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
-import type { MemberTable } from "../../members/member-table.ts";
+import type { MemberTable } from "../../gossip/member-table.ts";
 import { AREA, type Change, type Persistence } from "../../store/persistence.ts";
 
 export interface PersistedRecordsParts {

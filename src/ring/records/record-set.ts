@@ -10,7 +10,7 @@
  */
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
-import { hash64 } from "../../members/hash64.ts";
+import { hash64 } from "../../gossip/hash64.ts";
 
 export interface NamedRecord {
   readonly name: string;

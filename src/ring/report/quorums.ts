@@ -1,7 +1,7 @@
 /** Lists every set of members of which the cluster needs a quorum, and the state of each member. */
 
 import { formatHostPort } from "../../base/host-port.ts";
-import { type GroupCondition, shardName } from "../../members/member-condition.ts";
+import { type GroupCondition, shardName } from "../../gossip/member-condition.ts";
 import type { WaitingHints } from "../hints/hints-view.ts";
 import type { DatacenterLag } from "../peers/lag-report.ts";
 import type { MemberKnowledge } from "../peers/member-links.ts";

@@ -5,10 +5,10 @@
 
 import type { ServerTrouble } from "../../backend/server-health.ts";
 import { LATENCY_BOUNDS_SECONDS } from "../../base/histogram.ts";
+import type { Finding } from "../../gossip/failure-detector.ts";
 import type { LinkCounters } from "../../link/counters.ts";
 import type { DnodeSession } from "../../link/dnode/dialled-connection.ts";
 import type { LinkSession } from "../../link/link.ts";
-import type { Finding } from "../../members/failure-detector.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LINK, RING_COUNTER, type RingCounter } from "../../store/kernel/kernel-ring.ts";
 import type { AntiEntropy } from "../anti-entropy/anti-entropy.ts";

@@ -24,6 +24,9 @@ export type { Commands, TransactionCommands } from "../../client/transaction.ts"
 export type { EdgeNode, EdgeState, EdgeStateListener } from "../../edge/edge-node.ts";
 export type { FollowedChange, FollowedKeys, FollowOptions } from "../../edge/followed-keys.ts";
 export type { EdgeMemberEvent, EdgeMemberView } from "../../edge/members-view.ts";
+export type { GossipPeerView } from "../../gossip/gossip-peers.ts";
+export type { RefusedEntry } from "../../gossip/gossip-refusals.ts";
+export type { MapEntry } from "../../gossip/map-entry.ts";
 export type {
   AgreedCapabilities,
   AgreedCapability,
@@ -34,9 +37,6 @@ export {
   type GivenCapability,
   ProgramCapabilities as CapabilityRegistry,
 } from "../../link/given-capabilities.ts";
-export type { GossipPeerView } from "../../members/gossip-peers.ts";
-export type { RefusedEntry } from "../../members/gossip-refusals.ts";
-export type { MapEntry } from "../../members/map-entry.ts";
 export type { NodeMap } from "../../node/node-map.ts";
 export type { CapabilityEvent, MemberReference } from "../../ring/peers/member-capabilities.ts";
 export type { MemberEvent } from "../../ring/peers/peers.ts";

@@ -7,13 +7,13 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { SILENT } from "../../../src/base/logger.ts";
 import { LATEST_RING_FORMAT } from "../../../src/base/ring-format.ts";
-import { encodeMembers } from "../../../src/link/host-frame.ts";
-import { encodeMemberMessage } from "../../../src/members/member-messages.ts";
+import { encodeMemberMessage } from "../../../src/gossip/member-messages.ts";
 import {
   encodeRecord,
   MAX_RECORD_BYTES,
   type MemberRecord,
-} from "../../../src/members/member-record.ts";
+} from "../../../src/gossip/member-record.ts";
+import { encodeMembers } from "../../../src/link/host-frame.ts";
 import { membership } from "../../../src/node/membership.ts";
 import { RingletNode } from "../../../src/node/node.ts";
 import type { MemberDescription, RingDescription } from "../../../src/ring/report/view.ts";

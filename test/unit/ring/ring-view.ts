@@ -1,7 +1,7 @@
 /** A fake of the ring as operators see it. Tests can set every part. */
 
+import type { Finding } from "../../../src/gossip/failure-detector.ts";
 import { newLinkCounters } from "../../../src/link/counters.ts";
-import type { Finding } from "../../../src/members/failure-detector.ts";
 import type { HintCounts } from "../../../src/ring/hints/hints-view.ts";
 import { buildPlacement } from "../../../src/ring/placement/placement.ts";
 import { buildTopology } from "../../../src/ring/placement/topology.ts";

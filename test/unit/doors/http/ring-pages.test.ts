@@ -5,7 +5,7 @@ import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
 import { statsHandler } from "../../../../src/doors/http/stats.ts";
 import { TimeoutFactor } from "../../../../src/doors/http/timeout-factor.ts";
-import { ClusterMap } from "../../../../src/members/cluster-map.ts";
+import { ClusterMap } from "../../../../src/gossip/cluster-map.ts";
 import type { RingView } from "../../../../src/ring/report/view.ts";
 import { ServingState } from "../../../../src/server/serving-state.ts";
 import { RingViewUnderTest, SINCE } from "../../ring/ring-view.ts";

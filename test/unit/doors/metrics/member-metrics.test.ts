@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { MetricRegistry } from "../../../../src/base/metrics.ts";
 import { openMetrics } from "../../../../src/doors/http/open-metrics.ts";
 import { addMemberMetrics } from "../../../../src/doors/metrics/member-metrics.ts";
-import { RECORD_REFUSALS } from "../../../../src/members/member-table.ts";
+import { RECORD_REFUSALS } from "../../../../src/gossip/member-table.ts";
 import { parseOpenMetrics } from "../../../reference/open-metrics.ts";
 import { RingViewUnderTest } from "../../ring/ring-view.ts";
 

@@ -3,8 +3,8 @@
 import { describe, expect, it } from "vitest";
 import { RingletError } from "../../../../src/base/errors.ts";
 import { Settings } from "../../../../src/base/settings/settings.ts";
-import { ClusterMap } from "../../../../src/members/cluster-map.ts";
-import { decodeMapMessage, HELD } from "../../../../src/members/map-messages.ts";
+import { ClusterMap } from "../../../../src/gossip/cluster-map.ts";
+import { decodeMapMessage, HELD } from "../../../../src/gossip/map-messages.ts";
 import { MapLinks, type MapLinksParts } from "../../../../src/ring/peers/map-links.ts";
 import type { MemberEvent } from "../../../../src/ring/peers/peers.ts";
 import { buildTopology } from "../../../../src/ring/placement/topology.ts";

@@ -5,8 +5,8 @@
 import { expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";
 import { type LogFields, SILENT } from "../../../../src/base/logger.ts";
-import { encodeRecord } from "../../../../src/members/member-record.ts";
-import { MemberTable, type OwnFacts } from "../../../../src/members/member-table.ts";
+import { encodeRecord } from "../../../../src/gossip/member-record.ts";
+import { MemberTable, type OwnFacts } from "../../../../src/gossip/member-table.ts";
 import { PersistedRecords } from "../../../../src/ring/peers/persisted-records.ts";
 import { MemoryPersistence } from "../../../../src/store/memory-persistence.ts";
 import { AREA } from "../../../../src/store/persistence.ts";

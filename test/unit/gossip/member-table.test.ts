@@ -8,8 +8,8 @@ import {
   MAX_RECORD_BYTES,
   MAX_VERSION_NUMBER,
   type MemberRecord,
-} from "../../../src/members/member-record.ts";
-import { MemberTable, type OwnFacts } from "../../../src/members/member-table.ts";
+} from "../../../src/gossip/member-record.ts";
+import { MemberTable, type OwnFacts } from "../../../src/gossip/member-table.ts";
 
 const NOW = 1_700_000_000_000;
 

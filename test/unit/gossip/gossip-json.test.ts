@@ -3,15 +3,15 @@
  * responses to invalid input.
  */
 import { describe, expect, it } from "vitest";
-import { ClusterMap } from "../../../src/members/cluster-map.ts";
+import { ClusterMap } from "../../../src/gossip/cluster-map.ts";
 import {
   decodeGossip,
   encodeGossip,
   type GossipMessage,
   LENGTH_BYTES,
-} from "../../../src/members/gossip-json.ts";
-import { GossipJsonPeer, type GossipRefusal } from "../../../src/members/gossip-json-peer.ts";
-import { MAX_U64 } from "../../../src/members/map-entry.ts";
+} from "../../../src/gossip/gossip-json.ts";
+import { GossipJsonPeer, type GossipRefusal } from "../../../src/gossip/gossip-json-peer.ts";
+import { MAX_U64 } from "../../../src/gossip/map-entry.ts";
 import { loadCodec } from "../../../src/runtime/node/codec.ts";
 import { breadth } from "../../breadth.ts";
 

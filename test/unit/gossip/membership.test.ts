@@ -3,7 +3,7 @@
  * ones are not declared dead.
  */
 import { describe, expect, it } from "vitest";
-import type { Health } from "../../../src/members/failure-detector.ts";
+import type { Health } from "../../../src/gossip/failure-detector.ts";
 import {
   type HealthChange,
   MemberWorld,

@@ -5,7 +5,7 @@ import {
   decodeMemberMessage,
   encodeMemberMessage,
   type MemberMessage,
-} from "../../../src/members/member-messages.ts";
+} from "../../../src/gossip/member-messages.ts";
 
 const REFUSED = expect.objectContaining({ code: "BAD_MEMBER_MESSAGE" });
 const DIGEST = { id: "ab", incarnation: 1, sequence: 2, check: 0xfffffff0 };

@@ -1,7 +1,7 @@
 /** Tests that members' maps converge despite lost messages and absent members. */
 import { describe, expect, it } from "vitest";
-import { ClusterMap } from "../../../src/members/cluster-map.ts";
-import { MapReplication } from "../../../src/members/map-replication.ts";
+import { ClusterMap } from "../../../src/gossip/cluster-map.ts";
+import { MapReplication } from "../../../src/gossip/map-replication.ts";
 import { breadth } from "../../breadth.ts";
 import { Random } from "../../fuzz/random.ts";
 

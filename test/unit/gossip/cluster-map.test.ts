@@ -1,8 +1,8 @@
 /** Tests the cluster-wide map: conflict resolution and rejected writes. */
 import { describe, expect, it } from "vitest";
-import { ClusterMap } from "../../../src/members/cluster-map.ts";
-import { isNewer, MAX_U64, type MapEntry } from "../../../src/members/map-entry.ts";
-import { decodeMapMessage, encodeEntries } from "../../../src/members/map-messages.ts";
+import { ClusterMap } from "../../../src/gossip/cluster-map.ts";
+import { isNewer, MAX_U64, type MapEntry } from "../../../src/gossip/map-entry.ts";
+import { decodeMapMessage, encodeEntries } from "../../../src/gossip/map-messages.ts";
 import { Random } from "../../fuzz/random.ts";
 
 function newMap(self = "a", maxEntries = 1000): ClusterMap {

@@ -1,7 +1,7 @@
 /** Tests to how many members an update is forwarded. */
 import { expect, it } from "vitest";
-import { Draw } from "../../../src/members/draw.ts";
-import { defaultFanout, fanoutOf } from "../../../src/members/fanout.ts";
+import { Draw } from "../../../src/gossip/draw.ts";
+import { defaultFanout, fanoutOf } from "../../../src/gossip/fanout.ts";
 
 it.each([
   ["sqrt", 0, 0],
