@@ -335,9 +335,6 @@ function outcome(status: i32, state: u32): i32 {
 
 // ---- Writing ----
 
-/** Maximum number of bytes that writeDnodeHeader() writes, excluding the data field. */
-export const MAX_DNODE_HEADER_BYTES: u32 = 96;
-
 /**
  * Writes a frame header to `out` and returns the address after it. The data field is copied from
  * `data`.

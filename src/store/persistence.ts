@@ -80,6 +80,3 @@ export const AREA = {
   /** The logs, votes and snapshots of Raft groups. */
   groups: 0x30,
 } as const;
-
-/** The maximum key length in bytes, which is LMDB's limit. */
-export const MAX_PERSISTED_KEY_BYTES = 1978;

@@ -12,5 +12,3 @@ export type ServerCommand = Pick<
   Command,
   "name" | "arity" | "flags" | "keys" | "findKeys" | "cursor" | "redisServer" | "dynomite"
 >;
-
-export const FIRST_TWO = { first: 1, last: 2, step: 1 } as const;
