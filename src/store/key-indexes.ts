@@ -2,7 +2,6 @@
 // on them, so all use this file.
 
 import { latin1 } from "../base/latin1.ts";
-import type { Arguments } from "./arguments.ts";
 import type { Command, KeyRange } from "./command.ts";
 
 /** The fields of a command's row that locate its keys. */
@@ -29,7 +28,7 @@ export function findKeyIndexes(
 /** Like findKeyIndexes(), for arguments that are bytes. */
 export function keyIndexes(
   command: KeyFinder,
-  args: readonly Uint8Array[] | Pick<Arguments, "length" | "views">,
+  args: readonly Uint8Array[] | { readonly length: number; views(): readonly Uint8Array[] },
 ): number[] {
   return findKeyIndexes(command, args.length, () =>
     ("views" in args ? args.views() : args).map(textOf),
