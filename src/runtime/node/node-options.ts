@@ -248,6 +248,7 @@ const READERS: OptionTable = {
 
 export const NODE_OPTION_NAMES: readonly string[] = Object.keys(READERS);
 
+const JOIN_CLUSTER = "joinCluster() instead of createNode()";
 const NAMING = {
   alsoCalled: {
     ...REDIS_NAMES,
@@ -255,6 +256,10 @@ const NAMING = {
     address: "listen",
     connect: 'role: "edge" together with connect',
     seeds: "dynSeeds",
+    discover: JOIN_CLUSTER,
+    bootstrap: JOIN_CLUSTER,
+    replaceAfterMs: JOIN_CLUSTER,
+    machine: JOIN_CLUSTER,
   },
   hint: "options are named after the flags of `ringlet serve --help all`, in camel case",
 };

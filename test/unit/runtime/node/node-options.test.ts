@@ -1,4 +1,5 @@
 // Tests how createNode() reads valid and invalid options.
+
 import { describe, expect, it, vi } from "vitest";
 import { optionOf } from "../../../../src/base/settings/flag.ts";
 import type { Setting } from "../../../../src/base/settings/setting.ts";
@@ -7,6 +8,7 @@ import { SETTING_OF } from "../../../../src/base/settings/setting-options.ts";
 import { SETTINGS, settingNames } from "../../../../src/base/settings/setting-table.ts";
 import { FLAGS } from "../../../../src/cli/arguments/flags.ts";
 import { REDIS_FLAGS } from "../../../../src/cli/serve/redis-flags.ts";
+import { AUTOPILOT_FLAGS } from "../../../../src/conf/cluster-settings.ts";
 import {
   type CreateNodeOptions,
   readNodeOptions,
@@ -34,11 +36,15 @@ function exampleOf(flag: string): unknown {
 }
 
 describe("a node created by an application", () => {
-  it("accepts every command-line flag by its camel-case name", () => {
+  it("accepts every command-line flag by its camel-case name, or refers to joinCluster()", () => {
     const ofTheCommand = ["test-conf", ...REDIS_FLAGS.map(({ name }) => name)];
     for (const { name } of FLAGS) {
       if (ofTheCommand.includes(name)) continue;
       const options = { tokens: "0", [optionOf(name)]: exampleOf(name) };
+      if (AUTOPILOT_FLAGS.some((flag) => flag.name === name)) {
+        expect(refusal(options)).toContain("use joinCluster() instead of createNode()");
+        continue;
+      }
       expect([name, typeof readNodeOptions(options)]).toEqual([name, "object"]);
     }
   });
