@@ -254,9 +254,10 @@ export class StrictDriver implements RequestDriver {
     const mayWrite = () => scanner.writes || scanner.blocking !== undefined;
     let share: WindowShare | undefined;
     if ((mayWrite() || session.reads === "logged") && scanner.costly !== 0) {
-      const { costly } = scanner;
-      const { window, commands } = this.#fit(client, run.body, 0);
-      if (commands < costly) {
+      const { end } = scanner;
+      const { window } = this.#fit(client, run.body, 0);
+      // A shortened scan may omit the writes although it still has all costly commands.
+      if (scanner.end < end) {
         run = new FramedRun(bytes, run.unitsWithin(scanner.end));
         scanner.scan(run.body, 0, databases.maxBulkBytes);
       }

@@ -141,6 +141,14 @@ it("a transaction that only reads goes through the log after READONLY", async ()
   expect(order).toHaveBeenCalledOnce();
 });
 
+it.each([0, 5])("a write after five reads is logged, with %i of them before MULTI", async (at) => {
+  const { client, member } = await start();
+  const order = vi.spyOn(member, "order");
+  const reads = Array.from({ length: 5 }, () => ["GET", HIGH]);
+  await client.send([...reads.toSpliced(at, 0, ["MULTI"]), ["SET", HIGH, "new"], ["EXEC"]]);
+  expect(order.mock.calls.filter(([proposal]) => !proposal.isRead)).toHaveLength(1);
+});
+
 it.each(["READWRITE", "READONLY"])(
   "after %s, a read of a slot that the log has given away waits for the map",
   async (mode) => {
