@@ -12,9 +12,9 @@ const LOWER_HALF = new OwnedSlots(0, 2, [[0, 8191]]);
 const MOVED = `-MOVED ${slotOf(HIGH)} other:1\r\n`;
 
 /** Starts a standalone node with one shard. The test changes its slots in place of a log entry. */
-async function start() {
+async function start(clusterRedirects = false) {
   const attach = vi.spyOn(Shards.prototype, "attach");
-  const node = await createNode({ port: 0, strict: "all", strictShards: true });
+  const node = await createNode({ port: 0, strict: "all", strictShards: true, clusterRedirects });
   onTestFinished(() => node.close());
   await node.ready();
   const { machine, member } = attach.mock.lastCall![0];
@@ -98,7 +98,8 @@ it("a failed proposal of whole transactions has one error for each EXEC", async 
 });
 
 it("a stale command without keys runs under the new version", async () => {
-  const { client, overtakeNext, size } = await start();
+  // Without --cluster-redirects, a flush would also need the other shard.
+  const { client, overtakeNext, size } = await start(true);
   await client.send([["SET", LOW, 1]]);
   overtakeNext();
   expect(await client.send([["FLUSHDB"]])).toEqual(["+OK\r\n"]);
