@@ -44,7 +44,8 @@ export class UserSelector implements Selector {
   }
 
   allows(row: CommandRow, args?: ArgumentReader): boolean {
-    if (row.noAuth) return true;
+    // Without RINGLET FORWARD, an export would silently get the keys of only one member.
+    if (row.noAuth || row.fullName === "ringlet|forward") return true;
     let verdict = this.#verdicts.get(row);
     if (verdict === undefined) {
       verdict = this.#lastMatch(row, undefined);
