@@ -161,7 +161,7 @@ export class FirstStart {
       (saves.isReplaced && found.modifiedAt !== this.#record!.imported.modifiedAt)
     ) {
       log.warn(
-        `Redis's files have changed since they were imported, and the node does not have those changes. To replace the node's data with them, stop the node, delete ${folder}, and start it again. To add their keys, run: ${importCommand(found)}`,
+        `Redis's files have changed since they were imported, and the node does not have those changes. To replace the node's data with them, stop the node, delete ${folder}, and start it again. If the changes are in append-only files, move the RDB file away before that start. To add their keys, run: ${importCommand(found)}`,
       );
     }
   }
