@@ -2,7 +2,7 @@
 import { Autopilot } from "../../../autopilot/autopilot.ts";
 import { SessionStream } from "../../../autopilot/forwarding/session-stream.ts";
 import { messageOf } from "../../../base/errors.ts";
-import { addressKey, type HostPort, isAnywhere } from "../../../base/host-port.ts";
+import { addressKey, type HostPort, isAnywhere, isLoopback } from "../../../base/host-port.ts";
 import type { Timer } from "../../../base/runtime.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import type { ByteStream } from "../../../transport/stream.ts";
@@ -98,7 +98,10 @@ export class ClusterSource implements Source {
     if (!isAnywhere(address.host)) return address;
     let reason = "discover has returned no address that this machine can reach";
     try {
-      const host = await localHostTowards(await discover(), address.host);
+      // The machine's own name may resolve to a loopback address.
+      const found = await discover();
+      const remote = found.filter((one) => !isLoopback(one.host));
+      const host = await localHostTowards(remote.length > 0 ? remote : found, address.host);
       if (host !== undefined) return { host, port: address.port };
     } catch (error) {
       reason = messageOf(error);
