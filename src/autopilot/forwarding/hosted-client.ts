@@ -1,4 +1,5 @@
 /** The node's end of a channel. The RESP door sees it as the stream of an ordinary client. */
+import { fromLatin1 } from "../../base/latin1.ts";
 import type { Timer } from "../../base/runtime.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespConnection } from "../../doors/resp/connection.ts";
@@ -13,6 +14,8 @@ const GRACE_MS = 1000;
 const CHECK_MS = 5;
 /** How long a moved subscriber waits for the last messages of another member, in ms. */
 const LAST_MESSAGES_MS = 2000;
+const NO_PASSWORD =
+  "-DENIED this instance requires a password, but the owner that would check it has none; nothing was run. Set requirepass on all instances\r\n";
 
 export class HostedClient implements ByteStream {
   remoteAddress = "";
@@ -90,10 +93,20 @@ export class HostedClient implements ByteStream {
     }
   }
 
-  async #open({ remoteAddress, localAddress, isTrusted, state }: Opening): Promise<void> {
+  async #open({
+    remoteAddress,
+    localAddress,
+    isTrusted,
+    needsLogin,
+    state,
+  }: Opening): Promise<void> {
     this.remoteAddress = remoteAddress;
     this.localAddress = localAddress;
     if (this.#served.isDraining) return this.destroy();
+    if (needsLogin && this.#served.dispatcher.access.isOpen) {
+      this.write(fromLatin1(NO_PASSWORD));
+      return this.end();
+    }
     const connection = this.#served.accept(this, isTrusted);
     if (connection === undefined) return;
     this.#connection = connection;

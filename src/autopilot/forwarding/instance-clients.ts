@@ -1,7 +1,9 @@
 /** The client connections of an instance: those of its application, and those of its client port. */
+
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
+import { requiresAuth } from "../../base/settings/requires-auth.ts";
 import type { Settings } from "../../base/settings/settings.ts";
 import { FollowingClient } from "../../client/following-client.ts";
 import { MemoryClient } from "../../client/memory-client.ts";
@@ -95,8 +97,9 @@ export class InstanceClients {
   }
 
   #relay(client: ByteStream, isTrusted: boolean): void {
-    const { runtime, route } = this.#parts;
-    const relay = new Relay({ runtime, route, client, isTrusted });
+    const { runtime, route, settings } = this.#parts;
+    const needsLogin = !isTrusted && requiresAuth(settings);
+    const relay = new Relay({ runtime, route, client, isTrusted, needsLogin });
     this.#relays.add(relay);
     relay.start(() => this.#relays.delete(relay));
   }

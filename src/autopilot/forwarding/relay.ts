@@ -29,6 +29,7 @@ export interface RelayParts {
   readonly route: Route;
   readonly client: ByteStream;
   readonly isTrusted: boolean;
+  readonly needsLogin: boolean;
 }
 
 /** A connection waits this many ms for a node. */
@@ -139,14 +140,20 @@ export class Relay {
   }
 
   #open(stream: ByteStream): void {
-    const { client, isTrusted } = this.#parts;
+    const { client, isTrusted, needsLogin } = this.#parts;
     const { remoteAddress, localAddress } = client;
     this.#channel = new Channel(stream, {
       received: (type, body) => this.#fromNode(type, body),
       drained: () => this.#phase === "serving" && client.resume(),
       closed: () => (this.#phase === "connecting" ? this.#retry() : this.#end()),
     });
-    const opening: Opening = { remoteAddress, localAddress, isTrusted, state: this.#state };
+    const opening: Opening = {
+      remoteAddress,
+      localAddress,
+      isTrusted,
+      needsLogin,
+      state: this.#state,
+    };
     this.#channel.send(MESSAGE.open, pack(opening));
   }
 

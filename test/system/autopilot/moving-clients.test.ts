@@ -1,5 +1,6 @@
 // Moves connections in every state to another node: when an owner hands over to a standby, and when
 // the process that holds a shared data directory exits.
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,6 +12,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { ioredisOptions, upstashRequester } from "../../../src/adapters/adapters.ts";
 import type { JoinClusterOptions } from "../../../src/runtime/node/exports.ts";
 import { ELECTION, freePorts } from "../cluster-harness.ts";
+import { RawClient } from "../differential/raw-client.ts";
 
 const { joinCluster }: typeof import("../../../src/runtime/node/exports.ts") = await import(
   join(import.meta.dirname, "../../../dist/lib/node.js")
@@ -159,4 +161,17 @@ it.each<[object, string]>([
 ])("explains what is wrong with %o", async (options, advice) => {
   const valid = { discover: () => [], dynListen: "127.0.0.1:0", secret, bootstrap: false as const };
   await expect(start({ ...valid, ...options })).rejects.toThrow(advice);
+});
+
+it("a standby with a password refuses clients while its owner has none", async () => {
+  const [first, second] = await inCluster({});
+  await (await start(first!)).ready();
+  const standby = await start({ ...second, requirepass: "password", listen: "127.0.0.1:0" });
+  await standby.ready();
+  const client = await RawClient.connect(standby.address!);
+  onTestFinished(() => client.close());
+  expect(await client.send([["GET", "key"]])).toEqual([
+    expect.stringMatching(/^-DENIED .*requirepass/),
+  ]);
+  expect(await standby.get("key")).toBeUndefined();
 });
