@@ -23,6 +23,8 @@ import { nextChange, type OwnerState } from "./rules.ts";
 const GATHER_MS = 200;
 /** How long a member that a change needs may be out of reach before it is cancelled, in ms. */
 const ABSENT_MS = 1000;
+/** After this many ms, a restarted owner accepts clients without a majority, for ringlet recover. */
+const STRANDED_MS = 30_000;
 
 /** What is known about a member. */
 interface Watched extends OwnerState {
@@ -36,7 +38,7 @@ interface Watched extends OwnerState {
 }
 
 export class MemberLoop {
-  /** True once the member has its data, and a majority has confirmed that it is a member. */
+  /** True once the member has its data and a majority has confirmed it, or after STRANDED_MS. */
   hasStarted = false;
   readonly #parts: AutopilotParts;
   readonly #served: ServedNode;
@@ -45,6 +47,7 @@ export class MemberLoop {
   #standbys: readonly Report[] = [];
   #requestAt: number | undefined;
   #isRequesting = false;
+  #strandedAt: number | undefined;
   /** Why the latest request has failed. */
   #refusal: string | undefined;
 
@@ -62,7 +65,10 @@ export class MemberLoop {
     const standbys = this.#standbys.map(({ address }) => formatHostPort(address));
     this.#ring.autopilot = { standbys, conflict };
     this.#watched = document.members.map((member) => this.#watch(member, reports));
-    this.hasStarted ||= this.#isReady;
+    const time = this.#parts.runtime.monotonic();
+    const isCutOff = topology.self.tokens.length > 0 && !this.#hasMajority;
+    this.#strandedAt = isCutOff ? (this.#strandedAt ?? time + STRANDED_MS) : undefined;
+    this.hasStarted ||= this.#isReady || time >= (this.#strandedAt ?? Number.POSITIVE_INFINITY);
     if (keeper.leader !== topology.self || keeper.isOut || this.#isRequesting) return;
     const request = this.#dueRequest(document);
     if (request === undefined) {

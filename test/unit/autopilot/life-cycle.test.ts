@@ -276,6 +276,15 @@ describe("replacement", () => {
     });
   });
 
+  it("lets an operator connect to an owner that has restarted without a majority", async () => {
+    deployment.hasVolumes = true;
+    const owners = await cluster(3);
+    for (const owner of owners) owner.crash("process");
+    const { pilot } = deployment.start({ volume: owners[0]!.options.volume });
+    await until(() => pilot.owner !== undefined, 40_000);
+    expect(pilot.state).toMatchObject({ code: "NO_MAJORITY", isReady: false });
+  });
+
   it("lets all instances stop together, and restart from their directories", async () => {
     deployment.hasVolumes = true;
     const owners = await cluster(3);
