@@ -23,6 +23,7 @@ ringlet: # the pool name, which can be any word
   # members: "" # the number of member processes on this machine, or auto
   # member_port: 0 # with members: the first of their own client ports; 0 is the client port plus 100
   # cluster_enabled: no # yes: answer as a Redis Cluster node, for clients that add up the replies of all masters
+  # cluster_redirects: no # yes: the announced ports reply with MOVED for the slots of other members
   # memcached_listen: 127.0.0.1:11211 # address for memcached clients, or off (the default)
   # gossip_json_listen: 127.0.0.1:8103 # address for gossip JSON, or off (the default)
   # web_listen: 127.0.0.1:8104 # address for HTTP and WebSockets, or off (the default)
@@ -65,6 +66,8 @@ ringlet: # the pool name, which can be any word
   # client_burst_ms: 5000
   # data: "" # the data directory; without it, data is kept only in memory
   # fsync: everysec # always, everysec, no
+  # rdb_interval: 0 # seconds between saves of the RDB file, or 0 for no schedule
+  # rdb_target: redis # the server that must be able to load that file: redis, valkey
   # changes_buffer: 8mb
   # rewrite_min: 64mb
   # disk_reserve: 16mb
