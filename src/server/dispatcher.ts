@@ -358,6 +358,11 @@ export class Dispatcher implements CommandHost {
     this.asTransaction(() => this.#runQueuedCommand(session, command, reply));
   }
 
+  /** Returns false, and starts loading, if the code of a command is still missing. */
+  isLoaded(args: Arguments): boolean {
+    return this.#late?.awaits(args) === undefined;
+  }
+
   /** Calls `run`, during which commands neither wait nor block. */
   asTransaction(run: () => void): void {
     this.#inTransaction = true;

@@ -21,6 +21,7 @@ export interface ShortcutsHost {
   readonly keyspaces: Pick<Keyspaces, "guard">;
   readonly statistics: Statistics;
   asTransaction(run: () => void): void;
+  isLoaded(args: Arguments): boolean;
 }
 
 type Connection = FeedClient & { readonly session: ClientState };
@@ -68,6 +69,7 @@ export class KernelShortcuts {
     const { table, keyspaces } = this.#host;
     const row = permissions || fastRules ? undefined : table.findFrom(args, 0);
     if (row === undefined || row.noMulti || !fitsArity(row.facts, args.length)) return false;
+    if (!this.#host.isLoaded(args)) return false;
     if (row.keyspace === undefined) return row.fullName === "publish";
     return !keyspaces.guard.concerns(row.fullName);
   }
