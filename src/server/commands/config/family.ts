@@ -25,7 +25,7 @@ export function findParameter(host: CommandHost, name: string): Parameter | unde
 /** Returns all parameters with their names. */
 export function allParameters(host: CommandHost): [string, Parameter][] {
   const ofFile = host.state.rdbFile === undefined ? [] : ["dir", "dbfilename"];
-  return [...PARAMETERS.keys(), "loglevel", "port", ...ofFile].map((name) => [
+  return [...PARAMETERS.keys(), ...ofFile, "loglevel", "port"].map((name) => [
     name,
     findParameter(host, name)!,
   ]);
