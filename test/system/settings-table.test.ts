@@ -1,5 +1,6 @@
 // Tests every row of the settings table as a flag, variable, key, directive, option and parameter
 // of CONFIG SET. A new setting is covered without a change here, unless it needs a special sample.
+
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,9 +11,11 @@ import { confKeyOf, formatSetting, type Setting } from "../../src/base/settings/
 import { SETTINGS, type SettingName, settingNames } from "../../src/base/settings/setting-table.ts";
 import { FLAGS } from "../../src/cli/arguments/flags.ts";
 import { readInvocation } from "../../src/cli/arguments/options.ts";
+import { AUTOPILOT_FLAGS } from "../../src/conf/cluster-settings.ts";
 import { DIRECTIVE_NAMES } from "../../src/conf/redis/names.ts";
 import { UNSUPPORTED } from "../../src/conf/redis/unsupported.ts";
 import { createNode } from "../../src/runtime/node/create-node.ts";
+import { joinCluster } from "../../src/runtime/node/exports.ts";
 import { type CreateNodeOptions, readNodeOptions } from "../../src/runtime/node/node-options.ts";
 import { startNode } from "./harness.ts";
 
@@ -117,7 +120,9 @@ describe("createNode()", () => {
     ];
     expect(rows.length).toBeGreaterThan(ROWS.length);
     for (const [, name] of rows) {
-      await expect(createNode({ listen: false, [name!]: Symbol() })).rejects.toMatchObject({
+      const isOfAutopilot = AUTOPILOT_FLAGS.some((flag) => optionOf(flag.name) === name);
+      const create = isOfAutopilot ? joinCluster : createNode;
+      await expect(create({ listen: false, [name!]: Symbol() })).rejects.toMatchObject({
         setting: name,
         message: expect.not.stringContaining("unknown option"),
       });
