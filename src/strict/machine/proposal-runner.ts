@@ -1,4 +1,5 @@
 /** Runs proposals on this member's table, using the same command code as a standalone node. */
+import { LOG_VERSION } from "../../base/log-version.ts";
 import type { Logger } from "../../base/logger.ts";
 import { joined } from "../../codec/concat.ts";
 import { type RespWriter, tooLong } from "../../codec/resp-writer.ts";
@@ -349,6 +350,8 @@ export class ProposalRunner {
   /** Gives a command back to the kernel, which hands all commands over for keyspace notifications. */
   #runsObserved(): boolean {
     if (this.#store.watch === undefined) return false;
+    // In log version 1, an SPOP whose reply does not fit changes the random state before its retry.
+    if (this.#store.logVersion === LOG_VERSION.initial) return false;
     const row = this.#table.ofKernel(this.#driver.handedNumber);
     return (
       row !== undefined && runHandedCommand(this.#store, row, this.#driver, this.#client.database)
