@@ -204,8 +204,15 @@ export class TableCopy implements FeedListener {
     const expiry = database.expiry(entry);
     const output = this.#output.clear();
     const call = { store, database, key: () => store.place(key) };
-    const version = writeValue(call, 0, entry, output, TYPE.stream2);
-    spool.add({ database: database.index, flushes, key, expiry, body: output.done(), version });
+    const { countsAccesses } = store;
+    // Opening a stream would otherwise count as an access.
+    store.countsAccesses = false;
+    try {
+      const version = writeValue(call, 0, entry, output, TYPE.stream2);
+      spool.add({ database: database.index, flushes, key, expiry, body: output.done(), version });
+    } finally {
+      store.countsAccesses = countsAccesses;
+    }
   }
 
   *#serializeHeld(): Generator<void, void, void> {
