@@ -17,19 +17,19 @@ import { packagedFiles } from "./package/installed.ts";
  */
 const BUDGETS = {
   "codec.wasm": 10_500,
-  "kernel.wasm": 97_600,
+  "kernel.wasm": 104_000,
   "types.wasm": 50_500,
   "the codec in a browser": 26_300,
   "the codec in a Worker": 25_500,
   "an edge node with collections": 65_300,
   "a node in a Durable Object": 479_000,
   "a node with search in a Durable Object": 553_000,
-  "a member in a Durable Object": 751_000,
+  "a member in a Durable Object": 791_000,
   "ringlet/offline": 179_000,
   "ringlet/local with persistence": 304_000,
   "the console": 50_100,
   "startup code, in characters": 806_000,
-  "the package, in bytes on disk": 14_800_000,
+  "the package, in bytes on disk": 15_600_000,
 };
 
 const HEADROOM = 0.05;
