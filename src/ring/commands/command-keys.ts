@@ -4,7 +4,7 @@ import { latin1 } from "../../base/latin1.ts";
 import { patternIndexes } from "../../commands/generic/sort-patterns.ts";
 import type { Command, RingFacts } from "../../store/command.ts";
 import { keyIndexes, rangeOf } from "../../store/key-indexes.ts";
-import { hashedPart } from "../placement/placement.ts";
+import { hashedPart } from "../placement/hash-tag.ts";
 import type { Member, ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 

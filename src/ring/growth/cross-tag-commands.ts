@@ -19,7 +19,7 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import { patternsIn } from "../commands/command-keys.ts";
 import type { ScriptReach } from "../commands/script-reach.ts";
-import { hashedPart } from "../placement/placement.ts";
+import { hashedPart } from "../placement/hash-tag.ts";
 import type { RingPort } from "../ring-api.ts";
 import { hashTagAdvice } from "./growth-report.ts";
 

@@ -7,8 +7,10 @@
  * that contains its point. The positions at which the owner changes in any rack divide the ring
  * into intervals, and all keys of an interval have the same replicas.
  */
+
 import { HASH_NAMES, type HashName, wordsOf } from "../../codec/hash.ts";
 import type { Token } from "../../codec/token.ts";
+import { hashedPart } from "./hash-tag.ts";
 import { lastPosition, ringPosition } from "./position.ts";
 import { type SlotRange, slotRangesOf } from "./slot-ranges.ts";
 import type { Datacenter, Member, Rack, ReplicaSet, Topology } from "./topology.ts";
@@ -130,18 +132,6 @@ function rangeOfToken(intervals: readonly Interval[], token: Token): Interval {
     else high = middle;
   }
   return intervals[low]!;
-}
-
-/**
- * Returns the part of a key that is hashed: the bytes between the first opening byte and the next
- * closing byte. Returns the whole key if either is missing or if nothing lies between them.
- */
-export function hashedPart(key: Uint8Array, tag: Topology["hashTag"]): Uint8Array {
-  if (tag === undefined) return key;
-  const open = key.indexOf(tag[0]);
-  const close = open < 0 ? -1 : key.indexOf(tag[1], open + 1);
-  // subarray() would make V8 move a short key out of the heap, which costs more than the copy.
-  return close <= open + 1 ? key : key.slice(open + 1, close);
 }
 
 /**

@@ -1,11 +1,12 @@
 // Compares key placement with a linear search of each rack's tokens, for every hash, tag and
 // distribution. Also checks the balance.
+
 import { describe, expect, it } from "vitest";
 import { HASH_NAMES } from "../../../../src/codec/hash.ts";
 import { compareTokens, type Token } from "../../../../src/codec/token.ts";
+import { hashedPart } from "../../../../src/ring/placement/hash-tag.ts";
 import {
   buildPlacement,
-  hashedPart,
   type Placement,
   setOfToken,
   shareOfKeys,
