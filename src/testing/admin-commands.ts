@@ -46,7 +46,8 @@ const replconf: SessionCommand = {
 
 /** Returns the commands about the connection and the node, adapted to a test node. */
 export function withAdminCommands(commands: readonly SessionCommand[]): SessionCommand[] {
-  return [...commands.map(acknowledgingSaves), failover, replconf];
+  const others = commands.filter(({ name }) => name !== replconf.name);
+  return [...others.map(acknowledgingSaves), failover, replconf];
 }
 
 function acknowledgingSaves(command: SessionCommand): SessionCommand {
