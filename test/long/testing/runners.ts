@@ -50,8 +50,9 @@ export function jestArgs(context: TestContext, version: 29 | 30): string[] {
   return [jest, "--runInBand", "--cacheDirectory", cache, "--testTimeout", "120000"];
 }
 
+/** Returns the folder with the packages of node-redis 4. */
 const nodeRedis4 = (context: TestContext): string =>
-  join(requirePackages(context, "packages"), "node_modules/redis-om/node_modules/redis");
+  join(requirePackages(context, "packages"), "node_modules/redis-om/node_modules");
 
 export interface JestCase {
   readonly jest: 29 | 30;
@@ -72,7 +73,7 @@ export async function testInJest({ jest, environment, ioredis }: JestCase, conte
     testEnvironment: environment === "jsdom" ? jsdom : "node",
     moduleNameMapper: {
       ...(ioredis !== 6 && { "^ioredis/built/index.js$": other }),
-      ...(ioredis === 4 && { "^redis/dist/index.js$": nodeRedis4(context) }),
+      ...(ioredis === 4 && { "^(redis|@redis/client)(/.*)?$": join(nodeRedis4(context), "$1$2") }),
     },
   };
   const args = [...jestArgs(context, jest), "--config", JSON.stringify(config)];
