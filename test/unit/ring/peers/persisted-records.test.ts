@@ -95,7 +95,7 @@ it("the record of a removed member is deleted from disk", async () => {
   first.table.merge(other("10.0.0.1", 1), NOW);
   await first.kept.close();
   const second = await run(persistence);
-  second.table.forget("two");
+  second.kept.forget(second.table.retain(new Set()));
   await second.kept.close();
   expect((await run(persistence)).table.get("two")).toBeUndefined();
 });
