@@ -119,9 +119,15 @@ describe("createNode()", () => {
       ...readFileSync("docs/reference/settings.md", "utf8").matchAll(/^\| `.*?` \| `(\w+)`/gm),
     ];
     expect(rows.length).toBeGreaterThan(ROWS.length);
+    const required = {
+      discover: () => [],
+      secret: "a secret of the test",
+      bootstrap: false,
+    } as const;
+    const joinWith = (options: object) => joinCluster({ ...required, ...options });
     for (const [, name] of rows) {
       const isOfAutopilot = AUTOPILOT_FLAGS.some((flag) => optionOf(flag.name) === name);
-      const create = isOfAutopilot ? joinCluster : createNode;
+      const create = isOfAutopilot ? joinWith : createNode;
       await expect(create({ listen: false, [name!]: Symbol() })).rejects.toMatchObject({
         setting: name,
         message: expect.not.stringContaining("unknown option"),
