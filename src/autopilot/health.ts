@@ -58,6 +58,6 @@ function ask(links: InstanceLinks, address: HostPort): Promise<InstanceHealth> {
       if (health !== undefined) resolve(health as InstanceHealth);
     };
     const closed = (reason: string) => reject(new Error(reason));
-    links.dial(address, PURPOSE, {}, () => ({ received, closed })).catch(reject);
+    links.dial(address, PURPOSE, () => ({ received, closed })).catch(reject);
   });
 }

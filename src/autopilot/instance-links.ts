@@ -81,17 +81,12 @@ export class InstanceLinks {
   }
 
   /**
-   * Opens a session. The peer finds `state` in `session.peer.state`. Rejects with RingletError
-   * WRONG_SECRET, LINK_DOWN or CLOSED, or with the transport's error.
+   * Opens a session. Rejects with RingletError WRONG_SECRET, LINK_DOWN or CLOSED, or with the
+   * transport's error.
    */
-  async dial(
-    address: HostPort,
-    purpose: string,
-    state: HelloFacts["state"],
-    opened: Opened,
-  ): Promise<LinkSession> {
+  async dial(address: HostPort, purpose: string, opened: Opened): Promise<LinkSession> {
     const stream = await this.#parts.port.dial(address, this.#limits.dialTimeoutMs);
-    return this.#connect(stream, "dialler", { ...state, purpose }, opened, formatHostPort(address));
+    return this.#connect(stream, "dialler", { purpose }, opened, formatHostPort(address));
   }
 
   readonly accept = (stream: ByteStream): void => {

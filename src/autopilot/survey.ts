@@ -94,7 +94,7 @@ export class Survey {
   async #dial(address: HostPort, target: Target): Promise<void> {
     target.dialAt = Number.POSITIVE_INFINITY;
     try {
-      await this.#links.dial(address, REPORTS, {}, (session) => this.#opened(session, target.name));
+      await this.#links.dial(address, REPORTS, (session) => this.#opened(session, target.name));
     } catch (error) {
       const code = error instanceof RingletError ? error.code : "LINK_DOWN";
       target.failure = { code, reason: messageOf(error).replace(/\.$/, "") };

@@ -1,7 +1,8 @@
 // Helpers for blocking commands. A command that finds no data declares what it waits for, and is
 // run again when that data may have arrived.
 
-import { latin1 } from "../base/latin1.ts";
+import { latin1, writeLatin1 } from "../base/latin1.ts";
+import { listOf } from "../base/list-of.ts";
 import { Arguments } from "../store/arguments.ts";
 import { type Call, type Command, CommandError, wrongType } from "../store/command.ts";
 import type { Reply } from "../store/reply.ts";
@@ -42,7 +43,7 @@ export const popFirst =
   (call) => {
     const { args, database, reply } = call;
     const timeoutMs = readSeconds(call, args.length - 1);
-    const keys = indexes(1, args.length - 1);
+    const keys = listOf(args.length - 2, (i) => i + 1);
     for (const index of keys) {
       const entry = database.find(call.key(index));
       if (entry === 0) continue;
@@ -77,17 +78,11 @@ export const popSeveralOrWait =
   (call) => {
     const { args } = call;
     const timeoutMs = readSeconds(call, 1);
-    const rest = indexes(2, args.length);
+    const rest = listOf(args.length - 2, (i) => i + 2);
     // An invalid number of keys is reported by the inner command.
     const keys = rest.slice(1, 1 + Number(args.text(2)));
     runOrWait(call, command, [command.name, ...rest], { type, keys, timeoutMs });
   };
-
-function indexes(from: number, to: number): number[] {
-  const all: number[] = [];
-  for (let index = from; index < to; index++) all.push(index);
-  return all;
-}
 
 /** Matches every form of null in RESP2 and RESP3. */
 const NOTHING = /^(?:[$*]-1|_)\r/;
@@ -124,8 +119,8 @@ function borrowReply(
       memory.words[place] = isText(word) ? at : args.pointer(word);
       memory.words[place + 1] = isText(word) ? word.length : args.size(word);
       if (!isText(word)) continue;
-      for (let letter = 0; letter < word.length; letter++)
-        memory.bytes[at++] = word.charCodeAt(letter);
+      writeLatin1(memory.bytes, at, word);
+      at += word.length;
     }
     const own = new Arguments(memory).point(area, words.length);
     const writer = store.writers.take(call.reply.protocol);

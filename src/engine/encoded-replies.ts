@@ -1,6 +1,7 @@
 // Reads and builds replies that are encoded as RESP.
 
-import { latin1 } from "../base/latin1.ts";
+import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { concat } from "../codec/concat.ts";
 
 const TEXT = new TextEncoder();
 const MINUS = 45;
@@ -34,6 +35,10 @@ export function withMore(error: Uint8Array, more: string): Uint8Array {
 export function integerOf(reply: Uint8Array): number {
   return Number(latin1(reply, 1, lineEnd(reply, 0) - 1));
 }
+
+/** Encodes an array of encoded items. */
+export const arrayOf = (items: readonly Uint8Array[]): Uint8Array =>
+  concat([fromLatin1(`*${items.length}\r\n`), ...items]);
 
 /** Splits an array into its encoded items. */
 export function itemsOf(reply: Uint8Array): Uint8Array[] {

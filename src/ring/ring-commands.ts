@@ -3,7 +3,7 @@
 import type { RingletError } from "../base/errors.ts";
 import { fromLatin1, latin1 } from "../base/latin1.ts";
 import { RING_FORMAT } from "../base/ring-format.ts";
-import { errorReply } from "../engine/encoded-replies.ts";
+import { arrayOf, errorReply } from "../engine/encoded-replies.ts";
 import type { QueuedCommand, WatchedKey } from "../engine/transaction.ts";
 import { CommandError } from "../store/command.ts";
 import { keyIndexes } from "../store/key-indexes.ts";
@@ -17,7 +17,6 @@ import type { EntryQueue } from "./commands/batches/entry-queue.ts";
 import { transactionCommand } from "./commands/batches/entry-runner.ts";
 import { RunBatches } from "./commands/batches/run-batches.ts";
 import { RunExecutor } from "./commands/batches/run-executor.ts";
-import { execReply } from "./commands/batches/run-transactions.ts";
 import {
   type ClientCommand,
   type ClientOptions,
@@ -347,7 +346,7 @@ export class RingCommands {
       let set: ReplicaSet | undefined;
       for (const args of commands) set = this.join(set, { name: local.find(args)!.name, args });
       const queued = commands.map((args) => ({ database: client.database, args }));
-      return execReply((await this.transaction(set!, queued, [], client))!);
+      return arrayOf((await this.transaction(set!, queued, [], client))!);
     });
   }
 

@@ -49,7 +49,7 @@ export class OpenElements {
 
   /** Like read(), but returns only the names, with one character per byte. */
   names(rank: number, count: number): string[] {
-    return this.readAs(rank, count, ({ bytes }, name, value) => latin1(bytes, name, value - name));
+    return this.readAs(rank, count, nameAt);
   }
 
   /** Like read(), but returns the members of a set or sorted set with their scores. */
@@ -201,6 +201,9 @@ export type Views = Pick<Table["memory"], "bytes" | "data">;
  * kernel.
  */
 export type Decoder<Item> = (memory: Views, name: number, value: number, end: number) => Item;
+
+export const nameAt: Decoder<string> = ({ bytes }, name, value) =>
+  latin1(bytes, name, value - name);
 
 const copied: Decoder<Element> = ({ bytes }, name, value, end) => ({
   name: bytes.slice(name, value),

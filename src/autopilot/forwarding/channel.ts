@@ -6,10 +6,10 @@
  * `lastInput`, and the node returns the connection's state and the input that has not run in `moved`.
  * No command is repeated or lost, and the relay never parses a command.
  */
+
 import { Packr } from "msgpackr/pack";
 import { RingletError } from "../../base/errors.ts";
-import { setU32 } from "../../base/little-endian.ts";
-import { FRAME_BYTES } from "../../link/frame.ts";
+import { bodyFrame, frameBody } from "../../link/control-frame.ts";
 import { FrameSplitter } from "../../link/frame-splitter.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 
@@ -77,7 +77,7 @@ export class Channel {
     this.handler = handler;
     const splitter = new FrameSplitter(MAX_FRAME_BYTES);
     const take = (frame: Uint8Array) => {
-      if (!this.#isClosed) this.handler.received(frame[4]!, frame.subarray(FRAME_BYTES.header));
+      if (!this.#isClosed) this.handler.received(frame[4]!, frameBody(frame));
       return !this.#isClosed;
     };
     stream.start({
@@ -105,11 +105,7 @@ export class Channel {
 
   send(type: number, body: Uint8Array = NOTHING): void {
     if (this.#isClosed) return;
-    const frame = new Uint8Array(FRAME_BYTES.header + body.length);
-    setU32(frame, 0, frame.length);
-    frame[4] = type;
-    frame.set(body, FRAME_BYTES.header);
-    this.stream.write(frame);
+    this.stream.write(bodyFrame(type, body));
   }
 
   sendData(bytes: Uint8Array): void {

@@ -2,11 +2,11 @@
 // (assembly/kernel/types/stream-elements.ts). Element names are strings with one character per
 // byte.
 
-import { latin1, writeLatin1 } from "../../base/latin1.ts";
+import { writeLatin1 } from "../../base/latin1.ts";
 import { listOf } from "../../base/list-of.ts";
 import { type Call, wrongType } from "../../store/command.ts";
 import type { Key } from "../../store/database.ts";
-import { type Decoder, OpenElements, type Views } from "../../store/elements.ts";
+import { type Decoder, nameAt, OpenElements, type Views } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import { FIRST_ID, idOf, laterOf, type StreamId, ZERO_ID } from "./ids.ts";
@@ -304,8 +304,6 @@ export class StreamValue {
     return new OpenElements(this.#store, KIND.stream, this.size);
   }
 }
-
-const nameAt: Decoder<string> = ({ bytes }, name, value) => latin1(bytes, name, value - name);
 
 export const factsPartOf = ({ name, value }: { name: string; value: Uint8Array }): FactsPart =>
   factsPartAt(name, new DataView(value.buffer), value.byteOffset);

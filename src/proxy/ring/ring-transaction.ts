@@ -2,8 +2,7 @@
 // executor of their keys. Queued messages are published afterwards.
 
 import { latin1 } from "../../base/latin1.ts";
-import { concat } from "../../codec/concat.ts";
-import { errorReply } from "../../engine/encoded-replies.ts";
+import { arrayOf, errorReply } from "../../engine/encoded-replies.ts";
 import type { QueuedCommand } from "../../engine/transaction.ts";
 import { transactionTooLong, WatchedKeys } from "../../engine/transaction.ts";
 import type { KeyspaceCommand } from "../../ring/commands/local-commands.ts";
@@ -167,7 +166,7 @@ export class RingTransaction {
       for (const { at, name, args } of messages) {
         all.splice(at, 0, await ring.runFor(session, name, args, undefined)!);
       }
-      return concat([TEXT.encode(`*${all.length}\r\n`), ...all]);
+      return arrayOf(all);
     };
     const failed = (error: unknown) => errorReply(ring.commands.errorTextOf(error, "exec"));
     return { keys, reply: reply().catch(failed) };

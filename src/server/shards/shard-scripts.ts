@@ -2,9 +2,9 @@
  * Makes the script caches and function libraries of all shards look like one. A change goes to every
  * shard. EVAL caches its script only where it runs, so EVALSHA first copies the script if needed.
  */
+
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import { concat } from "../../codec/concat.ts";
-import { contentOf, integerOf, isError, itemsOf } from "../../engine/encoded-replies.ts";
+import { arrayOf, contentOf, integerOf, isError, itemsOf } from "../../engine/encoded-replies.ts";
 import { SCRIPT_READS } from "../../strict/scripts/scripts.ts";
 import { commandCall, writeAll } from "./all-shards.ts";
 import { type Caller, NOBODY } from "./calls.ts";
@@ -81,7 +81,7 @@ export class ShardScripts {
     const items = lists[0]!.map(
       (item, at) => lists.find((list) => integerOf(list[at]!) === 1)?.[at] ?? item,
     );
-    return concat([fromLatin1(`*${items.length}\r\n`), ...items]);
+    return arrayOf(items);
   }
 
   /** Runs SCRIPT KILL or FUNCTION KILL in every shard. */

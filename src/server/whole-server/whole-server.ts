@@ -5,9 +5,13 @@ import { latin1 } from "../../base/latin1.ts";
 import { RespWriter } from "../../codec/resp-writer.ts";
 import { errorReply, isError } from "../../engine/encoded-replies.ts";
 import { errorText } from "../../engine/error-text.ts";
-import { type LaterReply, lateBytes, writeWhole } from "../../engine/kernel-driver.ts";
+import {
+  encodeRequest,
+  type LaterReply,
+  lateBytes,
+  writeWhole,
+} from "../../engine/kernel-driver.ts";
 import { RequestReader } from "../../engine/request-reader.ts";
-import { encodedCommand } from "../../engine/transaction.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError, type MemberScope } from "../../store/command.ts";
 import { replyTooLong } from "../../store/reply.ts";
@@ -114,7 +118,7 @@ export class WholeServer {
     if (scope === "redirect") return this.#redirect(call, row);
     const { session, args } = call;
     const { database, protocol } = session;
-    const { request } = encodedCommand(args.copy());
+    const request = encodeRequest(args.views());
     const message: CommandMessage = { kind: "command", request, database, protocol };
     const words = wordsOf(args);
     const own = this.#runHere(call, row);
@@ -300,7 +304,7 @@ export class WholeServer {
     const { host, session } = call;
     const { ask } = this.#parts;
     const clientId = redirectIdOf(call.args);
-    const { request } = encodedCommand(call.args.copy());
+    const request = encodeRequest(call.args.views());
     const answers = await ask({
       message: { kind: "findClient", clientId },
       timeoutMs: this.#timeoutMs,

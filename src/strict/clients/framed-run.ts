@@ -3,10 +3,11 @@
  * or ends with a blocking command. A proposal is atomic, so MULTI and EXEC are left out, and their
  * replies are added afterwards. A blocking command in a proposal replies with null if it finds no data.
  */
+
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
-import { isNothing } from "../../commands/waiting.ts";
+import { isNull } from "../../engine/encoded-replies.ts";
 import { writeQueued } from "../../engine/kernel-driver.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import { repliesEnd } from "./complete-replies.ts";
@@ -61,7 +62,7 @@ export class FramedRun {
       const end = repliesEnd(replies, at, commands);
       if (end < 0) break;
       const own = replies.subarray(at, end);
-      if (kind === "blocking" && isNothing(own)) break;
+      if (kind === "blocking" && isNull(own)) break;
       if (kind === "transaction") {
         writeQueued(to, commands);
         to.array(commands);

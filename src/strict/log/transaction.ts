@@ -17,7 +17,9 @@
  * a list: the reply to each command or, for `watch`, the versions of the keys. For a device, the
  * list has the parts of one reply.
  */
+
 import { FieldReader, FieldWriter } from "../../base/fields.ts";
+import { listOf } from "../../base/list-of.ts";
 import type { NumberedWrite } from "../../engine/client.ts";
 import type { WatchedKey } from "../../engine/transaction.ts";
 import type { DeviceStep } from "../../store/changes/devices.ts";
@@ -70,11 +72,7 @@ export function encodeTransaction({
 
 export function decodeTransaction(bytes: Uint8Array): StrictTransaction {
   const reader = new FieldReader(bytes);
-  const several = <T>(read: () => T): T[] => {
-    const items: T[] = [];
-    for (let left = reader.u32(); left > 0; left--) items.push(read());
-    return items;
-  };
+  const several = <T>(read: () => T): T[] => listOf(reader.u32(), read);
   const placed = () => ({ database: reader.u8(), key: reader.bytes() });
   const watched = several(() => ({ ...placed(), version: reader.text() }));
   const commands = several(() => ({ database: reader.u8(), request: reader.bytes() }));

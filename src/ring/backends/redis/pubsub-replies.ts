@@ -2,8 +2,7 @@
 // node, and the merged reply covers the whole ring.
 
 import { latin1 } from "../../../base/latin1.ts";
-import { concat } from "../../../codec/concat.ts";
-import { integerOf, isError, itemsOf } from "../../../engine/encoded-replies.ts";
+import { arrayOf, integerOf, isError, itemsOf } from "../../../engine/encoded-replies.ts";
 
 const TEXT = new TextEncoder();
 
@@ -44,6 +43,3 @@ function unite(replies: readonly Uint8Array[]): Uint8Array {
   const named = replies.flatMap(itemsOf).map((item) => [latin1(item), item] as const);
   return arrayOf([...new Map(named).values()]);
 }
-
-const arrayOf = (items: readonly Uint8Array[]): Uint8Array =>
-  concat([TEXT.encode(`*${items.length}\r\n`), ...items]);

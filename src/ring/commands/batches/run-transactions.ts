@@ -18,10 +18,6 @@ export function appendQueued(result: GrowingBytes, commands: number): void {
   result.add(arrayHeader(commands));
 }
 
-/** Returns the reply of EXEC. */
-export const execReply = (replies: readonly Uint8Array[]): Uint8Array =>
-  concat([arrayHeader(replies.length), ...replies]);
-
 /** Answers the commands and transactions of a run that the executor has not answered. */
 export interface Unanswered<Reply> {
   command(args: Uint8Array[]): Reply;

@@ -3,8 +3,13 @@
 import { RingletError } from "../../../base/errors.ts";
 import { fromLatin1, latin1 } from "../../../base/latin1.ts";
 import { MAY_HAVE_CHANGED, UNKNOWN } from "../../../base/outcome-texts.ts";
-import { concat } from "../../../codec/concat.ts";
-import { errorReply, integerOf, isError, itemsOf } from "../../../engine/encoded-replies.ts";
+import {
+  arrayOf,
+  errorReply,
+  integerOf,
+  isError,
+  itemsOf,
+} from "../../../engine/encoded-replies.ts";
 import type { Merge, Part } from "../command-keys.ts";
 
 /** Returns true for the error of a write that may have taken effect. */
@@ -46,7 +51,7 @@ function mergeItems(
     const found = itemsOf(replies[i]!);
     for (const [j, position] of part.positions.entries()) items[position] = found[j]!;
   }
-  return concat([fromLatin1(`*${items.length}\r\n`), ...items]);
+  return arrayOf(items);
 }
 
 /**

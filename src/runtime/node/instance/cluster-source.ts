@@ -73,7 +73,7 @@ export class ClusterSource implements Source {
     if (owner?.clients.isAccepting) return owner.clients.connect();
     if (owners.length === 0) throw notReady(this.status);
     let stream!: SessionStream;
-    await links!.dial(owners[attempt % owners.length]!, CLIENT, {}, (session) => {
+    await links!.dial(owners[attempt % owners.length]!, CLIENT, (session) => {
       stream = new SessionStream(session);
       return stream;
     });
