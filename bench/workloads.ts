@@ -4,7 +4,7 @@
 import type { Words } from "./pipelined-clients.ts";
 import { type Sample, VALUE } from "./sample-commands.ts";
 
-/** What the server does beside the commands. */
+/** The optional server feature that is enabled during a workload. */
 export type Setting = "plain" | "notifications" | "tracking";
 
 export interface Workload {

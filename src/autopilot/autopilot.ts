@@ -303,7 +303,7 @@ export class Autopilot<Node extends Owner = Owner> {
     }
   }
 
-  /** Offers this instance for promotion, and starts its member once the document names it. */
+  /** Offers this instance for promotion, and starts its node once the topology lists the instance. */
   #standBy(document: TopologyDocument, view: MemberView | undefined): Wait | undefined {
     if (view === undefined) return undefined;
     this.#difference = otherOptions(this.#parts, this.#settings, view);

@@ -26,7 +26,7 @@ const ABSENT_MS = 1000;
 /** After this many ms, a restarted owner accepts clients without a majority, for ringlet recover. */
 const STRANDED_MS = 30_000;
 
-/** What is known about a member. */
+/** The observed state of a member. */
 interface Watched extends OwnerState {
   readonly member: DocumentMember;
   readonly report: Report | undefined;

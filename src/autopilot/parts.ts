@@ -74,7 +74,7 @@ export interface AutopilotParts<Node extends Owner = Owner>
   readonly host: AutopilotHost<Node>;
 }
 
-/** What an instance is waiting for. `code` is stable. */
+/** The reason why an instance is not ready. `code` is stable. */
 export interface Wait {
   readonly code: string;
   readonly reason: string;

@@ -39,7 +39,7 @@ export interface MemberView {
   readonly isServing: boolean;
   /** True if the member is connected to a majority of the owners. */
   readonly hasMajority: boolean;
-  /** What must happen before a deployment may stop another instance. Omitted if nothing must. */
+  /** The reason why a deployment may not stop another instance yet, if there is one. */
   readonly pending?: string | undefined;
   /** True if the cluster has fewer owners than it should. */
   readonly hasVacancy: boolean;

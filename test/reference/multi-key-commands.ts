@@ -1,4 +1,4 @@
-/** What each kind of cluster does with a command whose keys A and B are in different partitions. */
+/** The expected result, per kind of cluster, of commands whose keys are in different partitions. */
 
 type Router = "ring" | "strictShards" | "objectShards";
 type Outcome = "runs" | "refused";

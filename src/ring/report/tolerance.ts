@@ -18,7 +18,7 @@ export interface Tolerance {
   readonly members: number | null;
   /** The same for machines. Members whose peer addresses have the same host share a machine. */
   readonly machines: number | null;
-  /** What limits the numbers, or why they are unknown. The wording may change in any release. */
+  /** The limiting factor, or why the tolerance is unknown. The wording may change in any release. */
   readonly limitedBy: string;
 }
 

@@ -26,7 +26,7 @@ import type { FormatBlocker, FormatView } from "../ring-api.ts";
 import { publishedAddresses } from "./published-addresses.ts";
 import { type ToleranceReport, tolerancesOf, unknownTolerance } from "./tolerance.ts";
 
-/** What the autopilot knows about the instances outside the topology. */
+/** The autopilot's report on the instances outside the topology. */
 export interface AutopilotDescription {
   /** The peer addresses of the instances that can replace a member. */
   readonly standbys: readonly string[];

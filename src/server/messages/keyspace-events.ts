@@ -28,7 +28,7 @@ import { ObservedKey } from "./observed-key.ts";
 /** The maximum length of a command option. */
 const MAX_WORD_BYTES = 16;
 
-/** What is known about the events of a command without looking at its arguments. */
+/** The properties of a command's notifications that do not depend on its arguments. */
 interface EventPlan {
   readonly name: string;
   readonly events: EventsOf | undefined;

@@ -1,6 +1,6 @@
 /**
- * Judges a race between two datacenters by the rules of "Concurrent writes in a ring". Neither request
- * need have seen the other, so the result can combine what each of them does alone.
+ * Checks concurrent requests in two datacenters against docs/cluster/concurrent-writes.md. Each may
+ * run before the other has been replicated, so the result can be a merge of their separate effects.
  */
 import { itemsOf, type KeyContents, pairsOf } from "../checkers/types/contents.ts";
 import type { Reply } from "../client/replies.ts";

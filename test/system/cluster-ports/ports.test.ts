@@ -1,4 +1,4 @@
-// What the announced ports and the shared port answer, with and without --cluster-redirects.
+// Tests the announced ports and the shared port, with and without --cluster-redirects.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Redis } from "ioredis";

@@ -20,7 +20,7 @@ import {
 import { EXECUTE, runKernelOf } from "./run-kernel.ts";
 import { appendQueued } from "./run-transactions.ts";
 
-/** What a batch has produced so far. */
+/** The output of a batch so far. */
 export interface RunOutput {
   readonly result: GrowingBytes;
   /** The frames that replicas must apply in one step each. */

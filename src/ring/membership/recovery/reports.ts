@@ -8,7 +8,7 @@ export interface GroupReport {
   readonly name: string;
   /** The reason why the member has left the group after an error. */
   readonly failure?: string | undefined;
-  /** What the member is waiting for. Omitted if it has a leader. */
+  /** The reason why the member has no leader. Omitted if it has one. */
   readonly waitsFor?: string | undefined;
   /** Omitted if the member does not know that the group has started. */
   readonly raft?: RaftReport | undefined;

@@ -44,7 +44,7 @@ export interface InstanceStatus {
   readonly role: "waiting" | "standby" | "joining" | "owner" | "stopped";
   /** The result for a readiness probe. */
   readonly isReady: boolean;
-  /** What the instance is waiting for, if anything. */
+  /** The reason why the instance is waiting, if it is. */
   readonly reason: string | undefined;
 }
 
