@@ -44,6 +44,8 @@ export interface WholeServerParts {
 
 /** Client libraries send INFO when they connect, so it does not wait long for a member. */
 const INFO_TIMEOUT_MS = 1000;
+/** A starting member misses a pause or a monitor if the other members are busy for this long. */
+const STATE_TIMEOUT_MS = 5000;
 
 /** The errors with which a member reports that it does not have a client or a cursor. */
 const NOT_FOUND = /^-(ERR )?(No such client|Cursor not found|Cursor does not exist)/;
@@ -84,7 +86,7 @@ export class WholeServer {
   /** Adopts the pause and the monitors that began before this member started. */
   async start(): Promise<void> {
     const { pause } = this.#host;
-    const question = { message: { kind: "state" }, timeoutMs: INFO_TIMEOUT_MS } as const;
+    const question = { message: { kind: "state" }, timeoutMs: STATE_TIMEOUT_MS } as const;
     for (const { member, result } of (await this.#parts.ask(question)).results) {
       if (result.hasMonitors) this.#relay.add(member);
       if (result.pauseMode === undefined) continue;
@@ -156,6 +158,8 @@ export class WholeServer {
         return deliverInvalidations(this.#host, message);
       case "monitor":
         this.#relay.add(message.member);
+        // The new monitor must not receive lines that were queued for an earlier monitor.
+        await this.#relay.flush(message.member);
         return true;
       case "lines":
         if (message.lines !== undefined) monitors.send(message.lines, this.#monitors);

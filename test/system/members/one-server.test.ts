@@ -8,6 +8,7 @@ import { type Decoded, decodeReply } from "../../unit/store/decode-reply.ts";
 import { testDirectory } from "../certificates.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import type { RunningNode } from "../harness.ts";
+import { until } from "../until.ts";
 import {
   clientOf,
   KEYS,
@@ -51,10 +52,18 @@ async function sceneOf(...flags: string[]) {
   return { server, here: await openAt(server, 0), there: await openThere(), openThere };
 }
 
+/** Returns an INFO text that covers all members. INFO omits a member that is busy for a second. */
+async function completeInfo(client: Client, section: string): Promise<string> {
+  let text = "";
+  await until(async () => {
+    text = String(await client(`INFO ${section}`));
+    return !text.includes("not_counted:");
+  });
+  return text;
+}
+
 const fieldsOf = async (client: Client, pattern: RegExp) =>
-  String(await client("INFO everything"))
-    .match(pattern)
-    ?.sort();
+  (await completeInfo(client, "everything")).match(pattern)?.sort();
 const rowsOf = (reply: Decoded) => reply as Decoded[][];
 
 /** Returns a scenario in which `there` prepares, and `here` then sends commands. */
@@ -94,7 +103,6 @@ const SCENARIOS: Record<string, (scene: Scene) => Promise<unknown>> = {
     const pattern =
       /^(maxmemory\w*:.*|db0:keys=\d+|keyspace_hits.*|cmdstat_hget:calls=\d+|errorstat_.*)/gm;
     const identity = /^(run_id|process_id|tcp_port|master_replid):.*/gm;
-    await expect.poll(() => fieldsOf(here, /not_counted:/g)).toBeUndefined();
     expect(await fieldsOf(here, identity)).toEqual(await fieldsOf(there, identity));
     return fieldsOf(here, pattern);
   },
@@ -183,7 +191,10 @@ const SCENARIOS: Record<string, (scene: Scene) => Promise<unknown>> = {
     return String(await here("LATENCY HISTOGRAM lolwut")).replace(/usec,.*,/, "");
   },
   "acl|log": after(["AUTH nobody wrong"], ["ACL LOG", "ACL LOG RESET", "ACL LOG"], has("nobody")),
-  "config|resetstat": after(["NOSUCH"], ["CONFIG RESETSTAT", "INFO errorstats"]),
+  async "config|resetstat"({ here, there }) {
+    await there("NOSUCH");
+    return [await here("CONFIG RESETSTAT"), await completeInfo(here, "errorstats")];
+  },
   "memory|stats": after([], ["MEMORY STATS"], (reply) => /keys.count,\d+/.exec(String(reply))![0]),
   "memory|purge": after([], ["MEMORY PURGE"]),
   "memory|doctor": after([], ["MEMORY DOCTOR"], has("nothing to do")),
