@@ -53,16 +53,21 @@ describe.each(["standalone", "strict", "ring"] as const)("%s", (mode) => {
     expect(await client.strlen("big")).toBe(VALUE.length);
   });
 
-  it("limits the replies of a transaction together, and runs all of its writes", async () => {
-    const client = connect(1);
-    await client.set("{t}big", VALUE);
-    const transaction = client.multi();
-    for (let left = 5000; left > 0; left--) transaction.get("{t}big");
-    const replies = (await transaction.incr("{t}count").exec())!;
-    expect(replies.filter(([, value]) => value === VALUE)).toHaveLength(3);
-    expect(replies[3]![0]!.message).toContain(TOO_LONG);
-    expect(replies.at(-1)).toEqual([null, 1]);
-  });
+  // The shorter transaction arrives in one piece, which takes another path.
+  it.each([500, 5000])(
+    "limits %i replies of a transaction together, and runs its writes",
+    async (reads) => {
+      const client = connect(1);
+      await client.del("{t}count");
+      await client.set("{t}big", VALUE);
+      const transaction = client.multi();
+      for (let left = reads; left > 0; left--) transaction.get("{t}big");
+      const replies = (await transaction.incr("{t}count").exec())!;
+      expect(replies.filter(([, value]) => value === VALUE)).toHaveLength(3);
+      expect(replies[3]![0]!.message).toContain(TOO_LONG);
+      expect(replies.at(-1)).toEqual([null, 1]);
+    },
+  );
 
   it("refuses KEYS above the limit, and lists keys again afterwards", async () => {
     const client = connect(1);

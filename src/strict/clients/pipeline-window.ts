@@ -8,6 +8,11 @@ import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
 import { SLICE_MS, SLICE_REPLY_BYTES } from "../machine/entry-slices.ts";
 import type { RequestScanner } from "./request-scanner.ts";
 
+/**
+ * The replies of a proposal with more costly commands than this have a limit. It is reached only if
+ * the PipelineWindow has misjudged the commands.
+ */
+export const MAX_UNLIMITED_COMMANDS = 16;
 const FIRST_WINDOW = 4;
 const GROWTH = 8;
 /** One in this many costly commands has its key looked up. A prime, as pipelines are periodic. */

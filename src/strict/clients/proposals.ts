@@ -26,6 +26,7 @@ import { NeedsLog } from "../scripts/script-time-limit.ts";
 import type { OwnedSlots } from "../shards/owned-slots.ts";
 import type { SlotRouter } from "../shards/slot-router.ts";
 import { completeReplies } from "./complete-replies.ts";
+import { MAX_UNLIMITED_COMMANDS } from "./pipeline-window.ts";
 import type { LongRead, ProposalTaker, WindowShare } from "./strict-driver.ts";
 
 /** The result of a proposal. */
@@ -69,11 +70,6 @@ const BARRIER = TEXT.encode("*1\r\n$6\r\nDBSIZE\r\n");
 const BARRIER_IF_HIDDEN = TEXT.encode("*2\r\n$4\r\nSCAN\r\n$1\r\n0\r\n");
 const MINUS = 45;
 const NOTHING = new Uint8Array(0);
-/**
- * The replies of a proposal with more costly commands than this have a limit. It is reached only if
- * the PipelineWindow has misjudged the commands.
- */
-const MAX_UNLIMITED_COMMANDS = 16;
 
 export class Proposals implements ProposalTaker {
   readonly #parts: ProposalsParts;

@@ -14,7 +14,7 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Proposal } from "../log/entry.ts";
 import type { OwnedSlots } from "../shards/owned-slots.ts";
 import { FramedRun } from "./framed-run.ts";
-import { PipelineWindow } from "./pipeline-window.ts";
+import { MAX_UNLIMITED_COMMANDS, PipelineWindow } from "./pipeline-window.ts";
 import type { RequestScanner, SlotFilter } from "./request-scanner.ts";
 import { UnitScanner } from "./unit-scanner.ts";
 
@@ -255,12 +255,14 @@ export class StrictDriver implements RequestDriver {
     let share: WindowShare | undefined;
     if ((mayWrite() || session.reads === "logged") && scanner.costly !== 0) {
       const { end } = scanner;
-      const { window } = this.#fit(client, run.body, 0);
+      const { window, commands } = this.#fit(client, run.body, 0);
       // A shortened scan may omit the writes although it still has all costly commands.
       if (scanner.end < end) {
         run = new FramedRun(bytes, run.unitsWithin(scanner.end));
         scanner.scan(run.body, 0, databases.maxBulkBytes);
       }
+      // The replies of a transaction beyond the window could be cut off, with those of its writes.
+      if (scanner.costly > Math.max(commands, MAX_UNLIMITED_COMMANDS)) return undefined;
       if (scanner.costly !== 0) share = { window, commands: scanner.costly };
     }
     const writes = mayWrite();
