@@ -108,7 +108,8 @@ async function cutOver(node: NodeConnection, isForced: boolean): Promise<string>
     );
   let marker = await findMarker(node);
   if (marker.state === undefined) throw none();
-  await writeMarker(node, { refusal: "" });
+  // An earlier command may have left a request that crossed its refusal.
+  await writeMarker(node, { refusal: "", request: "" });
   let heardAt = performance.now();
   for (;;) {
     const { heartbeat } = marker;
