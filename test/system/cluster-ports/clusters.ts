@@ -61,7 +61,7 @@ const portsOf = ({ members }: Cluster) =>
   members.filter(({ runs }) => runs).map(({ port }) => port);
 
 /** Three members that all store every key. */
-export async function ring(context: TestContext): Promise<ScenarioCluster> {
+export async function ring(context: TestContext): Promise<ScenarioCluster & { cluster: Cluster }> {
   const tls = await prepareTls(context, 3);
   const flags = [...REDIRECTS, "--hash", "slot"];
   const cluster = await startCluster({ places: places(3), flags, flagsOf: tls.flagsOf });
@@ -72,6 +72,7 @@ export async function ring(context: TestContext): Promise<ScenarioCluster> {
   };
   await settle();
   return {
+    cluster,
     plain: { ports: portsOf(cluster) },
     tls,
     events: {

@@ -38,7 +38,7 @@ async function expectBroadcasts(masters: readonly Redis[]): Promise<void> {
 }
 
 it("a ring member redirects other slots although it stores their keys, also with TLS", async (context) => {
-  const { plain, tls, events } = await ring(context);
+  const { cluster, plain, tls, events } = await ring(context);
   const masters = plain.ports.map((port) => connect({ port }));
   await expectBroadcasts(masters);
   const clients = [await ioredis(tls), await nodeRedis(plain)];
@@ -62,9 +62,12 @@ it("a ring member redirects other slots although it stores their keys, also with
 
   const [file, node] = [join(testDirectory(), "dump.rdb"), `${HOST}:${plain.ports[1]}`];
   await clients[0]!.write();
+  // At DC_ONE, a write is acknowledged before the other members have it.
+  await cluster.equal();
   await runSnapshot("export", file, "--node", node);
   await client.flushall();
   await runSnapshot("import", file, "--node", node);
+  await cluster.equal();
   expect(await client.dbsize()).toBe(KEYS.length);
   await ask(client, "RESET");
   expect(await ask(client, "GET", LOW)).toBe(moved(plain));

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished } from "vitest";
 import { type RunningNode, runRinglet, startRinglet } from "../harness.ts";
-import { clientOf, memberPortsOf, untilReady, writeKeys } from "./machine.ts";
+import { clientOf, KEYS, memberPortsOf, untilReady, writeKeys } from "./machine.ts";
 import { network } from "./network.ts";
 
 const PAGE = readFileSync(new URL("../../../docs/operations/recovery.md", import.meta.url), "utf8");
@@ -12,7 +12,7 @@ const STRICT = ["--strict", "0"];
 export async function databasesOf(machine: RunningNode) {
   const ring = clientOf(machine);
   await ring.select(1);
-  return [clientOf(machine), ring];
+  return [clientOf(machine), ring] as const;
 }
 
 /** Waits until each member of a machine knows three voters, and has heard from all other members. */
@@ -25,6 +25,14 @@ export async function untilRedundant(machine: RunningNode): Promise<void> {
       .poll(() => client.call("RINGLET", "MEMBER", "STATUS"))
       .toBe("no change is under way");
   }
+}
+
+/** Writes the keys, and waits until a machine stores them. The other two machines are a quorum. */
+async function storeKeysOn(machine: RunningNode): Promise<void> {
+  const [strict, ring] = await databasesOf(machine);
+  for (const client of [strict, ring]) await writeKeys(client);
+  expect(await strict.wait(2, 30_000)).toBe(2);
+  await expect.poll(() => ring.info("keyspace")).toContain(`db1:keys=${KEYS.length},`);
 }
 
 /** Starts the cluster with data, and returns the steps of the section with the given heading. */
@@ -40,7 +48,7 @@ export async function runbook(heading: string, members: number) {
   const machines = await Promise.all([1, 2, 3].map((machine) => start(machine, members, founder)));
   for (const machine of machines) await untilReady(machine);
   for (const machine of machines) await untilRedundant(machine);
-  for (const client of await databasesOf(machines[0]!)) await writeKeys(client);
+  await storeKeysOn(machines[0]!);
   let id = "";
   return {
     machines: machines as [RunningNode, RunningNode, RunningNode],

@@ -133,7 +133,8 @@ describe("the RDB file", () => {
   it.for([
     ["a standalone node", {}],
     ["a node without persistence", { appendonly: false, save: "" }],
-    ["strict databases", { strictDatabases: "all" }],
+    // A slow fsync would delay the first transaction until the save has copied all keys.
+    ["strict databases", { strictDatabases: "all", fsync: "no" }],
   ] as const)("is one point in time in %s", async ([, options], context) => {
     const dir = temporaryFolder();
     const server = await start(dir, options);

@@ -6,8 +6,7 @@ import { HIGH, LOW, startSharded } from "./sharded-cluster.ts";
 
 let cluster: Cluster;
 beforeAll(async () => {
-  const flags = ["--request-timeout-ms", "2000"];
-  cluster = await startSharded({ places: places(1, 2), flags, keep: true });
+  cluster = await startSharded({ places: places(1, 2), keep: true });
 });
 afterAll(() => cluster?.stop());
 
@@ -49,6 +48,8 @@ it.each([0, 1])("shard %i gets all definitions back after it restarts empty", as
   expect(replies).not.toContainEqual(error(""));
   const before = await definitionsAt(survivor);
 
+  // Only the commands that must fail get a short timeout.
+  expect(await client.ask("CONFIG SET request-timeout-ms 2000")).toBe("OK");
   await restarted.kill();
   expect(await client.send("DBSIZE", "FUNCTION FLUSH")).toEqual([
     error("CLUSTERDOWN"),
@@ -56,6 +57,7 @@ it.each([0, 1])("shard %i gets all definitions back after it restarts empty", as
   ]);
   await restarted.start();
   await cluster.ready();
+  expect(await client.ask("CONFIG SET request-timeout-ms 5000")).toBe("OK");
   await expect.poll(() => definitionsAt(restarted)).toEqual(before);
   expect(await definitionsAt(survivor)).toEqual(before);
   for (const key of [LOW, HIGH]) {
