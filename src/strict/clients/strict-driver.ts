@@ -255,14 +255,15 @@ export class StrictDriver implements RequestDriver {
     let share: WindowShare | undefined;
     if ((mayWrite() || session.reads === "logged") && scanner.costly !== 0) {
       const { end } = scanner;
-      const { window, commands } = this.#fit(client, run.body, 0);
+      const { window } = this.#fit(client, run.body, 0);
       // A shortened scan may omit the writes although it still has all costly commands.
       if (scanner.end < end) {
-        run = new FramedRun(bytes, run.unitsWithin(scanner.end));
+        const fitting = scanner.end;
+        run = new FramedRun(bytes, run.unitsWithin(fitting));
         scanner.scan(run.body, 0, databases.maxBulkBytes);
+        // The replies of a transaction beyond the window could be cut off, also those of its writes.
+        if (scanner.end > fitting && scanner.costly > MAX_UNLIMITED_COMMANDS) return undefined;
       }
-      // The replies of a transaction beyond the window could be cut off, with those of its writes.
-      if (scanner.costly > Math.max(commands, MAX_UNLIMITED_COMMANDS)) return undefined;
       if (scanner.costly !== 0) share = { window, commands: scanner.costly };
     }
     const writes = mayWrite();
