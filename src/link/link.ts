@@ -53,6 +53,8 @@ export interface LinkSession {
   readonly chunksIn: number;
   /** True while the peer is silent because of work that it has announced. See LinkHub.keepAlive(). */
   readonly isPeerBusy: boolean;
+  /** The Runtime.monotonic() time at which the peer's latest keep-alive frame arrived. */
+  readonly keptAliveAt: number;
   /** Sends a ping, so that a live peer sends data within one round trip. */
   ping(): void;
   /**

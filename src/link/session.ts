@@ -63,6 +63,7 @@ export class OpenLinkSession implements LinkSession {
   #reachedAt = Number.NEGATIVE_INFINITY;
   /** The time until which the peer has announced to be silent. Any further data resets it. */
   #busyUntil = 0;
+  #keptAliveAt = Number.NEGATIVE_INFINITY;
   #isOpen = true;
   #isPaused = false;
   /** Length of the longest write since the send queue was last empty. */
@@ -115,6 +116,9 @@ export class OpenLinkSession implements LinkSession {
   }
   get isPeerBusy(): boolean {
     return this.#busyUntil > this.#options.runtime.monotonic();
+  }
+  get keptAliveAt(): number {
+    return this.#keptAliveAt;
   }
   get reachedAt(): number {
     return this.#reachedAt;
@@ -195,6 +199,7 @@ export class OpenLinkSession implements LinkSession {
         const monotonicMs = runtime.monotonic();
         if (opaque >= KEEP_ALIVE) {
           this.#busyUntil = monotonicMs + Number(opaque - KEEP_ALIVE);
+          this.#keptAliveAt = monotonicMs;
           return;
         }
         const rttMs = monotonicMs - Number(opaque) / 1000;

@@ -176,6 +176,8 @@ export interface MemberResponsiveness {
   readonly limitMs: number;
   /** Returns true if the link to the member is open, but nothing has arrived for `limitMs`. */
   isSilent(member: Member): boolean;
+  /** Returns true if the member has reported a running script after a Runtime.monotonic() time. */
+  wasBusySince(member: Member, time: number): boolean;
   /**
    * Returns a promise if a write to the member must be held back. It resolves when data arrives,
    * when the member is silent or down, or at `deadline`, a Runtime.monotonic() time.

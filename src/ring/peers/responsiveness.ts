@@ -78,6 +78,11 @@ export class Responsiveness implements MemberResponsiveness {
     return (this.#states.get(index)?.silentMs ?? 0) >= this.limitMs;
   }
 
+  wasBusySince({ index }: Member, time: number): boolean {
+    const session = this.#parts.peers.of(index)?.session;
+    return session !== undefined && session.keptAliveAt > time;
+  }
+
   hold(member: Member, deadline: number): Promise<void> | undefined {
     const { runtime, peers } = this.#parts;
     const state = this.#states.get(member.index);

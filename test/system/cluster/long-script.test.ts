@@ -37,7 +37,11 @@ it("an executor that runs a long script stays connected, and no write of another
 it("commands that are queued after slow scripts run or are refused, and never have an unknown outcome", async () => {
   const cluster = await startCluster({
     places: places(3),
-    flags: ["--write-consistency", "dc_quorum", "--read-consistency", "dc_quorum"],
+    flags: [
+      ...["--write-consistency", "dc_quorum", "--read-consistency", "dc_quorum"],
+      // By default, an executor that gets no processor time for 1.8 s has failed.
+      ...["--link-timeout-ms", "20000"],
+    ],
   });
   await cluster.ready();
   for (const member of cluster.members) {
@@ -56,7 +60,8 @@ it("commands that are queued after slow scripts run or are refused, and never ha
     }),
   );
   const all = [...replies, ...(await scripts).flat()];
-  expect(all.filter((reply) => !/^:|nothing was (done|written)/.test(reply))).toEqual([]);
+  const unexpected = all.filter((reply) => !/^:|nothing was (done|written)/.test(reply));
+  expect(unexpected, unexpected.join("")).toEqual([]);
   const done = replies.filter((reply) => reply.startsWith(":")).length;
   expect(await cluster.members[0]!.send(["INCR", "n"])).toEqual([`:${done + 1}\r\n`]);
 });

@@ -22,7 +22,7 @@ import { groupsOf, QuorumFailure, type Reach, requireTakers } from "../../quorum
 import { LIMIT_AHEAD_MS, latestStart, nextStamp, stampLimit } from "../../stamps/stamp-limit.ts";
 import type { RingContext } from "../ring-context.ts";
 import { afterSlowScript, notHere, tooLate } from "../ring-error.ts";
-import { type Claims, TRY_AGAIN } from "./claims.ts";
+import { type Claim, type Claims, TRY_AGAIN } from "./claims.ts";
 import { entryAt, groupsOfKeys } from "./key-lists.ts";
 import { Looks } from "./looks.ts";
 
@@ -106,15 +106,19 @@ export class LookingExecutor {
       return result;
     }
     const startedAt = runtime.monotonic();
-    return this.claims.run(keys, deadline, async (claim) => {
+    let hasRun = false;
+    const attempt = async (claim: Claim): Promise<T | typeof TRY_AGAIN> => {
       // All writes go to one replica set, so the keys must be routed again if their range has split.
       if (port.sets !== sets && groupsOfKeys(store, keys).length > 1) {
         throw notHere("the keys have different owners now");
       }
       const set = this.#currentSet(keys, reach.set);
       const lookReach = { ...reach, set, level: readLevelOfWrite(level) };
+      // Slow work is followed by a new look, whose answers arrive after the acknowledgements of
+      // earlier writes. A series of slow scripts would otherwise make those writes time out.
+      const minDeadline = this.#minDeadline;
       let limit =
-        offer && !countsEveryDatacenter(level)
+        offer && startedAt >= minDeadline && !countsEveryDatacenter(level)
           ? this.looks.accept(offer, keys, set, claim)
           : undefined;
       let since = nextStamp(store, runtime.now());
@@ -125,10 +129,11 @@ export class LookingExecutor {
         limit = stampLimit(store, runtime.now(), Math.max(leastMs, 2 * waitedMs));
         const outcome = await this.looks.look(keys, lookReach, claim, limit);
         since = nextStamp(store, runtime.now());
-        if (outcome === "refused" || !claim.isValid() || since > latestStart(limit))
-          return TRY_AGAIN;
+        const isOutdated = since > latestStart(limit) || this.#minDeadline !== minDeadline;
+        if (outcome === "refused" || !claim.isValid() || isOutdated) return TRY_AGAIN;
       }
       this.#requireInTime(reach);
+      hasRun = true;
       const { result, sent } = this.#commit(
         { set, level, deadline },
         { ballot: claim.ballot, since },
@@ -137,7 +142,14 @@ export class LookingExecutor {
       );
       await this.#replicated(port.sets[groupsOfKeys(store, entryAt(keys, 0))[0]!]!, sent);
       return result;
-    });
+    };
+    try {
+      return await this.claims.run(keys, deadline, attempt);
+    } catch (error) {
+      // The replicas are not at fault if slow work on this node has used up the time.
+      const wasDelayed = !hasRun && this.#minDeadline > deadline;
+      throw wasDelayed && error instanceof QuorumFailure ? afterSlowScript() : error;
+    }
   }
 
   /** Like write(), for keys of which this node is the sole replica. */

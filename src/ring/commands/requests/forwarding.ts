@@ -19,6 +19,7 @@ import {
   notHere,
   outcomeUnknown,
   saidByServer,
+  tooLate,
 } from "../ring-error.ts";
 import { loadingOf } from "./elsewhere.ts";
 import {
@@ -73,7 +74,7 @@ const RECONNECT_MS = 650;
  */
 const START_WITHIN_MS = 600;
 
-/** How many slow scripts a write waits for, before it fails without having run. */
+/** How often slow scripts renew the timeout of a write, and of the wait for each of its responses. */
 const MAX_SLOW_SCRIPTS = 3;
 
 /** Allows for clocks and timers that count whole milliseconds. */
@@ -207,6 +208,8 @@ export class Forwarding {
     for (;;) {
       const executor = this.executorOf(set, refused);
       if (executor === undefined) throw this.#nobodyAnswers(request, set, says);
+      // There is no time to wait for the next executor, so sending would leave the outcome unknown.
+      if (refused.size > 0 && runtime.monotonic() >= deadline) throw tooLate();
       try {
         if (executor === port.topology.self) return await this.hereOrRelay(request, deadline, here);
         const held = port.responsiveness?.hold(executor, deadline);
@@ -366,7 +369,10 @@ export class Forwarding {
     });
   }
 
-  /** Sends a write once. If the link is lost, sends it again to the same process. */
+  /**
+   * Sends a write. If the link is lost, or scripts delay the response beyond the deadline, sends it
+   * again to the same process, which runs it at most once.
+   */
   async #deliver(to: Target, request: UnnamedWrite, deadline: number): Promise<Uint8Array> {
     const { port, runtime, store, requestTimeoutMs } = this.#context;
     const { executor } = to;
@@ -378,8 +384,10 @@ export class Forwarding {
       executorEpoch: port.runIdOf(executor) ?? "",
       isRetry: false,
     };
-    for (;;) {
-      const left = Math.max(deadline - runtime.monotonic(), 0);
+    let until = deadline;
+    for (let renewals = 0; ; ) {
+      const sentAt = runtime.monotonic();
+      const left = Math.max(until - sentAt, 0);
       const body = encodeExecute({ ...request, id });
       try {
         const response = await this.#requestUnlessSilent(to, body, left);
@@ -389,6 +397,11 @@ export class Forwarding {
       } catch (error) {
         const code = codeOf(error);
         if (code === "DEADLINE") {
+          if (this.#ranScriptsSince(to, sentAt) && ++renewals <= MAX_SLOW_SCRIPTS) {
+            until = runtime.monotonic() + requestTimeoutMs();
+            id = { ...id, isRetry: true };
+            continue;
+          }
           throw outcomeUnknown(`the executor has not answered within ${requestTimeoutMs()} ms`);
         }
         if (id.isRetry && code === "LINK_BUSY") {
@@ -400,10 +413,16 @@ export class Forwarding {
         if (code !== "LINK_LOST" && !mayHaveArrived) throw error;
       }
       id = { ...id, isRetry: true };
-      if (!(await this.#linkBack(to, id.executorEpoch, deadline))) {
+      if (!(await this.#linkBack(to, id.executorEpoch, until))) {
         throw outcomeUnknown(`the connection to the executor, ${memberName(executor)}, was lost`);
       }
     }
+  }
+
+  /** Returns true if the executor, or a replica that it may have relayed to, has run scripts. */
+  #ranScriptsSince({ executor, set }: Target, time: number): boolean {
+    const { responsiveness } = this.#context.port;
+    return (set?.local ?? [executor]).some((member) => responsiveness?.wasBusySince(member, time));
   }
 
   /** Sends an encoded write. Rejects with OUTCOME_UNKNOWN if a replaceable executor becomes silent. */
