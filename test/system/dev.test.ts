@@ -343,8 +343,9 @@ it("ringlet dev --datacenters 2 delays, cuts and heals the link, and reports the
     onTestFinished(() => client.disconnect());
     return client;
   });
-  const lagAt = async ({ stats }: Row) => {
-    const metrics = await (await fetch(`${stats}/metrics`)).text();
+  const metricsAt = async ({ stats }: Row) => (await fetch(`${stats}/metrics`)).text();
+  const lagAt = async (row: Row) => {
+    const metrics = await metricsAt(row);
     return Number(/^ringlet_ring_datacenter_lag_seconds\{.*\} (\S+)/m.exec(metrics)?.[1]);
   };
   dev.type("delay 20");
@@ -357,6 +358,12 @@ it("ringlet dev --datacenters 2 delays, cuts and heals the link, and reports the
   await near!.set("key", "during");
   for (const row of dev.rows) await expect.poll(() => lagAt(row)).toBeGreaterThan(5);
   expect(await far!.get("key")).toBe("before");
+  // A pause of a member adds to its lag, but does not count towards the detection of the cut.
+  for (const row of dev.rows) {
+    await expect
+      .poll(() => metricsAt(row))
+      .toContain('ringlet_cluster_health{status="degraded"} 1');
+  }
   dev.type("status");
   await dev.says(/Degraded:[\s\S]*datacenter\s+dc2/);
 

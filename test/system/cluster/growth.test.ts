@@ -6,6 +6,7 @@ import { createNode } from "../../../src/runtime/node/create-node.ts";
 import { ClusterMember, freePorts } from "../cluster-harness.ts";
 import { runRinglet } from "../harness.ts";
 import { until } from "../until.ts";
+import { completeSurvey } from "./complete-survey.ts";
 import { peersCluster } from "./peers-cluster.ts";
 
 const HOST = "127.0.0.1";
@@ -17,7 +18,9 @@ const HALF_FAIL = "They work before the change, and about 50 % will fail after i
 
 /** Runs a command of the CLI, and returns its output with each paragraph on one line. */
 async function output(member: ClusterMember, ...words: string[]): Promise<string[]> {
-  const { code, stdout, stderr } = await runRinglet([...words, "--node", `${HOST}:${member.port}`]);
+  const { code, stdout, stderr } = await completeSurvey(() =>
+    runRinglet([...words, "--node", `${HOST}:${member.port}`]),
+  );
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
   return stdout.split("\n\n").map((paragraph) => paragraph.replace(/\s+/g, " ").trim());
 }
@@ -51,9 +54,15 @@ it("status, ring plan and the joining member report the capacity and the command
       expect.stringContaining("about half of them will fail as soon as a rack has two members"),
     ]),
   );
-  const overHttp = await runRinglet(["status", "--stats", new URL(first.statsUrl).host]);
+  const overHttp = await completeSurvey(() =>
+    runRinglet(["status", "--stats", new URL(first.statsUrl).host]),
+  );
   expect(overHttp.stdout.replace(/\s+/g, " ")).toContain(COUNT);
-  const overview: Overview = JSON.parse(await first.page("/console/overview"));
+  let overview!: Overview;
+  await until(async () => {
+    overview = JSON.parse(await first.page("/console/overview"));
+    return overview.growth!.unanswered.length === 0;
+  });
   expect(overview.growth!.commands).toEqual({ lmove: 3, multi: 2, rename: 1 });
   expect(await second.page("/metrics")).toContain(
     'ringlet_ring_cross_tag_commands_total{command="lmove"} 2\n',

@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { places, startCluster } from "../cluster-harness.ts";
 import { runRinglet } from "../harness.ts";
+import { completeSurvey } from "./complete-survey.ts";
 
 it("scripts with undeclared keys appear in the log and in the status of another member", async () => {
   const cluster = await startCluster({
@@ -19,7 +20,8 @@ it("scripts with undeclared keys appear in the log and in the status of another 
   await expect.poll(() => members.flatMap(({ log }) => log.match(warning) ?? [])).toHaveLength(1);
 
   const other = members.find(({ log }) => log.match(warning) === null)!;
-  const { stdout } = await runRinglet(["status", "--node", `127.0.0.1:${other.port}`]);
+  const status = () => runRinglet(["status", "--node", `127.0.0.1:${other.port}`]);
+  const { stdout } = await completeSurvey(status);
   expect(stdout.replace(/\s+/g, " ")).toMatch(
     /Scripts refused because of undeclared keys: 2 in database 2, .*ringlet make-strict/,
   );
