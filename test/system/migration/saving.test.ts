@@ -14,6 +14,7 @@ import { createConnection } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
+import { MARKER_KEY } from "../../../src/migration/replication/marker.ts";
 import { createNode } from "../../../src/runtime/node/create-node.ts";
 import type { CreateNodeOptions } from "../../../src/runtime/node/node-options.ts";
 import { startMachine } from "../members/machine.ts";
@@ -128,6 +129,17 @@ describe("the RDB file", () => {
     rmSync(dumpIn(dir));
     await runLines(server, "SAVE");
     expect((await server.node.health()).status).toBe("healthy");
+  });
+
+  it("is not replaced while a migration has shifted the expiry times", async () => {
+    const dir = temporaryFolder();
+    const server = await start(dir);
+    await runLines(server, "SAVE", `HSET ${MARKER_KEY} id 1 state following`);
+    const before = readFileSync(dumpIn(dir));
+    await expect(server.client.save()).rejects.toThrow("unfinished migration");
+    expect(readFileSync(dumpIn(dir))).toEqual(before);
+    await runLines(server, `HSET ${MARKER_KEY} state complete`);
+    expect(await server.client.save()).toBe("OK");
   });
 
   it.for([
