@@ -42,6 +42,11 @@ export interface EndedTransaction {
   /** Whether keys in the node's own table were watched as well. They are unchanged. */
   readonly watchesLocalKeys: boolean;
   readonly owner: KeyOwner | undefined;
+  /** In strict shards: does the work that follows the commit, and resolves to the final replies. */
+  readonly afterCommit?: (
+    onKeys: readonly QueuedCommand[],
+    replies: readonly Uint8Array[],
+  ) => Promise<readonly Uint8Array[]>;
 }
 
 /** A command as an array of bulk strings, with its name in lower case. */

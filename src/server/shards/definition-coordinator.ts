@@ -45,6 +45,11 @@ export async function writeInOrder(router: Router, call: Call): Promise<Uint8Arr
   return combinedReply([reply, ...others.flat().map(({ bytes }) => bytes)]);
 }
 
+/** Asks the coordinator to compare the definitions of all shards. */
+export function requestComparison(router: Router): void {
+  void callCoordinator(router, commandCall(NOBODY, CHEAP_READ, false));
+}
+
 async function callCoordinator(router: Router, call: Call): Promise<Uint8Array> {
   const [result] = await router.callWhole(router.map.all[0]!, { ...call, isOrdered: true }, true);
   return result!.bytes;
@@ -110,7 +115,7 @@ export class DefinitionCoordinator {
       this.#queued--;
       if (this.#isCoordinator) return;
       // The task may have overlapped with the work of the next coordinator.
-      void callCoordinator(this.#parts.router, commandCall(NOBODY, CHEAP_READ, false));
+      requestComparison(this.#parts.router);
     });
     this.#queue = result.catch(() => undefined);
     return result;

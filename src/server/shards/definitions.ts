@@ -67,4 +67,12 @@ export function repairsOf(present: Definitions, wanted: Definitions): (readonly 
   return commands;
 }
 
+/** Returns the commands that delete indexes and dictionaries. None of them deletes a key. */
+export function deletionsOf(definitions: Definitions): (readonly string[])[] {
+  return [...definitions.values()].flatMap((words) => {
+    if (createsIndex(words)) return [["FT.DROPINDEX", words[1]!]];
+    return words[0] === "FT.DICTADD" ? [words.with(0, "FT.DICTDEL")] : [];
+  });
+}
+
 const createsIndex = ([command]: readonly string[]): boolean => command === "FT.CREATE";

@@ -84,7 +84,7 @@ export class ForwardedTransactions implements StrictSeries {
   /** `slot` is undefined if the transaction has no keys. It is sent once `prepared` resolves. */
   async exec(
     session: Client,
-    { queue, watched }: EndedTransaction,
+    { queue, watched, afterCommit }: EndedTransaction,
     { slot, prepared }: { slot: number | undefined; prepared: Promise<unknown> },
     runQueued: RunQueued,
   ): LaterReply {
@@ -102,7 +102,9 @@ export class ForwardedTransactions implements StrictSeries {
     const sent = prepared.then(() => router.call({ ...call, writes: queue.writes }));
     if (watched.length !== 0) this.#execs.set(session, sent.then(nothing));
     const result = await sent;
-    return isError(result) ? lateBytes(result) : merge(decodeReplies(result), runQueued);
+    if (isError(result)) return lateBytes(result);
+    const replies = decodeReplies(result);
+    return merge(replies && afterCommit ? await afterCommit(onKeys, replies) : replies, runQueued);
   }
 
   /** Every shard has its own record of a series. A series continues only if all still know it. */

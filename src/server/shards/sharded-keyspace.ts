@@ -3,14 +3,15 @@
  * their shards. The commands on keys of Redis Cluster clients run in this member's shard.
  */
 import { keySlot } from "../../base/key-slot.ts";
+import { keywordOf } from "../../base/latin1.ts";
 import { UNKNOWN } from "../../base/outcome-texts.ts";
-import type { RespWriter } from "../../codec/resp-writer.ts";
+import { RespWriter } from "../../codec/resp-writer.ts";
 import type { Client } from "../../engine/client.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
-import { errorReply } from "../../engine/encoded-replies.ts";
-import { type LaterReply, laterBytes } from "../../engine/kernel-driver.ts";
+import { errorReply, isError } from "../../engine/encoded-replies.ts";
+import { type LaterReply, laterBytes, writeWhole } from "../../engine/kernel-driver.ts";
 import type { Keyspace, ScriptLog } from "../../engine/keyspace.ts";
-import type { EndedTransaction, RunQueued } from "../../engine/transaction.ts";
+import type { EndedTransaction, QueuedCommand, RunQueued } from "../../engine/transaction.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
@@ -30,6 +31,7 @@ import type { ForwardedTransactions } from "./forwarded-transactions.ts";
 import { ForwardedWait } from "./forwarded-wait.ts";
 import type { Router } from "./router.ts";
 import type { ShardChanges } from "./shard-changes.ts";
+import { completeFlush, isFlush } from "./shard-flush.ts";
 import { isByDigest, type ShardScripts } from "./shard-scripts.ts";
 import { ShardSearch } from "./shard-search.ts";
 import { isSplittable, runSplit } from "./split-command.ts";
@@ -102,7 +104,7 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     const { fullName, facts } = row;
     const isQueued = session.transaction !== undefined;
     if (this.#spansShards(session, row, args)) {
-      if (isQueued) throw notInTransaction(fullName);
+      if (isQueued && !this.#mayQueue(session, row)) throw notInTransaction(fullName);
       return;
     }
     // The memory and the log version of this member say nothing about the shard of the command.
@@ -128,6 +130,10 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     if (!spansShards && isOnAllKeys(row) && router.map.own === undefined) {
       replyWithoutKeys(row, reply);
       return undefined;
+    }
+    if (!spansShards && isFlush(row.fullName)) {
+      const flush = { database: session.database, args: args.copy() };
+      return laterBytes(this.#afterOwnFlush(flush, strict.run(session, row, args)));
     }
     if (!spansShards && !isRouted(session)) return strict.run(session, row, args);
     const words = args.copy();
@@ -164,7 +170,8 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
 
   exec(session: ClientState, ended: EndedTransaction, runQueued: RunQueued): LaterReply {
     const { host, strict, scripts, transactions, isRouted } = this.#parts;
-    if (!isRouted(session)) return strict.exec(session, ended, runQueued);
+    const flushes = ended.queue.names.some(isFlush);
+    if (!isRouted(session) && !flushes) return strict.exec(session, ended, runQueued);
     if (ended.watchesLocalKeys) throw new CommandError(MIXED_KINDS);
     const digests: Uint8Array[] = [];
     let slot: number | undefined;
@@ -175,8 +182,43 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
       slot = sameSlot(slot, slotOf(row, words));
       if (isByDigest(row.fullName)) digests.push(words[1]!);
     }
+    const whole = flushes ? { ...ended, afterCommit: this.#afterFlushes(session, slot) } : ended;
+    if (!isRouted(session)) return strict.exec(session, whole, runQueued);
     const prepared = Promise.all(digests.map((digest) => scripts.provide(digest, slot)));
-    return transactions.exec(session, ended, { slot, prepared }, runQueued);
+    return transactions.exec(session, whole, { slot, prepared }, runQueued);
+  }
+
+  /** Returns true if a transaction may contain a command that concerns all shards. */
+  #mayQueue(session: ClientState, row: CommandRow): boolean {
+    const { router, seesAllShards } = this.#parts;
+    // A Cluster client expects a transaction to be atomic only within its shard.
+    return isFlush(row.fullName) && (router.map.all.length === 1 || !seesAllShards(session));
+  }
+
+  async #afterOwnFlush(flush: QueuedCommand, running: LaterReply): Promise<Uint8Array> {
+    const reply = new RespWriter();
+    await writeWhole(running, reply);
+    if (reply.hasErrorAt(0)) return reply.view();
+    return (await completeFlush(this.#parts, flush, [])) ?? reply.view();
+  }
+
+  /** Returns a function that gives the flushes of a transaction the same scope as without MULTI. */
+  #afterFlushes(
+    session: ClientState,
+    slot: number | undefined,
+  ): EndedTransaction["afterCommit"] & {} {
+    const { host, router } = this.#parts;
+    return async (onKeys, replies) => {
+      const others = host.clustering.ports.isClusterNode(session)
+        ? []
+        : router.map.all.filter((shard) => shard !== router.shardFor(slot));
+      const completed = [...replies];
+      for (const [at, command] of onKeys.entries()) {
+        if (!isFlush(keywordOf(command.args[0])) || isError(replies[at]!)) continue;
+        completed[at] = (await completeFlush(this.#parts, command, others)) ?? replies[at]!;
+      }
+      return completed;
+    };
   }
 
   #spansShards(session: ClientState, row: CommandRow, args: Arguments): boolean {

@@ -63,7 +63,7 @@ export class ClientTransactions {
 
   async exec(
     session: Client,
-    { queue, watched }: EndedTransaction,
+    { queue, watched, afterCommit }: EndedTransaction,
     runQueued: RunQueued,
     slot?: number,
   ): LaterReply {
@@ -79,7 +79,11 @@ export class ClientTransactions {
         request: encodeRequest(args),
       }));
       const permissions = queue.runsScripts ? session.scriptPermissions : undefined;
-      return merge(await this.run(session, { watched, commands, permissions }, slot), runQueued);
+      const replies = await this.run(session, { watched, commands, permissions }, slot);
+      return merge(
+        replies && afterCommit ? await afterCommit(onKeys, replies) : replies,
+        runQueued,
+      );
     } catch (error) {
       return (reply) => reply.raw(this.#parts.proposals.errorReplies(error, 1));
     }

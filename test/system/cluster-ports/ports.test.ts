@@ -114,8 +114,14 @@ it("the shared port is one server, and the members' ports are Cluster nodes", as
   await shared.cluster("SLOTS");
   for (const key of [LOW, HIGH]) await shared.set(key, 1);
   expect(await shared.dbsize()).toBe(2);
-  await masters[0]!.flushall();
-  expect(await shared.keys("*")).toEqual([HIGH]);
+  for (const lines of [["FLUSHALL"], ["MULTI", "FLUSHDB", "EXEC"]]) {
+    expect(await ask(shared, "FT.CREATE index SCHEMA title TEXT")).toBe("OK");
+    await ask(shared, "FT.DICTADD words one");
+    const replies = await Promise.all(lines.map((line) => ask(masters[0]!, line)));
+    expect(String(replies.at(-1))).toBe("OK");
+    expect(await shared.keys("*")).toEqual([HIGH]);
+    for (const master of masters) expect(await ask(master, "FT._DUMP")).toEqual([]);
+  }
   expect(await ask(shared, "FUNCTION DELETE shop")).toBe("ERR Library not found");
 });
 
@@ -140,4 +146,19 @@ it("without the setting, a client of CLUSTER NODES counts each key once after a 
   await expect.poll(() => added.send(["DBSIZE"])).toEqual([":1\r\n"]);
   await client.flushall();
   expect(await added.send(["DBSIZE"])).toEqual([":0\r\n"]);
+
+  // A flush in a transaction covers all shards too, whether or not the client gets MOVED.
+  for (const subcommand of ["NODES", "SLOTS"]) {
+    await added.send(["SET", HIGH, 1]);
+    const replies = await old.send(
+      ["CLUSTER", subcommand],
+      ["MULTI"],
+      ["FLUSHDB"],
+      ["SET", LOW, 2],
+      ["EXEC"],
+      ["GET", LOW],
+    );
+    expect(replies.slice(-2)).toEqual(["*2\r\n+OK\r\n+OK\r\n", "$1\r\n2\r\n"]);
+    expect(await added.send(["EXISTS", HIGH])).toEqual([":0\r\n"]);
+  }
 });
