@@ -53,22 +53,30 @@ export function itemsOf(reply: Uint8Array): Uint8Array[] {
   return items;
 }
 
-/** Returns the offset after the reply that starts at `start`. */
+/** Returns the offset after the reply at `start`. An incomplete reply extends to the end. */
 export function itemEnd(reply: Uint8Array, start: number): number {
+  const end = repliesEnd(reply, start, 1);
+  return end < 0 ? reply.length : end;
+}
+
+/** Returns the offset after the `count` replies at `start`, or -1 if they are incomplete. */
+export function repliesEnd(bytes: Uint8Array, start: number, count: number): number {
+  const { length } = bytes;
   let at = start;
-  for (let left = 1; left > 0; left--) {
-    const type = reply[at]!;
-    const isNegative = reply[at + 1] === MINUS;
-    let length = 0;
-    for (at++; at < reply.length && reply[at] !== CR; at++)
-      length = length * 10 + reply[at]! - ZERO;
+  for (let missing = count; missing > 0; missing--) {
+    if (at + 2 >= length) return -1;
+    const type = bytes[at++];
+    const isNegative = bytes[at] === MINUS;
+    // The number is meaningless for the types that have no size.
+    let size = 0;
+    for (; at < length && bytes[at] !== CR; at++) size = (size * 10 + bytes[at]! - ZERO) | 0;
     at += 2;
     if (isNegative) continue;
-    if (type === DOLLAR || type === VERBATIM) at += length + 2;
-    else if (type === STAR || type === SET) left += length;
-    else if (type === MAP) left += 2 * length;
+    if (type === DOLLAR || type === VERBATIM) at += size + 2;
+    else if (type === STAR || type === SET) missing += size;
+    else if (type === MAP) missing += 2 * size;
   }
-  return at;
+  return at <= length ? at : -1;
 }
 
 /** Returns the contents of a bulk string reply. */

@@ -249,6 +249,8 @@ export interface CommandFacts {
    * public information.
    */
   readonly isForAnyTicket?: true;
+  /** Any authenticated ACL user may run the command, whatever the user's rules are. */
+  readonly isForAnyUser?: true;
   /**
    * Returns what the command accesses, if that does not follow from its keys and flags. Any ticket
    * that meets these needs allows the command.

@@ -44,8 +44,7 @@ export class UserSelector implements Selector {
   }
 
   allows(row: CommandRow, args?: ArgumentReader): boolean {
-    // Without RINGLET FORWARD, an export would silently get the keys of only one member.
-    if (row.noAuth || row.fullName === "ringlet|forward") return true;
+    if (row.noAuth || row.facts.isForAnyUser) return true;
     let verdict = this.#verdicts.get(row);
     if (verdict === undefined) {
       verdict = this.#lastMatch(row, undefined);

@@ -26,10 +26,15 @@ export class ClientPorts {
   }
 
   /** Returns false for the shared port of --members, and for embedded and web clients. */
-  isAnnounced(session: ClientState): boolean {
+  isOwnPort(session: ClientState): boolean {
     const { localAddress } = session.facts;
     const port = Number.parseInt(localAddress.slice(localAddress.lastIndexOf(":") + 1), 10);
-    return (port === this.#parts.port() || port === this.tlsPort) && !this.forwarded.has(session);
+    return port === this.#parts.port() || port === this.tlsPort;
+  }
+
+  /** Like isOwnPort(), but also returns false after RINGLET FORWARD. */
+  isAnnounced(session: ClientState): boolean {
+    return this.isOwnPort(session) && !this.forwarded.has(session);
   }
 
   /** Returns true if a connection is served as by a Redis Cluster node, whatever it sends. */

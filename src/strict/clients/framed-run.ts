@@ -7,10 +7,9 @@
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
-import { isNull } from "../../engine/encoded-replies.ts";
+import { isNull, repliesEnd } from "../../engine/encoded-replies.ts";
 import { writeQueued } from "../../engine/kernel-driver.ts";
 import { replyTooLong } from "../../store/reply.ts";
-import { repliesEnd } from "./complete-replies.ts";
 
 export const MULTI = fromLatin1("*1\r\n$5\r\nmulti\r\n");
 export const EXEC = fromLatin1("*1\r\n$4\r\nexec\r\n");

@@ -2,9 +2,9 @@
 
 import { requestWords } from "../../codec/resp-lengths.ts";
 import type { Client } from "../../engine/client.ts";
+import { repliesEnd } from "../../engine/encoded-replies.ts";
 import { allowsTransactions } from "../../engine/permissions/fast-rules.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { repliesEnd } from "./complete-replies.ts";
 import { EXEC, MULTI, type Unit } from "./framed-run.ts";
 import { valueBytes } from "./pipeline-window.ts";
 import type { RequestScanner, SlotFilter } from "./request-scanner.ts";

@@ -8,6 +8,8 @@ export const forward: SessionCommand = subcommand(
   {
     name: "forward",
     isForAnyTicket: true,
+    // Without this command, an export would silently get the keys of only one member.
+    isForAnyUser: true,
     arity: 2,
     since: "1.0.0",
     summary: "Serves the whole cluster on this connection, without MOVED.",

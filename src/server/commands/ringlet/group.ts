@@ -1,13 +1,13 @@
 // RINGLET GROUP: shows the status of a Raft group, and lets operators change its voters and leader.
 
 import { RingletError } from "../../../base/errors.ts";
-import { parseHostPort } from "../../../base/host-port.ts";
 import type { GroupView } from "../../../engine/group-view.ts";
 import type { LaterReply } from "../../../engine/kernel-driver.ts";
 import { DEFAULT_GROUP, STRICT_GROUP } from "../../../group/default-group.ts";
 import type { Management } from "../../../group/membership/operator.ts";
 import type { GroupMember, GroupRole, Votes } from "../../../group/status/status.ts";
 import { CommandError, syntaxError } from "../../../store/command.ts";
+import type { ClientState } from "../../client-state.ts";
 import { type CommandHost, type SessionCommand, subcommand } from "../../session-command.ts";
 import { afterGroupsLoad, RINGLET } from "./family.ts";
 
@@ -50,7 +50,7 @@ export const group: SessionCommand = subcommand(
     }
     if (isChange) return manage(found, action as Management, args.text(3));
     if (action === "recover") {
-      if (strict !== undefined) requireChosenShard(host, call.session.facts.localAddress);
+      if (strict !== undefined) requireChosenShard(host, call.session);
       if (strict === undefined) found.recover();
       else host.strict?.recover(args.length === most ? args.word(most - 1) : undefined);
       reply.simple("OK");
@@ -66,14 +66,11 @@ export const group: SessionCommand = subcommand(
 
 /** Throws on the shared port of --members, where a connection reaches an arbitrary shard. */
 function requireChosenShard(
-  { strict, state: { machine } }: CommandHost,
-  localAddress: string,
+  { strict, clustering, state: { machine } }: CommandHost,
+  session: ClientState,
 ): void {
   const count = strict?.shards?.map.all.length ?? 1;
-  // A Unix socket is always shared.
-  const port = parseHostPort(localAddress)?.port;
-  const isShared = !port || port === machine?.publicPort;
-  if (machine === undefined || count === 1 || !isShared) return;
+  if (machine === undefined || count === 1 || clustering.ports.isOwnPort(session)) return;
   throw new CommandError(
     `ERR this port is shared by the members of ${count} shards; nothing was changed. To recover all shards after a permanent loss of machines, run ringlet recover --lost <hosts>. To recover one shard, give --node the port of its member, as shown by ringlet shard status`,
   );
