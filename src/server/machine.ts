@@ -23,8 +23,8 @@ export interface Machine {
   readonly clientIdBase: number;
   /** Applies changes to this member, with its share of `maxmemory`. Throws SettingError. */
   apply(changes: Partial<SettingValues>): void;
-  /** Sends changes to the other members, and resolves when the running ones have applied them. */
-  share(changes: Partial<SettingValues>): Promise<void>;
+  /** Sends changes to all members. Resolves to the running members that have not confirmed them. */
+  share(changes: Partial<SettingValues>): Promise<number[]>;
   /** Sets the log level of all processes. They have applied it when a later share() resolves. */
   shareLogLevel(level: LogLevel): void;
   /** Stores a plan on the other members, because its commit may arrive at any of them. */

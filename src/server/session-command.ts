@@ -40,6 +40,7 @@ import type { ShardForwarding } from "./shards/shard-forwarding.ts";
 import type { Statistics } from "./statistics.ts";
 import type { RemoteTarget } from "./tracking/invalidations.ts";
 import type { Tracking } from "./tracking/tracking.ts";
+import type { DeferredReplies } from "./whole-server/deferred-replies.ts";
 import type { WriteSeriesTable } from "./write-series.ts";
 
 /** Information about the process, mostly for INFO. The runtime provides it. */
@@ -97,6 +98,8 @@ export interface CommandHost {
   readonly strict: StrictKeyspace | undefined;
   /** Routes the commands of plain clients. Undefined unless the strict databases have shards. */
   readonly forwarding: ShardForwarding | undefined;
+  /** Undefined without `--members`. */
+  readonly wholeServer: { readonly deferred: DeferredReplies } | undefined;
   /** Makes ring databases strict. Undefined unless the node is a ring member that can have any. */
   readonly conversions: StrictConverter | undefined;
   /** Support for Cluster and Sentinel clients. */

@@ -180,26 +180,38 @@ export class LocalMembers {
     };
   }
 
-  async #share(from: Child | undefined, changes: Partial<SettingValues>): Promise<void> {
+  async #share(from: Child | undefined, changes: Partial<SettingValues>): Promise<number[]> {
     const { settings, log } = this.#parts;
+    const timeoutMs = Math.max(settings.get("requestTimeoutMs"), changes.requestTimeoutMs ?? 0);
     settings.setAll(changes);
     const before = this.#changes;
     const after = { ...before, ...changes };
     this.#changes = after;
+    // A member that is down or starting gets the changes before its first client.
+    const unconfirmed = new Set(
+      this.#all.filter(({ isListening }) => isListening).map(({ index }) => index),
+    );
     // The sender gets them too, so that concurrent changes take effect in one order everywhere.
     const applied = this.#all.map(({ channel, index }) =>
-      channel?.call("configure", changes).catch((error: Error) => {
-        if (channel !== this.#all[index]!.channel) return;
-        const fields = { local_member: index, reason: error.message };
-        log.error(
-          "The member cannot use the changed settings, and keeps its previous ones.",
-          fields,
-        );
-        // A restart must not fail on a value that no member has accepted.
-        if (from === undefined && this.#changes === after) this.#changes = before;
-      }),
+      channel?.call("configure", changes).then(
+        () => unconfirmed.delete(index),
+        (error: Error) => {
+          if (channel !== this.#all[index]!.channel) {
+            unconfirmed.delete(index);
+            return;
+          }
+          const fields = { local_member: index, reason: error.message };
+          log.error(
+            "The member cannot use the changed settings, and keeps its previous ones.",
+            fields,
+          );
+          // A restart must not fail on a value that no member has accepted.
+          if (from === undefined && this.#changes === after) this.#changes = before;
+        },
+      ),
     );
-    await within(settings.get("requestTimeoutMs"), Promise.all(applied));
+    await within(timeoutMs, Promise.all(applied));
+    return [...unconfirmed].filter((index) => index !== from?.index);
   }
 
   async #writeRdb(): Promise<void> {

@@ -145,7 +145,7 @@ class Member implements Machine {
     this.maxMemoryBytes = changes.maxMemoryBytes ?? this.maxMemoryBytes;
   }
 
-  share(changes: Partial<SettingValues>): Promise<void> {
+  share(changes: Partial<SettingValues>): Promise<number[]> {
     return this.#supervisor.call("share", ofMachine(changes));
   }
 

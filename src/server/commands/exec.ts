@@ -4,6 +4,7 @@
 import type { RunQueued } from "../../engine/transaction.ts";
 import { CommandError, NO_KEYS } from "../../store/command.ts";
 import type { SessionCommand } from "../session-command.ts";
+import type { RunTransaction } from "../whole-server/deferred-replies.ts";
 
 export const exec: SessionCommand = {
   name: "exec",
@@ -39,11 +40,20 @@ export const exec: SessionCommand = {
     }
     const runQueued: RunQueued = (command, to) => host.runQueued(session, command, to);
     const keyspace = host.keyspaces.ofTransaction(session, ended);
-    const later = keyspace.exec(session, ended, runQueued, reply);
-    const replies = host.ring?.ring.replies;
-    if (later === undefined || !replies?.isGated(session.kernelConnection)) return later;
-    // While earlier replies wait for a quorum, the kernel queues all output of the connection after
-    // them. The replies of the commands that run on this node would then precede EXEC's header.
-    return Promise.all([later, replies.settled(session.kernelConnection)]).then(([write]) => write);
+    const run: RunTransaction = (runCommand, to) => {
+      const later = keyspace.exec(session, ended, runCommand, to);
+      const replies = host.ring?.ring.replies;
+      if (later === undefined || !replies?.isGated(session.kernelConnection)) return later;
+      // While earlier replies wait for a quorum, the kernel queues all output of the connection
+      // after them. The replies of the commands that run on this node would then precede EXEC's
+      // header.
+      return Promise.all([later, replies.settled(session.kernelConnection)]).then(
+        ([write]) => write,
+      );
+    };
+    const deferred = host.wholeServer?.deferred;
+    return deferred?.concerns(transaction)
+      ? deferred.exec(session, runQueued, run)
+      : run(runQueued, reply);
   },
 };

@@ -10,6 +10,9 @@ import { ReplyMeasurement } from "./reply-measurement.ts";
 /** Commands that block the client although they lack the `blocking` flag. */
 const WAITS: ReadonlySet<string> = new Set(["wait", "waitaof"]);
 
+/** Commands that may write although they lack the `write` flag. */
+const WRAPPERS: ReadonlySet<string> = new Set(["exec", "ringlet|once"]);
+
 export class DeferredCommand extends ReplyMeasurement {
   readonly #timings: CommandTimings;
   readonly #session: ClientState;
@@ -34,6 +37,10 @@ export class DeferredCommand extends ReplyMeasurement {
     this.#requestBytes = requestBytesOf(args);
     this.#startMs = startMs;
     this.resume();
+  }
+
+  get mayWrite(): boolean {
+    return this.#row.write || WRAPPERS.has(this.#row.fullName);
   }
 
   finish(): void {

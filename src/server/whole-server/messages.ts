@@ -23,6 +23,8 @@ export type MemberMessage =
   | InvalidationMessage
   | { readonly kind: "findClient"; readonly clientId: number }
   | CommandMessage
+  /** Waits for the writes that began before a pause. */
+  | { readonly kind: "finishWrites" }
   /** Asks for the state that a starting member must adopt. */
   | { readonly kind: "state" }
   /** Asks the receiver to send its MONITOR lines to a member. */
@@ -39,6 +41,8 @@ export interface CommandResult {
 export interface MemberResults {
   command: CommandResult;
   state: { pauseMode: PauseMode | undefined; pauseMs: number; hasMonitors: boolean };
+  /** False if a write is still running. */
+  finishWrites: boolean;
   monitor: true;
   /** The receiver's run ID, or false if it does not have the client. */
   findClient: string | false;

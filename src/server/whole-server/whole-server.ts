@@ -13,11 +13,12 @@ import {
 } from "../../engine/kernel-driver.ts";
 import { RequestReader } from "../../engine/request-reader.ts";
 import type { Arguments } from "../../store/arguments.ts";
-import { CommandError, type MemberScope } from "../../store/command.ts";
+import type { MemberScope } from "../../store/command.ts";
 import { replyTooLong } from "../../store/reply.ts";
 import { ClientState } from "../client-state.ts";
 import type { Machine } from "../machine.ts";
 import type { CommandHost, ServerRow, SessionCall } from "../session-command.ts";
+import { DeferredReplies } from "./deferred-replies.ts";
 import { mergeInfo } from "./merge-info.ts";
 import { logOf, MERGES, type MergedScope, textOf } from "./merge-replies.ts";
 import type {
@@ -30,6 +31,7 @@ import type {
 } from "./messages.ts";
 import { MAX_QUEUED_BYTES, MonitorRelay } from "./monitor-relay.ts";
 import { deliverInvalidations, RedirectTarget } from "./redirect-target.ts";
+import { untilWritesFinish } from "./running-writes.ts";
 
 export interface WholeServerParts {
   readonly host: CommandHost;
@@ -65,6 +67,7 @@ const scopeOf = ({ facts: { scope = "any" } }: ServerRow, args: Arguments): Memb
   typeof scope === "string" ? scope : scope(wordsOf(args));
 
 export class WholeServer {
+  readonly deferred: DeferredReplies;
   readonly #parts: WholeServerParts;
   readonly #host: CommandHost;
   readonly #reader: RequestReader;
@@ -79,6 +82,7 @@ export class WholeServer {
   constructor(parts: WholeServerParts) {
     this.#parts = parts;
     this.#host = parts.host;
+    this.deferred = new DeferredReplies(parts.host);
     this.#reader = new RequestReader(parts.host.store);
     this.#relay = new MonitorRelay(parts.host.monitors, parts.ask);
   }
@@ -99,23 +103,24 @@ export class WholeServer {
   covers({ session, args, inTransaction }: SessionCall, row: ServerRow): boolean {
     const scope = scopeOf(row, args);
     if (scope === "any" || !this.#isOnSharedPort(session)) return false;
+    if (inTransaction && this.deferred.defer === undefined) return false;
     if (scope === "redirect") {
       const id = redirectIdOf(args);
       return !inTransaction && id > 0 && this.#host.clients.get(id) === undefined;
     }
     // Such a ticket may see only a few fields, which need no other member.
     if (scope === "info") return session.ticket?.grant.isAdmin !== false;
-    return this.#parts.members > 1 && !(inTransaction && scope === "owner");
+    // The reads of one cursor must not overlap.
+    return this.#parts.members > 1 && !(inTransaction && row.facts.group === "search");
   }
 
   run(call: SessionCall, row: ServerRow): LaterReply | undefined {
+    const later = this.#start(call, row);
+    return call.inTransaction ? void this.deferred.defer!(later) : later;
+  }
+
+  #start(call: SessionCall, row: ServerRow): LaterReply {
     const scope = scopeOf(row, call.args) as Exclude<MemberScope, "any">;
-    if (call.inTransaction) {
-      if (scope === "info") return this.#infoInTransaction(call, row);
-      throw new CommandError(
-        `ERR '${row.fullName}' covers all members of this server, which a transaction cannot wait for; the command was not run. Send it outside MULTI, or to a member's own port`,
-      );
-    }
     if (scope === "monitor") return this.#monitor(call);
     if (scope === "redirect") return this.#redirect(call, row);
     const { session, args } = call;
@@ -131,13 +136,14 @@ export class WholeServer {
       .then((result) => {
         if (scope === "info") return this.#info(message, result);
         if (scope === "owner") return this.#findOwner(message, result);
-        return this.#runEverywhere(message, result, scope, words);
+        const merged = this.#runEverywhere(message, result, scope, words);
+        return row.fullName === "client|pause" ? this.#finishWrites(merged) : merged;
       })
       .then((bytes) => {
-        if (!closing) return lateBytes(bytes);
+        if (!closing && !call.inTransaction) return lateBytes(bytes);
         return (reply: RespWriter) => {
           reply.raw(bytes);
-          session.closing = true;
+          if (closing) session.closing = true;
         };
       });
   }
@@ -148,6 +154,8 @@ export class WholeServer {
     switch (message.kind) {
       case "command":
         return this.#runForOther(message);
+      case "finishWrites":
+        return untilWritesFinish(this.#host, this.#timeoutMs);
       case "state": {
         const pauseMode = pause.over === this.#sharedPause ? pause.mode : undefined;
         return { pauseMode, pauseMs: pause.remainingMs, hasMonitors: this.#needsLines };
@@ -172,7 +180,7 @@ export class WholeServer {
   }
 
   #isOnSharedPort(session: ClientState): boolean {
-    return !session.isTrusted && !this.#host.clustering.ports.isAnnounced(session);
+    return !session.isTrusted && this.#host.clustering.ports.isWholeServer(session);
   }
 
   get #timeoutMs(): number {
@@ -248,6 +256,19 @@ export class WholeServer {
     return merged.view();
   }
 
+  /** Delays the reply of CLIENT PAUSE until the earlier writes have finished on all members. */
+  async #finishWrites(pausing: Promise<Uint8Array>): Promise<Uint8Array> {
+    const reply = await pausing;
+    if (isError(reply)) return reply;
+    const [hasFinished, answers] = await Promise.all([
+      untilWritesFinish(this.#host, this.#timeoutMs),
+      this.#parts.ask({ message: { kind: "finishWrites" }, timeoutMs: 2 * this.#timeoutMs }),
+    ]);
+    if (answers.missing.length > 0) return unreachable(answers, STILL_WRITING);
+    if (hasFinished && answers.results.every(({ result }) => result)) return reply;
+    return errorReply(`ERR ${STILL_WRITING}. Repeat the command, or send CLIENT UNPAUSE`);
+  }
+
   /** This member looks for a cursor only after it has checked that the client may read the index. */
   async #findOwner(message: CommandMessage, own: CommandResult): Promise<Uint8Array> {
     if (!isNotFound(own.reply)) return own.reply;
@@ -261,14 +282,6 @@ export class WholeServer {
     const answers = await this.#parts.ask({ message, timeoutMs: INFO_TIMEOUT_MS, skipsSlow: true });
     const replies = this.#inOrder(own, answers).map(({ result }) => result.reply);
     return replies.find(isError) ?? this.#mergeInfo(message, own.reply, replies, answers.missing);
-  }
-
-  #infoInTransaction(call: SessionCall, row: ServerRow): undefined {
-    const { member, members } = this.#parts;
-    const own = writerFor(call.session);
-    void row.session!.run({ ...call, reply: own });
-    const others = [...Array(members).keys()].filter((other) => other !== member);
-    call.reply.raw(this.#mergeInfo(call.session, own.view(), [own.view()], others));
   }
 
   #mergeInfo(
@@ -341,6 +354,7 @@ function writerFor({ protocol }: Pick<ClientState, "protocol">): RespWriter {
   return writer;
 }
 
+const STILL_WRITING = "earlier writes may still be running, although clients are paused";
 const PARTLY_DONE = "the command may have taken effect only on the other members";
 
 function unreachable({ missing }: Answers, consequence: string): Uint8Array {

@@ -213,6 +213,22 @@ const SCENARIOS: Record<string, (scene: Scene) => Promise<unknown>> = {
   },
 };
 
+/** Runs server commands between the other commands of a transaction. */
+async function inTransaction({ here, there, openThere }: Scene) {
+  const [victim, self] = [await openThere(), await openThere()];
+  const commands = [
+    ...["MULTI", "SET queued 1", `CLIENT KILL ID ${victim.id}`, "SLOWLOG RESET", "SLOWLOG GET x"],
+    ...["DEL queued", "CONFIG SET timeout 0", "CLIENT PAUSE 600000 WRITE", "PING", "EXEC"],
+  ];
+  const send = ({ raw }: Client, lines: string[]) => raw.send(lines.map((line) => line.split(" ")));
+  return [
+    await send(here, commands),
+    await fieldsOf(there, /paused_actions:\w+/g),
+    await send(self, ["MULTI", "CLIENT UNPAUSE", `CLIENT KILL ID ${self.id} SKIPME no`, "EXEC"]),
+    await fieldsOf(here, /paused_actions:\w+/g),
+  ];
+}
+
 /** The commands that describe the topology, end or convert the connection, or vary by design. */
 const NOT_COMPARED =
   /^(cluster|asking|readonly|readwrite|sentinel|ringlet|role|shutdown|quit|reset|multi|p?sync|replconf|hello|time|lastsave|randomkey|pfselftest|acl\|genpass|client\|(id|info|getname))\b/;
@@ -243,6 +259,7 @@ it.each(breadth([""], ["", "all"]))(
         expect.soft(await scenario(machine), name).toEqual(await scenario(standalone));
       }
     }
+    expect(await inTransaction(machine)).toEqual(await inTransaction(standalone));
     // Every other command that needs no argument must have the same reply at any member.
     const plain = KEYLESS.filter(
       ({ facts, fullName }) => !facts.scope && !NOT_COMPARED.test(fullName),
@@ -262,11 +279,6 @@ it("reports a member that does not answer, and pauses and monitors it after its 
   const { server, here, openThere } = await sceneOf("--members", "2");
   const ownPort = await open(memberPortsOf(server)[0]!);
   expect(await ownPort("INFO memory")).toContain(`\nmaxmemory:${2 ** 25}\r`);
-  for (const command of ["MULTI", "INFO clients", "CLIENT PAUSE 1"]) await here(command);
-  expect(await here("EXEC")).toEqual([
-    expect.stringContaining("local_members_not_counted:1"),
-    { error: expect.stringContaining("outside MULTI") },
-  ]);
   const monitor = await openAt(server, 0);
   await monitor("MONITOR");
   await here("CONFIG SET request-timeout-ms 500");
@@ -274,11 +286,18 @@ it("reports a member that does not answer, and pauses and monitors it after its 
   const pid = membersOf(server)[1]!;
   process.kill(pid, "SIGSTOP");
   try {
-    for (const command of ["CLIENT PAUSE 600000 WRITE", "CLIENT LIST", "MONITOR"]) {
+    for (const command of [
+      "CLIENT PAUSE 600000 WRITE",
+      "CLIENT LIST",
+      "MONITOR",
+      "CONFIG SET timeout 0",
+    ]) {
       expect(await here(command)).toEqual({
         error: expect.stringMatching(/^ERR member 1 .* did not answer/),
       });
     }
+    for (const command of ["MULTI", "CONFIG SET timeout 0", "PING"]) await here(command);
+    expect(await here("EXEC")).toEqual([{ error: expect.stringContaining("member 1") }, "PONG"]);
     expect(await here("INFO")).toContain("local_members_not_counted:1");
   } finally {
     process.kill(pid, "SIGKILL");

@@ -56,8 +56,12 @@ export const set: SessionCommand = subcommand(
     if (password === undefined || users?.get(DEFAULT_USER) === undefined)
       return shareSettings(call, changes);
     void host.ring?.sharedSettings?.share(changes);
-    void machine?.share(changes);
-    return replyAfterChange(call, () => users.setDefaultPassword(password));
+    const local = machine?.share(changes);
+    return replyAfterChange(call, () =>
+      Promise.all([local, users.setDefaultPassword(password)]).then(([unconfirmed = []]) => {
+        if (unconfirmed.length > 0) throw new CommandError(notConfirmed(unconfirmed));
+      }),
+    );
   },
 );
 
@@ -68,16 +72,24 @@ export function shareSettings(
 ): LaterReply | undefined {
   const shared = host.ring?.sharedSettings?.share(changes);
   const local = host.state.machine?.share(changes);
-  if ((shared ?? local) !== undefined && !inTransaction) {
-    return Promise.all([shared, local]).then(
-      ([isStored = true]) =>
-        (late) =>
-          isStored ? late.ok() : late.error(NOT_STORED),
-    );
+  const defer = host.wholeServer?.deferred.defer;
+  if ((shared ?? local) === undefined || (inTransaction && defer === undefined)) {
+    reply.ok();
+    return undefined;
   }
-  reply.ok();
-  return undefined;
+  const later: LaterReply = Promise.all([shared, local]).then(
+    ([isStored = true, unconfirmed = []]) =>
+      (late) => {
+        if (unconfirmed.length > 0) late.error(notConfirmed(unconfirmed));
+        else if (isStored) late.ok();
+        else late.error(NOT_STORED);
+      },
+  );
+  return defer === undefined ? later : void defer(later);
 }
+
+const notConfirmed = (members: readonly number[]): string =>
+  `ERR ${members.length === 1 ? "member" : "members"} ${members.join(", ")} of this server did not answer or refused the setting, so it may be in effect only on the other members. See the server's log, and repeat the command`;
 
 const NOT_STORED =
   "ERR the setting is in effect, but this member could not write it to disk: see its log, and repeat the command when the disk works";
