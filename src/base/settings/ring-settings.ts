@@ -101,7 +101,7 @@ export const RING_SETTINGS = {
     flag: "remembered-writes",
     atRunTime: true,
     description:
-      "Number of write requests from other members whose replies the node caches. A request is one command, one transaction or one batch of commands. If it is retried, the node returns the cached replies instead of running it again.",
+      "Number of write requests from other members whose replies the node caches. A request is one command, one transaction or one batch of commands. If it is retried, the node returns the cached replies instead of running it again. Replies expire a minute after the timeout of their request.",
   },
   maxStampAheadMs: {
     type: "integer",

@@ -397,6 +397,27 @@ describe("a write whose connection to the executor is lost", () => {
     );
   });
 
+  it("is forgotten a minute after its deadline, and still does not run twice", async () => {
+    const cluster = new FakeCluster();
+    const key = cluster.keyOf(1);
+    const request = cluster.node(0).request.bind(cluster.node(0));
+    let repeatLast!: () => Promise<Uint8Array>;
+    cluster.node(0).request = (...args) => {
+      repeatLast = () => request(...args);
+      return repeatLast();
+    };
+    // The second write arrives after the cache has become empty.
+    for (const count of [1, 2]) {
+      cluster.accident = "lost-after";
+      expect(await cluster.node(0).run("DC_ONE", "incr", key)).toBe(count);
+      await cluster.runtime.advance(60_000);
+      expect(new TextDecoder().decode(await repeatLast())).toContain(`:${count}\r\n`);
+      await cluster.runtime.advance(30_000);
+      await expect(repeatLast()).rejects.toMatchObject({ code: "OUTCOME_UNKNOWN" });
+    }
+    expect(cluster.held(key)).toEqual(all("2"));
+  });
+
   it("has an unknown outcome if the executor no longer remembers the request", async () => {
     const cluster = new FakeCluster();
     cluster.node(1).remembered = 1;

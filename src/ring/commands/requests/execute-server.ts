@@ -16,6 +16,9 @@ import type { Forwarding } from "./forwarding.ts";
 import type { ReplicaCommand } from "./own-copy.ts";
 import type { RememberedWrites } from "./remembered-writes.ts";
 
+/** How long a write's reply stays cached after the deadline at which its sender stops retrying. */
+const REPLY_GRACE_MS = 60_000;
+
 /**
  * Runs commands whose keys belong to one replica set that includes this node. Rejects with
  * RingletError.
@@ -149,12 +152,15 @@ export class ExecuteServer {
       return Promise.reject(outcomeUnknown("the executor restarted"));
     }
     const asker = `${link}:${id.epoch}`;
-    const answer = this.#remembered.once(asker, id.counter, id.isRetry, async () => {
+    const respond = async (): Promise<Uint8Array> => {
       this.#requireReadable();
       const response = await this.#forwarding.hereOrRelay(request, deadline, run);
       if (!request.options.wantsStamp) return response;
       return concat([new FieldWriter().u64(this.#context.store.newestStamp).done(), response]);
-    });
+    };
+    this.#remembered.expire(this.#context.runtime.monotonic());
+    const expiresAt = deadline + REPLY_GRACE_MS;
+    const answer = this.#remembered.once(asker, id.counter, id.isRetry, respond, expiresAt);
     this.#context.port.claims?.answerBeforeShutdown(answer);
     return answer;
   }

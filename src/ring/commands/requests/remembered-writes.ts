@@ -9,6 +9,7 @@ export const MAX_REMEMBERED_BYTES = 16 * 1024 * 1024;
 interface Remembered {
   readonly asker: string;
   readonly counter: bigint;
+  readonly expiresAt: number;
   readonly result: Promise<Uint8Array>;
   /** Undefined until the write has succeeded. */
   reply: Uint8Array | undefined;
@@ -28,7 +29,9 @@ export class RememberedWrites {
   readonly #forgotten = new Map<string, bigint>();
   #bytes = 0;
   /** Yields the oldest results. A new iterator would first pass the slots of all evicted ones. */
-  #oldest: Iterator<[string, Remembered]> | undefined;
+  #byAge: Iterator<[string, Remembered]> | undefined;
+  /** The result that #byAge has yielded last, unless it has been evicted. */
+  #peeked: [string, Remembered] | undefined;
 
   /**
    * `most` returns the maximum number of cached writes. `maxBytes` limits the size of their
@@ -46,13 +49,14 @@ export class RememberedWrites {
   /**
    * Returns the cached result of a write, or else calls `run`. `asker` identifies the sender's
    * process, whose writes have ascending counters. Rejects as `run` does, or with OUTCOME_UNKNOWN
-   * for a retry whose result may have been evicted.
+   * for a retry whose result may have been evicted. `expiresAt` is the time for expire().
    */
   once(
     asker: string,
     counter: bigint,
     isRetry: boolean,
     run: () => Promise<Uint8Array>,
+    expiresAt = Number.POSITIVE_INFINITY,
   ): Promise<Uint8Array> {
     const id = `${asker}:${counter}`;
     const known = this.#byId.get(id);
@@ -63,7 +67,7 @@ export class RememberedWrites {
       );
     }
     const result = run();
-    const remembered: Remembered = { asker, counter, result, reply: undefined };
+    const remembered: Remembered = { asker, counter, expiresAt, result, reply: undefined };
     this.#byId.set(id, remembered);
     result.then(
       (reply) => this.#weigh(id, remembered, reply),
@@ -71,6 +75,11 @@ export class RememberedWrites {
     );
     this.#trim();
     return result;
+  }
+
+  /** Evicts the oldest results for as long as they have expired. */
+  expire(now: number): void {
+    while (this.#byId.size > 0 && this.#oldest()[1].expiresAt <= now) this.#evictOldest();
   }
 
   /** Returns as many of a sender's latest replies as fit into `maxBytes`. */
@@ -90,9 +99,10 @@ export class RememberedWrites {
   /** Adds what recent() has returned in an earlier run of the node. */
   restore(asker: string, { replies, forgotten }: RecentWrites): void {
     this.#forgotten.set(asker, forgotten);
+    const expiresAt = Number.POSITIVE_INFINITY;
     for (const [counter, reply] of replies) {
       const result = Promise.resolve(reply);
-      this.#byId.set(`${asker}:${counter}`, { asker, counter, result, reply });
+      this.#byId.set(`${asker}:${counter}`, { asker, counter, expiresAt, result, reply });
       this.#bytes += reply.length;
     }
   }
@@ -106,12 +116,21 @@ export class RememberedWrites {
 
   /** Evicts the oldest results until both limits are met. */
   #trim(): void {
-    while (this.#byId.size > this.#most() || this.#bytes > this.#maxBytes) {
-      this.#oldest ??= this.#byId.entries();
-      const [id, { asker, counter, reply }]: [string, Remembered] = this.#oldest.next().value;
-      this.#byId.delete(id);
-      this.#bytes -= reply?.length ?? 0;
-      if (counter > (this.#forgotten.get(asker) ?? -1n)) this.#forgotten.set(asker, counter);
-    }
+    while (this.#byId.size > this.#most() || this.#bytes > this.#maxBytes) this.#evictOldest();
+  }
+
+  /** Returns the oldest result with its ID. The cache must not be empty. */
+  #oldest(): [string, Remembered] {
+    this.#byAge ??= this.#byId.entries();
+    this.#peeked ??= this.#byAge.next().value;
+    return this.#peeked!;
+  }
+
+  #evictOldest(): void {
+    const [id, { asker, counter, reply }] = this.#oldest();
+    this.#peeked = undefined;
+    this.#byId.delete(id);
+    this.#bytes -= reply?.length ?? 0;
+    if (counter > (this.#forgotten.get(asker) ?? -1n)) this.#forgotten.set(asker, counter);
   }
 }
