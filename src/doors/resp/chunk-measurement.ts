@@ -56,6 +56,11 @@ export class ChunkMeasurement extends ReplyMeasurement {
     this.readableBytes = length;
   }
 
+  /** Whether the replies were still awaited at the end of the feed. */
+  get hasWaited(): boolean {
+    return this.parts === this.#copy;
+  }
+
   finish(): void {
     this.#record(this);
     this.session = undefined;

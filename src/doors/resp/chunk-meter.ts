@@ -104,13 +104,19 @@ export class ChunkMeter {
 
   /**
    * Logs a chunk. A pipeline is shown as its rarest command, which is the most likely cause,
-   * followed by a summary of its commands.
+   * followed by a summary of its commands. A transaction that has waited for other members is shown
+   * as EXEC, as the dispatcher shows it.
    */
   #log(
     chunk: ChunkMeasurement,
     byName: ReadonlyMap<string, Calls>,
     cost: { ms: number; replyBytes: number },
   ): void {
+    const exec = chunk.hasWaited && byName.has("multi") ? execOfSoleTransaction(chunk) : undefined;
+    if (exec !== undefined) {
+      this.#host.timings.report(chunk.session!, exec, cost);
+      return;
+    }
     const rarestFirst = [...byName]
       .filter(([name]) => name !== "multi" && name !== "exec")
       .sort(([, one], [, other]) => one.count - other.count);
@@ -124,6 +130,17 @@ export class ChunkMeter {
     }
     this.#host.timings.report(chunk.session!, words, cost);
   }
+}
+
+/** Returns the words of EXEC if one transaction is all that took a fast path in a chunk. */
+function execOfSoleTransaction(chunk: ChunkMeasurement): string[] | undefined {
+  const input = new ChunkRequests(chunk.parts, chunk.readableBytes);
+  const requests = fastRequests(chunk, input.list());
+  if (input.nameOf(requests[0]!) !== "multi") return undefined;
+  const exec = requests.find((request) => input.nameOf(request) === "exec");
+  // The end of a long transaction was not copied.
+  if (exec === undefined) return ["EXEC"];
+  return exec === requests.at(-1) ? input.wordsOf(exec) : undefined;
 }
 
 /** Returns the requests of a chunk that took a fast path. */

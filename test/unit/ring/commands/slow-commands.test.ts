@@ -16,3 +16,21 @@ it("logs commands that wait for a quorum or for the executor", async () => {
   expect(entries.map((entry) => entry[3]).reverse()).toEqual(commands);
   for (const entry of entries) expect(entry[2]).toBeGreaterThanOrEqual(16_000);
 });
+
+it("logs a transaction as EXEC, whether it arrives whole or in pieces", async () => {
+  const { ask, connect, finish, replicasOf } = await startRing({ latencyMs: () => 8 });
+  const member = replicasOf("k")[1]!;
+  const transaction = (value: string) => [["MULTI"], ["SET", "k", value], ["GET", "k"], ["EXEC"]];
+  const send = await connect(member);
+  for (const command of transaction("v")) await finish(send(command));
+  await ask(member, ...transaction("v"));
+  await ask(member, ...transaction("v".repeat(20_000)));
+  await ask(member, ...transaction("v"), ["GET", "k"]);
+  const [entries] = (await ask(member, ["SLOWLOG", "GET"])) as unknown as [unknown[][]];
+  expect(entries.map((entry) => entry[3]).reverse()).toEqual([
+    ["EXEC"],
+    ["EXEC"],
+    ["EXEC"],
+    ["SET", "k", "v", "... (pipeline of 1 set, 2 get)"],
+  ]);
+});
