@@ -135,6 +135,8 @@ it("exports every metric that the dashboard and the alert rules use", async () =
     const content = read(readFileSync(new URL(`../../deploy/${file}`, import.meta.url), "utf8"));
     const used = JSON.stringify(content).match(/\bringlet_\w+/g)!;
     expect(used).toContain("ringlet_command_duration_seconds_bucket");
+    expect(used).toContain("ringlet_cluster_failure_tolerance");
+    expect(used).toContain("ringlet_ring_datacenter_lag_seconds");
     expect(used.filter((name) => !exported.includes(name))).toEqual([]);
   }
 });
