@@ -309,6 +309,8 @@ export class CatchingUp {
   /** Starts the copies that are due. */
   begin(): void {
     if (this.#stopped || this.#parts.takesRecords?.() === false) return;
+    const { topology } = this.#parts.ring;
+    this.#catchUp.forgetDeparted((link) => topology.memberAt(link) !== undefined);
     const { isOn } = this.comparisons;
     this.turns.update(isOn && this.#catchUp.wantsTurn, isOn && this.#hasBacklog);
     this.#copies.begin();

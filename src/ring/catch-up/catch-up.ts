@@ -317,6 +317,23 @@ export class CatchUp {
   }
 
   /**
+   * Forgets the members that have left the cluster. Nothing can be copied from them, and their own
+   * writes are complete once they have been copied from every partner.
+   */
+  forgetDeparted(isMember: (link: number) => boolean): void {
+    for (const [link, { copiedFrom }] of this.#losses) {
+      if (isMember(link)) continue;
+      if (this.#partners.every(({ index }) => copiedFrom.has(index))) this.#losses.delete(link);
+    }
+    for (const link of this.#owed.keys()) {
+      if (isMember(link)) continue;
+      this.#owed.delete(link);
+      this.#owedLocalWrites.delete(link);
+      this.#owedOfJoiners.delete(link);
+    }
+  }
+
+  /**
    * Stops waiting for other datacenters. A range whose replicas mostly have no data then starts
    * without them.
    */

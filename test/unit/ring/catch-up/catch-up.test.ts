@@ -316,6 +316,20 @@ describe("a node that may have missed writes", () => {
     expect(catchUp.begin()).toEqual([]);
   });
 
+  test("forgets a departed member only when its writes have been copied from every replica", () => {
+    const catchUp = started();
+    const forget = () => catchUp.forgetDeparted((link) => link !== 7);
+    catchUp.peerLost(7, 500n);
+    catchUp.peerDown(1);
+    expect(copyAll(catchUp, () => true)).toEqual([2]);
+    forget();
+    expect(catchUp.lacksSince).toBe(500n);
+    catchUp.peerUp(1, WHOLE);
+    expect(copyAll(catchUp, () => true)).toEqual([1]);
+    forget();
+    expect(catchUp.lacksSince).toBeUndefined();
+  });
+
   test("restricts a copy to one peer's writes, but not if it may have missed writes of two peers", () => {
     const catchUp = started();
     catchUp.mayLackOf(1, 500n);
