@@ -18,7 +18,7 @@ import { InstanceLinks } from "./instance-links.ts";
 import { hasMember, LocalMember, memberIdOf } from "./local-member.ts";
 import {
   type AutopilotParts,
-  checkOptions,
+  checkReplicas,
   type InstanceState,
   type Owner,
   type Wait,
@@ -87,7 +87,7 @@ export class Autopilot<Node extends Owner = Owner> {
 
   /** Throws RingletError BAD_OPTION, or SettingError. */
   constructor(parts: AutopilotParts<Node>) {
-    checkOptions(parts);
+    checkReplicas(parts);
     const { runtime } = parts;
     this.id = toHex(runtime.randomBytes(8));
     this.address = parts.advertise;

@@ -96,37 +96,16 @@ export const DEFAULTS = { replicas: 3, replaceAfterMs: 30_000, stableMs: 5000 } 
 export const MAX_INSTANCES = 1024;
 const MAX_REPLICAS = 9;
 
-/** Throws RingletError BAD_OPTION if an option is invalid. */
-export function checkOptions({ bootstrap, replicas, replaceAfterMs, given }: AutopilotParts): void {
-  const { expect, claim } = Object(bootstrap) as { expect?: unknown; claim?: unknown };
-  const isValid = expect === undefined ? typeof claim === "function" : claim === undefined;
-  if (bootstrap !== false && !isValid) {
+/** Throws RingletError BAD_OPTION if the cluster cannot have that many owners with its settings. */
+export function checkReplicas({ replicas = DEFAULTS.replicas, given }: AutopilotParts): void {
+  if (replicas > MAX_REPLICAS) {
     throw new RingletError(
       "BAD_OPTION",
-      "bootstrap must say when a new cluster may be created: { expect: 3 } when three instances find no cluster, { claim } when your function grants it, or false for never",
+      `replicas must be at most ${MAX_REPLICAS} with discover, not ${replicas}`,
     );
   }
-  checkInteger("bootstrap.expect", expect, MAX_INSTANCES);
-  checkInteger("replicas", replicas, MAX_REPLICAS);
-  checkInteger("replaceAfterMs", replaceAfterMs, 2 ** 31 - 1);
   const refusal = replicas === 1 ? undefined : refusalOfRacks(new Settings(given));
   if (refusal !== undefined) {
     throw new RingletError("BAD_OPTION", `every owner is a rack of its own; ${refusal}`);
   }
-  if (given.strictShards === true) {
-    throw new RingletError(
-      "BAD_OPTION",
-      "strict shards cannot be combined with discovery, where every owner holds all keys: remove strictShards (--strict-shards), or list the members in peers",
-    );
-  }
-}
-
-function checkInteger(name: string, value: unknown, most: number): void {
-  if (value === undefined) return;
-  if (typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= most) return;
-  const shown = typeof value === "string" ? JSON.stringify(value) : String(value);
-  throw new RingletError(
-    "BAD_OPTION",
-    `${name} must be an integer from 1 to ${most}, not ${shown}`,
-  );
 }

@@ -1,6 +1,5 @@
 // The life cycle of instances on the simulated network, and what they report when they cannot go on.
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { Bootstrap } from "../../../src/autopilot/parts.ts";
 import { autopilotNote } from "../../../src/cli/status/notes.ts";
 import type { Ring } from "../../../src/ring/ring.ts";
 import { Deployment, SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
@@ -83,13 +82,6 @@ describe("an instance without a cluster", () => {
     ["CLAIM_FAILED", { bootstrap: { claim: () => ({}) as never } }, /must return true or false/],
   ])("waits with %s, and warns once", (code, options, words) =>
     expectWait(deployment.start(options), code, words),
-  );
-
-  it.each([undefined, true, {}, { expect: 0 }, { expect: "3" }, { expect: 3, claim: () => true }])(
-    "rejects bootstrap: %j",
-    (bootstrap) => {
-      expect(() => deployment.start({ bootstrap: bootstrap as Bootstrap })).toThrow(/^bootstrap/);
-    },
   );
 
   it("creates the cluster after the reply to a successful claim was lost", async () => {
