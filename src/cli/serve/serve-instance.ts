@@ -9,6 +9,7 @@ import { startInstance } from "../../runtime/node/instance/instance.ts";
 import type { ClusterInstance } from "../../runtime/node/instance/instance-api.ts";
 import { unknownVariables } from "../arguments/environment.ts";
 import { cannotServe } from "./cannot-serve.ts";
+import { allowHeapGrowth } from "./heap-growth.ts";
 import { openLog } from "./log.ts";
 import { warnOfOpenListeners } from "./open-listeners.ts";
 import { readyLine } from "./ready-line.ts";
@@ -27,6 +28,7 @@ export async function serveInstance(options: ServeOptions): Promise<number> {
   const instance = await start(options, log).catch((error) => {
     throw cannotServe(error);
   });
+  allowHeapGrowth();
   warnOfOpenListeners(options, log);
   instance.ready().then(
     () =>
