@@ -21,7 +21,7 @@ import type { GroupLinks } from "./links/links.ts";
 import { MemberHost } from "./member-host.ts";
 import { nodeOf } from "./membership/member-id.ts";
 import type { Management } from "./membership/operator.ts";
-import type { WhoNow } from "./membership/who.ts";
+import type { MemberLabel, WhoNow } from "./membership/who.ts";
 import { type BatchListener, type GroupEvent, GroupEvents } from "./news.ts";
 import { OwnMember } from "./own-member.ts";
 import type { GroupSettings } from "./own-settings.ts";
@@ -45,6 +45,8 @@ export interface GroupParts {
   readonly settings: GroupSettings;
   readonly kinds: readonly MachineKind[];
   readonly who: WhoNow;
+  /** See MemberLabel. By default, messages show only the name. */
+  readonly labelOf?: MemberLabel | undefined;
   /**
    * Returns the reason why the other members refuse this node, or undefined if no refusal is known.
    */

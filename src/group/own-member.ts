@@ -24,7 +24,7 @@ import { LIFE_BYTES, memberId, nodeOf } from "./membership/member-id.ts";
 import { type Management, Operator } from "./membership/operator.ts";
 import { Standstill } from "./membership/standstill.ts";
 import { type Present, successorOf } from "./membership/voters.ts";
-import type { WhoNow } from "./membership/who.ts";
+import type { MemberLabel, WhoNow } from "./membership/who.ts";
 import type { GroupSettings } from "./own-settings.ts";
 import { DELAY_CHANNEL } from "./slowness/report.ts";
 import { SlowLeader } from "./slowness/slow-leader.ts";
@@ -46,6 +46,8 @@ export interface OwnMemberParts {
   readonly log: Logger;
   readonly settings: GroupSettings;
   readonly who: WhoNow;
+  /** See MemberLabel. By default, messages show only the name. */
+  readonly labelOf?: MemberLabel | undefined;
   /** The storage for the log. Undefined if the group is in memory only. */
   readonly store: MemberStore | undefined;
   /**
@@ -114,6 +116,7 @@ const MAX_CACHED_NAMES = 256;
 
 export class OwnMember {
   readonly delays: VoterDelays;
+  readonly labelOf: MemberLabel;
   readonly #slowLeader: SlowLeader;
   readonly #parts: OwnMemberParts;
   readonly #owner: MemberOwner;
@@ -137,6 +140,7 @@ export class OwnMember {
     const { name, links, runtime, log, who, states, texts, mayBegin } = parts;
     this.#parts = parts;
     this.#owner = owner;
+    this.labelOf = parts.labelOf ?? ((node) => node);
     const { self } = links;
     const raft = () => this.#raft;
     const monotonic = () => runtime.monotonic();
@@ -156,6 +160,7 @@ export class OwnMember {
     const founding = this.#founding;
     this.#standstill = new Standstill({
       name,
+      labelOf: this.labelOf,
       self,
       who,
       log,
@@ -328,7 +333,7 @@ export class OwnMember {
     if (!this.countsOn(node)) return undefined;
     return (
       this.unavailableReason ??
-      `the group ${this.#parts.name} needs the vote of ${node} until another member replaces it, which normally takes a moment. If it takes longer, check ringlet group status`
+      `the group ${this.#parts.name} needs the vote of ${this.labelOf(node)} until another member replaces it, which normally takes a moment. If it takes longer, check ringlet group status`
     );
   }
 

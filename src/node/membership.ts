@@ -10,7 +10,7 @@ import type { Settings } from "../base/settings/settings.ts";
 import type { RingCodec } from "../codec/ring-codec.ts";
 import type { ClusterMap } from "../gossip/cluster-map.ts";
 import type { GroupLinks } from "../group/links/links.ts";
-import type { GroupPlaces } from "../group/membership/who.ts";
+import type { GroupPlaces, MemberLabel } from "../group/membership/who.ts";
 import type { Capability } from "../link/capability.ts";
 import type { LinkCrypto } from "../link/crypto.ts";
 import { warnOfKeyLength } from "../link/dnode/peer-security.ts";
@@ -23,9 +23,10 @@ import { groupPlaces, RingGroupLinks } from "../ring/peers/group-links.ts";
 import { GuardedClock } from "../ring/peers/guarded-clock.ts";
 import { MapLinks } from "../ring/peers/map-links.ts";
 import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
-import { moveMember } from "../ring/placement/member.ts";
+import { moveMember, placeName } from "../ring/placement/member.ts";
 import { buildPlacement, type Placement } from "../ring/placement/placement.ts";
 import { buildTopology, type Topology } from "../ring/placement/topology.ts";
+import { operatorAddress } from "../ring/report/quorums.ts";
 import { Ring } from "../ring/ring.ts";
 import type { KeyServer, RingParts } from "../ring/ring-parts.ts";
 import type { ChangeStreams } from "../store/changes/streams.ts";
@@ -187,9 +188,19 @@ export class Membership {
     return new MapLinks({ map, ring, runtime: this.runtime, settings: this.#node.settings });
   }
 
-  /** Returns the links and the member list that Raft groups use. */
-  groupLinks(ring: Ring): { readonly links: GroupLinks; readonly places: () => GroupPlaces } {
-    return { links: new RingGroupLinks(ring, this.#parts.crypto), places: groupPlaces(ring) };
+  /** Returns the links, the member list and the members' labels that Raft groups use. */
+  groupLinks(ring: Ring): {
+    readonly links: GroupLinks;
+    readonly places: () => GroupPlaces;
+    readonly labelOf: MemberLabel;
+  } {
+    const labelOf = (place: string) => {
+      const member = ring.topology.members.find((one) => placeName(one) === place);
+      if (member === undefined) return place;
+      return `${place} (${operatorAddress({ ...ring.members.of(member), member })})`;
+    };
+    const links = new RingGroupLinks(ring, this.#parts.crypto);
+    return { links, places: groupPlaces(ring), labelOf };
   }
 }
 

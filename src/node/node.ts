@@ -10,7 +10,7 @@ import type { MemoryShare } from "../base/shared-memory.ts";
 import type { GroupsOfNode, GroupsParts } from "../group/groups.ts";
 import type { GroupLinks } from "../group/links/links.ts";
 import { NO_LINKS } from "../group/links/standalone-links.ts";
-import type { GroupPlaces } from "../group/membership/who.ts";
+import type { GroupPlaces, MemberLabel } from "../group/membership/who.ts";
 import type { ChangeRelay } from "../ring/changes/relay.ts";
 import type { MessageLinks } from "../ring/messages/message-links.ts";
 import type { Ring } from "../ring/ring.ts";
@@ -320,6 +320,7 @@ const STORAGE_KINDS = { embedded: "node", redis: "server", memcached: "memcached
 interface Agreeing {
   readonly links: GroupLinks;
   readonly places: () => GroupPlaces;
+  readonly labelOf?: MemberLabel;
 }
 
 const STANDALONE_PLACES: GroupPlaces = { self: NO_LINKS.self, order: [NO_LINKS.self] };

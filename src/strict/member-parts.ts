@@ -2,7 +2,7 @@
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
 import type { GroupLinks } from "../group/links/links.ts";
-import type { WhoNow } from "../group/membership/who.ts";
+import type { MemberLabel, WhoNow } from "../group/membership/who.ts";
 import type { GroupSettings } from "../group/own-settings.ts";
 import type { Entry } from "../raft/entry.ts";
 import type { Raft } from "../raft/raft.ts";
@@ -20,6 +20,8 @@ export interface MemberParts {
   readonly log: Logger;
   readonly settings: GroupSettings;
   readonly who: WhoNow;
+  /** See MemberLabel. By default, messages show only the name. */
+  readonly labelOf?: MemberLabel | undefined;
   /** Returns true while this node is in no shard, and so has no group. */
   readonly isSpare?: () => boolean;
   /** Returns the slots with which a shard begins. Omitted without shards. */

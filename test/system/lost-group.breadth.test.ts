@@ -88,7 +88,8 @@ function warningsFrom(): readonly string[] {
   return warnings;
 }
 
-const ADVICE = "Run `ringlet group recover` at dc/rack0/0, which has the newest log";
+const adviceOf = ({ own }: Members): string =>
+  `Run \`ringlet group recover\` at dc/rack0/0 (${own.address.host}:${own.address.port}), which has the newest log`;
 
 it("a group recovers from its only remaining log with the command that its nodes advise", async () => {
   const warnings = warningsFrom();
@@ -96,8 +97,8 @@ it("a group recovers from its only remaining log with the command that its nodes
   const map = await stock.writer(members.own);
   await map.set("pear", 1);
   await members.killAndStart(1, 2);
-  for (const at of [0, 1, 2]) await members.says(at, ADVICE);
-  await until(() => warnings.some((warning) => warning.includes(ADVICE)));
+  for (const at of [0, 1, 2]) await members.says(at, adviceOf(members));
+  await until(() => warnings.some((warning) => warning.includes(adviceOf(members))));
   expect(await members.ask(0, "recover")).toBe("OK\n");
   await map.when.online();
   expect(await map.update("pear", (count = 0) => count + 1)).toMatchObject({ value: 2 });
@@ -108,7 +109,7 @@ it("a group starts a new log if none remains, and sends a reset to earlier follo
   const members = await Members.start(3);
   const { version } = await (await stock.writer(members.own)).set("pear", 1);
   await members.killAndStart(1, 2);
-  await members.says(1, ADVICE);
+  await members.says(1, adviceOf(members));
   // After the restart, another member may begin the group before this one has warned again.
   await until(() => warnings.length !== 0);
   await members.restartOwn();

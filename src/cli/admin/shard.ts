@@ -2,6 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DescribedShard, DescribedShards } from "../../group/status/described-shards.ts";
+import { clientAddressOf } from "../../ring/report/health.ts";
+import type { RingDescription } from "../../ring/report/view.ts";
 import { reportOf } from "../connect/ask.ts";
 import { type NodeSession, withSession } from "../connect/node-session.ts";
 import { wrap } from "../output/wrap.ts";
@@ -9,6 +11,8 @@ import { CannotAskError, CannotManageError } from "../refusals.ts";
 import { splitNote } from "../status/notes.ts";
 import { shardsText } from "../status/shards.ts";
 import type { ShardOptions } from "./shard-options.ts";
+
+type ShardedRing = RingDescription & { readonly shards: DescribedShards };
 
 /** The polling interval, and the minimum time between two lines of progress, in ms. */
 const POLL_MS = 100;
@@ -30,15 +34,15 @@ async function run(
   write: (text: string) => void,
 ): Promise<void> {
   const say = (text: string) => write(`${wrap(text)}\n`);
-  let shards = await shardsAt(session);
+  let ring = await ringAt(session);
   if (options.action !== "status") {
-    const before = shards.all.length;
+    const before = ring.shards.all.length;
     const words = options.action === "split" ? ["SPLIT", String(options.shard)] : ["CANCEL"];
     await session.manage(["RINGLET", "SHARD", ...words]);
-    shards = await outcomeAt(session, before, say);
-    say(outcomeText(options, before, shards.all[before]));
+    ring = await outcomeAt(session, before, say);
+    say(outcomeText(options, before, ring.shards.all[before]));
   }
-  const text = shardsText(shards, Date.now());
+  const text = shardsText(ring, Date.now());
   write(options.action === "status" ? text.slice(1) : text);
 }
 
@@ -61,31 +65,32 @@ async function outcomeAt(
   session: NodeSession,
   added: number,
   say: (text: string) => void,
-): Promise<DescribedShards> {
+): Promise<ShardedRing> {
   let said = { at: Number.NEGATIVE_INFINITY, text: "" };
   let endedAt: number | undefined;
   for (; ; await sleep(POLL_MS)) {
-    const shards = await shardsAt(session).catch((error: unknown) => {
+    const ring = await ringAt(session).catch((error: unknown) => {
       if (!(error instanceof CannotAskError)) throw error;
       const advice = "The split continues without this command: see ringlet shard status";
       throw new CannotAskError(`${error.message}. ${advice}`, { cause: error });
     });
     const now = performance.now();
-    if (shards.split === undefined) {
+    if (ring.shards.split === undefined) {
       endedAt ??= now;
-      if (shards.all[added]?.keys !== null || now - endedAt > LEADER_MS) return shards;
+      if (ring.shards.all[added]?.keys !== null || now - endedAt > LEADER_MS) return ring;
       continue;
     }
-    const text = splitNote(shards.split);
+    const text = splitNote(ring.shards.split, (address) => clientAddressOf(ring, address));
     if (text === said.text || now - said.at < PROGRESS_MS) continue;
     said = { at: now, text };
     say(text);
   }
 }
 
-async function shardsAt(session: NodeSession): Promise<DescribedShards> {
+async function ringAt(session: NodeSession): Promise<ShardedRing> {
   const report = await reportOf(session);
-  if ("members" in report && report.shards !== undefined) return report.shards;
+  if ("members" in report && report.shards !== undefined)
+    return { ...report, shards: report.shards };
   throw new CannotManageError(
     "members" in report
       ? "this cluster has no strict shards, and nothing was changed. Only a cluster that was created with --strict-shards, or with --members and --strict, can split. Create such a cluster, and copy the data with ringlet snapshot export and import"

@@ -1,7 +1,8 @@
 // Formats the section of `ringlet status` about strict shards.
 
 import { age } from "../../base/ages.ts";
-import type { DescribedShards } from "../../group/status/described-shards.ts";
+import { clientAddressOf } from "../../ring/report/health.ts";
+import type { RingDescription } from "../../ring/report/view.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";
@@ -10,17 +11,16 @@ import { bytesText, cleanupNotes, splitNote } from "./notes.ts";
 const NO_LEADER = "none";
 
 /** Returns the section, or "" if there are no shards. `now` is in ms since the epoch. */
-export function shardsText(
-  shards: DescribedShards | undefined,
-  now: number,
-  paint: Paint = PLAIN,
-): string {
+export function shardsText(ring: RingDescription, now: number, paint: Paint = PLAIN): string {
+  const { shards } = ring;
   if (shards === undefined) return "";
+  const nameOf = (address: string) => clientAddressOf(ring, address);
+  const listOf = (addresses: readonly string[]) => addresses.map(nameOf).join(", ") || "none";
   const { all, spare, split } = shards;
   const rows = all.map(({ slots, leader, keys, bytes }, number) => [
     String(number),
     slots,
-    leader ?? NO_LEADER,
+    leader === null ? NO_LEADER : nameOf(leader),
     keys === null ? "-" : String(keys),
     bytes === null ? "-" : bytesText(bytes),
   ]);
@@ -30,11 +30,13 @@ export function shardsText(
       head === "LEADER" && cell === NO_LEADER ? paint("red", cell) : cell,
   });
   const members = [
-    ...all.map((shard, number) => `Shard ${number}: ${shard.members.join(", ")}`),
-    `Spare: ${spare.join(", ") || "none"}`,
+    ...all.map((shard, number) => `Shard ${number}: ${listOf(shard.members)}`),
+    `Spare: ${listOf(spare)}`,
   ];
   const notes = [
-    ...(split === undefined ? [] : [`${splitNote(split)} It began ${age(now - split.since)} ago.`]),
+    ...(split === undefined
+      ? []
+      : [`${splitNote(split, nameOf)} It began ${age(now - split.since)} ago.`]),
     ...cleanupNotes(shards),
   ];
   return [

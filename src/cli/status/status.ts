@@ -76,8 +76,8 @@ export function statusText(
     rangesText(ring, now, paint),
     pausedRepairText(ring),
     tombstonesText(ring),
-    shardsText(ring.shards, now, paint),
-    strictText(ring.strict, now, paint, shardOf(addressOf(ring, ring.self), ring.shards)),
+    shardsText(ring, now, paint),
+    strictText(ring.strict, now, paint, shardOf(addressOf(ring, ring.self), ring.shards), ring),
     ring.strictPending === undefined ? "" : `\n${wrap(`${capitalised(ring.strictPending)}.`)}\n`,
   ].join("");
 }

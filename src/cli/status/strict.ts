@@ -2,6 +2,8 @@
 
 import { age } from "../../base/ages.ts";
 import type { DescribedGroup, DescribedGroupMember } from "../../group/status/described-group.ts";
+import { clientAddressOf } from "../../ring/report/health.ts";
+import type { RingDescription } from "../../ring/report/view.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";
@@ -13,10 +15,11 @@ export function strictText(
   now: number,
   paint: Paint = PLAIN,
   shard?: number,
+  ring?: RingDescription,
 ): string {
   if (group === undefined) return "";
   const rows = group.members.map((member) => [
-    nameOf(member, group),
+    nameOf(member, group, ring),
     roleOf(member, group),
     member.lacks === null ? "-" : String(member.lacks),
     member.lagSeconds === null ? "-" : age(member.lagSeconds * 1000),
@@ -63,6 +66,11 @@ const capital = (text: string): string => text.slice(0, 1).toUpperCase() + text.
 
 const staleText = (ms: number): string => (ms < 2000 ? `${Math.ceil(ms)} ms` : age(ms));
 
-function nameOf({ place, address }: DescribedGroupMember, { self }: DescribedGroup): string {
-  return `${address ?? place}${place === self ? " (this)" : ""}`;
+function nameOf(
+  { place, address }: DescribedGroupMember,
+  { self }: DescribedGroup,
+  ring: RingDescription | undefined,
+): string {
+  const shown = address !== null && ring !== undefined ? clientAddressOf(ring, address) : address;
+  return `${shown ?? place}${place === self ? " (this)" : ""}`;
 }

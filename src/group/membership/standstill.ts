@@ -19,9 +19,11 @@ import {
 import type { Founding } from "./founding.ts";
 import { LogHolders } from "./log-holders.ts";
 import { LostLog, type LostLogParts } from "./lost-log.ts";
+import type { MemberLabel } from "./who.ts";
 
 export interface StandstillParts extends LostLogParts {
   readonly name: string;
+  readonly labelOf: MemberLabel;
   readonly log: Logger;
   readonly founding: Founding;
   /** Returns undefined if this node does not know that the group has started. */
@@ -70,11 +72,12 @@ export class Standstill {
   }
 
   get #view(): GroupView {
-    const { name, who, founding } = this.#parts;
+    const { name, labelOf, who, founding } = this.#parts;
     const raft = this.#parts.raft();
     const { present, presentNames } = founding;
     return {
       name,
+      labelOf,
       awaited: founding.missing,
       present: presentNames,
       absent: who().members.filter((member) => !presentNames.includes(member)),

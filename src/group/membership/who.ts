@@ -27,6 +27,9 @@ export interface GroupPlaces {
   readonly haveChanged?: boolean | undefined;
 }
 
+/** Returns a node's name for messages, with the address at which an operator reaches the node. */
+export type MemberLabel = (node: string) => string;
+
 export interface GroupMembership {
   readonly members: readonly string[];
   /** The members that never vote or become leader. */

@@ -4,10 +4,12 @@
  * outage.
  */
 import { DEFAULT_GROUP } from "../default-group.ts";
+import type { MemberLabel } from "../membership/who.ts";
 import type { GroupStatus } from "./status.ts";
 
 export interface GroupView {
   readonly name: string;
+  readonly labelOf: MemberLabel;
   /** Undefined if this node does not know that the group has started. */
   readonly status: GroupStatus | undefined;
   /** Connected members that are known to have a log, the newest log first. */
@@ -29,13 +31,13 @@ export interface GroupView {
 
 /** Returns the reason why the group is unavailable, or undefined if it is available. */
 export function unavailableReasonOf(view: GroupView): string | undefined {
-  const { name, status, awaited } = view;
+  const { name, status, awaited, labelOf } = view;
   if (status === undefined) {
     if (awaited.length === 0) return undefined;
     // A node without any connections cannot know whether the group is running elsewhere.
     return view.present.length === 1
       ? waitsForLeader(view)
-      : `the group ${name} has not started: it is waiting for ${listOf(awaited)}`;
+      : `the group ${name} has not started: it is waiting for ${listOf(awaited.map(labelOf))}`;
   }
   if (status.leader !== undefined) return undefined;
   if (!view.isConfirmed) return waitsForLeader(view);
@@ -47,7 +49,7 @@ export function unavailableReasonOf(view: GroupView): string | undefined {
   const lost =
     returned.length === 0
       ? ""
-      : `${listOf(returned)} restarted without the log, and so without ${returned.length === 1 ? "its vote" : "their votes"}. `;
+      : `${listOf(returned.map(labelOf))} restarted without the log, and so without ${returned.length === 1 ? "its vote" : "their votes"}. `;
   return `${votes}. ${lost}${recoveryAdvice(view)}`;
 }
 
@@ -94,25 +96,33 @@ function votesOf({ holders, absent, othersLackVoters }: GroupView, status: Group
   return { present: status.votes.present + restarted.length - returned.length, returned };
 }
 
-function waitsForLeader({ name, absent }: GroupView): string {
+function waitsForLeader({ name, absent, labelOf }: GroupView): string {
   const waits = `this member is waiting to hear from a leader of the group ${name}`;
-  return absent.length === 0 ? waits : `${waits}, and is not connected to ${listOf(absent)}`;
+  return absent.length === 0
+    ? waits
+    : `${waits}, and is not connected to ${listOf(absent.map(labelOf))}`;
 }
 
-function recoveryAdvice({ name, holders: [newest], absent, followsMembers }: GroupView): string {
+function recoveryAdvice({
+  name,
+  holders: [newest],
+  absent,
+  followsMembers,
+  labelOf,
+}: GroupView): string {
   const recover = `\`ringlet group recover${name === DEFAULT_GROUP ? "" : ` --group ${commandNameOf(name)}`}\``;
   if (newest === undefined) {
     return absent.length === 0
       ? "No member has the log. The group will start again empty in a moment"
-      : `Start ${listOf(absent)}, which may have the log. Only if the log is permanently lost, run ${recover} at any other member: the group then starts again empty`;
+      : `Start ${listOf(absent.map(labelOf))}, which may have the log. Only if the log is permanently lost, run ${recover} at any other member: the group then starts again empty`;
   }
   const others =
     followsMembers === true
       ? "it then briefly becomes the only voter, and adds other voters automatically"
       : "it then becomes the only voter until you add others with `ringlet group add`";
   return absent.length === 0
-    ? `Run ${recover} at ${newest}, which has the newest log: ${others}`
-    : `Start or reconnect ${listOf(absent)}. Only if the data there is permanently lost, run ${recover} at ${newest}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}. If whole machines are permanently lost, \`ringlet recover --lost <hosts>\` removes them and recovers all groups`;
+    ? `Run ${recover} at ${labelOf(newest)}, which has the newest log: ${others}`
+    : `Start or reconnect ${listOf(absent.map(labelOf))}. Only if the data there is permanently lost, run ${recover} at ${labelOf(newest)}, which has the newest log of the connected members: writes that are not in this log are lost, and ${others}. If whole machines are permanently lost, \`ringlet recover --lost <hosts>\` removes them and recovers all groups`;
 }
 
 /** Explains why a member has left its group after an error, and what to do. */

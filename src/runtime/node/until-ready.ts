@@ -13,7 +13,6 @@ import {
 } from "../../client/call-options.ts";
 import type { RingletNode } from "../../node/node.ts";
 import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
-import { placeName } from "../../ring/placement/member.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { StrictMember } from "../../strict/member.ts";
 import { warnVisibly } from "./visible-warning.ts";
@@ -133,8 +132,11 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
 
 const OPTIONS = { ...READY_OPTIONS, timeoutMs: readNumber };
 
-const lostMajority = (parts: ReadyParts): RingletError =>
-  new RingletError("STRICT_NO_MAJORITY", `the node cannot become ready: ${strictReasonOf(parts)}`);
+const lostMajority = ({ strict }: ReadyParts): RingletError =>
+  new RingletError(
+    "STRICT_NO_MAJORITY",
+    `the node cannot become ready: ${strict?.unavailableReason}`,
+  );
 
 /** Returns the error for a node that cannot become ready without a restart, if this is one. */
 function permanentFailure({ node, strict }: ReadyParts): RingletError | undefined {
@@ -145,22 +147,13 @@ function permanentFailure({ node, strict }: ReadyParts): RingletError | undefine
   return failure === undefined ? undefined : new RingletError("STRICT_FAILED", failure);
 }
 
-/** Returns why the strict databases have no leader, with the address of each member that it names. */
-function strictReasonOf({ node, strict }: ReadyParts): string | undefined {
-  const members = node.ring?.topology.members ?? [];
-  return strict?.unavailableReason?.replace(/[^\s,]+\/[^\s,.]+/g, (name) => {
-    const member = members.find((one) => placeName(one) === name);
-    return member === undefined ? name : `${name} (${formatHostPort(member.address)})`;
-  });
-}
-
 function delayOf(parts: ReadyParts): Delay {
   const { strict } = parts;
   const { ring } = parts.node;
   const delay = ring && ringDelayOf(ring);
   if (delay !== undefined) return delay;
   if (strict?.isReady !== false) return { kind: "ring", reason: "the node is starting" };
-  const reason = strictReasonOf(parts);
+  const reason = strict.unavailableReason;
   return reason === undefined
     ? { kind: "copying", reason: "the node is copying the strict databases from the other members" }
     : { kind: "strict", reason: [reason, ring && unreachableIn(ring)].filter(Boolean).join(". ") };

@@ -23,9 +23,7 @@ it("a split gives a spare member half of the slots, with their keys and the shar
   });
   const cluster = await addSpares(first);
   const added = cluster.members[1]!;
-  expect((await shardCommand(added, "status")).output).toContain(
-    `Spare: 127.0.0.1:${added.peerPort}`,
-  );
+  expect((await shardCommand(added, "status")).output).toContain(`Spare: 127.0.0.1:${added.port}`);
   expect((await shardCommand(old, "split", "7")).output).toContain("the only shard is 0");
   expect((await shardCommand(old, "cancel")).output).toContain("no shard is being split");
 
@@ -80,7 +78,7 @@ it("a split gives a spare member half of the slots, with their keys and the shar
   await expect
     .poll(status)
     .toMatch(/^At risk: both members are up, but shard 0 has only one voter/);
-  expect(await status()).toMatch(new RegExp(`\n1 +8192-16383 +127.0.0.1:${added.peerPort} +\\d+ `));
+  expect(await status()).toMatch(new RegExp(`\n1 +8192-16383 +127.0.0.1:${added.port} +\\d+ `));
 
   for (const member of cluster.members) await member.stop();
   await Promise.all(cluster.members.map((member) => member.start()));

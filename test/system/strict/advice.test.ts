@@ -27,10 +27,14 @@ it("reports the lag of a member that has not answered the new leader as unknown"
   const cluster = await startCluster({ places: places(3), flags: ["--strict", "all"] });
   await cluster.ready();
   const dead = await leaderAmong(cluster.members);
+  // Client addresses travel by gossip.
+  for (const member of cluster.members) {
+    await expect.poll(() => member.page("/ring")).toContain(`:${dead.port}"`);
+  }
   await dead.kill();
   const leader = await leaderAmong(cluster.members.filter(({ runs }) => runs));
   await until(async () => (await leader.send(["SET", "key", 1]))[0] === "+OK\r\n");
-  expect(await status(leader)).toMatch(new RegExp(`:${dead.peerPort} +follower +- `));
+  expect(await status(leader)).toMatch(new RegExp(`:${dead.port} +follower +- `));
   expect(await groupStatus(leader)).not.toMatch(/lag \d{4}/);
   expect(await leader.page("/metrics")).not.toMatch(/member_lag_entries\S* \d{4}/);
 });
