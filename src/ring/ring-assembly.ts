@@ -394,6 +394,10 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
       // It may be too late to cancel, or another member may have cancelled already.
       keeper.memberRequests.cancel().catch((error: unknown) => {
         if (!(error instanceof RingletError)) throw error;
+        if (keeper.isOut || keeper.document.change === undefined) return;
+        log.warn(
+          "The cancellation was not confirmed. If the membership change continues, raise maxmemory on this node.",
+        );
       });
     },
     leavesApart: async (member, inAllRanges) =>

@@ -24,6 +24,7 @@ import { Ring } from "../ring/ring.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import { MemoryPersistence } from "../store/memory-persistence.ts";
 import type { Persistence } from "../store/persistence.ts";
+import { strictNameOf } from "../store/strict-setting.ts";
 import type { PeerAddress, Transport } from "../transport/transport.ts";
 import type { MembersView } from "./checkers/members.ts";
 import type { ClientTarget } from "./client/client.ts";
@@ -198,14 +199,15 @@ export class SimNode {
 
   /** Asks random members to admit this node until one of them does. */
   #askToJoin(): void {
-    const { world, nodes } = this.#cluster;
+    const { world, nodes, facts } = this.#cluster;
     const { host, datacenter, rack, instance } = this.place;
     const attempt = ++this.#attempt;
     const isCurrent = () => attempt === this.#attempt && !this.isRunning && !this.hasLeft;
     const members = nodes.filter((node) => node !== this && node.served?.node.ring !== undefined);
     const asked = members[world.random.below(Math.max(1, members.length))];
     const address = { host, port: PEER_PORT };
-    const joining = { address, datacenter, rack, instance };
+    const strict = strictNameOf(facts.settings.strictDatabases ?? "");
+    const joining = { address, datacenter, rack, instance, strict };
     asked?.served?.node.ring?.keeper.memberRequests.join(joining).then(
       async (topology) => {
         if (!isCurrent()) return;

@@ -79,11 +79,13 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     );
   }
   requireEmpty(node, initial);
-  const { links, places } = node.agreeing;
+  const { links, places, labelOf } = node.agreeing;
   const definition = new GroupDefinition({ name: STRICT_GROUP });
   const who = shards?.who ?? whoNow(definition, places, settings);
   const isSpare = shards?.memberParts.isSpare() === true;
-  if (!isSpare) requireVoters(definition, who(), places());
+  // The first members of a shard that was lost become its voters only when they have joined.
+  const areAllJoining = who().members.every((place) => places().coming?.includes(place));
+  if (!isSpare && !areAllJoining) requireVoters(definition, who(), places());
   const fullName = shards === undefined ? FULL_NAME : SHARD_NAME;
   const table = new CommandTable(
     [...commands, ...memcachedCommands, takeRecords, scriptInLog, functionInLog],
@@ -115,6 +117,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
   const store = storeOf(parts, fullName, !isSpare && isSoleFounder({ links, who }));
   const member = new StrictMember({
     name: NAME,
+    labelOf,
     ...(shards?.memberParts ?? { fullName, who, links: new OwnLinks(links, fullName, who) }),
     runtime,
     log,

@@ -7,6 +7,7 @@ import { toHex } from "../../base/hex.ts";
 import { addressKey, formatHostPort, type HostPort, parseAddress } from "../../base/host-port.ts";
 import { RING_FORMAT } from "../../base/ring-format.ts";
 import type { Member } from "../placement/topology.ts";
+import { mayMoveMajority, requireMajorities } from "./cancellation.ts";
 import { ChangeChecks } from "./checks.ts";
 import { STEPS, type StoredRecovery, type TopologyDocument } from "./document.ts";
 import {
@@ -29,6 +30,7 @@ import type {
   WantedChange,
 } from "./messages.ts";
 import { type JoinOptions, type MemberPlan, planned, rackOf } from "./plans.ts";
+import { surveyMembers } from "./recovery/survivor.ts";
 import { conflictOf } from "./shared-settings.ts";
 
 /** The time within which members that an operator has announced must start, in milliseconds. */
@@ -274,7 +276,13 @@ export class MemberRequests {
       throw undecided(this.#keeper);
     }
     for (let left = STEPS.length; left > 0; left--) {
-      const next = withoutChange(this.#keeper.document);
+      const { document } = this.#keeper;
+      const next = withoutChange(document);
+      if (mayMoveMajority(document.change!)) {
+        const { survivors } = await surveyMembers(this.#keeper, document.members);
+        if (document !== this.#keeper.document) continue;
+        requireMajorities(document, survivors);
+      }
       const decided = await this.#keeper.decide(next);
       if (decided === undefined) break;
       // The change may have advanced by a step instead, in which case the loop tries again.

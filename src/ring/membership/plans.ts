@@ -102,7 +102,8 @@ function movesVotesLate(
   come: readonly DocumentMember[],
   going: readonly DocumentMember[],
 ): boolean {
-  if (shards !== undefined) return false;
+  // A shard may have a single voter, however large the cluster is.
+  if (shards !== undefined && come.length > 0 && going.length > 0) return true;
   if ([...come, ...going].some(({ instance }) => instance !== undefined)) return true;
   return come.length >= (members.length < 3 ? 1 : 2);
 }

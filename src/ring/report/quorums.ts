@@ -71,7 +71,7 @@ export interface SeenMember extends MemberKnowledge {
 type Views = ReadonlyMap<number, SeenMember>;
 
 /** Returns the address at which an operator reaches a member. */
-export const operatorAddress = (view: SeenMember): string =>
+export const operatorAddress = (view: MemberKnowledge & Pick<SeenMember, "member">): string =>
   publishedAddresses(view.member.address.host, view).clientAddress ??
   formatHostPort(view.member.address);
 

@@ -30,6 +30,8 @@ export function withShardMembers(
     shard.some((member) => stays(member) && rackOf(member) === rack);
 
   for (const [number, shard] of shards.entries()) {
+    // Only a recovery leaves a shard without members, and the operator has accepted that loss.
+    if (shard.length === 0) continue;
     if (shard.some((one) => stays(one) || isUp(one.place)) || lost.includes(STRICT_GROUP)) continue;
     throw refused(
       `all members of shard ${number} are down, and its data would be lost. Start them again, or accept the loss with --lose-group ${STRICT_GROUP}`,
@@ -40,7 +42,9 @@ export function withShardMembers(
     if (shard !== undefined) enter(shard, staying.find(({ index }) => index === comes[at])!);
   }
   for (const member of staying.filter((one) => isNew(one) && !taken.has(one.place))) {
-    const shard = shards.find((members) => !hasRack(members, rackOf(member)));
+    const shard =
+      shards.find(({ length }) => length === 0) ??
+      shards.find((members) => !hasRack(members, rackOf(member)));
     if (shard !== undefined) enter(shard, member);
   }
   for (const [number, shard] of shards.entries()) {

@@ -2,6 +2,7 @@
 import type { DocumentMember, ForcedSteps, StoredRecovery, TopologyDocument } from "../document.ts";
 import { nextStep, withoutChange } from "../edits.ts";
 import { rackOf } from "../plans.ts";
+import { withShardHeirs } from "./lost-shards.ts";
 
 /**
  * The number of versions that a new epoch skips. The removed members may have decided further
@@ -55,7 +56,7 @@ export function forcedDocument(
   });
   const heirs = after.members.flatMap((one) => (damagedRacks.has(rackOf(one)) ? one.index : []));
   return {
-    ...after,
+    ...withShardHeirs(after),
     began: document.version + 1,
     epoch: (document.epoch ?? 0) + 1,
     recovery: {

@@ -1,9 +1,10 @@
-/** Describes a recovery plan for the operator who must confirm it. */
+/** Describes a recovery plan, and its result, for the operator. */
 import { formatHostPort } from "../../../base/host-port.ts";
-import type { DocumentMember } from "../document.ts";
+import type { DocumentMember, TopologyDocument } from "../document.ts";
 import { rackOf } from "../plans.ts";
 import { completesChange } from "./forced-document.ts";
 import { addressesOf, addressOf } from "./lost-members.ts";
+import { type LostShard, lostShardsOf } from "./lost-shards.ts";
 import type { RecoveryPlan } from "./plan.ts";
 import type { SurvivingGroup } from "./reports.ts";
 
@@ -22,6 +23,15 @@ export function planText(plan: RecoveryPlan, flags: string): string {
     "Nothing was changed. To carry out this plan, run this with the same connection flags:",
     `  ringlet recover ${flags} --confirm ${id}${accept}`,
   ].join("\n");
+}
+
+/** Describes the cluster after the last step of a recovery. */
+export function resultText(document: TopologyDocument): string {
+  const vacant = lostShardsOf(document, document.members).map(
+    ({ number }) =>
+      ` Shard ${number} has no member, and commands on its slots fail until you start a member with --join.`,
+  );
+  return `The recovery is complete, and the cluster consists of ${addressesOf(document.members)}.${vacant.join("")} Run ringlet status to see how many more failures it tolerates.`;
 }
 
 function ordinaryLines(plan: RecoveryPlan): string[] {
@@ -49,6 +59,7 @@ function forcedLines(plan: RecoveryPlan): string[] {
     "What may be lost:",
     `- ring databases: ${ringLoss(plan)}.`,
     ...groups.map((group) => `- ${group.name}: ${groupLoss(group)}.`),
+    ...plan.lostShards.map((shard) => `- shard ${shard.number}: ${shardLoss(shard)}.`),
     "- ACL users: changes that no survivor has received. A deleted user or an old password may work again.",
     "",
     "Before you confirm, stop the lost members, and make sure that they cannot restart. If they are only cut off, they keep serving their clients, a lock can have two holders, and their writes are never merged.",
@@ -76,6 +87,13 @@ function groupLoss({ hasMajority, newest }: SurvivingGroup): string {
   if (hasMajority) return "nothing, because its majority survives";
   if (newest === undefined) return "all data, because no survivor has its log. It starts empty";
   return `writes after entry ${newest.last.index}. It continues with the log of ${addressOf(newest.member)}`;
+}
+
+function shardLoss({ slots, heirs }: LostShard): string {
+  const ranges = slots.map((range) => range.join("-")).join(", ");
+  const where =
+    heirs.length > 0 ? addressesOf(heirs) : "a member that joins, and is unavailable until then";
+  return `all keys in the slots ${ranges}, because none of its members survives. It starts empty on ${where}`;
 }
 
 function joinLines({ lost, replacements, survivors }: RecoveryPlan): string[] {

@@ -13,6 +13,7 @@ import type { WantedChange } from "../messages.ts";
 import { rackOf } from "../plans.ts";
 import { completesChange } from "./forced-document.ts";
 import { addressesOf, addressOf } from "./lost-members.ts";
+import { type LostShard, lostShardsOf } from "./lost-shards.ts";
 import { groupsOf, type SurvivingGroup, type Survivor } from "./reports.ts";
 
 export interface Situation {
@@ -29,6 +30,7 @@ export interface RecoveryPlan extends Situation {
   /** The reason why an ordinary change is impossible. Undefined if the plan is such a change. */
   readonly forcedBy: string | undefined;
   readonly groups: readonly SurvivingGroup[];
+  readonly lostShards: readonly LostShard[];
   /** The fraction of ring keys that have lost most of their replicas in a datacenter. */
   readonly shareAtRisk: number;
   /** The fraction of ring keys that have no surviving replica. */
@@ -40,10 +42,14 @@ export function planRecovery(situation: Situation): RecoveryPlan {
   const { document, lost, replacements } = situation;
   requireLost(situation);
   requireAgreement(situation);
-  requireShards(situation);
+  const lostShards = lostShardsOf(
+    document,
+    situation.survivors.map(({ member }) => member),
+  );
+  requireNoSplit(document, lostShards);
   const groups = groupsOf(situation.survivors);
   const shares = sharesOf(situation);
-  const forcedBy = reasonToForce(situation, groups, shares.shareAtRisk);
+  const forcedBy = reasonToForce(situation, groups, lostShards, shares.shareAtRisk);
   if (forcedBy === undefined) requireQuiet(document);
   else if (replacements.length > 0) {
     throw refused(
@@ -56,7 +62,7 @@ export function planRecovery(situation: Situation): RecoveryPlan {
     replacements.map((one) => JSON.stringify(one)).sort(),
     groups.flatMap((one) => (one.hasMajority ? [] : [one.name, one.newest?.member.id ?? ""])),
   ]);
-  return { ...situation, ...shares, id, forcedBy, groups };
+  return { ...situation, ...shares, id, forcedBy, groups, lostShards };
 }
 
 /** Returns the ordinary change that removes or replaces the lost members. */
@@ -94,16 +100,11 @@ function requireAgreement({ document, survivors }: Situation): void {
   }
 }
 
-function requireShards({ document, survivors }: Situation): void {
-  const places = new Set(survivors.map(({ member }) => member.place));
-  const gone = (document.shards ?? []).flatMap(({ members, slots }, number) =>
-    members.some((place) => places.has(place))
-      ? []
-      : `shard ${number} (slots ${slots.map((range) => range.join("-")).join(", ")})`,
-  );
-  if (gone.length === 0) return;
+/** Throws if a lost shard is being split, because only its log can decide the outcome of the split. */
+function requireNoSplit({ split }: TopologyDocument, lostShards: readonly LostShard[]): void {
+  if (!lostShards.some(({ number }) => number === split?.shard)) return;
   throw refused(
-    `no member survives of ${gone.join(" and ")}; nothing was changed. Start one member of each such shard again, or restore a backup into a new cluster`,
+    `no member survives of shard ${split!.shard}, which is being split; nothing was changed. Start one of its members again, or restore a backup into a new cluster`,
   );
 }
 
@@ -126,11 +127,13 @@ function sharesOf({ document, placement, lost, survivors }: Situation) {
 function reasonToForce(
   { document, lost, replacements, survivors }: Situation,
   groups: readonly SurvivingGroup[],
+  [lostShard]: readonly LostShard[],
   shareAtRisk: number,
 ): string | undefined {
   const voters = document.members.filter(({ tokens }) => tokens.length > 0).length;
   const votes = survivors.filter(({ lacksVotes }) => !lacksVotes).length;
   if (!isMajority(votes, voters)) return `only ${votes} of ${voters} members can still vote`;
+  if (lostShard !== undefined) return `no member of shard ${lostShard.number} survives`;
   const group = groups.find(({ hasMajority }) => !hasMajority);
   if (group !== undefined) return `${group.name} has lost its majority`;
   if (shareAtRisk > 0) return "some keys have lost most of their replicas in a datacenter";

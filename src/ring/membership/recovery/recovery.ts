@@ -4,16 +4,16 @@
  * can therefore continue an interrupted recovery.
  */
 import { RING_FORMAT } from "../../../base/ring-format.ts";
-import type { DocumentMember, StoredRecovery, TopologyDocument } from "../document.ts";
+import type { StoredRecovery, TopologyDocument } from "../document.ts";
 import { changeText, refused } from "../edits.ts";
 import type { ChangeUnderWay, TopologyKeeperParts } from "../keeper-parts.ts";
 import type { MemberRequests } from "../member-requests.ts";
 import { forcedDocument, settled } from "./forced-document.ts";
 import { addressesOf, addressOf, membersNamed, replacementsOf } from "./lost-members.ts";
 import { changeOf, planRecovery, type RecoveryPlan } from "./plan.ts";
-import { planText } from "./plan-text.ts";
-import { groupsOf, type Survivor, type SurvivorReport } from "./reports.ts";
-import type { SurvivingKeeper } from "./survivor.ts";
+import { planText, resultText } from "./plan-text.ts";
+import { groupsOf, type Survivor } from "./reports.ts";
+import { type SurvivingKeeper, surveyMembers } from "./survivor.ts";
 
 export interface RecoveryRequest {
   /** The hosts, peer addresses, racks and datacenters that are lost. */
@@ -56,9 +56,7 @@ export class Recovery {
     if (this.#keeper.document.recovery?.id !== confirm) await this.#start(request);
     const waitsFor = await this.#advance(this.#keeper.document.recovery!);
     if (waitsFor !== undefined) return { state: "waiting", text: waitsFor };
-    const members = addressesOf(this.#keeper.memberRequests.present.members);
-    const text = `The recovery is complete, and the cluster consists of ${members}. Run ringlet status to see how many more failures it tolerates.`;
-    return { state: "done", text };
+    return { state: "done", text: resultText(this.#keeper.memberRequests.present) };
   }
 
   async #plan(request: RecoveryRequest): Promise<RecoveryPlan> {
@@ -79,7 +77,7 @@ export class Recovery {
         "the member that received this command is itself in --lost, or is joining or leaving; nothing was changed. Correct --lost, or give --node the address of a member that stays",
       );
     }
-    const { survivors, silent } = await this.#survey(staying);
+    const { survivors, silent } = await surveyMembers(this.#keeper, staying);
     if (silent.length > 0) {
       throw refused(
         `a recovery needs every survivor, and there is no answer from ${addressesOf(silent)}; nothing was changed. Start these members, upgrade them if they run an older release, or add them to --lost`,
@@ -143,7 +141,7 @@ export class Recovery {
       );
     }
     if (remaining.length > 0) return this.#keeper.underWay?.waitsFor ?? changeText(change!);
-    const { survivors, silent } = await this.#survey(members);
+    const { survivors, silent } = await surveyMembers(this.#keeper, members);
     const lagging = survivors.flatMap((one) => (one.version < version ? one.member : []));
     // Logs are compared only after every survivor has stopped accepting the removed members.
     if (silent.length + lagging.length > 0) {
@@ -168,18 +166,6 @@ export class Recovery {
       }),
     );
     return survivors.filter((_, at) => answers[at] !== true);
-  }
-
-  async #survey(members: readonly DocumentMember[]) {
-    const reports = (await Promise.all(
-      members.map(({ index }) => this.#keeper.ask(index, { type: "recovery-report" })),
-    )) as (SurvivorReport | undefined)[];
-    return {
-      survivors: reports.flatMap((report, at) =>
-        report ? { ...report, member: members[at]! } : [],
-      ),
-      silent: members.filter((_, at) => reports[at] === undefined),
-    };
   }
 }
 

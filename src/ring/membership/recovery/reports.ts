@@ -43,7 +43,7 @@ export interface SurvivingGroup {
   /** The highest term that a survivor has seen. */
   readonly term: number;
   /** The newest log. Undefined if no survivor has a log. */
-  readonly newest: { readonly member: DocumentMember; readonly last: Position } | undefined;
+  readonly newest: (RaftReport & { readonly member: DocumentMember }) | undefined;
 }
 
 /** Returns the groups of the survivors, sorted by name. */

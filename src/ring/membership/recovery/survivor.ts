@@ -1,5 +1,6 @@
 /** A member's own part in a recovery. It reports its state, and takes the steps that it is asked to. */
 import type { OwnMember } from "../../../group/own-member.ts";
+import type { DocumentMember } from "../document.ts";
 import type { DecidingKeeper, TopologyKeeperParts } from "../keeper-parts.ts";
 import type { GroupReport, SurvivorReport } from "./reports.ts";
 
@@ -67,6 +68,17 @@ export class OwnRecovery {
   get #groups(): ReturnType<GroupSource> {
     return this.#sources.flatMap((source) => source());
   }
+}
+
+/** Collects the reports of members. Those that are down or run an older release are `silent`. */
+export async function surveyMembers(keeper: DecidingKeeper, members: readonly DocumentMember[]) {
+  const reports = (await Promise.all(
+    members.map(({ index }) => keeper.ask(index, { type: "recovery-report" })),
+  )) as (SurvivorReport | undefined)[];
+  return {
+    survivors: reports.flatMap((report, at) => (report ? { ...report, member: members[at]! } : [])),
+    silent: members.filter((_, at) => reports[at] === undefined),
+  };
 }
 
 function reportOf(name: string, { raft, failure, unavailableReason }: OwnMember): GroupReport {

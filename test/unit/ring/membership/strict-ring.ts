@@ -1,0 +1,33 @@
+// A simulated ring whose databases are all strict, with or without shards.
+import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
+import { nodeCommands } from "../../../../src/runtime/node/all-commands.ts";
+import { loadTypes } from "../../../../src/runtime/node/wasm/kernel.ts";
+import { loadLua } from "../../../../src/runtime/node/wasm/lua.ts";
+import { Forwarding } from "../../../../src/server/shards/forwarding.ts";
+import type { ClusterFacts, NodePlace, SimNode } from "../../../../src/sim/cluster.ts";
+import { openStrict } from "../../../../src/strict/open.ts";
+import { Shards } from "../../../../src/strict/shards/shards.ts";
+import { SimulatedRing } from "../simulated-ring.ts";
+
+export const groupOf = (node: SimNode) => node.served!.dispatcher.strict!.group;
+
+export async function strictRing(
+  shape: readonly NodePlace[],
+  settings: Partial<SettingValues>,
+  facts: Partial<ClusterFacts> = {},
+): Promise<SimulatedRing> {
+  const services: ClusterFacts["services"] = (node, disk) => {
+    const shards = settings.strictShards ? new Shards(node) : undefined;
+    const strict = openStrict({ node, disk, shards, makeKernel: loadTypes, lua: loadLua });
+    return {
+      strict,
+      commands: nodeCommands,
+      forwarding: (...parts: ConstructorParameters<typeof Forwarding>) => new Forwarding(...parts),
+    };
+  };
+  const all = { strictDatabases: "all", ...settings };
+  const ring = await SimulatedRing.start(shape, all, { services, disks: true, ...facts });
+  await ring.until(() => ring.nodes.every((node) => groupOf(node).isReady));
+  await ring.settle(2000);
+  return ring;
+}
