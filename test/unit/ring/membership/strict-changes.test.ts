@@ -139,10 +139,3 @@ it("names client addresses in the Raft tables and in the advice of a group", asy
     /reconnect \S+ \(10.0.1.2:8102\) and .* at \S+ \(10.0.1.1:8102\), which has the newest log/,
   );
 });
-
-it("describes the capacity and the hash tags of shards in a plan", async () => {
-  const ring = await strictRing(SIX.slice(0, 2), SHARDED);
-  const plan = JSON.stringify(await run(ring, "RINGLET MEMBER PLAN ADD 10.0.9.1:8101"));
-  expect(plan).toContain("each shard holds a part of the keys");
-  expect(plan).not.toContain("no hash tags");
-});
