@@ -7,13 +7,17 @@ import { until } from "../until.ts";
 const WRITE_AND_SPIN = `
   redis.call('INCR', KEYS[1])
   local start = os.clock()
-  while os.clock() - start < 3.6 do end
+  while os.clock() - start < 7.2 do end
   return redis.call('INCR', KEYS[1])`;
 
 it("an executor that runs a long script stays connected, and no write of another member fails", async () => {
   const cluster = await startCluster({
     places: places(3),
-    flags: ["--write-consistency", "dc_quorum", "--request-timeout-ms", "20000"],
+    flags: [
+      ...["--write-consistency", "dc_quorum", "--request-timeout-ms", "20000"],
+      // The script outlasts this link timeout, but a stall of a loaded machine does not.
+      ...["--link-timeout-ms", "6000", "--busy-reply-threshold", "20000"],
+    ],
     flagsOf: () => ["--data", temporaryFolder()],
     secretOf: () => "a secret that makes the members encrypt their links",
   });
@@ -22,6 +26,8 @@ it("an executor that runs a long script stays connected, and no write of another
   for (const member of cluster.members) {
     await until(async () => (await member.send(["JSON.SET", "j", "$", "1"]))[0] === "+OK\r\n");
   }
+  // The first script loads Lua, and no keep-alive frame is sent during that time.
+  expect(await second.send(["EVAL", "return 1", "1", "s"])).toEqual([":1\r\n"]);
   const logged = cluster.members.map(({ log }) => log.length);
   let isRunning = true;
   const script = second.send(["EVAL", WRITE_AND_SPIN, "1", "s"]).finally(() => {
@@ -48,7 +54,7 @@ it("commands that are queued after slow scripts run or are refused, and never ha
     await until(async () => (await member.send(["JSON.SET", "j", "$", "1"]))[0] === "+OK\r\n");
   }
   // Together the scripts take longer than the request timeout.
-  const spin = ["EVAL", WRITE_AND_SPIN.replace("3.6", "2"), "1", "s"];
+  const spin = ["EVAL", WRITE_AND_SPIN.replace("7.2", "2"), "1", "s"];
   let isRunning = true;
   const scripts = Promise.all(cluster.members.map((member) => member.send(spin))).finally(() => {
     isRunning = false;

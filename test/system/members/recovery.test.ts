@@ -1,7 +1,7 @@
 // Follows the runbook after the loss of a majority. Runs alone, because it kills processes.
 import { expect, it } from "vitest";
 import { runRinglet } from "../harness.ts";
-import { clientOf, expectKeys, untilReady, writeKeys } from "./machine.ts";
+import { clientOf, expectKeys, KEYS, metricOf, untilReady, writeKeys } from "./machine.ts";
 import { databasesOf, runbook } from "./runbook.ts";
 
 // Only Linux routes all of 127.0.0.0/8 without configuration.
@@ -12,6 +12,10 @@ it.runIf(process.platform === "linux")(
     const [survivor, ...lost] = machines;
     const admin = clientOf(survivor);
     await admin.call("ACL", "SETUSER", "before", "on");
+    // The other two machines are a quorum, so the survivor may not have all writes yet.
+    const storedKeys = async () =>
+      (await metricOf(survivor, "ringlet_keys")).reduce((sum, keys) => sum + keys, 0);
+    await expect.poll(storedKeys).toBe(2 * KEYS.length);
     for (const machine of lost) await machine.stop("SIGKILL");
     expect(await plan()).toMatch(/shard 0: writes after .*shard 1: writes after .*stop the lost/);
     const one = ["group", "recover", "--group", "strict", "--accept-data-loss"];
