@@ -68,7 +68,8 @@ export class InProcessRing {
     await Promise.all(nodes.map((node) => node.ready()));
     await linked(nodes);
     for (const index of this.indexes) {
-      await until(async () => (await this.send(index, ["LLEN", "ready"]))[0] === ":0\r\n");
+      // With clusterRedirects, only the owner of the key runs the command.
+      await until(async () => /^(:0|-MOVED)/.test((await this.send(index, ["LLEN", "ready"]))[0]!));
     }
   }
 

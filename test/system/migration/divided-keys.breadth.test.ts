@@ -75,10 +75,17 @@ describe.for(DIVISIONS)("%s", ([name, options]) => {
 });
 
 it("a native export has the keys of a shard that are older than the flush of another shard", async () => {
-  const { ring, first } = await startDivided(DIVISIONS[1][1]);
-  await fill(first);
-  await ring.send(0, ["READWRITE"], ["FLUSHALL"]);
-  const left = await first.client.keys("*");
+  // Only with redirects does a flush cover a single shard.
+  const { ring, first, second } = await startDivided({
+    ...DIVISIONS[1][1],
+    clusterRedirects: true,
+  });
+  // Each member stores its own keys, and replies MOVED for the others.
+  for (const member of ring.indexes)
+    await ring.send(member, ...KEYS.map((key) => ["SET", key, "1"]));
+  await ring.send(0, ["FLUSHALL"]);
+  expect(await first.client.keys("*")).toEqual([]);
+  const left = await second.client.keys("*");
   expect(left.length).toBeGreaterThan(0);
   await runLines(first, ...KEYS.filter((key) => !left.includes(key)).map((key) => `SET ${key} 1`));
   const path = `${temporaryFolder()}/flushed`;
