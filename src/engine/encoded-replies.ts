@@ -67,7 +67,7 @@ export function repliesEnd(bytes: Uint8Array, start: number, count: number): num
     if (at + 2 >= length) return -1;
     const type = bytes[at++];
     const isNegative = bytes[at] === MINUS;
-    // The number is meaningless for the types that have no size.
+    // Only bulk strings and aggregates have a size. For other RESP types, `size` is ignored.
     let size = 0;
     for (; at < length && bytes[at] !== CR; at++) size = (size * 10 + bytes[at]! - ZERO) | 0;
     at += 2;

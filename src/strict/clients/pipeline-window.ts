@@ -9,8 +9,8 @@ import { SLICE_MS, SLICE_REPLY_BYTES } from "../machine/entry-slices.ts";
 import type { RequestScanner } from "./request-scanner.ts";
 
 /**
- * The replies of a proposal with more costly commands than this have a limit. It is reached only if
- * the PipelineWindow has misjudged the commands.
+ * If the number of costly commands in a proposal exceeds this, the total size of its replies is
+ * limited. That limit is reached only if the PipelineWindow has underestimated the replies.
  */
 export const MAX_UNLIMITED_COMMANDS = 16;
 const FIRST_WINDOW = 4;

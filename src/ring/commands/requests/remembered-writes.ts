@@ -49,7 +49,7 @@ export class RememberedWrites {
   /**
    * Returns the cached result of a write, or else calls `run`. `asker` identifies the sender's
    * process, whose writes have ascending counters. Rejects as `run` does, or with OUTCOME_UNKNOWN
-   * for a retry whose result may have been evicted. `expiresAt` is the time for expire().
+   * for a retry whose result may have been evicted. expire() may evict it after `expiresAt`.
    */
   once(
     asker: string,
