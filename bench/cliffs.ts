@@ -126,6 +126,7 @@ class Run {
   /** Measures the time per job. As many jobs are in progress as a pipeline has operations. */
   async measureBullMq(rounds: number): Promise<Row> {
     const row = { name: "BullMQ", mode: this.#mode, depth: this.#depth };
+    if (this.#mode === "ring") return { ...row, error: "its scripts need a strict database" };
     const bullMq = findBullMq();
     if (bullMq === undefined) return { ...row, error: "run npm ci --prefix tools/packages" };
     const times = await lowestTimes(rounds, async (side) => {
