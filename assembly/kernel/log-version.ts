@@ -4,6 +4,8 @@
 export const INITIAL_LOG: u32 = 1;
 /** The first version in which SET has the options IFEQ and IFNE. */
 export const COMPARING_LOG: u32 = 4;
+/** The last version in which `LIMIT offset -1` skips members of a range by rank. */
+export const RANK_OFFSET_LOG: u32 = 5;
 /** The table is not part of a strict database. It follows the latest rules. */
 export const NO_LOG: u32 = 0;
 

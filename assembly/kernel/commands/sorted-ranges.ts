@@ -6,7 +6,7 @@ import { SORTED_SET } from "../collections/kinds";
 import { BEFORE, BEHIND, readScore, scoreKey, sought } from "../collections/order";
 import { NO_DECIMAL, parsedDecimal, parseDecimal, READ_AS_BOUND, UNREAD } from "../decimal";
 import { RING } from "../features";
-import { INITIAL_LOG, logVersion } from "../log-version";
+import { INITIAL_LOG, logVersion, NO_LOG, RANK_OFFSET_LOG } from "../log-version";
 import { compareBytes } from "../memory/bytes";
 import { parsedInteger } from "../number";
 import { NOT_AN_INTEGER, outNext, replyArray, replyDouble, resp3, SYNTAX_ERROR } from "../reply";
@@ -207,6 +207,8 @@ function range(argv: u32, argc: u32, hash: u32, given: u32, reversed: bool): i32
   if (limit != -1 && by == BY_RANK) {
     return refuse("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
   }
+  // Redis accepts LIMIT with a count of -1 in a range by rank, and ignores the offset.
+  if (by == BY_RANK && (logVersion == NO_LOG || logVersion > RANK_OFFSET_LOG)) offset = 0;
   if (withScores && by == BY_LEX) return refuse("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
   const isSwapped = isReversed && by != BY_RANK;
   const read = readBounds(argv, isSwapped ? 3 : 2, isSwapped ? 2 : 3, by);

@@ -1,5 +1,5 @@
 /**
- * Tests that commands behave as before at log version 1, so that old entries keep their effects.
+ * Tests that commands behave as before at older log versions, so that entries keep their effects.
  */
 import { expect, it } from "vitest";
 import { LOG_VERSION } from "../../../src/base/log-version.ts";
@@ -31,4 +31,23 @@ it("a scan that began at log version 1 continues with short cursors", () => {
   const [, second] = scan(long);
   db.store.logVersion = LOG_VERSION.deterministicScripts;
   expect(scan(long)).toEqual([expect.stringMatching(/^\d{1,14}$/), second]);
+});
+
+it("a range by rank ignores the offset of LIMIT, except in a log of version 5 or older", () => {
+  const ranges = (db: Harness) => {
+    db.run("ZADD", "z", 1, "a", 2, "b", 3, "c");
+    return [
+      db.run("ZRANGE", "z", 0, -1, "LIMIT", -2, -1),
+      db.run("ZREVRANGE", "z", 0, -1, "LIMIT", 2, -1),
+      db.run("ZRANGESTORE", "copy", "z", 0, -1, "LIMIT", 2, -1),
+    ];
+  };
+  const ring = new Harness({ tombstones: true });
+  ring.store.useRingFormat();
+  for (const db of [new Harness(), ring]) {
+    expect(ranges(db)).toEqual([["a", "b", "c"], ["c", "b", "a"], 3]);
+  }
+  const strict = new Harness();
+  strict.store.logVersion = LOG_VERSION.trimPolicies;
+  expect(ranges(strict)).toEqual([[], ["a"], 1]);
 });
