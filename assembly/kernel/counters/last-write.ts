@@ -90,7 +90,10 @@ export class LastWrite {
   /** Reads a plain value. */
   readPlain(stamp: u64, node: u32): LastWrite {
     this.begin(stamp, node);
-    this.note(stamp, node, STORED);
+    // note() would take a stamp of 0 for the absence of a write, and lose the node.
+    this.stamp = stamp;
+    this.node = node;
+    this.effects = STORED;
     return this;
   }
 }
