@@ -169,6 +169,14 @@ describe("replicas that have received all effects", () => {
     expect(new MergeLaws().violation(9615)).toBeUndefined();
   });
 
+  test("converge if a transaction writes between two flushes", () => {
+    const [writer, receiver] = [new Replica(0), new Replica(1)];
+    const lines = ["flushdb", "set a 1", "hset b f 1", "hset c f 1", "flushdb", "hset c g 2"];
+    for (const frame of writer.run(...lines.map((line) => line.split(" ")))) receiver.apply(frame);
+    for (const key of KEYS) expect(receiver.state(key), key).toBe(writer.state(key));
+    expect(receiver.content("c")).toBe("g=2");
+  });
+
   test("converge after a full exchange if keys expire between the writes", () => {
     for (let seed = 0; seed < SEEDS; seed++) {
       const cluster = new Cluster(seed, 3);

@@ -21,11 +21,13 @@ import { mergeFloor } from "./merge";
  * nothing. Stamps that are generated afterwards are newer than the floor.
  */
 export function setFloor(database: u32, stamp: u64, node: u32): void {
-  if (database >= DATABASES || !isNewer(stamp, node, floorStamp(database), floorNode(database))) return;
+  if (database >= DATABASES) return;
   if (RING) completeWrite();
+  // The flushes of one transaction have the same floor, but each supersedes the writes before it.
+  if (RING && effectsOn) journalFloor(database);
+  if (!isNewer(stamp, node, floorStamp(database), floorNode(database))) return;
   storeFloor(database, stamp, node);
   noteFloor(database, stamp, node);
-  if (RING && effectsOn) journalFloor(database);
   if (RING && observers & WAITS) noteAllReady();
   const newest = lastStamp;
   observeStamp(stamp);
