@@ -46,6 +46,16 @@ function randomPipeline(): Words[] {
   return [...parts.flat(), ["UNWATCH"], ...CONTENTS];
 }
 
+/**
+ * Creates a key before WATCH if a DEL follows. In a cluster, DEL of a missing watched key aborts
+ * the transaction, which is a documented difference from Redis.
+ */
+const withWatchedKeys = (commands: Words[]): Words[] =>
+  commands.flatMap((words, at) => {
+    const isDeleted = words[0] === "WATCH" && commands.slice(at).some(([name]) => name === "DEL");
+    return isDeleted ? [["SETNX", words[1]!, "0"], words] : [words];
+  });
+
 const whole: Send = (client, commands) => client.send(commands);
 
 const oneByOne: Send = async (client, commands) => {
@@ -124,7 +134,7 @@ describe.each([
       expect(hello).toContain("proto");
     }
     for (let round = 0; round < rounds; round++) {
-      const commands = randomPipeline();
+      const commands = members === 1 ? randomPipeline() : withWatchedKeys(randomPipeline());
       const expected = comparable(await run(whole, redis.client, commands));
       for (const send of [whole, split, oneByOne]) {
         const replies = await run(send, clients[round % members]!, commands);

@@ -9,6 +9,8 @@ const LOOSE_NUMBER = /^\(?(?:$| |[+-]?0x)/i;
 const SMALL_NUMBER = /^(?:0|-?[1-9]\d{0,8})$/;
 const TYPE = /^(?:string|list|set|zset|hash|stream)$/i;
 const UNIT = /^(?:bit|byte)$/i;
+/** The default of zset-max-listpack-value. */
+const MAX_PACKED_BYTES = 64;
 
 export function isAnsweredOtherwise(command: readonly Argument[]): boolean {
   const [name = "", ...words] = command.map(String);
@@ -33,6 +35,12 @@ export function isAnsweredOtherwise(command: readonly Argument[]): boolean {
     // Valkey refuses non-numeric elements, which count as 0 in Redis.
     case /^sort/i.test(name):
       return !words.some((word) => /^alpha$/i.test(word));
+    // A listpack stores -0 as 0. Redis converts it when it reaches a long member, and Valkey before
+    // it adds the first member.
+    case /^zadd$/i.test(name) &&
+      words.includes("-0") &&
+      words.slice(words.indexOf("-0") + 2).some((word) => word.length > MAX_PACKED_BYTES):
+      return true;
     case /^(?:z|.*scan$)/i.test(name):
       return words.some(
         (word, i) =>
