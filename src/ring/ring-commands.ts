@@ -84,6 +84,7 @@ export class RingCommands {
   readonly #executor: Executor;
   readonly #parts: PartRunner;
   readonly #forwarding: Forwarding;
+  readonly #remembered: RememberedWrites;
   readonly #acrossOwners: AcrossOwners;
   readonly #gathered: GatheredReads;
   readonly #scripts: RingScripts;
@@ -146,13 +147,13 @@ export class RingCommands {
       parts: this.#parts,
       dnode,
     });
-    const remembered = new RememberedWrites(rememberedWrites);
+    this.#remembered = new RememberedWrites(rememberedWrites);
     new ExecuteServer(this.#context, {
       runner,
       executor: this.#executor,
       runs,
       forwarding: this.#forwarding,
-      remembered,
+      remembered: this.#remembered,
     });
     const runUnmodified: ServerKeys["runUnmodified"] | undefined =
       server && ((args, written) => server.runUnmodified(args, written));
@@ -168,6 +169,11 @@ export class RingCommands {
       gather: new Gather(this.#context, new GatherServer(this.#context, keys)),
       flush: new Flush(this.#context, server?.flush),
     };
+  }
+
+  /** Frees the expired replies to forwarded writes. */
+  tick(): void {
+    this.#remembered.expire(this.#context.runtime.monotonic());
   }
 
   /**

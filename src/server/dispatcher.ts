@@ -279,6 +279,8 @@ export class Dispatcher implements CommandHost {
     this.clustering.tick();
     this.tracking.tick();
     this.scripts?.ringLibraries?.tick();
+    this.writeSeries.forgetUnused();
+    this.ring?.commands.tick();
     this.ring?.search?.catalog.tick();
     this.ring?.sharedSettings?.tick();
     this.conversions?.tick();

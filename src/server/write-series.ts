@@ -88,7 +88,7 @@ export class WriteSeriesTable {
 
   /** Returns the named series, or a new series with a new name if this node does not know it. */
   resume(name: string): WriteSeries {
-    this.#forgetUnused();
+    this.forgetUnused();
     const series = this.#byName.get(name) ?? new WriteSeries(toHex(this.#runtime.randomBytes(16)));
     this.use(series);
     return series;
@@ -111,7 +111,8 @@ export class WriteSeriesTable {
     this.#byName.delete(first!);
   }
 
-  #forgetUnused(): void {
+  /** Evicts the series that have not been used for SERIES_RETENTION_MS. */
+  forgetUnused(): void {
     const before = this.#runtime.monotonic() - SERIES_RETENTION_MS;
     for (const [name, { usedAt }] of this.#byName) {
       if (usedAt > before) return;

@@ -406,6 +406,7 @@ describe("a write whose connection to the executor is lost", () => {
       repeatLast = () => request(...args);
       return repeatLast();
     };
+    cluster.runtime.every(10_000, () => cluster.node(1).commands.tick());
     // The second write arrives after the cache has become empty.
     for (const count of [1, 2]) {
       cluster.accident = "lost-after";

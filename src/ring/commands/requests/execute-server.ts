@@ -158,7 +158,6 @@ export class ExecuteServer {
       if (!request.options.wantsStamp) return response;
       return concat([new FieldWriter().u64(this.#context.store.newestStamp).done(), response]);
     };
-    this.#remembered.expire(this.#context.runtime.monotonic());
     const expiresAt = deadline + REPLY_GRACE_MS;
     const answer = this.#remembered.once(asker, id.counter, id.isRetry, respond, expiresAt);
     this.#context.port.claims?.answerBeforeShutdown(answer);
