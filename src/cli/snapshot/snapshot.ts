@@ -12,6 +12,7 @@ import { Progress } from "../../migration/progress.ts";
 import { type ImportSource, openSource } from "../../migration/rdb/import-source.ts";
 import { NoAnswerError, type NodeConnection } from "../../migration/rdb/node-connection.ts";
 import { PIECE_BYTES, type RdbFile, temporaryFile } from "../../migration/rdb/rdb-file.ts";
+import { MARKER_KEY, markerOf, requireNoMigration } from "../../migration/replication/marker.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { scratchFiles } from "../../runtime/node/disk/scratch-file.ts";
@@ -83,12 +84,21 @@ async function writeExport(options: SnapshotOptions, progress: Progress): Promis
     const line = await exportRdb(node, new ExportFile(file), target, {
       skipsFunctions,
       needsDefinitions,
+      check: refuseMigrationTarget,
     });
     if (options.web === undefined) return line;
     const { restoreNote } = await import("../../migration/rdb/fit-memory.ts");
     // The file is complete by now, so the export succeeds even if the node does not answer.
     return line + (await restoreNote(node.shards?.nodes ?? [node]).catch(() => ""));
   });
+}
+
+/**
+ * Rejects during a migration into the node. An error reply is ignored, because a member without a
+ * quorum, a restricted user and a Redis Cluster node can export without being able to read the key.
+ */
+async function refuseMigrationTarget(node: NodeConnection): Promise<void> {
+  requireNoMigration(markerOf(await node.ask("HGETALL", MARKER_KEY)));
 }
 
 async function runImport(options: SnapshotOptions, progress: Progress): Promise<string> {
@@ -233,6 +243,7 @@ async function exportTo(
   });
   try {
     const cluster = await findMembers(options, { codec, progress });
+    await withConnection(options, { codec, progress }, refuseMigrationTarget);
     const listener = await tcpTransport().listen(options.receiveAt, (stream) =>
       receiver.accept(stream),
     );
@@ -253,6 +264,7 @@ async function exportTo(
         for (const name of ["streams", "records", "bytes"] as const) sent[name] += numbers[name]!;
       }
       await cluster?.requireUnmoved("nothing was written");
+      await withConnection(options, { codec, progress }, refuseMigrationTarget);
       if (sent.streams !== writer.streams) {
         throw new EntropyError(
           "ENTROPY_SOURCE",

@@ -42,6 +42,8 @@ export interface ExportOptions {
    * what is missing.
    */
   readonly needsDefinitions?: boolean;
+  /** Rejects to cancel the export. Runs before and after the keys are read, in database 0. */
+  readonly check?: (node: NodeConnection) => Promise<void>;
   /** Auxiliary fields for the start of the file. */
   readonly fields?: Readonly<Record<string, string>>;
   /** The databases that are not read over the connection. `write` resolves to their key count. */
@@ -99,9 +101,11 @@ export async function saveKeys(
     const running = new Export(writer, target, options, first.shards);
     const shards = await countShards(first);
     await running.saveFunctions(first);
+    await running.check(first);
     for (const node of first.shards?.nodes ?? [first]) await running.saveIndexes(node);
     const keys = await running.run(nodes, step);
     if (shards > 0) await countShards(first, shards);
+    await running.check(first);
     writer.finish();
     return { keys, size: writer.size, version: writer.version, notes: running.notes };
   } finally {
@@ -146,6 +150,12 @@ class Export {
 
   get notes(): string {
     return [...this.#omissions].join("") + (this.#strays?.note ?? "");
+  }
+
+  async check(node: NodeConnection): Promise<void> {
+    if (this.#options.check === undefined) return;
+    await node.require("SELECT", 0);
+    await this.#options.check(node);
   }
 
   async saveFunctions(node: NodeConnection): Promise<void> {

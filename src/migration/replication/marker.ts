@@ -2,7 +2,8 @@
 // and it outlives the process that wrote it.
 
 import { setTimeout } from "node:timers/promises";
-import { stringOf } from "../../codec/resp-value.ts";
+import { type RespValue, stringOf } from "../../codec/resp-value.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
 import { itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { NodeConnection } from "../rdb/node-connection.ts";
 import { clear } from "../rdb/node-data.ts";
@@ -32,8 +33,22 @@ export interface Marker {
 
 /** Returns the marker's fields, or none if there is no marker. Database 0 must be selected. */
 export async function readMarker(node: NodeConnection): Promise<Marker> {
-  const items = itemsOf(await node.probe("HGETALL", MARKER_KEY)).map(stringOf);
+  return markerOf(await node.probe("HGETALL", MARKER_KEY));
+}
+
+/** Parses the reply to HGETALL in RESP2 or RESP3. An error reply has no fields. */
+export function markerOf(reply: RespValue): Marker {
+  const items = (reply.type === "map" ? reply.entries.flat() : itemsOf(reply)).map(stringOf);
   return Object.fromEntries(items.flatMap((name, at) => (at % 2 ? [] : [[name, items[at + 1]]])));
+}
+
+/** Throws RdbError while `ringlet migrate` has shifted the expiry times (see deferred-expiry.ts). */
+export function requireNoMigration({ id, state }: Marker): void {
+  if (!id || state === "complete" || state === "failed") return;
+  throw new RdbError(
+    "RDB_REFUSED",
+    `the key ${MARKER_KEY} marks an unfinished migration, so the data is incomplete and its expiry times are not final; nothing was written. Try again after ringlet migrate cutover, and back up the source until then`,
+  );
 }
 
 /** Like readMarker(), for other processes than the migration, which may be rewriting the marker. */

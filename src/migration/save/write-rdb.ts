@@ -4,17 +4,15 @@
 import { writeFileSync, writeSync } from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { ClientConnections } from "../../client/client-connections.ts";
-import { stringOf } from "../../codec/resp-value.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadClientCodec } from "../../runtime/node/wasm/client-codec.ts";
-import { itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { progressIn } from "../progress.ts";
 import { type ExportOptions, saveKeys } from "../rdb/export-rdb.ts";
 import type { WritableFile } from "../rdb/files.ts";
 import { NodeConnection } from "../rdb/node-connection.ts";
-import { MARKER_KEY } from "../replication/marker.ts";
+import { readMarker, requireNoMigration } from "../replication/marker.ts";
 import { fieldsOf } from "./file-identity.ts";
 import { writePointInTime } from "./point-in-time.ts";
 
@@ -49,30 +47,18 @@ export async function writeRdb(
   };
   const keepAlive = setInterval(() => node.ask("PING").catch(() => {}), PING_MS);
   try {
-    await requireNoMigration(node);
     const { size } = await saveKeys([node], file, settings.get("rdbTarget"), "saving", {
       fields: fieldsOf({ savedAt: Date.now(), appendOnlyBytes }),
       needsDefinitions: true,
+      check: async () => requireNoMigration(await readMarker(node)),
       skipsIndexes: !ring && keyspaces.all.length === 1 && store.indexCatalog === undefined,
       direct: wholeDatabases(served, node, folder),
     });
-    await requireNoMigration(node);
     return size;
   } finally {
     clearInterval(keepAlive);
     node.close();
   }
-}
-
-/** Rejects while `ringlet migrate` has shifted the expiry times (see deferred-expiry.ts). */
-async function requireNoMigration(node: NodeConnection): Promise<void> {
-  await node.require("SELECT", 0);
-  const [id, state] = itemsOf(await node.probe("HMGET", MARKER_KEY, "id", "state")).map(stringOf);
-  if (!id || state === "complete" || state === "failed") return;
-  throw new RdbError(
-    "RDB_REFUSED",
-    `the key ${MARKER_KEY} marks an unfinished migration, so the data is incomplete and its expiry times are not final. Save after ringlet migrate cutover, and back up the source until then`,
-  );
 }
 
 function wholeDatabases(

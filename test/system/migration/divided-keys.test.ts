@@ -1,10 +1,11 @@
 /** Backups, imports and migrations through one address of a cluster that divides its keys by slot. */
-import { writeFileSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { replay } from "../../../src/migration/aof/replay.ts";
 import { StagingNode } from "../../../src/migration/aof/staging-node.ts";
 import { Progress } from "../../../src/migration/progress.ts";
 import { openSource } from "../../../src/migration/rdb/import-source.ts";
+import { MARKER_KEY } from "../../../src/migration/replication/marker.ts";
 import { TYPE } from "../../../src/rdb/value-types.ts";
 import { loadCodec } from "../../../src/runtime/node/wasm/whole-codec.ts";
 import { temporaryFolder } from "../restartable-server.ts";
@@ -40,6 +41,20 @@ const SPANNING = [
 ];
 
 describe.for(DIVISIONS)("%s", ([, options]) => {
+  it("exports nothing while a migration has shifted the expiry times", async () => {
+    const { first, second } = await startDivided(options);
+    const folder = temporaryFolder();
+    const attempts = [first, second].flatMap((node) => [
+      () => exportFrom(node, `${folder}/dump.rdb`),
+      () => exportFrom(node, `${folder}/native`, ...NATIVE),
+    ]);
+    await runLines(first, `HSET ${MARKER_KEY} id 1 state following`);
+    for (const attempt of attempts) await expect(attempt()).rejects.toThrow("unfinished migration");
+    expect(readdirSync(folder)).toEqual([]);
+    await runLines(first, `HSET ${MARKER_KEY} state complete`);
+    for (const attempt of attempts) expect(await attempt()).toContain("exported");
+  });
+
   it("exports and imports all keys in both formats", async () => {
     const { first, second } = await startDivided(options);
     await runLines(second, "SET flushed 1", "FLUSHALL");
