@@ -30,13 +30,13 @@ interface Entry {
 
 /** Writes an open stream, without its type byte. `type` is TYPE.stream2 or a later encoding. */
 export function writeStream(output: RdbOutput, type: number, stream: StreamValue): void {
-  const { facts, length, edges } = stream;
+  const { facts, length, size } = stream;
   const packs = [...packsOf(stream)];
   output.length(packs.length);
   for (const { id, pack } of packs) output.length(id.length).raw(fromLatin1(id)).string(pack);
   writeRest(output, type, {
     length,
-    firstId: fromLatin1(edges?.[0] ?? ZERO_ID),
+    firstId: fromLatin1(length === 0 ? ZERO_ID : stream.idAt(size - length)),
     lastId: fromLatin1(facts.lastId),
     maxDeletedId: fromLatin1(facts.maxDeletedId),
     added: facts.added,

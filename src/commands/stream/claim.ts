@@ -3,7 +3,7 @@
 import type { Call } from "../../store/command.ts";
 import type { Consumer, Group, PendingEntry } from "./groups.ts";
 import { formatId, type StreamId } from "./ids.ts";
-import { entryAt } from "./replies.ts";
+import { replyEntry } from "./replies.ts";
 import type { StreamValue } from "./stream-value.ts";
 
 export interface ClaimOptions {
@@ -63,7 +63,7 @@ function take(
 ): void {
   const before = held?.deliveries ?? 1;
   const deliveries = options.deliveries ?? (options.justId ? before : before + 1);
-  if (held !== undefined) group.countOut(new Map([[held.consumer, 1]]), consumer);
+  if (held !== undefined) group.countOut([held], consumer);
   consumer.pending++;
   consumer.activeMs = options.now;
   group.savePending({ id, deliveredMs: options.deliveredMs, deliveries, consumer: consumer.name });
@@ -72,8 +72,7 @@ function take(
 /** Replies with entries of the stream at argument 1, or only with their IDs. */
 export function replyClaimed(call: Call, ids: readonly StreamId[], justId: boolean): void {
   const { reply } = call;
-  const entries = justId ? [] : ids.map((id) => entryAt(call, 1, id)!);
   reply.array(ids.length);
   if (justId) for (const id of ids) reply.latin1(formatId(id));
-  else for (const entry of entries) reply.raw(entry);
+  else for (const id of ids) replyEntry(call, 1, id);
 }

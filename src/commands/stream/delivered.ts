@@ -5,8 +5,9 @@
 // entry (assembly/kernel/types/stream-origins.ts), and a range grows only along those links, so it
 // never covers an entry that is still on its way. Without faults there is a single range.
 
-import { fromLatin1, latin1 } from "../../base/latin1.ts";
-import { laterOf, numberIn, type StreamId } from "./ids.ts";
+import { writeLatin1 } from "../../base/latin1.ts";
+import type { Views } from "../../store/elements.ts";
+import { idAt, laterOf, numberIn, type StreamId } from "./ids.ts";
 
 /** All entries of one writer from `first` to `last`, inclusive. */
 export interface DeliveredRange {
@@ -58,26 +59,29 @@ export function findRange(
   return range?.writer === writer && range.first <= id ? range : undefined;
 }
 
-export function readRanges(value: Uint8Array, from: number): DeliveredRange[] {
-  const data = new DataView(value.buffer, value.byteOffset);
+export function readRanges(data: DataView, from: number, end: number): DeliveredRange[] {
   const ranges: DeliveredRange[] = [];
-  for (let at = from; at + RANGE_BYTES <= value.length; at += RANGE_BYTES) {
+  for (let at = from; at + RANGE_BYTES <= end; at += RANGE_BYTES) {
     ranges.push({
       writer: data.getUint32(at, true),
       previous: data.getUint32(at + 4, true),
-      first: latin1(value, at + 8, 16),
-      last: latin1(value, at + 24, 16),
+      first: idAt(data, at + 8),
+      last: idAt(data, at + 24),
     });
   }
   return ranges;
 }
 
-export function writeRanges(value: Uint8Array, from: number, ranges: readonly DeliveredRange[]) {
-  const data = new DataView(value.buffer, value.byteOffset);
+export function writeRanges(
+  { bytes, data }: Views,
+  from: number,
+  ranges: readonly DeliveredRange[],
+) {
   for (const [i, { writer, previous, first, last }] of ranges.entries()) {
     const at = from + i * RANGE_BYTES;
     data.setUint32(at, writer, true);
     data.setUint32(at + 4, previous, true);
-    value.set(fromLatin1(first + last), at + 8);
+    writeLatin1(bytes, at + 8, first);
+    writeLatin1(bytes, at + 24, last);
   }
 }

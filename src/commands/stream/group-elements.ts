@@ -12,8 +12,8 @@
 // Numbers are big-endian in names and little-endian in values. Times are ms since the Unix epoch.
 
 import type { Decoder } from "../../store/elements.ts";
-import { numbered, ZERO_ID } from "./ids.ts";
-import type { StreamValue } from "./stream-value.ts";
+import { ZERO_ID } from "./ids.ts";
+import type { ElementName, StreamValue } from "./stream-value.ts";
 
 export const GROUPS = `${ZERO_ID}\x01`;
 export const CONSUMERS = `${ZERO_ID}\x02`;
@@ -22,12 +22,22 @@ export const PROGRESS = `${ZERO_ID}\x04`;
 /** The types of the elements that belong to a group, and have its number in their names. */
 export const OWNED = [PROGRESS, PENDING, CONSUMERS] as const;
 
+/** Returns the name of a group's own element. */
+export const groupName = (rest: string): ElementName => ({ type: GROUPS, number: undefined, rest });
+
+/** Returns the name of an element that belongs to the group with a number. */
+export const ownedName = (type: string, number: number, rest = ""): ElementName => ({
+  type,
+  number,
+  rest,
+});
+
 export const groupNumberAt: Decoder<number> = ({ data }, _, value) => data.getUint32(value, true);
 
 /** Returns true if a stream has a group with a consumer. */
 export function groupHasConsumer(stream: StreamValue, group: string, consumer: string): boolean {
-  const number = stream.find(GROUPS + group, groupNumberAt);
-  return number !== undefined && stream.hasElement(CONSUMERS + numbered(number) + consumer);
+  const number = stream.find(groupName(group), groupNumberAt);
+  return number !== undefined && stream.hasElement(ownedName(CONSUMERS, number, consumer));
 }
 
 /** Returns the ranks of a group's elements of one type. */
@@ -36,8 +46,8 @@ export function ranksOf(
   type: string,
   number: number,
 ): { readonly first: number; readonly count: number } {
-  const first = stream.rank(type + numbered(number));
-  return { first, count: Math.max(0, stream.rank(type + numbered(number + 1)) - first) };
+  const first = stream.rank(ownedName(type, number));
+  return { first, count: Math.max(0, stream.rank(ownedName(type, number + 1)) - first) };
 }
 
 /** Removes the consumers, pending entries and progress of the group with a number. */

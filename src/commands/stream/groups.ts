@@ -7,15 +7,17 @@ import type { Decoder } from "../../store/elements.ts";
 import {
   CONSUMERS,
   GROUPS,
+  groupName,
   groupNumberAt,
+  ownedName,
   PENDING,
   ranksOf,
   removeOwned,
 } from "./group-elements.ts";
 import { newGroupNumber, removeOrphans } from "./group-numbers.ts";
-import { after, LAST_ID, numbered, type StreamId, ZERO_ID } from "./ids.ts";
+import { after, idAt, LAST_ID, type StreamId, ZERO_ID } from "./ids.ts";
 import { FIRST_EPOCH, nextEpoch, Progress } from "./progress.ts";
-import type { StreamFacts, StreamValue } from "./stream-value.ts";
+import type { ElementName, StreamFacts, StreamValue } from "./stream-value.ts";
 
 export interface Consumer {
   readonly name: string;
@@ -96,11 +98,11 @@ export class Group {
   }
 
   static exists(stream: StreamValue, name: string): boolean {
-    return stream.hasElement(GROUPS + name);
+    return stream.hasElement(groupName(name));
   }
 
   static find(stream: StreamValue, name: string): Group | undefined {
-    const stored = stream.find(GROUPS + name, groupAt);
+    const stored = stream.find(groupName(name), groupAt);
     return stored && Group.#of(stream, stored);
   }
 
@@ -146,7 +148,8 @@ export class Group {
   /** Returns the next entries to deliver, at most `count`. */
   unreadIds(count: number): StreamId[] {
     const late = this.lateIds(count);
-    return late.concat(this.#stream.names(this.nextRank, count - late.length));
+    const next = this.#stream.ids(this.nextRank, count - late.length);
+    return late.length === 0 ? next : late.concat(next);
   }
 
   /** Records the delivery of the entries that unreadIds() has returned, which may be none. */
@@ -176,7 +179,7 @@ export class Group {
     this.entriesRead = entriesRead;
     if (this.#progress !== undefined) this.#epoch = nextEpoch(this.#epoch, this.#stream.writer);
     this.save();
-    this.#progress = Progress.read(this.#stream, this, this.#epoch);
+    this.#progress &&= Progress.read(this.#stream, this, this.#epoch);
   }
 
   /** Returns the entries read and the lag that XINFO reports. Undefined means unknown. */
@@ -205,7 +208,7 @@ export class Group {
 
   save(): void {
     const epoch = this.#epoch === FIRST_EPOCH ? "" : this.#epoch;
-    this.#stream.write(GROUPS + this.name, GROUP_BYTES + epoch.length, ({ bytes, data }, at) => {
+    this.#stream.write(groupName(this.name), GROUP_BYTES + epoch.length, ({ bytes, data }, at) => {
       data.setUint32(at, this.number, true);
       writeLatin1(bytes, at + 4, this.lastId);
       data.setFloat64(at + 20, this.entriesRead, true);
@@ -217,7 +220,7 @@ export class Group {
   destroy(): void {
     const stream = this.#stream;
     removeOwned(stream, this.number);
-    stream.remove(GROUPS + this.name);
+    stream.remove(groupName(this.name));
     if (stream.isReplicated) removeOrphans(stream, Group.#numbers(stream));
   }
 
@@ -279,8 +282,8 @@ export class Group {
     return this.#isShared ? pending.length : consumer.pending;
   }
 
-  #consumerName(name: string): string {
-    return CONSUMERS + numbered(this.number) + name;
+  #consumerName(name: string): ElementName {
+    return ownedName(CONSUMERS, this.number, name);
   }
 
   // Pending entries
@@ -292,8 +295,7 @@ export class Group {
   /** The first and the last pending ID. There must be at least one. */
   get pendingEdges(): readonly [StreamId, StreamId] {
     const { first, count } = this.#range(PENDING);
-    const idAt = (rank: number) => this.#stream.names(rank, 1)[0]!.slice(-ID_BYTES);
-    return [idAt(first), idAt(first + count - 1)];
+    return [this.#stream.idAt(first), this.#stream.idAt(first + count - 1)];
   }
 
   findPending(id: StreamId): PendingEntry | undefined {
@@ -313,7 +315,7 @@ export class Group {
     let next: StreamId | undefined = from;
     while (left > 0 && next !== undefined) {
       const first = this.#stream.rank(this.#pendingName(next));
-      const end = this.#stream.rank(PENDING + numbered(this.number + 1));
+      const end = this.#stream.rank(ownedName(PENDING, this.number + 1));
       const some = this.#stream.readAs(first, Math.min(AT_ONCE, end - first), pendingAt);
       for (const entry of some) {
         if (entry.id > to) return;
@@ -329,7 +331,7 @@ export class Group {
   isPendingFrom(id: StreamId): boolean {
     return (
       this.#stream.rank(this.#pendingName(id)) <
-      this.#stream.rank(PENDING + numbered(this.number + 1))
+      this.#stream.rank(ownedName(PENDING, this.number + 1))
     );
   }
 
@@ -347,27 +349,33 @@ export class Group {
    * caller has loaded and will save.
    */
   settle(entries: readonly PendingEntry[], known?: Consumer): void {
+    for (const { id } of entries) this.#stream.remove(this.#pendingName(id));
+    this.countOut(entries, known);
+  }
+
+  /** Subtracts entries from the pending counts of their consumers. */
+  countOut(entries: readonly PendingEntry[], known?: Consumer): void {
+    if (entries.length === 0) return;
+    const first = entries[0]!.consumer;
+    if (entries.every(({ consumer }) => consumer === first)) {
+      this.#subtract(first, entries.length, known);
+      return;
+    }
     const counts = new Map<string, number>();
-    for (const { id, consumer } of entries) {
-      this.#stream.remove(this.#pendingName(id));
-      counts.set(consumer, (counts.get(consumer) ?? 0) + 1);
-    }
-    this.countOut(counts, known);
+    for (const { consumer } of entries) counts.set(consumer, (counts.get(consumer) ?? 0) + 1);
+    for (const [name, count] of counts) this.#subtract(name, count, known);
   }
 
-  /** Subtracts from the pending counts of consumers. */
-  countOut(counts: ReadonlyMap<string, number>, known?: Consumer): void {
-    for (const [name, count] of counts) {
-      const consumer = name === known?.name ? known : this.findConsumer(name);
-      if (consumer === undefined) continue;
-      // A consumer with the name NO_CONSUMER has not counted the entries without an owner.
-      consumer.pending = Math.max(0, consumer.pending - count);
-      if (consumer !== known) this.saveConsumer(consumer);
-    }
+  #subtract(name: string, count: number, known: Consumer | undefined): void {
+    const consumer = name === known?.name ? known : this.findConsumer(name);
+    if (consumer === undefined) return;
+    // A consumer with the name NO_CONSUMER has not counted the entries without an owner.
+    consumer.pending = Math.max(0, consumer.pending - count);
+    if (consumer !== known) this.saveConsumer(consumer);
   }
 
-  #pendingName(id: StreamId): string {
-    return PENDING + numbered(this.number) + id;
+  #pendingName(id: StreamId): ElementName {
+    return ownedName(PENDING, this.number, id);
   }
 }
 
@@ -380,7 +388,7 @@ const textOf = (bytes: Uint8Array, from: number, to: number) => latin1(bytes, fr
 const groupAt: Decoder<StoredGroup> = ({ bytes, data }, name, value, end) => ({
   name: textOf(bytes, name + GROUPS.length, value),
   number: data.getUint32(value, true),
-  lastId: latin1(bytes, value + 4, ID_BYTES),
+  lastId: idAt(data, value + 4),
   entriesRead: data.getFloat64(value + 20, true),
   epoch: textOf(bytes, value + GROUP_BYTES, end) || FIRST_EPOCH,
 });
@@ -393,7 +401,7 @@ const consumerAt: Decoder<Consumer> = ({ bytes, data }, name, value) => ({
 });
 
 const pendingAt: Decoder<PendingEntry> = ({ bytes, data }, _, value, end) => ({
-  id: textOf(bytes, value - ID_BYTES, value),
+  id: idAt(data, value - ID_BYTES),
   deliveredMs: data.getFloat64(value, true),
   deliveries: data.getUint32(value + 8, true),
   consumer: textOf(bytes, value + 12, end),
@@ -410,7 +418,7 @@ export interface Extent extends StreamFacts {
 export function extentOf(stream: StreamValue): Extent {
   const { lastId, maxDeletedId, added, nextGroup } = stream.facts;
   const { length, size } = stream;
-  const firstId = stream.names(size - length, 1)[0] ?? ZERO_ID;
+  const firstId = length === 0 ? ZERO_ID : stream.idAt(size - length);
   return { lastId, maxDeletedId, added, nextGroup, length, firstId };
 }
 

@@ -8,12 +8,13 @@ import { CommandError } from "../../store/command.ts";
 export type StreamId = string;
 
 /** The lowest and the highest ID. */
-export const ZERO_ID: StreamId = "\0".repeat(16);
-export const LAST_ID: StreamId = "\xff".repeat(16);
+export const ZERO_ID: StreamId = idOfWords(0, 0, 0, 0);
+export const LAST_ID: StreamId = idOfWords(-1, -1, -1, -1);
 /** The lowest ID that an entry can have. */
-export const FIRST_ID: StreamId = `${"\0".repeat(15)}\x01`;
+export const FIRST_ID: StreamId = idOfWords(0, 0, 0, 1);
 
 const MAX_NUMBER = 2n ** 64n - 1n;
+const WORD = 2 ** 32;
 const LONGEST = 41;
 const ID = /^ *(\d{1,20})(?:- *(\d{1,20}))?$/;
 
@@ -23,11 +24,34 @@ const ID = /^ *(\d{1,20})(?:- *(\d{1,20}))?$/;
 export function parseId(text: string, missing = 0n): StreamId | undefined {
   const match = ID.exec(text);
   if (match === null) return undefined;
-  const ms = BigInt(match[1]!);
-  const sequence = match[2] === undefined ? missing : BigInt(match[2]);
-  if (ms > MAX_NUMBER || sequence > MAX_NUMBER) return undefined;
-  return halfOf(ms) + halfOf(sequence);
+  const ms = Number(match[1]);
+  const sequence = Number(match[2] ?? missing);
+  if (Number.isSafeInteger(ms) && Number.isSafeInteger(sequence)) {
+    return idOfWords((ms / WORD) | 0, ms | 0, (sequence / WORD) | 0, sequence | 0);
+  }
+  const [high, low] = [BigInt(match[1]!), BigInt(match[2] ?? missing)];
+  return high > MAX_NUMBER || low > MAX_NUMBER ? undefined : halfOf(high) + halfOf(low);
 }
+
+/** Builds an ID from four 32-bit words, highest first. One call is far faster than concatenation. */
+export function idOfWords(a: number, b: number, c: number, d: number): StreamId {
+  // biome-ignore format: one line for each word
+  return String.fromCharCode(
+    a >>> 24, (a >>> 16) & 0xff, (a >>> 8) & 0xff, a & 0xff,
+    b >>> 24, (b >>> 16) & 0xff, (b >>> 8) & 0xff, b & 0xff,
+    c >>> 24, (c >>> 16) & 0xff, (c >>> 8) & 0xff, c & 0xff,
+    d >>> 24, (d >>> 16) & 0xff, (d >>> 8) & 0xff, d & 0xff,
+  );
+}
+
+/** Reads an ID from its 16 bytes. */
+export const idAt = (data: DataView, at: number): StreamId =>
+  idOfWords(
+    data.getInt32(at),
+    data.getInt32(at + 4),
+    data.getInt32(at + 8),
+    data.getInt32(at + 12),
+  );
 
 export const formatId = (id: StreamId): string => `${halfAt(id, 0)}-${halfAt(id, 8)}`;
 
@@ -55,7 +79,7 @@ export function numberIn(name: string, at: number): number {
 function halfAt(id: StreamId, at: number): number | bigint {
   const high = numberIn(id, at);
   const low = numberIn(id, at + 4);
-  return high < 2 ** 21 ? high * 2 ** 32 + low : (BigInt(high) << 32n) | BigInt(low);
+  return high < 2 ** 21 ? high * WORD + low : (BigInt(high) << 32n) | BigInt(low);
 }
 
 const halfOf = (value: bigint): string =>

@@ -11,7 +11,8 @@
 //
 // Nothing here depends on stamps or tombstones, so copies, repairs and restarts change nothing.
 
-import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { latin1, writeLatin1 } from "../../base/latin1.ts";
+import type { Decoder } from "../../store/elements.ts";
 import {
   type DeliveredRange,
   findRange,
@@ -26,6 +27,7 @@ import {
   before,
   earlierOf,
   FIRST_ID,
+  idAt,
   laterOf,
   numbered,
   numberIn,
@@ -53,34 +55,48 @@ interface GroupStart {
   readonly entriesRead: number;
 }
 
-type ProgressPart = ReturnType<typeof progressOf>;
+type ProgressPart = ReturnType<typeof progressAt>;
 
-/** Decodes a progress element. */
-export function progressOf(value: Uint8Array) {
-  const data = new DataView(value.buffer, value.byteOffset);
+interface ProgressElement {
+  readonly name: string;
+  readonly part: ProgressPart;
+}
+
+/** Decodes the value of a progress element. */
+export const progressOf = (value: Uint8Array): ProgressPart =>
+  progressAt(value, new DataView(value.buffer, value.byteOffset), 0, value.length);
+
+function progressAt(bytes: Uint8Array, data: DataView, at: number, end: number) {
   return {
-    savedMs: data.getFloat64(0, true),
-    epoch: latin1(value, 8, 8),
-    start: latin1(value, 16, 16),
-    lastId: latin1(value, 32, 16),
-    checked: latin1(value, CHECKED_AT, 16),
-    entriesRead: data.getFloat64(64, true),
-    ranges: readRanges(value, RANGES_AT),
+    savedMs: data.getFloat64(at, true),
+    epoch: latin1(bytes, at + 8, 8),
+    start: idAt(data, at + 16),
+    lastId: idAt(data, at + 32),
+    checked: idAt(data, at + CHECKED_AT),
+    entriesRead: data.getFloat64(at + 64, true),
+    ranges: readRanges(data, at + RANGES_AT, end),
   };
 }
+
+const elementAt: Decoder<ProgressElement> = ({ bytes, data }, name, value, end) => ({
+  name: latin1(bytes, name, value - name),
+  part: progressAt(bytes, data, value, end),
+});
 
 /** Returns the union of a group's progress elements. */
 export function unionOf(group: GroupStart, epoch: string, elements: readonly ProgressPart[]) {
   const parts = elements.filter((part) => part.epoch === epoch);
   let { lastId, entriesRead } = group;
   let start = lastId;
+  const ranges: DeliveredRange[] = [];
   for (const part of parts) {
+    for (const range of part.ranges) ranges.push(range);
     start = earlierOf(start, part.start);
     if (part.lastId > lastId || (part.lastId === lastId && part.entriesRead > entriesRead)) {
       ({ lastId, entriesRead } = part);
     }
   }
-  return { start, lastId, entriesRead, ranges: joinRanges(parts.flatMap((part) => part.ranges)) };
+  return { start, lastId, entriesRead, ranges: joinRanges(ranges) };
 }
 
 export class Progress {
@@ -103,19 +119,19 @@ export class Progress {
   static read(stream: StreamValue, group: GroupStart, epoch: string): Progress | undefined {
     const { first, count } = ranksOf(stream, PROGRESS, group.number);
     if (count === 0 && !stream.isReplicated) return undefined;
-    return new Progress(stream, group, epoch, stream.read(first, count));
+    return new Progress(stream, group, epoch, stream.readAs(first, count, elementAt));
   }
 
   private constructor(
     stream: StreamValue,
     group: GroupStart,
     epoch: string,
-    elements: readonly { readonly name: string; readonly value: Uint8Array }[],
+    elements: readonly ProgressElement[],
   ) {
     this.#stream = stream;
     this.#name = PROGRESS + numbered(group.number) + numbered(stream.writer);
     this.#epoch = epoch;
-    const parts = elements.map(({ value }) => progressOf(value));
+    const parts = elements.map(({ part }) => part);
     const union = unionOf(group, epoch, parts);
     this.#start = union.start;
     this.lastId = union.lastId;
@@ -123,10 +139,10 @@ export class Progress {
     this.#ranges = union.ranges;
     const members = new Set<number>();
     let own: ProgressPart | undefined;
-    for (const [i, { name }] of elements.entries()) {
+    for (const { name, part } of elements) {
       const member = memberOf(numberIn(name, WRITER_AT));
       members.add(member);
-      if (name === this.#name) own = parts[i];
+      if (name === this.#name) own = part;
       else if (member === memberOf(stream.writer)) this.#replaced.push(name);
     }
     this.isShared = members.size > 1;
@@ -148,7 +164,7 @@ export class Progress {
     const end = stream.rankAfter(this.lastId);
     const checked = lowered(this.#checked, this.#start, stream.mergedFrom(false));
     for (let rank = stream.rankAfter(checked); rank < end && ids.length < count; ) {
-      const id = stream.names(rank, 1)[0]!;
+      const id = stream.idAt(rank);
       const writer = stream.writerAt(rank);
       const range = findRange(this.#ranges, writer, id);
       if (range === undefined) {
@@ -173,8 +189,7 @@ export class Progress {
       return { writer, previous: stream.previousAt(rank), first, last: id };
     });
     // This member may still add entries below a last ID that another member has delivered.
-    const checked =
-      ids.at(-1) ?? laterOf(this.#start, earlierOf(this.lastId, stream.edges?.[1] ?? ZERO_ID));
+    const checked = ids.at(-1) ?? laterOf(this.#start, earlierOf(this.lastId, stream.topId));
     const hasChanged = ids.length > 0 || checked !== this.#checked || this.isDueForCleanup;
     this.#ranges = joinRanges(this.#ranges.concat(added));
     this.lastId = laterOf(this.lastId, checked);
@@ -209,14 +224,14 @@ export class Progress {
           writer === stream.writer || stream.rank(first) < stream.rankAfter(last),
       );
     }
-    const value = new Uint8Array(RANGES_AT + this.#ranges.length * RANGE_BYTES);
-    const data = new DataView(value.buffer);
     this.#savedMs = stream.now;
-    data.setFloat64(0, this.#savedMs, true);
-    value.set(fromLatin1(this.#epoch + this.#start + this.lastId + this.#checked), 8);
-    data.setFloat64(64, this.entriesRead, true);
-    writeRanges(value, RANGES_AT, this.#ranges);
-    stream.put(this.#name, value);
+    stream.write(this.#name, RANGES_AT + this.#ranges.length * RANGE_BYTES, (memory, at) => {
+      const { bytes, data } = memory;
+      data.setFloat64(at, stream.now, true);
+      writeLatin1(bytes, at + 8, this.#epoch + this.#start + this.lastId + this.#checked);
+      data.setFloat64(at + 64, this.entriesRead, true);
+      writeRanges(memory, at + RANGES_AT, this.#ranges);
+    });
     for (const name of this.#replaced.splice(0)) stream.remove(name);
   }
 
@@ -235,7 +250,7 @@ export class Progress {
       const { checked, start } = progressOf(value);
       const lower = lowered(checked, start, from);
       if (lower === checked) continue;
-      value.set(fromLatin1(lower), CHECKED_AT);
+      writeLatin1(value, CHECKED_AT, lower);
       stream.put(name, value);
     }
     stream.mergedFrom(true);

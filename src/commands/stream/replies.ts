@@ -1,44 +1,77 @@
-// Builds replies with stream entries, which the kernel's XRANGE encodes.
+// Builds replies with stream entries, which the kernel encodes.
 
+import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { Call } from "../../store/command.ts";
-import { replyOf } from "../waiting.ts";
-import { formatId, type StreamId } from "./ids.ts";
-import { xrange } from "./xrange.ts";
+import type { Reply } from "../../store/reply.ts";
+import type { StreamId } from "./ids.ts";
+import { StreamValue } from "./stream-value.ts";
 
-/**
- * Returns the encoded array of up to `count` entries after an ID, or of all if `count` is 0. `key`
- * is the index of the argument that names the stream.
- */
-export function entriesBehind(call: Call, key: number, id: StreamId, count: number): Uint8Array {
-  const options = count === 0 ? [] : ["COUNT", String(Math.min(count, MOST_ENTRIES))];
-  return replyOf(call, xrange, ["xrange", key, `(${formatId(id)}`, "+", ...options]);
+/** Opens a stream to return entries. This counts as a keyspace hit, even in a command that writes. */
+function openToRead(call: Call, key: number): StreamValue {
+  if (!call.store.countsHits) call.store.hostHits++;
+  return StreamValue.at(call, key)!;
 }
 
 /**
- * More entries than a stream can have. Much larger counts would not be exact as JavaScript numbers.
+ * Writes an array of up to `count` entries after an ID, or of all if `count` is 0. `key` is the
+ * index of the argument that names the stream, which must exist.
  */
-const MOST_ENTRIES = 2 ** 32;
-
-/** Returns one encoded entry, or undefined if it does not exist. */
-export function entryAt(call: Call, key: number, id: StreamId): Uint8Array | undefined {
-  const text = formatId(id);
-  const reply = replyOf(call, xrange, ["xrange", key, text, text]);
-  return reply.length === HEAD_BYTES ? undefined : reply.subarray(HEAD_BYTES);
-}
-
-/** The length of the array header "*1" or "*0", including CRLF. */
-const HEAD_BYTES = 4;
-
-/** Writes the reply of XREAD or XREADGROUP from each key's argument index and encoded entries. */
-export function replyStreams(
-  { args, reply }: Call,
-  found: readonly (readonly [key: number, entries: Uint8Array])[],
+export function replyEntriesAfter(
+  call: Call,
+  key: number,
+  id: StreamId,
+  count: number,
+  reply: Reply = call.reply,
 ): void {
-  if (reply.protocol === 3) reply.map(found.length);
-  else reply.array(found.length);
-  for (const [key, entries] of found) {
-    if (reply.protocol === 2) reply.array(2);
-    reply.bulk(args.view(key));
-    reply.raw(entries);
+  const stream = openToRead(call, key);
+  const rank = stream.rankAfter(id);
+  const left = stream.size - rank;
+  const length = count === 0 ? left : Math.min(count, left);
+  reply.array(length);
+  stream.encodeEntries(reply, rank, length);
+}
+
+/** Writes one entry. Returns false, with nothing written, if the entry does not exist. */
+export function replyEntry(
+  call: Call,
+  key: number,
+  id: StreamId,
+  reply: Reply = call.reply,
+): boolean {
+  const stream = openToRead(call, key);
+  if (!stream.has(id)) return false;
+  stream.encodeEntries(reply, stream.rank(id), 1);
+  return true;
+}
+
+/** Collects the reply of XREAD or XREADGROUP until the number of streams is known. */
+export class StreamsReply {
+  readonly #call: Call;
+  #writer: RespWriter | undefined;
+  #streams = 0;
+
+  constructor(call: Call) {
+    this.#call = call;
+  }
+
+  /** Adds the stream at a key argument, and returns the writer for its array of entries. */
+  add(key: number): RespWriter {
+    const { args, reply, store } = this.#call;
+    this.#writer ??= store.writers.take(reply.protocol);
+    this.#streams++;
+    if (reply.protocol === 2) this.#writer.array(2);
+    this.#writer.bulk(args.view(key));
+    return this.#writer;
+  }
+
+  /** Writes the reply. Returns false, with nothing written, if no stream was added. */
+  finish(): boolean {
+    if (this.#writer === undefined) return false;
+    const { reply, store } = this.#call;
+    if (reply.protocol === 3) reply.map(this.#streams);
+    else reply.array(this.#streams);
+    reply.raw(this.#writer.view());
+    store.writers.give(this.#writer);
+    return true;
   }
 }

@@ -3,13 +3,14 @@
 // byte.
 
 import { writeLatin1 } from "../../base/latin1.ts";
-import { listOf } from "../../base/list-of.ts";
 import { type Call, wrongType } from "../../store/command.ts";
 import type { Key } from "../../store/database.ts";
 import { type Decoder, nameAt, OpenElements, type Views } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
-import { FIRST_ID, idOf, laterOf, type StreamId, ZERO_ID } from "./ids.ts";
+import type { Reply } from "../../store/reply.ts";
+import { TELL, tellSome } from "../../store/slices/held-elements.ts";
+import { FIRST_ID, idAt, idOf, idOfWords, laterOf, type StreamId, ZERO_ID } from "./ids.ts";
 
 /** The metadata of a stream. */
 export interface StreamFacts {
@@ -30,9 +31,30 @@ interface FactsPart {
   readonly nextGroup: number;
 }
 
+/**
+ * The name of an element. The names in group-elements.ts can be given in parts, because joining
+ * the parts in a string takes longer than the lookup.
+ */
+export type ElementName = string | NameParts;
+
+interface NameParts {
+  /** The ID 0-0 followed by the type byte. */
+  readonly type: string;
+  /** The number of the group that owns the element, if any. */
+  readonly number: number | undefined;
+  readonly rest: string;
+}
+
+const ID_BYTES = 16;
+/** The length of a type and a number in a name. */
+const PREFIX_BYTES = 21;
 const FACT_BYTES = 48;
+/** The minimum size of the store's scratch area. */
+const SCRATCH_BYTES = 65536;
+/** Elements up to this size are read in the scratch area, after the name that is looked up. */
+const SMALL_BYTES = 4096;
 /** The names of the metadata and its shares sort before this name. */
-const FACTS_END = `${ZERO_ID}\x01`;
+const FACTS_END: ElementName = { type: `${ZERO_ID}\x01`, number: undefined, rest: "" };
 const NO_FACTS = { lastId: ZERO_ID, maxDeletedId: ZERO_ID, removed: 0, nextGroup: 0 };
 /** A writer's low bits are the index of its member. */
 export const memberOf = (writer: number): number => writer & 0x3ff;
@@ -127,6 +149,7 @@ export class StreamValue {
    */
   mergedFrom(resets: boolean): StreamId | undefined {
     const ms = this.#store.types.streamMergedFrom(resets ? 1 : 0);
+    if (ms === 0n) return ZERO_ID;
     return ms === -1n ? undefined : idOf(BigInt.asUintN(64, ms) << 64n);
   }
 
@@ -167,14 +190,41 @@ export class StreamValue {
   }
 
   /** Returns the number of elements before a name. */
-  rank(name: string): number {
+  rank(name: ElementName): number {
     const { pointer, length } = this.#place(name);
     return this.#store.types.streamRank(pointer, length) >>> 0;
   }
 
   /** Returns the rank of the first entry above an ID, or the size if there is none. */
   rankAfter(id: StreamId): number {
-    return this.rank(id === ZERO_ID ? FIRST_ID : `${id}\0`);
+    if (id === ZERO_ID) return this.rank(FIRST_ID);
+    // The lowest name after an ID is that ID followed by a zero byte.
+    const { pointer, length } = this.#place(id, 1);
+    this.#store.memory.bytes[pointer + length] = 0;
+    return this.#store.types.streamRank(pointer, length + 1) >>> 0;
+  }
+
+  /** Returns the ID of the entry or pending entry with a rank, which must exist. */
+  idAt(rank: number): StreamId {
+    return this.#readOne(rank, trailingId)!;
+  }
+
+  /** Returns the IDs of up to `count` entries, starting at a rank. */
+  ids(rank: number, count: number): StreamId[] {
+    return this.readAs(rank, count, trailingId);
+  }
+
+  /** Encodes `count` entries, which must exist, starting at a rank. */
+  encodeEntries(reply: Reply, rank: number, count: number): void {
+    const store = this.#store;
+    const { memory, types } = store;
+    const area = store.reserveScratch(SCRATCH_BYTES);
+    let done = types.collectionTell(rank, count, TELL.entries, area, SCRATCH_BYTES);
+    reply.raw(memory.bytes.subarray(area, types.toldEnd() >>> 0));
+    while (done < count) {
+      const output = { encoded: (part: Uint8Array) => reply.raw(part) };
+      done += tellSome(store, output, rank + done, count - done, TELL.entries);
+    }
   }
 
   names(rank: number, count: number): string[] {
@@ -191,15 +241,39 @@ export class StreamValue {
 
   /** Decodes up to `count` elements, starting at a rank. */
   readAs<Item>(rank: number, count: number, decode: Decoder<Item>): Item[] {
-    const elements = this.#elements;
-    return elements.readAs(rank, Math.min(count, elements.size - rank), decode);
+    if (count <= 0) return [];
+    if (count > 1) {
+      const elements = this.#elements;
+      return elements.readAs(rank, Math.min(count, elements.size - rank), decode);
+    }
+    const item = this.#readOne(rank, decode);
+    return item === undefined ? [] : [item];
   }
 
-  find<Item>(name: string, decode: Decoder<Item>): Item | undefined {
-    return this.#elements.findAs(this.#place(name), decode);
+  #readOne<Item>(rank: number, decode: Decoder<Item>): Item | undefined {
+    const area = this.#store.reserveScratch(SMALL_BYTES);
+    const isRead = this.#store.types.collectionRead(rank, 1, area, SMALL_BYTES, 0) !== 0;
+    return isRead ? this.#decode(area, decode) : this.#elements.readAs(rank, 1, decode)[0];
   }
 
-  hasElement(name: string): boolean {
+  find<Item>(name: ElementName, decode: Decoder<Item>): Item | undefined {
+    const { types } = this.#store;
+    const placed = this.#place(name, SMALL_BYTES);
+    const area = placed.pointer + placed.length;
+    if (types.collectionFind(placed.pointer, placed.length, area, SMALL_BYTES) !== 0) {
+      return this.#decode(area, decode);
+    }
+    return types.collectionNeeds() === 0 ? undefined : this.#elements.findAs(placed, decode);
+  }
+
+  /** Decodes the element that the kernel has written at an address (assembly/kernel/types/host.ts). */
+  #decode<Item>(at: number, decode: Decoder<Item>): Item {
+    const { bytes, data } = this.#store.memory;
+    const value = at + 8 + data.getUint32(at, true);
+    return decode({ bytes, data }, at + 8, value, value + data.getUint32(at + 4, true));
+  }
+
+  hasElement(name: ElementName): boolean {
     const { types } = this.#store;
     const { pointer, length } = this.#place(name);
     // Given no output space, the kernel reports the size of the element instead of copying it.
@@ -217,24 +291,38 @@ export class StreamValue {
   }
 
   /** Stores an element. `encode` writes all `length` bytes of its value at the given address. */
-  write(name: string, length: number, encode: (memory: Views, at: number) => void): void {
+  write(name: ElementName, length: number, encode: (memory: Views, at: number) => void): void {
     const { memory, types } = this.#store;
-    const at = this.#store.reserveScratch(name.length + length);
-    writeLatin1(memory.bytes, at, name);
-    encode(memory, at + name.length);
-    if (types.streamPut(at, name.length, at + name.length, length) === 0)
+    const placed = this.#place(name, length);
+    const value = placed.pointer + placed.length;
+    encode(memory, value);
+    if (types.streamPut(placed.pointer, placed.length, value, length) === 0)
       throw this.#store.outOfMemory();
   }
 
-  /** Puts a name into linear memory, where it stays until the next name is placed. */
-  #place(name: string): Key {
-    const pointer = this.#store.reserveScratch(name.length);
-    writeLatin1(this.#store.memory.bytes, pointer, name);
-    return { pointer, length: name.length };
+  /**
+   * Puts a name into linear memory, followed by `spare` free bytes. It stays there until the next
+   * read or write.
+   */
+  #place(name: ElementName, spare = 0): Key {
+    const rest = typeof name === "string" ? name : name.rest;
+    const pointer = this.#store.reserveScratch(PREFIX_BYTES + rest.length + spare);
+    const { bytes, data } = this.#store.memory;
+    let at = pointer;
+    if (typeof name !== "string") {
+      for (; at < pointer + ID_BYTES; at += 4) data.setUint32(at, 0);
+      bytes[at++] = name.type.charCodeAt(ID_BYTES);
+      if (name.number !== undefined) {
+        data.setUint32(at, name.number);
+        at += 4;
+      }
+    }
+    writeLatin1(bytes, at, rest);
+    return { pointer, length: at - pointer + rest.length };
   }
 
   /** Removes `count` elements, which must exist, starting at a name. */
-  remove(name: string, count = 1): void {
+  remove(name: ElementName, count = 1): void {
     if (count === 0) return;
     const { pointer, length } = this.#place(name);
     this.#store.types.streamRemove(pointer, length, count);
@@ -245,20 +333,18 @@ export class StreamValue {
     this.#store.types.collectionSettle();
   }
 
-  /** The IDs of the first and the last entry, or undefined if there are no entries. */
-  get edges(): readonly [StreamId, StreamId] | undefined {
-    const rank = this.rank(FIRST_ID);
-    if (rank === this.size) return undefined;
-    return [this.names(rank, 1)[0]!, this.names(this.size - 1, 1)[0]!];
+  /** The ID of the last entry, or 0-0 if there are no entries. */
+  get topId(): StreamId {
+    // The names of all other elements start with 0-0.
+    return this.#readOne(this.size - 1, leadingId) ?? ZERO_ID;
   }
 
   get facts(): StreamFacts {
     const { lastId, maxDeletedId, removed, nextGroup } = sumOfFacts(this.#parts);
-    const { length, size } = this;
     return {
-      lastId: length === 0 ? lastId : laterOf(this.names(size - 1, 1)[0]!, lastId),
+      lastId: laterOf(this.topId, lastId),
       maxDeletedId,
-      added: removed + length,
+      added: removed + this.length,
       nextGroup,
     };
   }
@@ -285,9 +371,7 @@ export class StreamValue {
   }
 
   get #parts(): FactsPart[] {
-    return this.readAs(0, this.rank(FACTS_END), (memory, name, value, end) =>
-      factsPartAt(nameAt(memory, name, value, end), memory.data, value),
-    );
+    return this.readAs(0, this.rank(FACTS_END), factsPartIn);
   }
 
   #putPart({ name, lastId, maxDeletedId, removed, nextGroup }: FactsPart): void {
@@ -305,6 +389,14 @@ export class StreamValue {
   }
 }
 
+const leadingId: Decoder<StreamId> = ({ data }, name) => idAt(data, name);
+const trailingId: Decoder<StreamId> = ({ data }, _, value) => idAt(data, value - ID_BYTES);
+
+const factsPartIn: Decoder<FactsPart> = (memory, name, value, end) => {
+  const isShare = value - name > ID_BYTES;
+  return factsPartAt(isShare ? nameAt(memory, name, value, end) : ZERO_ID, memory.data, value);
+};
+
 export const factsPartOf = ({ name, value }: { name: string; value: Uint8Array }): FactsPart =>
   factsPartAt(name, new DataView(value.buffer), value.byteOffset);
 
@@ -312,7 +404,7 @@ const factsPartAt = (name: string, data: DataView, at: number): FactsPart => ({
   name,
   lastId: storedIdAt(data, at),
   maxDeletedId: storedIdAt(data, at + 16),
-  removed: Number(data.getBigInt64(at + 32, true)),
+  removed: data.getInt32(at + 36, true) * 2 ** 32 + data.getUint32(at + 32, true),
   nextGroup: data.getUint32(at + 40, true),
 });
 
@@ -333,7 +425,12 @@ export function sumOfFacts(parts: readonly FactsPart[]): FactsPart {
 const REVERSED_HALVES = 7;
 
 function storedIdAt(data: DataView, at: number): StreamId {
-  return String.fromCharCode(...listOf(16, (i) => data.getUint8(at + (i ^ REVERSED_HALVES))));
+  return idOfWords(
+    data.getInt32(at + 4, true),
+    data.getInt32(at, true),
+    data.getInt32(at + 12, true),
+    data.getInt32(at + 8, true),
+  );
 }
 
 function writeStoredId(data: DataView, at: number, id: StreamId): void {

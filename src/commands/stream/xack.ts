@@ -2,7 +2,7 @@
 
 import { listOf } from "../../base/list-of.ts";
 import { type Call, type Command, ONE_KEY } from "../../store/command.ts";
-import { Group } from "./groups.ts";
+import { Group, type PendingEntry } from "./groups.ts";
 import { readId } from "./ids.ts";
 import { StreamValue } from "./stream-value.ts";
 
@@ -28,8 +28,12 @@ function acknowledge(call: Call): void {
     reply.integer(0);
     return;
   }
-  const ids = new Set(listOf(args.length - 3, (i) => readId(args, i + 3)));
-  const entries = [...ids].map((id) => group.findPending(id)).filter((one) => one !== undefined);
+  const ids = listOf(args.length - 3, (i) => readId(args, i + 3));
+  const entries: PendingEntry[] = [];
+  for (const id of ids.length === 1 ? ids : new Set(ids)) {
+    const entry = group.findPending(id);
+    if (entry !== undefined) entries.push(entry);
+  }
   if (entries.length > 0) {
     group.settle(entries);
     stream!.changed();

@@ -49,16 +49,11 @@ function run(call: Call): void {
   );
   const start = readStart(args, 5);
   const { count, justId } = readOptions(call);
-  const isThere = () => {
-    const stream = StreamValue.at(call, 1);
-    const group = stream && Group.find(stream, args.text(2));
-    if (group === undefined) throw noGroup(args);
-    return { stream: stream!, group };
-  };
-  const bytes =
-    Math.min(count, isThere().group.pendingCount) * (PENDING_BYTES + args.size(3)) + 4096;
-  isThere().stream.makeRoom(bytes);
-  const { stream, group } = isThere();
+  const stream = StreamValue.at(call, 1);
+  const group = stream && Group.find(stream, args.text(2));
+  if (stream === undefined || group === undefined) throw noGroup(args);
+  const bytes = Math.min(count, group.pendingCount) * (PENDING_BYTES + args.size(3)) + 4096;
+  if (!stream.makeRoom(bytes)) throw noGroup(args);
   const { now } = store;
   const consumer = group.consumerAt(args.text(3), now);
   const claimed: StreamId[] = [];

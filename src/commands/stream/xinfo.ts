@@ -6,7 +6,7 @@ import { container, type Subcommand } from "../subcommands.ts";
 import { type Extent, extentOf, Group, type PendingEntry } from "./groups.ts";
 import { formatId, LAST_ID, ZERO_ID } from "./ids.ts";
 import { noGroupOf } from "./no-group.ts";
-import { entriesBehind, entryAt } from "./replies.ts";
+import { replyEntriesAfter, replyEntry } from "./replies.ts";
 import { StreamValue } from "./stream-value.ts";
 
 const consumers: Subcommand = {
@@ -134,7 +134,6 @@ function tellStream(call: Call, count: number | undefined): void {
   const { reply } = call;
   const found = streamAt(call);
   const extent = extentOf(found);
-  const last = found.edges?.[1];
   const { length, added, firstId } = extent;
   const nodes =
     length === 0 ? 0 : Math.ceil((length + ((added - length) % NODE_ENTRIES)) / NODE_ENTRIES);
@@ -150,18 +149,16 @@ function tellStream(call: Call, count: number | undefined): void {
   tellText(call, "recorded-first-entry-id", formatId(firstId));
   if (count === undefined) {
     tellNumber(call, "groups", all.length);
-    for (const [name, id] of [
-      ["first-entry", firstId],
-      ["last-entry", last],
-    ] as const) {
-      reply.latin1(name);
-      if (last === undefined) reply.null();
-      else reply.raw(entryAt(call, 2, id!)!);
-    }
+    reply.latin1("first-entry");
+    if (length === 0) reply.null();
+    else replyEntry(call, 2, firstId);
+    reply.latin1("last-entry");
+    if (length === 0) reply.null();
+    else replyEntry(call, 2, found.topId);
     return;
   }
   reply.latin1("entries");
-  reply.raw(entriesBehind(call, 2, ZERO_ID, count));
+  replyEntriesAfter(call, 2, ZERO_ID, count);
   reply.latin1("groups");
   reply.array(all.length);
   for (const [i, group] of all.entries()) tellGroup(call, group, told[i]!);

@@ -1,6 +1,5 @@
 // XPENDING key group [[IDLE min-idle-time] start end count [consumer]]
 
-import { fromLatin1 } from "../../base/latin1.ts";
 import { type Call, type Command, ONE_KEY, syntaxError } from "../../store/command.ts";
 import { readInteger } from "../parse.ts";
 import { Group, type PendingEntry } from "./groups.ts";
@@ -82,7 +81,7 @@ function summary(call: Call): void {
   reply.array(consumers.length);
   for (const consumer of consumers) {
     reply.array(2);
-    reply.bulk(fromLatin1(consumer.name));
+    reply.latin1(consumer.name);
     reply.latin1(String(consumer.pending));
   }
 }

@@ -8,7 +8,7 @@ import { ofStreams } from "../server-only/find-keys.ts";
 import { before, FIRST_ID, formatId, LAST_ID, readId, type StreamId, ZERO_ID } from "./ids.ts";
 import { FEW_ENTRIES, LongEntries } from "./long-entries.ts";
 import { readStreamOptions } from "./read-options.ts";
-import { entriesBehind, replyStreams } from "./replies.ts";
+import { replyEntriesAfter, StreamsReply } from "./replies.ts";
 import { StreamValue } from "./stream-value.ts";
 
 export const xread: Command = {
@@ -39,25 +39,25 @@ function read(call: Call, maySlice: boolean): void {
       const left = (stream?.size ?? 0) - rank;
       if (stream === undefined || left === 0) return undefined;
       const told = count === 0 ? left : Math.min(count, left);
-      return { key: args.bytes(key), argument: key, id: ids[i]!, stream, rank, count: told };
+      return { argument: key, id: ids[i]!, stream, rank, count: told };
     })
     .filter((range) => range !== undefined);
   if (maySlice && found.reduce((sum, range) => sum + range.count, 0) > FEW_ENTRIES) {
-    const work = LongEntries.of(call.store, found, runAgain(call));
+    const ranges = found.map((range) => ({ ...range, key: args.bytes(range.argument) }));
+    const work = LongEntries.of(call.store, ranges, runAgain(call));
     if (work !== undefined) {
       call.goOn(work);
       return;
     }
   }
   if (found.length > 0) {
-    let bytes = 0;
-    const streams = found.map(({ argument, id }) => {
-      const entries = entriesBehind(call, argument, id, count);
-      bytes += entries.length;
-      reply.checkLimit(bytes);
-      return [argument, entries] as const;
-    });
-    replyStreams(call, streams);
+    const streams = new StreamsReply(call);
+    for (const { argument, id } of found) {
+      const writer = streams.add(argument);
+      replyEntriesAfter(call, argument, id, count, writer);
+      reply.checkLimit(writer.length);
+    }
+    streams.finish();
   } else if (timeoutMs === undefined) {
     reply.nullArray();
   } else {

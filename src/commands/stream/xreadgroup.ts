@@ -1,14 +1,12 @@
 // XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key …] id
 // [id …]
 
-import { fromLatin1 } from "../../base/latin1.ts";
-import { RespWriter } from "../../codec/resp-writer.ts";
 import { type Call, type Command, CommandError, NO_KEYS } from "../../store/command.ts";
 import { ofStreams } from "../server-only/find-keys.ts";
 import { type Consumer, Group, PENDING_BYTES, type PendingEntry } from "./groups.ts";
 import { after, formatId, LAST_ID, readId, type StreamId } from "./ids.ts";
 import { type ReadOptions, readStreamOptions } from "./read-options.ts";
-import { entriesBehind, entryAt, replyStreams } from "./replies.ts";
+import { replyEntriesAfter, replyEntry, StreamsReply } from "./replies.ts";
 import { StreamValue } from "./stream-value.ts";
 
 export const xreadgroup: Command = {
@@ -36,16 +34,14 @@ function read(call: Call): void {
   const { keys, timeoutMs } = options;
   const group = options.group!.name;
   const ids = keys.map((key) => lastSeen(call, options, key, key + keys.length));
-  const found = keys
-    .map((key, i) => {
-      const id = ids[i];
-      const entries =
-        id === undefined ? deliver(call, options, key) : history(call, options, key, id);
-      return entries === undefined ? undefined : ([key, entries] as const);
-    })
-    .filter((one) => one !== undefined);
-  if (found.length > 0) replyStreams(call, found);
-  else if (timeoutMs === undefined) reply.nullArray();
+  const found = new StreamsReply(call);
+  for (let i = 0; i < keys.length; i++) {
+    const id = ids[i];
+    if (id === undefined) deliver(call, options, keys[i]!, found);
+    else history(call, options, keys[i]!, id, found);
+  }
+  if (found.finish()) return;
+  if (timeoutMs === undefined) reply.nullArray();
   else call.waitFor({ type: "stream", keys, timeoutMs, mindsRemoval: true, group });
 }
 
@@ -72,19 +68,20 @@ function lastSeen(
   return readId(call.args, index);
 }
 
-/** Delivers entries that are new to the group. Returns their reply, or undefined for none. */
+/** Delivers entries that are new to the group, and adds them to the reply if there are any. */
 function deliver(
   call: Call,
   { group: { name, consumer: asking } = NOBODY, count, noAck }: ReadOptions,
   key: number,
-): Uint8Array | undefined {
+  found: StreamsReply,
+): void {
   const { now } = call.store;
   const stream = StreamValue.at(call, key)!;
   const group = Group.find(stream, name)!;
   const ids = group.unreadIds(count === 0 ? Number.POSITIVE_INFINITY : count);
   const before = group.lastId;
   if (!stream.makeRoom(MARGIN_BYTES + (noAck ? 0 : ids.length * (PENDING_BYTES + asking.length))))
-    return undefined;
+    return;
   const consumer = group.consumerAt(asking, now);
   if (ids.length > 0 && !noAck) addPending(group, consumer, ids, now);
   group.deliver(ids);
@@ -92,13 +89,15 @@ function deliver(
   const isChange = ids.length > 0 || group.findConsumer(asking) === undefined;
   group.saveConsumer(consumer);
   if (isChange) stream.changed();
-  if (ids.length === 0) return undefined;
-  if (ids[0]! > before) return entriesBehind(call, key, before, ids.length);
+  if (ids.length === 0) return;
+  const reply = found.add(key);
+  if (ids[0]! > before) {
+    replyEntriesAfter(call, key, before, ids.length, reply);
+    return;
+  }
   // Late entries are not consecutive.
-  const reply = new RespWriter();
   reply.array(ids.length);
-  for (const id of ids) reply.raw(entryAt(call, key, id)!);
-  return reply.view().slice();
+  for (const id of ids) replyEntry(call, key, id, reply);
 }
 
 const NOBODY = { name: "", consumer: "" };
@@ -108,10 +107,10 @@ const MARGIN_BYTES = 4096;
 function addPending(group: Group, consumer: Consumer, ids: readonly StreamId[], now: number): void {
   // Entries can already be pending if XGROUP SETID has moved the group back.
   const isAgain = group.isPendingFrom(ids[0]!);
-  const taken = new Map<string, number>();
+  const taken: PendingEntry[] = [];
   for (const id of ids) {
     const held = isAgain ? group.findPending(id) : undefined;
-    if (held !== undefined) taken.set(held.consumer, (taken.get(held.consumer) ?? 0) + 1);
+    if (held !== undefined) taken.push(held);
     group.savePending({ id, deliveredMs: now, deliveries: 1, consumer: consumer.name });
   }
   group.countOut(taken, consumer);
@@ -119,13 +118,14 @@ function addPending(group: Group, consumer: Consumer, ids: readonly StreamId[], 
   consumer.activeMs = now;
 }
 
-/** Delivers the consumer's pending entries after an ID again, and returns their reply. */
+/** Delivers the consumer's pending entries after an ID again, and adds them to the reply. */
 function history(
   call: Call,
   { group: { name, consumer: asking } = NOBODY, count }: ReadOptions,
   key: number,
   id: StreamId,
-): Uint8Array {
+  found: StreamsReply,
+): void {
   const { now } = call.store;
   const stream = StreamValue.at(call, key)!;
   stream.makeRoom(MARGIN_BYTES);
@@ -145,19 +145,13 @@ function history(
   }
   group.saveConsumer(consumer);
   stream.changed();
-  const reply = new RespWriter();
-  reply.protocol = call.reply.protocol;
+  const reply = found.add(key);
   reply.array(entries.length);
   for (const entry of entries) {
-    const bytes = entryAt(call, key, entry.id);
-    if (bytes !== undefined) {
-      reply.raw(bytes);
-      continue;
-    }
+    if (replyEntry(call, key, entry.id, reply)) continue;
     // The entry has been deleted, but is still pending.
     reply.array(2);
-    reply.bulk(fromLatin1(formatId(entry.id)));
+    reply.latin1(formatId(entry.id));
     reply.nullArray();
   }
-  return reply.view().slice();
 }

@@ -44,19 +44,19 @@ function setId(call: Call): void {
   }
   const stream = StreamValue.at(call, 1);
   if (stream === undefined) throw new CommandError("ERR no such key");
-  const { facts, length, edges } = stream;
+  const { facts } = stream;
   if (id < facts.maxDeletedId) throw smaller("current max_deleted_entry_id");
-  if (edges !== undefined && id < edges[1]) throw smaller("the target stream top item");
-  if (edges !== undefined && added !== undefined && added < length) {
+  if (id < stream.topId) throw smaller("the target stream top item");
+  if (added !== undefined && added < stream.length) {
     throw new CommandError(
       "ERR The entries_added specified in XSETID is smaller than the target stream length",
     );
   }
   stream.setFacts({
-    ...facts,
     lastId: id,
-    added: added ?? facts.added,
     maxDeletedId: deleted === ZERO_ID ? facts.maxDeletedId : deleted,
+    added: added ?? facts.added,
+    nextGroup: facts.nextGroup,
   });
   stream.changed();
   reply.ok();

@@ -67,3 +67,18 @@ it("an incremental XRANGE or XREVRANGE returns the entries as of its start", () 
     ids.push((harness.run("xrevrange", "s", "+", "-", "count", 1) as [string][])[0]![0]);
   }
 });
+
+it.each([10, 5000, 70_000])("groups work with names and entries of %i bytes", (length) => {
+  const node = new Harness();
+  const text = "x".repeat(length);
+  for (let ms = 1; ms <= 20; ms++) node.run("xadd", "k", ms, "field", text);
+  const entries = node.run("xrange", "k", "-", "+");
+  node.run("xgroup", "create", "k", text, 0);
+  for (const id of [">", "0"]) {
+    expect(node.run("xreadgroup", "group", text, text, "streams", "k", id)).toEqual([
+      ["k", entries],
+    ]);
+  }
+  expect(node.run("xack", "k", text, 1, 2, 1)).toBe(2);
+  expect(node.run("xpending", "k", text)).toEqual([18, "3-0", "20-0", [[text, "18"]]]);
+});
