@@ -4,9 +4,8 @@ import { listOf } from "../../base/list-of.ts";
 import { ALL_KEYS, type Call, type Command } from "../../store/command.ts";
 import type { Computation } from "../../store/slices/computation.ts";
 import { type CommandKeys, lookThrough } from "../long-look.ts";
-import { REGISTERS } from "./format.ts";
-import { countOf } from "./sketch.ts";
 import { readSketch, writeSketch } from "./sketch-value.ts";
+import { Union } from "./union.ts";
 
 export const pfcount: Command<"integer"> = {
   name: "pfcount",
@@ -28,9 +27,9 @@ export const pfcount: Command<"integer"> = {
     }
     const keys = listOf(length - 1, (i) => i + 1);
     lookThrough(call, keys, length > STEP_SKETCHES, {
-      compute: (at) => highestOf(at, keys),
-      tell({ registers }, reply) {
-        reply.integer(countOf(registers));
+      compute: (at) => unionOf(at, keys),
+      tell(union, reply) {
+        reply.integer(union.count());
       },
     });
   },
@@ -57,21 +56,12 @@ function countOne(call: Call): number | bigint {
 /** The number of HyperLogLogs that one step reads. */
 export const STEP_SKETCHES = 8;
 
-/**
- * Returns the maximum of each register across several HyperLogLogs, and whether any of them is
- * dense.
- */
-export function* highestOf(
-  at: CommandKeys,
-  keys: readonly number[],
-): Computation<{ readonly registers: Uint8Array; readonly isDense: boolean }> {
-  const registers = new Uint8Array(REGISTERS);
-  let isDense = false;
-  for (const [i, key] of keys.entries()) {
+/** Returns the union of the HyperLogLogs at several keys. */
+export function* unionOf(at: CommandKeys, keys: readonly number[]): Computation<Union> {
+  const union = new Union();
+  for (let i = 0; i < keys.length; i++) {
     if (i % STEP_SKETCHES === STEP_SKETCHES - 1) yield;
-    const { sketch } = readSketch(at, key);
-    sketch.mergeInto(registers);
-    isDense ||= sketch.isDense;
+    union.add(readSketch(at, keys[i]!).sketch);
   }
-  return { registers, isDense };
+  return union;
 }

@@ -3,7 +3,7 @@
 import { listOf } from "../../base/list-of.ts";
 import { ALL_KEYS, type Command } from "../../store/command.ts";
 import { lookThrough } from "../long-look.ts";
-import { highestOf, STEP_SKETCHES } from "./pfcount.ts";
+import { STEP_SKETCHES, unionOf } from "./pfcount.ts";
 import { readSketch, writeSketch } from "./sketch-value.ts";
 
 export const pfmerge: Command = {
@@ -23,11 +23,10 @@ export const pfmerge: Command = {
   run(call) {
     const keys = listOf(call.args.length - 1, (i) => i + 1);
     lookThrough(call, keys, keys.length > STEP_SKETCHES, {
-      compute: (at) => highestOf(at, keys),
-      tell({ registers, isDense }, reply, at) {
+      compute: (at) => unionOf(at, keys),
+      tell(union, reply, at) {
         const { sketch } = readSketch(at, 1);
-        if (isDense) sketch.makeDense();
-        sketch.raiseAll(registers);
+        union.mergeInto(sketch);
         sketch.outdate();
         writeSketch(at, sketch);
         reply.ok();

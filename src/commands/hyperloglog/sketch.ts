@@ -1,11 +1,13 @@
 // Reads and updates one HyperLogLog. See format.ts for the encoding.
 
 import { CommandError } from "../../store/command.ts";
+import { countDense, raiseDense, raiseFromDense, wordsOf } from "./dense-registers.ts";
 import { estimate } from "./estimate.ts";
 import { corrupted, HEADER_BYTES, REGISTERS } from "./format.ts";
 import { murmur64 } from "./murmur64.ts";
 import { readRun, setInRuns } from "./sparse-runs.ts";
 
+const INDEX_BITS = 14;
 const REGISTER_BITS = 6;
 const HIGHEST_REGISTER = 63;
 const DENSE_BYTES = HEADER_BYTES + (REGISTERS * REGISTER_BITS) / 8;
@@ -70,13 +72,11 @@ export class Sketch {
 
   /** Adds an element, and returns true if a register changed. */
   add(element: Uint8Array): boolean {
-    const hash = murmur64(element);
-    const index = Number(hash & BigInt(REGISTERS - 1));
-    // The value is the number of trailing zeros plus one.
-    let rest = (hash >> 14n) | (1n << 50n);
-    let value = 1;
-    for (; (rest & 1n) === 0n; rest >>= 1n) value++;
-    return this.raise(index, value);
+    const { high, low } = murmur64(element);
+    // The value is the number of trailing zeros after the index, plus one.
+    const rest = low >>> INDEX_BITS;
+    const zeros = rest !== 0 ? trailingZeros(rest) : 32 - INDEX_BITS + trailingZeros(high);
+    return this.raise(low & (REGISTERS - 1), zeros + 1);
   }
 
   /**
@@ -98,7 +98,12 @@ export class Sketch {
 
   /** Calls raise() for each register that is not 0. */
   raiseAll(registers: Uint8Array): void {
-    const words = new Int32Array(registers.buffer, registers.byteOffset, REGISTERS / 4);
+    if (this.isDense) {
+      this.#makeWritable();
+      raiseDense(this.#bytes, registers);
+      return;
+    }
+    const words = wordsOf(registers);
     for (let word = 0; word < words.length; word++) {
       if (words[word] === 0) continue;
       for (let index = word * 4; index < word * 4 + 4; index++) {
@@ -144,18 +149,6 @@ export class Sketch {
   /** Decodes all registers. Throws if the runs do not add up to the number of registers. */
   registers(): Uint8Array {
     const registers = new Uint8Array(REGISTERS);
-    if (this.isDense) {
-      const bytes = this.#bytes;
-      // Three bytes hold four registers.
-      for (let index = 0, at = HEADER_BYTES; index < REGISTERS; index += 4, at += 3) {
-        const four = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
-        registers[index] = four & HIGHEST_REGISTER;
-        registers[index + 1] = (four >>> 6) & HIGHEST_REGISTER;
-        registers[index + 2] = (four >>> 12) & HIGHEST_REGISTER;
-        registers[index + 3] = four >>> 18;
-      }
-      return registers;
-    }
     this.mergeInto(registers);
     return registers;
   }
@@ -163,11 +156,10 @@ export class Sketch {
   /** Raises each of `registers` to its value in this sketch. Throws like registers(). */
   mergeInto(registers: Uint8Array): void {
     if (this.isDense) {
-      const own = this.registers();
-      for (let i = 0; i < REGISTERS; i++) registers[i] = Math.max(registers[i]!, own[i]!);
+      raiseFromDense(registers, this.#bytes);
       return;
     }
-    this.#forEachRun((value, index, length) => {
+    this.forEachRun((value, index, length) => {
       if (value === 0) return;
       for (let i = index; i < index + length; i++) registers[i] = Math.max(registers[i]!, value);
     });
@@ -175,13 +167,14 @@ export class Sketch {
 
   /** Estimates the number of distinct elements. Throws like registers(). */
   count(): number {
-    if (this.isDense) return countOf(this.registers());
     const counts = noCounts();
-    this.#forEachRun((value, _, length) => (counts[value]! += length));
+    if (this.isDense) countDense(counts, this.#bytes);
+    else this.forEachRun((value, _, length) => (counts[value]! += length));
     return estimate(counts);
   }
 
-  #forEachRun(visit: (value: number, index: number, length: number) => void): void {
+  /** Visits the runs of a sparse sketch. Throws like registers(). */
+  forEachRun(visit: (value: number, index: number, length: number) => void): void {
     let index = 0;
     for (let at = HEADER_BYTES; at < this.#bytes.length; ) {
       const { value, length, bytes } = readRun(this.#bytes, at);
@@ -194,9 +187,11 @@ export class Sketch {
   }
 
   /** The cached estimate, or undefined if it is stale. */
-  get known(): bigint | undefined {
+  get known(): number | bigint | undefined {
     if ((this.#bytes[ESTIMATE_AT + 7]! & OUTDATED) !== 0) return undefined;
-    return this.#view.getBigUint64(ESTIMATE_AT, true);
+    let count = 0;
+    for (let i = 7; i >= 0; i--) count = count * 256 + this.#bytes[ESTIMATE_AT + i]!;
+    return Number.isSafeInteger(count) ? count : this.#view.getBigUint64(ESTIMATE_AT, true);
   }
 
   /** Caches an estimate. */
@@ -222,8 +217,10 @@ export function countOf(registers: Uint8Array): number {
   return estimate(counts);
 }
 
+const trailingZeros = (bits: number): number => 32 - Math.clz32(~bits & (bits - 1));
+
 /** Returns a counter for each value of a register. */
-const noCounts = (): number[] => new Array<number>(HIGHEST_REGISTER + 1).fill(0);
+export const noCounts = (): number[] => new Array<number>(HIGHEST_REGISTER + 1).fill(0);
 
 function isSketch(bytes: Uint8Array): boolean {
   if (bytes.length < HEADER_BYTES) return false;

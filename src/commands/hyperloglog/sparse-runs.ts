@@ -19,19 +19,25 @@ const HIGHEST_VALUE = 32;
 
 export function readRun(bytes: Uint8Array, at: number): Run {
   const first = bytes[at]!;
-  if ((first & VALUES) !== 0) {
-    return { value: ((first >>> 2) & 0x1f) + 1, length: (first & 3) + 1, bytes: 1 };
-  }
-  if ((first & LONG_ZEROS) === 0) return { value: 0, length: first + 1, bytes: 1 };
-  return { value: 0, length: (((first & 0x3f) << 8) | (bytes[at + 1] ?? 0)) + 1, bytes: 2 };
+  const value = first >= VALUES ? ((first >>> 2) & 0x1f) + 1 : 0;
+  return { value, length: runLength(bytes, at), bytes: runBytes(first) };
 }
 
-/** Encodes a run. An empty run has no bytes. */
-function encoded(value: number, length: number): number[] {
-  if (length === 0) return [];
-  if (value !== 0) return [VALUES | ((value - 1) << 2) | (length - 1)];
-  if (length <= MOST_SHORT_ZEROS) return [length - 1];
-  return [LONG_ZEROS | ((length - 1) >>> 8), (length - 1) & 0xff];
+const runBytes = (first: number): 1 | 2 => ((first & (VALUES | LONG_ZEROS)) === LONG_ZEROS ? 2 : 1);
+
+function runLength(bytes: Uint8Array, at: number): number {
+  const first = bytes[at]!;
+  if (first >= VALUES) return (first & 3) + 1;
+  if (first < LONG_ZEROS) return first + 1;
+  return (((first & 0x3f) << 8) | (bytes[at + 1] ?? 0)) + 1;
+}
+
+/** Appends the bytes of a run. An empty run has none. */
+function addRun(bytes: number[], value: number, length: number): void {
+  if (length === 0) return;
+  if (value !== 0) bytes.push(VALUES | ((value - 1) << 2) | (length - 1));
+  else if (length <= MOST_SHORT_ZEROS) bytes.push(length - 1);
+  else bytes.push(LONG_ZEROS | ((length - 1) >>> 8), (length - 1) & 0xff);
 }
 
 /**
@@ -48,35 +54,35 @@ export function setInRuns(
   let at = HEADER_BYTES;
   let before = HEADER_BYTES;
   let first = 0;
-  let run = readRun(sketch, at);
-  while (at < sketch.length && index >= first + run.length) {
-    first += run.length;
+  while (at < sketch.length) {
+    const next = first + runLength(sketch, at);
+    if (index < next) break;
+    first = next;
     before = at;
-    at += run.bytes;
-    run = readRun(sketch, at);
+    at += runBytes(sketch[at]!);
   }
   if (at >= sketch.length) throw corrupted();
+  const run = readRun(sketch, at);
   if (run.value >= value) return undefined;
-  const changed = [
-    ...encoded(run.value, index - first),
-    ...encoded(value, 1),
-    ...encoded(run.value, first + run.length - index - 1),
-  ];
+  const changed: number[] = [];
+  addRun(changed, run.value, index - first);
+  addRun(changed, value, 1);
+  addRun(changed, run.value, first + run.length - index - 1);
   const more = changed.length - run.bytes;
   if (more > 0 && sketch.length + more > mostBytes) return "too long";
-  const result = new Uint8Array(sketch.length + more);
-  result.set(sketch.subarray(0, at));
-  result.set(changed, at);
-  result.set(sketch.subarray(at + run.bytes), at + changed.length);
-  return joined(result, before);
+  const result = new Uint8Array(sketch.length + Math.max(0, more));
+  result.set(sketch);
+  result.copyWithin(at + changed.length, at + run.bytes, sketch.length);
+  for (let i = 0; i < changed.length; i++) result[at + i] = changed[i]!;
+  return joined(result, before, sketch.length + more);
 }
 
 /** The number of runs that are checked for a neighbor with the same value. */
 const JOINED_RUNS = 5;
 
-/** Joins adjacent runs with the same value, starting at offset `from`. */
-function joined(sketch: Uint8Array, from: number): Uint8Array {
-  let { length } = sketch;
+/** Joins adjacent runs with the same value, starting at offset `from`. The runs stop at `end`. */
+function joined(sketch: Uint8Array, from: number, end: number): Uint8Array {
+  let length = end;
   let at = from;
   for (let left = JOINED_RUNS; left > 0 && at < length; left--) {
     const run = readRun(sketch, at);
@@ -86,9 +92,10 @@ function joined(sketch: Uint8Array, from: number): Uint8Array {
       at += run.bytes;
       continue;
     }
-    sketch[at + 1] = encoded(run.value, run.length + next.length)[0]!;
+    // The lowest bits of a run of values hold its length.
+    sketch[at + 1]! += run.length;
     sketch.copyWithin(at, at + 1, length);
     length--;
   }
-  return sketch.slice(0, length);
+  return length === sketch.length ? sketch : sketch.slice(0, length);
 }
