@@ -27,7 +27,7 @@ export const jsonGet: Command<"bulk | null"> = {
       reply.null();
       return;
     }
-    const [path = parsePath(".")] = paths;
+    const path = paths[0] ?? parsePath(".");
     const budget = budgetOf(call, text.length);
     const json =
       paths.length > 1
@@ -50,14 +50,16 @@ export function selectText(
   const bytes = matches.reduce((sum, { start, end }) => sum + end - start + 1, 1);
   reply.checkLimit(bytes);
   budget.checkSize(bytes);
-  const output = new GrowingBytes(bytes);
-  output.addByte(OPEN_ARRAY);
+  const output = new Uint8Array(Math.max(bytes, "[]".length));
+  let at = 0;
   for (const { start, end } of matches) {
-    if (output.length > 1) output.addByte(COMMA);
-    output.add(text.subarray(start, end));
+    output[at] = COMMA;
+    output.set(text.subarray(start, end), at + 1);
+    at += 1 + end - start;
   }
-  output.addByte(CLOSE_ARRAY);
-  return output.taken;
+  output[0] = OPEN_ARRAY;
+  output[output.length - 1] = CLOSE_ARRAY;
+  return output;
 }
 
 /** Returns an object with a member for each path. One JSONPath makes all paths return arrays. */

@@ -100,7 +100,7 @@ export function update<R extends Result>(
     return changed?.value ?? value;
   });
   // A value that matches several times is changed once, and all its matches get that result.
-  const ordered = targets.toSorted((a, b) => a.start - b.start);
+  const ordered = targets.length < 2 ? targets : targets.toSorted((a, b) => a.start - b.start);
   for (let i = 1; i < ordered.length; i++) {
     if (ordered[i]!.start === ordered[i - 1]!.start) ordered[i]!.result = ordered[i - 1]!.result;
   }

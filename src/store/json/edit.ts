@@ -134,6 +134,7 @@ function memberStart(text: Uint8Array, start: number): number {
 
 /** Sorts values and drops repeated ones. */
 function inDocumentOrder<Target extends Span>(values: readonly Target[]): Target[] {
+  if (values.length < 2) return values.slice();
   const sorted = values.toSorted((a, b) => a.start - b.start);
   return sorted.filter((span, i) => i === 0 || span.start !== sorted[i - 1]!.start);
 }

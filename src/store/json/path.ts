@@ -55,6 +55,7 @@ export function parsePath(source: string): JsonPath {
   if (source.length > MAX_PATH_BYTES) {
     throw new CommandError(`ERR a JSONPath is limited to ${MAX_PATH_BYTES} bytes`);
   }
+  if (PLAIN_NAMES.test(source)) return { source, isLegacy: false, segments: plainNames(source) };
   const tokens = new Tokens(source, "JSONPath");
   skipSpaces(tokens);
   // A legacy path may begin with a name such as $id.
@@ -66,6 +67,20 @@ export function parsePath(source: string): JsonPath {
     throw tokens.invalid(`expected '.' or '['. Write a name with special characters as ["name"]`);
   }
   return { source, isLegacy, segments };
+}
+
+/** Matches the usual paths, such as $.address.city, whose names need no escapes or checks. */
+const PLAIN_NAMES = /^\$(?:\.\w+){1,8}$/;
+
+function plainNames(source: string): Segment[] {
+  const segments: Segment[] = [];
+  for (let dot = 1; dot !== -1; ) {
+    const next = source.indexOf(".", dot + 1);
+    const name = fromLatin1(`"${source.slice(dot + 1, next === -1 ? source.length : next)}"`);
+    segments.push({ isRecursive: false, selectors: [{ kind: "name", name }] });
+    dot = next;
+  }
+  return segments;
 }
 
 function skipSpaces(tokens: Tokens): void {

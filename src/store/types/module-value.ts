@@ -67,10 +67,12 @@ export class ModuleValue {
   #placed<Result>(name: Uint8Array, value: Uint8Array, use: (name: Key) => Result): Result {
     const { store } = this.#database;
     const { kernel, memory } = store;
-    // Taking pages can grow linear memory, which detaches its views.
+    // Taking pages can grow linear memory, which detaches its views. No view starts at offset 0,
+    // and reading `buffer` is slow.
     const stable = (bytes: Uint8Array) =>
-      bytes.buffer === memory.bytes.buffer ? bytes.slice() : bytes;
-    const [first, second] = [stable(name), stable(value)];
+      bytes.byteOffset !== 0 && bytes.buffer === memory.bytes.buffer ? bytes.slice() : bytes;
+    const first = stable(name);
+    const second = stable(value);
     const pages = Math.floor((first.length + second.length) / PAGE_BYTES) + 1;
     const pointer = kernel.takePages(pages, 1) >>> 0;
     if (pointer === 0) throw store.outOfMemory();
