@@ -8,6 +8,7 @@ import type { Call } from "../store/command.ts";
 import type { Database, Key } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { ANEW, GIVEN_NUMBERS } from "../store/kernel/kernel-types.ts";
+import type { Reply } from "../store/reply.ts";
 import type { Computation } from "../store/slices/computation.ts";
 import { StagingKey } from "../store/slices/staging-key.ts";
 import type { Combination } from "../store/sources.ts";
@@ -111,26 +112,36 @@ export class Made {
 }
 
 /**
- * Returns the part of a Combination that stores the result at the key in argument `index` and
+ * Returns a Combination that stores the result of `compute` at the key in argument `index` and
  * replies with its size.
  */
-export function writing(
+export function storing(
   { args, database }: Pick<Call, "args" | "database">,
   index: number,
-): Pick<Combination<Made>, "tell" | "target" | "release"> {
+  compute: Combination<Made>["compute"],
+): Combination<Made> {
   const target = args.bytes(index);
   return {
+    compute,
     target,
-    tell(made, reply) {
-      try {
-        made.putAt(database, target);
-      } finally {
-        made.release();
-      }
-      reply.integer(made.size);
-    },
+    tell: (made, reply) => storeAndReply(made, database, target, reply),
     release: (made) => made.release(),
   };
+}
+
+/** Stores a collection at a key, and replies with its size. */
+export function storeAndReply(
+  made: Made,
+  database: Database,
+  key: Uint8Array,
+  reply: Reply,
+): undefined {
+  try {
+    made.putAt(database, key);
+  } finally {
+    made.release();
+  }
+  reply.integer(made.size);
 }
 
 /** Builds a collection from batches of elements, one batch per step. Throws OutOfMemory. */

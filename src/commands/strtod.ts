@@ -1,10 +1,14 @@
 // Parses numbers as Redis does with C's strtod(), which accepts infinities and hexadecimal digits.
 
+/** Matches the usual numbers, which can neither overflow nor underflow. */
+const PLAIN_DECIMAL = /^-?\d{1,20}(?:\.\d{1,20})?$/;
+
 /**
  * Parses a score, and returns NaN if the text is invalid. With `isBound`, the text is a bound of a
  * range, which may also be empty, start with spaces, or be out of range for a double.
  */
 export function readDouble(text: string, isBound: boolean): number {
+  if (PLAIN_DECIMAL.test(text)) return Number(text);
   if (text === "") return isBound ? 0 : Number.NaN;
   if (!isBound && /^\s/.test(text)) return Number.NaN;
   const trimmed = text.replace(/^[ \t-\r]+/, "");

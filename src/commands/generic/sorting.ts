@@ -7,7 +7,7 @@ import { type Computation, inParts, mapped, sortedPlaces } from "../../store/sli
 import type { LongReply, Steps } from "../../store/slices/steps.ts";
 import { combine, type Source } from "../../store/sources.ts";
 import { readInteger } from "../parse.ts";
-import { type ElementParts, type Made, make, writing } from "../store-result.ts";
+import { type ElementParts, type Made, make, storing } from "../store-result.ts";
 import { readDouble } from "../strtod.ts";
 import { valueByPattern } from "./sort-patterns.ts";
 
@@ -49,14 +49,13 @@ export function sortElements(call: Call, mayStore: boolean): void {
   combine<readonly Told[] | Made>(call, [1], KINDS, () => {
     if (target === undefined) {
       return {
-        compute: ([source], isStill) => resultOf(source!, isStill),
+        compute: (sources, isStill) => resultOf(sources[0]!, isStill),
         tell: (told, reply) => replyAll(told as readonly Told[], reply),
       };
     }
-    return {
-      compute: ([source], isStill) => makeList(store, resultOf(source!, isStill)),
-      ...writing(call, target),
-    };
+    return storing(call, target, (sources, isStill) =>
+      makeList(store, resultOf(sources[0]!, isStill)),
+    );
   });
 }
 
@@ -197,7 +196,7 @@ class Sorting {
     );
     const { start, count } = this.#options;
     const end = count < 0 ? undefined : start + count;
-    return yield* mapped(places.subarray(start, end), (place) => elements[place]!);
+    return yield* mapped(places.slice(start, end), (place) => elements[place]!);
   }
 }
 
@@ -229,7 +228,8 @@ function* comparingNumbers(
 function* comparingTexts(keys: readonly Told[], isWhole: boolean): Computation<ComparePlaces> {
   const texts = isWhole ? keys : yield* mapped(keys, (text) => text && textOfC(text));
   return (a, b) => {
-    const [one, other] = [texts[a], texts[b]];
+    const one = texts[a];
+    const other = texts[b];
     if (one === undefined) return other === undefined ? 0 : -1;
     return other === undefined ? 1 : order(one, other);
   };

@@ -2,8 +2,8 @@
 // a polygon.
 
 import { degrees, distance, EARTH_RADIUS_METERS, radians } from "./distance.ts";
-import { type Cell, cellAt, extentOf, neighbor, type Place } from "./grid.ts";
-import { type Bounds, contains, type Polygon } from "./polygon.ts";
+import { type Bounds, type Cell, cellAt, extentOf, neighbor, type Place } from "./grid.ts";
+import { contains, type Polygon } from "./polygon.ts";
 
 /** A search area. Lengths are in meters. */
 export type Area = { readonly center: Place } & (
@@ -23,8 +23,8 @@ export function distanceInside(area: Area, place: Place): number | undefined {
     const far = distance(center, place);
     return far > area.radius ? undefined : far;
   }
-  const east = distance(place, { ...place, longitude: center.longitude });
-  const north = distance(place, { ...place, latitude: center.latitude });
+  const east = distance(place, { longitude: center.longitude, latitude: place.latitude });
+  const north = distance(place, { longitude: place.longitude, latitude: center.latitude });
   if (east > area.width / 2 || north > area.height / 2) return undefined;
   return distance(center, place);
 }
@@ -49,8 +49,8 @@ function stepsFor(meters: number, latitude: number): number {
 function bounds(area: Area): Bounds {
   if ("vertices" in area) return area.bounds;
   const { longitude, latitude } = area.center;
-  const [width, height] =
-    "radius" in area ? [area.radius, area.radius] : [area.width / 2, area.height / 2];
+  const width = "radius" in area ? area.radius : area.width / 2;
+  const height = "radius" in area ? area.radius : area.height / 2;
   const north = degrees(height / EARTH_RADIUS_METERS);
   // The area spans the most longitude on the side nearer to the pole.
   const edge = latitude < 0 ? latitude - north : latitude + north;
@@ -67,16 +67,16 @@ function bounds(area: Area): Bounds {
  * The cell offsets in Redis's search order: center, north, south, east, west, and then the corners.
  */
 const AROUND = [
-  [0, 0],
-  [0, 1],
-  [0, -1],
-  [1, 0],
-  [-1, 0],
+  { east: 0, north: 0 },
+  { east: 0, north: 1 },
+  { east: 0, north: -1 },
+  { east: 1, north: 0 },
+  { east: -1, north: 0 },
 
-  [1, 1],
-  [-1, 1],
-  [1, -1],
-  [-1, -1],
+  { east: 1, north: 1 },
+  { east: -1, north: 1 },
+  { east: 1, north: -1 },
+  { east: -1, north: -1 },
 ] as const;
 
 /** Returns the distance from `center` to the farthest corner of an area, in meters. */
@@ -103,8 +103,8 @@ function anchorOf(area: Area): Place {
 function covers(middle: Cell, { west, east, south, north }: Bounds): boolean {
   const first = extentOf({ ...middle, column: middle.column - 1, row: middle.row - 1 });
   const last = extentOf({ ...middle, column: middle.column + 1, row: middle.row + 1 });
-  const coversWidth = first.longitude[0] <= west && east <= last.longitude[1];
-  return coversWidth && first.latitude[0] <= south && north <= last.latitude[1];
+  const coversWidth = first.west <= west && east <= last.east;
+  return coversWidth && first.south <= south && north <= last.north;
 }
 
 /** Returns the distinct cells that cover an area. */
@@ -115,24 +115,24 @@ export function cellsOver(area: Area): Cell[] {
   let middle = cellAt(center, steps);
   const around = (east: number, north: number) => extentOf(neighbor(middle, east, north));
   const isTooSmall =
-    around(0, 1).latitude[1] < edges.north ||
-    around(0, -1).latitude[0] > edges.south ||
-    around(1, 0).longitude[1] < edges.east ||
-    around(-1, 0).longitude[0] > edges.west;
+    around(0, 1).north < edges.north ||
+    around(0, -1).south > edges.south ||
+    around(1, 0).east < edges.east ||
+    around(-1, 0).west > edges.west;
   if (steps > 1 && isTooSmall) middle = cellAt(center, --steps);
   // Near the poles, a polygon can span many more degrees than its size in meters suggests.
   if ("vertices" in area)
     while (steps > 1 && !covers(middle, edges)) middle = cellAt(center, --steps);
-  const { longitude, latitude } = extentOf(middle);
+  const own = extentOf(middle);
   const isOutside = (east: number, north: number) =>
-    (north < 0 && latitude[0] < edges.south) ||
-    (north > 0 && latitude[1] > edges.north) ||
-    (east < 0 && longitude[0] < edges.west) ||
-    (east > 0 && longitude[1] > edges.east);
+    (north < 0 && own.south < edges.south) ||
+    (north > 0 && own.north > edges.north) ||
+    (east < 0 && own.west < edges.west) ||
+    (east > 0 && own.east > edges.east);
   const cells: Cell[] = [];
-  for (const [east, north] of AROUND) {
-    if (steps >= 2 && isOutside(east!, north!)) continue;
-    const cell = neighbor(middle, east!, north!);
+  for (const { east, north } of AROUND) {
+    if (steps >= 2 && isOutside(east, north)) continue;
+    const cell = neighbor(middle, east, north);
     // In a coarse grid, the neighbors on opposite sides can be the same cell.
     const isKnown = cells.some(({ column, row }) => column === cell.column && row === cell.row);
     if (!isKnown) cells.push(cell);

@@ -5,7 +5,7 @@ import { type Call, CommandError } from "../../store/command.ts";
 import type { Reply } from "../../store/reply.ts";
 import { formatLongDouble } from "../long-double.ts";
 import { readDouble } from "../strtod.ts";
-import { MAP, type Place } from "./grid.ts";
+import { MAX_LATITUDE, MAX_LONGITUDE, type Place } from "./grid.ts";
 
 const MAX_NUMBER_BYTES = 1024;
 
@@ -31,9 +31,7 @@ export function readPlace(call: Pick<Call, "args">, index: number): Place {
 
 /** Returns true if a place can be encoded as a score. */
 export function isOnMap({ longitude, latitude }: Place): boolean {
-  const isInside = (degree: number, [least, most]: readonly [number, number]) =>
-    degree >= least && degree <= most;
-  return isInside(longitude, MAP.longitude) && isInside(latitude, MAP.latitude);
+  return Math.abs(longitude) <= MAX_LONGITUDE && Math.abs(latitude) <= MAX_LATITUDE;
 }
 
 function sixDecimals(value: number): string {

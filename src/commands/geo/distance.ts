@@ -10,7 +10,8 @@ export const degrees = (angle: number): number => angle / RADIANS;
 
 /** Returns the great-circle distance in meters (haversine formula). */
 export function distance(a: Place, b: Place): number {
-  const [one, other] = [radians(a.latitude), radians(b.latitude)];
+  const one = radians(a.latitude);
+  const other = radians(b.latitude);
   const north = Math.sin((other - one) / 2);
   const east = Math.sin((radians(b.longitude) - radians(a.longitude)) / 2);
   const half = north * north + Math.cos(one) * Math.cos(other) * east * east;

@@ -25,16 +25,17 @@ export const geoadd: Command = {
 function addPlaces(call: Call): void {
   const { args, reply } = call;
   let first = 2;
-  const options = new Set<string>();
+  const options: string[] = [];
   for (; first < args.length; first++) {
     const word = args.word(first);
     if (word !== "nx" && word !== "xx" && word !== "ch") break;
-    options.add(word);
+    if (!options.includes(word)) options.push(word);
   }
-  if ((args.length - first) % 3 !== 0 || (options.has("nx") && options.has("xx"))) {
+  if ((args.length - first) % 3 !== 0 || (options.includes("nx") && options.includes("xx"))) {
     throw syntaxError();
   }
-  const words = [ZADD, args.bytes(1), ...[...options].map((option) => fromLatin1(option))];
+  const words = [ZADD, args.bytes(1)];
+  for (const option of options) words.push(fromLatin1(option));
   for (let i = first; i < args.length; i += 3) {
     words.push(numberWord(scoreOf(readPlace(call, i))), args.bytes(i + 2));
   }

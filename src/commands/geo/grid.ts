@@ -7,19 +7,19 @@ export interface Place {
   readonly latitude: number;
 }
 
-/** The minimum and maximum coordinates of a grid, in degrees. */
-interface Extent {
-  readonly longitude: readonly [number, number];
-  readonly latitude: readonly [number, number];
+/** A bounding box in degrees. */
+export interface Bounds {
+  readonly west: number;
+  readonly east: number;
+  readonly south: number;
+  readonly north: number;
 }
 
-/** The extent used for scores, which is that of a Mercator map. */
-export const MAP: Extent = {
-  longitude: [-180, 180],
-  latitude: [-85.05112878, 85.05112878],
-};
-/** The extent used for standard geohashes. */
-const EARTH: Extent = { longitude: [-180, 180], latitude: [-90, 90] };
+/** The coordinates of the map range from these degrees to their negatives (a Mercator map). */
+export const MAX_LONGITUDE = 180;
+export const MAX_LATITUDE = 85.05112878;
+/** The maximum latitude in standard geohashes. */
+const POLE_LATITUDE = 90;
 
 /** The number of times that the finest grid is divided. */
 export const MOST_STEPS = 26;
@@ -32,26 +32,33 @@ export interface Cell {
   readonly steps: number;
 }
 
-export function cellAt({ longitude, latitude }: Place, steps: number, extent = MAP): Cell {
-  const part = (degree: number, [least, most]: readonly [number, number]) =>
-    Math.floor(((degree - least) / (most - least)) * (1 << steps));
+export function cellAt(place: Place, steps: number, maxLatitude = MAX_LATITUDE): Cell {
   return {
-    column: part(longitude, extent.longitude),
-    row: part(latitude, extent.latitude),
+    column: partAt(place.longitude, steps, MAX_LONGITUDE),
+    row: partAt(place.latitude, steps, maxLatitude),
     steps,
   };
 }
+
+/** Returns the column or row of a coordinate on an axis from -max to max. */
+const partAt = (degree: number, steps: number, max: number): number =>
+  Math.floor(((degree + max) / (2 * max)) * (1 << steps));
+
+/** Returns the coordinate at which a column or row starts. */
+const edgeOf = (part: number, steps: number, max: number): number =>
+  (part / (1 << steps)) * (2 * max) - max;
 
 /**
  * Returns the cell `east` columns to the east and `north` rows to the north, wrapping around at the
  * edges.
  */
 export function neighbor({ column, row, steps }: Cell, east: number, north: number): Cell {
-  const size = 1 << steps;
-  // The maximum coordinate has a column of its own, which must not wrap if the offset is 0.
-  const moved = (number: number, by: number) => (by === 0 ? number : (number + by + size) % size);
-  return { column: moved(column, east), row: moved(row, north), steps };
+  return { column: moved(column, east, steps), row: moved(row, north, steps), steps };
 }
+
+/** The maximum coordinate has a column of its own, which must not wrap if the offset is 0. */
+const moved = (part: number, by: number, steps: number): number =>
+  by === 0 ? part : (part + by + (1 << steps)) % (1 << steps);
 
 /** Returns the first score in a cell (inclusive) and the end of its scores (exclusive). */
 export function scoresOf({ column, row, steps }: Cell): readonly [number, number] {
@@ -61,38 +68,36 @@ export function scoresOf({ column, row, steps }: Cell): readonly [number, number
 }
 
 /** Returns the bounds of a cell in degrees. */
-export function extentOf({ column, row, steps }: Cell): Extent {
-  const size = 1 << steps;
-  const from = (number: number, [least, most]: readonly [number, number]) =>
-    [
-      least + (number / size) * (most - least),
-      least + ((number + 1) / size) * (most - least),
-    ] as const;
-  return { longitude: from(column, MAP.longitude), latitude: from(row, MAP.latitude) };
+export function extentOf({ column, row, steps }: Cell): Bounds {
+  return {
+    west: edgeOf(column, steps, MAX_LONGITUDE),
+    east: edgeOf(column + 1, steps, MAX_LONGITUDE),
+    south: edgeOf(row, steps, MAX_LATITUDE),
+    north: edgeOf(row + 1, steps, MAX_LATITUDE),
+  };
 }
 
 export const scoreOf = (place: Place): number => scoresOf(cellAt(place, MOST_STEPS))[0];
 
 /** Returns the center of the cell that a score encodes. */
 export function placeOf(score: number): Place {
-  const [row, column] = separated(score);
-  const { longitude, latitude } = extentOf({ column, row, steps: MOST_STEPS });
-  return { longitude: middle(longitude, MAP.longitude), latitude: middle(latitude, MAP.latitude) };
+  const { even, odd } = separated(score);
+  return { longitude: middle(odd, MAX_LONGITUDE), latitude: middle(even, MAX_LATITUDE) };
 }
 
-const middle = (
-  [from, to]: readonly [number, number],
-  [least, most]: readonly [number, number],
-): number => Math.max(least, Math.min(most, (from + to) / 2));
+function middle(part: number, max: number): number {
+  const degree = (edgeOf(part, MOST_STEPS, max) + edgeOf(part + 1, MOST_STEPS, max)) / 2;
+  return Math.max(-max, Math.min(max, degree));
+}
 
 const LETTERS = "0123456789bcdefghjkmnpqrstuvwxyz";
 
 /** Returns the 11-character geohash of a point. The last character is always "0". */
 export function geohashOf(place: Place): string {
-  const { column, row } = cellAt(place, MOST_STEPS, EARTH);
+  const { column, row } = cellAt(place, MOST_STEPS, POLE_LATITUDE);
   const bits = interleaved(row, column);
   let text = "";
-  for (let left = 47; left > 0; left -= 5) text += LETTERS[Math.floor(bits / 2 ** left) % 32];
+  for (let unit = 2 ** 47; unit > 1; unit /= 32) text += LETTERS[(bits / unit) & 31];
   return `${text}0`;
 }
 
@@ -102,18 +107,18 @@ function interleaved(even: number, odd: number): number {
   return high * HALF_BITS + spread(even & 0x1fff) + spread(odd & 0x1fff) * 2;
 }
 
-function separated(bits: number): readonly [even: number, odd: number] {
+function separated(bits: number): { even: number; odd: number } {
   if (bits < 0 || bits >= HALF_BITS * HALF_BITS || Number.isNaN(bits)) return separatedByBits(bits);
   const high = Math.floor(bits / HALF_BITS);
-  const low = Math.floor(bits % HALF_BITS);
-  return [
-    gathered(high) * 2 ** 13 + gathered(low),
-    gathered(high >>> 1) * 2 ** 13 + gathered(low >>> 1),
-  ];
+  const low = Math.floor(bits - high * HALF_BITS);
+  return {
+    even: gathered(high) * 2 ** 13 + gathered(low),
+    odd: gathered(high >>> 1) * 2 ** 13 + gathered(low >>> 1),
+  };
 }
 
 /** De-interleaves a score outside the valid range, treating it as a 64-bit integer. */
-function separatedByBits(score: number): readonly [even: number, odd: number] {
+function separatedByBits(score: number): { even: number; odd: number } {
   const isInside = score > -(2 ** 63) && score < 2 ** 64;
   let bits = isInside ? BigInt.asUintN(64, BigInt(Math.trunc(score))) : 2n ** 63n;
   let [even, odd] = [0, 0];
@@ -121,7 +126,7 @@ function separatedByBits(score: number): readonly [even: number, odd: number] {
     if ((bits & 1n) !== 0n) even += power;
     if ((bits & 2n) !== 0n) odd += power;
   }
-  return [even, odd];
+  return { even, odd };
 }
 
 /** Inserts a 0 bit between each two of 14 bits. */

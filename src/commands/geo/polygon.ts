@@ -2,15 +2,7 @@
 // latitude, so they do not cross the antimeridian.
 
 import { degrees, radians } from "./distance.ts";
-import type { Place } from "./grid.ts";
-
-/** A bounding box in degrees. */
-export interface Bounds {
-  readonly west: number;
-  readonly east: number;
-  readonly south: number;
-  readonly north: number;
-}
+import type { Bounds, Place } from "./grid.ts";
 
 export interface Polygon {
   /** The mean of the vertices on the sphere. Distances are measured from this point. */

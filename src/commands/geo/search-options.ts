@@ -2,7 +2,6 @@
 
 import { listOf } from "../../base/list-of.ts";
 import { LOG_VERSION } from "../../base/log-version.ts";
-import { ownValue } from "../../base/own-value.ts";
 import { type Call, CommandError, syntaxError } from "../../store/command.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import { openElements } from "../hash-value.ts";
@@ -89,8 +88,7 @@ export function readSearch(call: Call, form: SearchForm, isThere: boolean): Sear
     const word = call.args.word(next);
     // In log version 1, this word ends the options instead of being an error.
     if (word === "constructor" && call.store.logVersion === LOG_VERSION.initial) break;
-    const option =
-      ownValue(OPTIONS, word) ?? (form.begins === "options" ? ownValue(SHAPES, word) : undefined);
+    const option = OPTIONS.get(word) ?? (form.begins === "options" ? SHAPES.get(word) : undefined);
     const taken = option?.(reading, next, length - next - 1);
     if (taken === undefined) throw syntaxError();
     next += 1 + taken;
@@ -115,6 +113,8 @@ interface Reading {
  */
 type Option = (reading: Reading, index: number, left: number) => number | undefined;
 
+const byName = (options: Record<string, Option>) => new Map(Object.entries(options));
+
 /** An option without arguments. */
 const flag =
   (change: Partial<Search>): Option =>
@@ -123,7 +123,7 @@ const flag =
     return 0;
   };
 
-const OPTIONS: Readonly<Record<string, Option>> = {
+const OPTIONS = byName({
   withdist: flag({ withDistance: true }),
   withhash: flag({ withHash: true }),
   withcoord: flag({ withPlace: true }),
@@ -142,7 +142,7 @@ const OPTIONS: Readonly<Record<string, Option>> = {
     reading.search.storesDistance = true;
     return 0;
   },
-};
+});
 
 function readTarget({ form, search }: Reading, index: number, left: number, distance: boolean) {
   if (form.stores !== "option" || left < 1) return undefined;
@@ -152,7 +152,7 @@ function readTarget({ form, search }: Reading, index: number, left: number, dist
 }
 
 /** Options of GEOSEARCH and GEOSEARCHSTORE. */
-const SHAPES: Readonly<Record<string, Option>> = {
+const SHAPES = byName({
   frommember(reading, index, left) {
     const { isThere, shape } = reading;
     if (left < 1 || shape.from === "place" || shape.polygon) return undefined;
@@ -195,7 +195,7 @@ const SHAPES: Readonly<Record<string, Option>> = {
     shape.polygon = polygonOf(vertices);
     return 1 + 2 * count;
   },
-};
+});
 
 function readRadius({ call, search, shape }: Reading, index: number): void {
   const radius = readNumber(call, index, "need numeric radius");
@@ -206,11 +206,11 @@ function readRadius({ call, search, shape }: Reading, index: number): void {
 
 /** Sets the center to the position of a member. */
 function readMember({ call, form, shape }: Reading, index: number): void {
-  const { args, database, store } = call;
+  const { database, store } = call;
   const places = openElements(store, database, call.key(form.source), KIND.zset);
-  const found = places.find({ pointer: args.pointer(index), length: args.size(index) });
+  const found = places.findAs(call.key(index), ({ data }, _, at) => data.getFloat64(at, true));
   if (found === undefined) throw new CommandError("ERR could not decode requested zset member");
-  shape.center = placeOf(new DataView(found.value.buffer).getFloat64(0, true));
+  shape.center = placeOf(found);
 }
 
 /** Throws if a required option is missing or options conflict. */
@@ -223,14 +223,15 @@ function requireWhole({ call, form, search, shape }: Reading): void {
     );
   }
   if (form.begins === "options" && shape.polygon === undefined) {
-    const name = call.args.text(0);
     if (shape.from === undefined) {
       throw new CommandError(
-        `ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${name}`,
+        `ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${call.args.text(0)}`,
       );
     }
     if (shape.radius === undefined && shape.box === undefined) {
-      throw new CommandError(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${name}`);
+      throw new CommandError(
+        `ERR exactly one of BYRADIUS and BYBOX can be specified for ${call.args.text(0)}`,
+      );
     }
   }
   if (search.isAny && search.count === 0) {

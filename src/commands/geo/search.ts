@@ -1,15 +1,22 @@
 // Implements GEOSEARCH, GEORADIUS, GEORADIUSBYMEMBER and their storing variants, which find the
 // members of a sorted set whose scores lie in an area.
 
+import { latin1 } from "../../base/latin1.ts";
+import { listOf } from "../../base/list-of.ts";
 import type { Call } from "../../store/command.ts";
-import type { Views } from "../../store/elements.ts";
+import type { Decoder } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import type { Reply } from "../../store/reply.ts";
-import { type Computation, places, sortedPlaces } from "../../store/slices/computation.ts";
+import {
+  type Computation,
+  type Places,
+  places,
+  sortedPlaces,
+} from "../../store/slices/computation.ts";
 import type { LongReply, Steps } from "../../store/slices/steps.ts";
 import { combine, type Source } from "../../store/sources.ts";
-import { type ElementParts, type Made, make, writing } from "../store-result.ts";
+import { type ElementParts, type Made, make, storing } from "../store-result.ts";
 import { type Area, cellsOver, distanceInside } from "./area.ts";
 import { replyLength, replyPlace } from "./coordinates.ts";
 import { placeOf, scoresOf } from "./grid.ts";
@@ -28,7 +35,7 @@ interface Found {
 
 /** The matches, with the indexes of those to return in reply order. */
 interface Chosen extends Found {
-  readonly order: Uint32Array;
+  readonly order: Places;
 }
 
 export function searchPlaces(call: Call, form: SearchForm): void {
@@ -38,14 +45,11 @@ export function searchPlaces(call: Call, form: SearchForm): void {
     const { target } = search;
     if (target === undefined) {
       return {
-        compute: ([source]) => choose(store, source!, search),
+        compute: (sources) => choose(store, sources[0]!, search),
         tell: (chosen, reply) => tellAll(chosen as Chosen, search, reply),
       };
     }
-    return {
-      compute: ([source]) => makeChosen(store, source!, search),
-      ...writing(call, target),
-    };
+    return storing(call, target, (sources) => makeChosen(store, sources[0]!, search));
   });
 }
 
@@ -58,7 +62,7 @@ function* choose(store: EmbeddedStore, source: Source, search: Search): Computat
     order === 0 || distances.length < 2
       ? places(distances.length)
       : yield* sortedPlaces(distances.length, (a, b) => order * (distances[a]! - distances[b]!));
-  return { names, scores, distances, order: count === 0 ? all : all.subarray(0, count) };
+  return { names, scores, distances, order: count === 0 ? all : all.slice(0, count) };
 }
 
 function* elementsOf(
@@ -66,7 +70,7 @@ function* elementsOf(
   { storesDistance, unit }: Search,
 ): ElementParts {
   for (let from = 0; from < order.length; from += SOME) {
-    const part = [...order.subarray(from, from + SOME)];
+    const part = listOf(Math.min(SOME, order.length - from), (i) => order[from + i]!);
     yield {
       names: part.map((at) => names[at]!),
       scores: part.map((at) => (storesDistance ? distances[at]! / unit : scores[at]!)),
@@ -77,15 +81,15 @@ function* elementsOf(
 function* tellAll(chosen: Chosen, search: Search, reply: LongReply): Steps {
   const { order } = chosen;
   reply.array(order.length);
-  for (const [i, at] of order.entries()) {
-    tell(reply, chosen, at, search);
+  for (let i = 0; i < order.length; i++) {
+    tell(reply, chosen, order[i]!, search);
     if (i % SOME === SOME - 1) yield;
   }
 }
 
 function tell(reply: Reply, { names, scores, distances }: Found, at: number, search: Search): void {
   const { withDistance, withHash, withPlace } = search;
-  const more = [withDistance, withHash, withPlace].filter(Boolean).length;
+  const more = Number(withDistance) + Number(withHash) + Number(withPlace);
   if (more !== 0) reply.array(1 + more);
   reply.latin1(names[at]!);
   if (withDistance) replyLength(reply, distances[at]! / search.unit);
@@ -106,28 +110,35 @@ function* find(
   { count, isAny }: Search,
   { names, scores, distances }: Found,
 ): Computation<void> {
-  const isMeant = ({ data }: Views, _: number, score: number) => {
-    const distance = distanceInside(area, placeOf(data.getFloat64(score, true)));
-    if (distance !== undefined) distances.push(distance);
-    return distance !== undefined;
+  const collect: Decoder<void> = ({ bytes, data }, name, value) => {
+    const score = data.getFloat64(value, true);
+    const distance = distanceInside(area, placeOf(score));
+    if (distance === undefined) return;
+    names.push(latin1(bytes, name, value - name));
+    scores.push(score);
+    distances.push(distance);
   };
   const edges = "vertices" in area ? area.vertices.length : 1;
   const step = Math.min(SOME, Math.ceil(EDGES_PER_STEP / edges));
+  let elements = source.open();
+  let examined = 0;
   for (const cell of cellsOver(area)) {
-    source.open();
-    const [first, last] = scoresOf(cell).map((score) => store.types.collectionBelow(score) >>> 0);
-    for (let rank = first!; rank < last!; rank += step) {
-      const some = source.open().someMembers(rank, Math.min(step, last! - rank), isMeant);
-      for (const [name, score] of some) {
-        names.push(name);
-        scores.push(score);
-      }
+    const range = scoresOf(cell);
+    const end = store.types.collectionBelow(range[1]) >>> 0;
+    for (let rank = store.types.collectionBelow(range[0]) >>> 0; rank < end; ) {
+      const some = Math.min(step - examined, end - rank);
+      elements.readAs(rank, some, collect);
+      rank += some;
+      examined += some;
       if (isAny && names.length >= count) {
         // Keep the first matches. They are sorted afterwards in the requested order.
         for (const list of [names, scores, distances]) list.length = count;
         return;
       }
+      if (examined < step) continue;
       yield;
+      elements = source.open();
+      examined = 0;
     }
   }
 }

@@ -9,7 +9,7 @@ import { BufferedReplies, limitOf } from "../../store/slices/buffered-replies.ts
 import type { Computation } from "../../store/slices/computation.ts";
 import { NameMap } from "../../store/slices/name-map.ts";
 import { combine, type Source } from "../../store/sources.ts";
-import { type ElementParts, make, writing } from "../store-result.ts";
+import { type ElementParts, make, storing } from "../store-result.ts";
 
 /** The number of members processed per step. */
 const STEP_MEMBERS = 500;
@@ -39,10 +39,11 @@ export const replyingOf =
 export const storingOf =
   (operation: SetOperation): Command["run"] =>
   (call) => {
-    combine(call, argumentsFrom(call, 2), [KIND.set], () => ({
-      compute: (sources) => make(call.store, "sadd", elementsOf(operation(sources, call.store))),
-      ...writing(call, 1),
-    }));
+    combine(call, argumentsFrom(call, 2), [KIND.set], () =>
+      storing(call, 1, (sources) =>
+        make(call.store, "sadd", elementsOf(operation(sources, call.store))),
+      ),
+    );
   };
 
 function* elementsOf(parts: Parts): ElementParts {

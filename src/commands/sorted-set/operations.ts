@@ -10,7 +10,7 @@ import { NameMap } from "../../store/slices/name-map.ts";
 import type { LongReply, Steps } from "../../store/slices/steps.ts";
 import { combine, type Source } from "../../store/sources.ts";
 import { replyScore } from "../score-text.ts";
-import { type ElementParts, type Made, make, writing } from "../store-result.ts";
+import { type ElementParts, type Made, make, storing } from "../store-result.ts";
 import {
   type Aggregate,
   readKeys,
@@ -47,7 +47,7 @@ export const replyingOf =
   (call) => {
     const keys = readKeys(call, 1);
     combine(call, keys, KINDS, () => {
-      const options = readOptions(call, keys, { ...form, hasScores: true });
+      const options = readOptions(call, keys, { hasScores: true, ...form });
       return {
         compute: (sources) =>
           sortedMembers(operation(weighted(sources, options), options.aggregate)),
@@ -64,11 +64,9 @@ export const storingOf =
     const keys = readKeys(call, 2);
     combine(call, keys, KINDS, () => {
       const options = readOptions(call, keys, form);
-      return {
-        compute: (sources) =>
-          makeSorted(store, operation(weighted(sources, options), options.aggregate)),
-        ...writing(call, 1),
-      };
+      return storing(call, 1, (sources) =>
+        makeSorted(store, operation(weighted(sources, options), options.aggregate)),
+      );
     });
   };
 
@@ -82,15 +80,18 @@ export const makeSorted = (
 
 function* elementsOf(parts: Iterable<readonly Member[]>): ElementParts {
   for (const members of parts) {
-    yield { names: members.map(([name]) => name), scores: members.map(([, score]) => score) };
+    yield { names: members.map(nameOf), scores: members.map(scoreOf) };
   }
 }
 
 /** Compares members by score, then by name. */
-export function inOrder([name, score]: Member, [otherName, otherScore]: Member): number {
-  if (score !== otherScore) return score < otherScore ? -1 : 1;
-  return name < otherName ? -1 : name > otherName ? 1 : 0;
+export function inOrder(a: Member, b: Member): number {
+  if (a[1] !== b[1]) return a[1] < b[1] ? -1 : 1;
+  return a[0] < b[0] ? -1 : a[0] > b[0] ? 1 : 0;
 }
+
+const nameOf = (member: Member): string => member[0];
+const scoreOf = (member: Member): number => member[1];
 
 export function weighted(
   sources: readonly Source[],
@@ -107,10 +108,10 @@ export function* tellMembers(
   if (withScores) reply.pairs(members.length);
   else reply.array(members.length);
   for (let i = 0; i < members.length; i++) {
-    const [name, score] = members[i]!;
+    const member = members[i]!;
     if (withScores) reply.pair();
-    reply.latin1(name);
-    if (withScores) replyScore(reply, score);
+    reply.latin1(nameOf(member));
+    if (withScores) replyScore(reply, scoreOf(member));
     if (i % STEP_MEMBERS === STEP_MEMBERS - 1) yield;
   }
 }
@@ -133,7 +134,8 @@ export function* intersection(sources: readonly Weighted[], aggregate: Aggregate
   for (let members of own(smallest!)) {
     for (const other of others) {
       const scores = scoresIn(other.source, members);
-      for (const [i, found] of scores.entries()) {
+      for (let i = 0; i < scores.length; i++) {
+        const found = scores[i];
         if (found === undefined) continue;
         const member = members[i]!;
         member[1] = aggregate(member[1], (other.ignoresScores ? 1 : found) * other.weight);
@@ -155,7 +157,7 @@ function* own({ source, weight, ignoresScores }: Weighted): Parts {
 
 function scoresIn(source: Source, members: readonly Member[]): (number | undefined)[] {
   if (members.length === 0) return [];
-  return source.open().scores(members.map(([name]) => name));
+  return source.open().scores(members.map(nameOf));
 }
 
 /**
@@ -179,7 +181,9 @@ export function* union(sources: readonly Weighted[], aggregate: Aggregate): Part
         members = members.filter((_, i) => scores[i] === undefined);
       }
       for (const { source, weight, ignoresScores } of ordered.slice(index + 1)) {
-        for (const [i, found] of scoresIn(source, members).entries()) {
+        const scores = scoresIn(source, members);
+        for (let i = 0; i < scores.length; i++) {
+          const found = scores[i];
           if (found === undefined) continue;
           const member = members[i]!;
           member[1] = aggregate(member[1], times(ignoresScores ? 1 : found, weight));

@@ -9,7 +9,7 @@ import { TELL } from "../../store/slices/held-elements.ts";
 import { combine, type Source } from "../../store/sources.ts";
 import { runInKernel } from "../kernel-command.ts";
 import { throwError, withWords } from "../kernel-words.ts";
-import { writing } from "../store-result.ts";
+import { storeAndReply, storing } from "../store-result.ts";
 import { makeSorted } from "./operations.ts";
 
 export const zrangestore: Command = {
@@ -34,17 +34,17 @@ export const zrangestore: Command = {
     if (range.count <= STEP_MEMBERS) {
       const source = new Elements(store, database.index, call.key(2));
       const members = source.members(range.rank, range.count);
-      writing(call, 1).tell(resultOf(makeSorted(store, [members])), call.reply);
+      const made = resultOf(makeSorted(store, [members]));
+      storeAndReply(made, database, call.args.bytes(1), call.reply);
       return;
     }
-    combine(call, [2], [KIND.zset], () => ({
-      compute([source]) {
+    combine(call, [2], [KIND.zset], () =>
+      storing(call, 1, ([source]) => {
         // Other clients may have changed the source in the meantime.
         const range = findRange({ store, database }, words);
         return makeSorted(store, membersOf(source!, range));
-      },
-      ...writing(call, 1),
-    }));
+      }),
+    );
   },
 };
 

@@ -59,30 +59,50 @@ export function* mapped<Item, Other>(
   return others;
 }
 
+/** Up to this many items are sorted by insertion, which avoids the setup of Array.sort(). */
+const FEW_ITEMS = 12;
+
+/** Sorts the items in a single step. The sort is stable. */
+export function sortInPlace<Item>(items: Item[], compare: (a: Item, b: Item) => number): Item[] {
+  if (items.length > FEW_ITEMS) return items.sort(compare);
+  for (let next = 1; next < items.length; next++) {
+    const item = items[next]!;
+    let at = next;
+    for (; at > 0 && compare(item, items[at - 1]!) < 0; at--) items[at] = items[at - 1]!;
+    items[at] = item;
+  }
+  return items;
+}
+
 /** Sorts the items in steps. The sort is stable. */
 export function* sorted<Item>(
   items: readonly Item[],
   compare: (a: Item, b: Item) => number,
 ): Computation<Item[]> {
-  if (items.length <= STEP_ITEMS) return [...items].sort(compare);
+  if (items.length <= STEP_ITEMS) return sortInPlace(items.slice(), compare);
   const places = yield* sortedPlaces(items.length, (a, b) => compare(items[a]!, items[b]!));
   return yield* mapped(places, (place) => items[place]!);
 }
 
 /**
- * Sorts the indexes below `count` in steps. The sort is stable, and uses typed arrays, which the
- * garbage collector need not scan.
+ * A list of indexes. A long list is a typed array, which the garbage collector need not scan. A
+ * short list is a plain array, which is faster to create.
  */
+export type Places = Uint32Array | number[];
+
+/** Sorts the indexes below `count` in steps. The sort is stable. */
 export function* sortedPlaces(
   count: number,
   compare: (a: number, b: number) => number,
-): Computation<Uint32Array> {
-  let from = places(count);
+): Computation<Places> {
+  const all = places(count);
+  if (Array.isArray(all)) return sortInPlace(all, compare);
+  let from: Uint32Array = all;
   for (let at = 0; at < count; at += STEP_ITEMS) {
     from.subarray(at, at + STEP_ITEMS).sort(compare);
-    if (count > STEP_ITEMS) yield;
+    yield;
   }
-  let to = count > STEP_ITEMS ? new Uint32Array(count) : from;
+  let to: Uint32Array = new Uint32Array(count);
   for (let length = STEP_ITEMS; length < count; length *= 2) {
     for (let at = 0; at < count; at += length * 2) {
       const middle = Math.min(at + length, count);
@@ -94,8 +114,8 @@ export function* sortedPlaces(
 }
 
 /** Returns the indexes from 0 to `count` - 1. */
-export function places(count: number): Uint32Array<ArrayBuffer> {
-  const all = new Uint32Array(count);
+export function places(count: number): Places {
+  const all = count > STEP_ITEMS ? new Uint32Array(count) : new Array<number>(count);
   for (let i = 0; i < count; i++) all[i] = i;
   return all;
 }
