@@ -1,7 +1,8 @@
 // Maps command names to command numbers with a perfect hash, so a lookup needs a single probe.
 
 import { word, wordOfEach } from "./commands/command";
-import { NAME_FACTOR, names } from "./generated/commands";
+import { RING } from "./features";
+import { FIRST_SHORTCUT, NAME_FACTOR, names } from "./generated/commands";
 
 const INDEX_BITS: u64 = 10;
 /** The hash table: a u8 command number per position. */
@@ -24,9 +25,17 @@ function placeOf(first: u64, last: u64): usize {
 
 /**
  * Returns a command's number if the kernel runs it with this many arguments. Returns 0 for commands
- * that the host must run.
+ * that the host must run, and in a ring also for shortcuts.
  */
+// @ts-ignore: decorator
+@inline
 export function identify(name: u32, length: u32, argc: u32): u32 {
+  const command = identifyAny(name, length, argc);
+  return RING && command >= FIRST_SHORTCUT ? 0 : command;
+}
+
+/** Like identify(), but always includes shortcuts. */
+export function identifyAny(name: u32, length: u32, argc: u32): u32 {
   let first = wordOfEach(name, length);
   let last: u64 = 0;
   if (length > 8) {

@@ -106,6 +106,11 @@ export interface KernelPath {
    * DC_ONE.
    */
   readonly atExecutor?: true;
+  /**
+   * The kernel runs only the common cases, with the same effect as `run`. A ring routes the command
+   * like a host command, and only its executor tries the kernel.
+   */
+  readonly isShortcut?: true;
   /** The maximum number of arguments, including the name. The host runs longer commands. */
   readonly most?: number;
 }

@@ -41,7 +41,7 @@ import { OUTPUT_BYTES, roomFor } from "./get";
 /** Results of openKey(). */
 export const NOTHING: i32 = 0;
 export const THERE: i32 = 1;
-/** The key holds another type. The error reply has been written. */
+/** The key holds another type. openKey() has written the error reply. */
 export const OTHER: i32 = 2;
 
 /** Maximum overhead of an element in bytes, including its share of the surrounding structure. */
@@ -71,6 +71,15 @@ export function openKey(argv: u32, index: u32, hash: u32, kind: u32): i32 {
   }
   touch(found);
   return THERE;
+}
+
+/** Like openKey(), but writes no error reply and does not count as an access. */
+export function peekKey(argv: u32, index: u32, hash: u32, kind: u32): i32 {
+  isCounted = false;
+  const found = findKey(argv, index, hash);
+  if (found != 0 && !isObject(found)) return OTHER;
+  openRecord(found, database, hash, argument(argv, index), argumentLength(argv, index));
+  return found == 0 ? NOTHING : openKind == kind ? THERE : OTHER;
 }
 
 /** Like openKey(), for a command that reads argv[1]. Counts the lookup as a hit or a miss. */

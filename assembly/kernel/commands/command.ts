@@ -54,6 +54,13 @@ export function argumentLength(argv: u32, index: u32): u32 {
   return load<u32>(argv + (index << 3), 4);
 }
 
+/** Returns an argv in which the argument at `index` is argv[1], to run another command on that key. */
+// @ts-ignore: decorator
+@inline
+export function withKeyAt(argv: u32, index: u32): u32 {
+  return argv + ((index - 1) << 3);
+}
+
 // @ts-ignore: decorator
 @inline
 export function hashOf(argv: u32, index: u32): u32 {

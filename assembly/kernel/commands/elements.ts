@@ -7,6 +7,7 @@ import { LEAF_HEADER, leafCount, slotShift } from "../collections/leaf";
 import { readScore } from "../collections/order";
 import { outEnd, outNext, replyArray, replyDouble, resp3, setOutput, setProtocol } from "../reply";
 import { kind } from "../types/collection";
+import { sortedElement, sortIntegers } from "../types/integer-order";
 import { at as walkLeaf, end as walkEnd, index as walkIndex, walkBack, walkFrom, walkOn, walkPast } from "../types/walk";
 import { replyItem, tooLong } from "./collection";
 import { DONE } from "./command";
@@ -36,6 +37,17 @@ export function replyElements(start: u32, rank: u32, count: u32, what: u32): i32
   many = count;
   told = what;
   return putElements(rank, count, what) == count ? DONE : tooLong(start);
+}
+
+/** Like replyElements(), for all `count` elements. A set of integers is sent in ascending order. */
+export function replyWhole(start: u32, count: u32, what: u32): i32 {
+  if (count < 2 || !sortIntegers()) return replyElements(start, 0, count, what);
+  // These members always fit into an empty output.
+  for (let rank: u32 = 0; rank < count; rank++) {
+    openEach(sortedElement(rank), false);
+    if (!replyItem(nameAt, nameLength)) return tooLong(start);
+  }
+  return DONE;
 }
 
 /**

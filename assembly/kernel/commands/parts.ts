@@ -69,6 +69,10 @@ export function commandGetrange(argv: u32, argc: u32, hash: u32): i32 {
   return replyValue(record == 0 ? 0 : recordValue(record) + <u32>first, length);
 }
 
+export function commandSubstr(argv: u32, argc: u32, hash: u32): i32 {
+  return commandGetrange(argv, argc, hash);
+}
+
 export function commandSetrange(argv: u32, argc: u32, hash: u32): i32 {
   if (!readInteger(argv, 2)) return refuse(NOT_AN_INTEGER);
   const offset = parsedInteger;

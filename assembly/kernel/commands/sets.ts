@@ -1,20 +1,22 @@
 // Set commands.
 
-import { nameAt, nameLength, openEach, openElement } from "../collections/element";
+import { nameAt, nameLength, openElement } from "../collections/element";
 import { SET } from "../collections/kinds";
 import { RING } from "../features";
 import { INITIAL_LOG, logVersion } from "../log-version";
 import { parsedInteger, parseInteger } from "../number";
 import { randomSeed, randomState, replicatedRandom } from "../random";
-import { outNext, replyArray, replyInteger, replyNull, replySet, SYNTAX_ERROR } from "../reply";
-import { flags, removeKey, setFlags, settle, size } from "../types/collection";
+import { outEnd, outNext, replyArray, replyInteger, replyNull, replySet, setOutput, SYNTAX_ERROR } from "../reply";
+import { flags, record, removeKey, setFlags, settle, size } from "../types/collection";
 import { drawElement } from "../types/draw";
 import { longestPacked, mostPacked, NUMBERS, PACKED, SPREAD } from "../types/encoding";
-import { keepIntegerOrder, sortedElement, sortIntegers } from "../types/integer-order";
+import { keepIntegerOrder } from "../types/integer-order";
 import { find, put, PUT_NEW, PUT_NOTHING, remove } from "../types/named";
-import { createFor, hasRoomFor, MOST_POPPED, NOTHING, openKey, openToRead, OTHER, outOfMemory, removeNames, replyIsThere, replyItem, replySize, roomToAdd, tooLong } from "./collection";
-import { answer, argument, argumentLength, DONE, HOST, readInteger, refuse } from "./command";
-import { NAMES, replyElements } from "./elements";
+import { createFor, hasRoomFor, MOST_POPPED, NOTHING, openKey, openToRead, OTHER, outOfMemory, peekKey, removeNames, replyIsThere, replyItem, replySize, roomToAdd, THERE, tooLong } from "./collection";
+import { answer, argument, argumentLength, DONE, hashOf, HOST, readInteger, refuse, touch, withKeyAt } from "./command";
+import { NAMES, replyWhole } from "./elements";
+
+const ERROR_MARKER: u8 = 45;
 
 /** Returns the encoding of a new set, given its first member and its expected size. */
 export function firstFlags(member: u32, length: u32, members: u32): u32 {
@@ -60,6 +62,30 @@ export function commandSrem(argv: u32, argc: u32, hash: u32): i32 {
   return removeNames(argv, argc, hash, SET);
 }
 
+export function commandSmove(argv: u32, argc: u32, _: u32): i32 {
+  if (RING) return HOST;
+  const hash = hashOf(argv, 1);
+  const hashOfTarget = hashOf(argv, 2);
+  const member = argument(argv, 3);
+  const length = argumentLength(argv, 3);
+  // Equal hashes include the case that both keys are the same.
+  if (hash == hashOfTarget || peekKey(argv, 1, hash, SET) != THERE) return HOST;
+  const source = record;
+  const isMember = find(member, length) != 0;
+  if (peekKey(argv, 2, hashOfTarget, SET) == OTHER) return HOST;
+  touch(source);
+  if (record != 0) touch(record);
+  if (!isMember) return answer(0);
+  // Add before removing, so that nothing changes if memory runs out.
+  const start = outNext;
+  commandSadd(withKeyAt(argv, 2), 3, hashOfTarget);
+  if (load<u8>(start) == ERROR_MARKER) return DONE;
+  setOutput(start, outEnd);
+  // Freeing memory may have evicted the source.
+  if (peekKey(argv, 1, hash, SET) == THERE && remove(member, length)) settle();
+  return answer(1);
+}
+
 export function commandSismember(argv: u32, argc: u32, hash: u32): i32 {
   return replyIsThere(argv, hash, SET);
 }
@@ -90,13 +116,7 @@ export function commandSmembers(argv: u32, argc: u32, hash: u32): i32 {
 /** Replies with all `count` members of the open set. */
 function replyMembers(start: u32, count: u32): i32 {
   replySet(count);
-  if (count < 2 || !sortIntegers()) return replyElements(start, 0, count, NAMES);
-  // These members always fit into an empty output.
-  for (let rank: u32 = 0; rank < count; rank++) {
-    openEach(sortedElement(rank), false);
-    if (!replyItem(nameAt, nameLength)) return tooLong(start);
-  }
-  return DONE;
+  return replyWhole(start, count, NAMES);
 }
 
 export function commandSpop(argv: u32, argc: u32, hash: u32): i32 {

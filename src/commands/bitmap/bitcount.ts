@@ -19,6 +19,7 @@ export const bitcount: Command<"integer"> = {
   since: "2.6.0",
   complexity: "O(N), N being the bytes looked at",
   summary: "Counts the set bits in a string, or in a range of it.",
+  kernel: { file: "bits", isShortcut: true },
   run(call) {
     const { database, reply } = call;
     const entry = findString(call, 1);

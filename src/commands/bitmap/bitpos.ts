@@ -18,6 +18,7 @@ export const bitpos: Command<"integer"> = {
   since: "2.8.7",
   complexity: "O(N), N being the bytes looked at",
   summary: "Returns the position of the first 0 or 1 bit in a string, or in a range of it.",
+  kernel: { file: "bits", isShortcut: true },
   run(call) {
     const { args, database, reply } = call;
     const wanted = readInteger(args, 2);

@@ -14,7 +14,7 @@ export const expire: Command<"integer"> = {
   since: "1.0.0",
   complexity: "O(1)",
   summary: "Sets a key's time to live in seconds.",
-  kernel: { file: "key", most: 3 },
+  kernel: { file: "key", most: 4 },
   run(call) {
     setExpiry(call, { unitMs: 1000, absolute: false });
   },

@@ -14,7 +14,7 @@ export const expireat: Command<"integer"> = {
   since: "1.2.0",
   complexity: "O(1)",
   summary: "Sets a key to expire at a Unix time in seconds.",
-  kernel: { file: "key", most: 3 },
+  kernel: { file: "key", most: 4 },
   run(call) {
     setExpiry(call, { unitMs: 1000, absolute: true });
   },

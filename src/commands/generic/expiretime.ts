@@ -13,6 +13,7 @@ export const expiretime: Command<"integer"> = {
   since: "7.0.0",
   complexity: "O(1)",
   summary: "Returns the Unix time, in seconds, at which a key expires.",
+  kernel: { file: "key", isShortcut: true },
   run(call) {
     replyExpiry(call, { unitMs: 1000, absolute: true });
   },

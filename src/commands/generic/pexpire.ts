@@ -14,7 +14,7 @@ export const pexpire: Command<"integer"> = {
   since: "2.6.0",
   complexity: "O(1)",
   summary: "Sets a key's time to live in milliseconds.",
-  kernel: { file: "key", most: 3 },
+  kernel: { file: "key", most: 4 },
   run(call) {
     setExpiry(call, { unitMs: 1, absolute: false });
   },

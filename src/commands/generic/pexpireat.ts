@@ -14,6 +14,7 @@ export const pexpireat: Command<"integer"> = {
   since: "2.6.0",
   complexity: "O(1)",
   summary: "Sets a key to expire at a Unix time in milliseconds.",
+  kernel: { file: "key", isShortcut: true },
   run(call) {
     setExpiry(call, { unitMs: 1, absolute: true });
   },

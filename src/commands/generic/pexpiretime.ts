@@ -13,6 +13,7 @@ export const pexpiretime: Command<"integer"> = {
   since: "7.0.0",
   complexity: "O(1)",
   summary: "Returns the Unix time, in milliseconds, at which a key expires.",
+  kernel: { file: "key", isShortcut: true },
   run(call) {
     replyExpiry(call, { unitMs: 1, absolute: true });
   },

@@ -13,6 +13,7 @@ export const hexpiretime: Command = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Returns the Unix time, in seconds, at which hash fields expire.",
+  kernel: { file: "fields", isShortcut: true },
   ring: { format: "allTypes" },
   run: tellingExpiry({ unitMs: 1000, absolute: true }),
 };

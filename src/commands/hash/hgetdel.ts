@@ -16,6 +16,7 @@ export const hgetdel: Command = {
   since: "8.0.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Deletes fields from a hash and returns their values.",
+  kernel: { file: "fields", isShortcut: true },
   ring: { format: "allTypes" },
   run(call) {
     const { args, database, reply, store } = call;

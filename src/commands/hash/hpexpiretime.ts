@@ -13,6 +13,7 @@ export const hpexpiretime: Command = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Returns the Unix time, in milliseconds, at which hash fields expire.",
+  kernel: { file: "fields", isShortcut: true },
   ring: { format: "allTypes" },
   run: tellingExpiry({ unitMs: 1, absolute: true }),
 };

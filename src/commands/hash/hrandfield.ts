@@ -14,5 +14,6 @@ export const hrandfield: Command = {
   since: "6.2.0",
   complexity: "O(N), N being the number of fields that are answered",
   summary: "Returns random fields of a hash.",
+  kernel: { file: "random-elements", isShortcut: true },
   run: (call) => replyRandom(call, KIND.hash),
 };

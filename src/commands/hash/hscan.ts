@@ -17,5 +17,6 @@ export const hscan: Command<"[bulk, bulk[]]"> = {
   complexity: "O(1) for each call, O(N) for all calls of a walk through N fields",
   summary:
     "Iterates over a hash with a cursor. Returns every field that exists for the whole iteration.",
+  kernel: { file: "scans", isShortcut: true },
   run: (call) => scanElements(call, KIND.hash),
 };

@@ -13,6 +13,7 @@ export const httl: Command<"integer[]"> = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Returns the remaining time to live of hash fields in seconds.",
+  kernel: { file: "fields", isShortcut: true },
   ring: { format: "allTypes" },
   run: tellingExpiry({ unitMs: 1000, absolute: false }),
 };

@@ -16,6 +16,7 @@ export const brpop: Command<"[bulk, bulk] | null"> = {
   since: "2.0.0",
   complexity: "O(N), N being the number of keys",
   summary: "Pops the tail of the first non-empty list. Blocks while all the lists are empty.",
+  kernel: { file: "blocking", isShortcut: true },
   ring: { format: "allTypes", merge: "first" },
   run: popFirst("list", rpop, 1),
 };

@@ -15,6 +15,7 @@ export const srandmember: Command<"bulk | null; count: bulk[]"> = {
   since: "1.0.0",
   complexity: "O(N), N being the number of members that are answered",
   summary: "Returns random members of a set.",
+  kernel: { file: "random-elements", isShortcut: true },
   ring: { format: "allTypes" },
   run: (call) => replyRandom(call, KIND.set),
 };

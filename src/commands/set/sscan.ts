@@ -17,6 +17,7 @@ export const sscan: Command<"[bulk, bulk[]]"> = {
   complexity: "O(1) for each call, O(N) for all calls of a walk through N members",
   summary:
     "Iterates over a set with a cursor. Returns every member that exists for the whole iteration.",
+  kernel: { file: "scans", isShortcut: true },
   ring: { format: "allTypes" },
   run: (call) => scanElements(call, KIND.set),
 };

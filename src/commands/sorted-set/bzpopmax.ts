@@ -17,6 +17,7 @@ export const bzpopmax: Command<"[bulk, bulk, double] | null"> = {
   complexity: "O(log(N)), N being the number of members",
   summary:
     "Pops the highest-scoring member of the first non-empty sorted set. Blocks while all are empty.",
+  kernel: { file: "blocking", isShortcut: true },
   ring: { format: "allTypes", merge: "first" },
   run: popFirst("zset", zpopmax, 2),
 };

@@ -14,6 +14,7 @@ export const zrandmember: Command = {
   since: "6.2.0",
   complexity: "O(N), N being the number of members that are answered",
   summary: "Returns random members of a sorted set.",
+  kernel: { file: "random-elements", isShortcut: true },
   ring: { format: "allTypes" },
   run: (call) => replyRandom(call, KIND.zset),
 };

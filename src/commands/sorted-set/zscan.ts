@@ -16,6 +16,7 @@ export const zscan: Command<"[bulk, bulk[]]"> = {
   complexity: "O(N) for each call, N being the number of members; a walk has 64 calls at most",
   summary:
     "Iterates over a sorted set with a cursor. Returns every member that exists for the whole iteration, with its score.",
+  kernel: { file: "scans", isShortcut: true },
   ring: { format: "allTypes" },
   run: scanMembers,
 };

@@ -124,7 +124,8 @@ export function addNodeMetrics(
     read: () =>
       statistics.kernelNames.flatMap((command, number) => {
         const value = store.kernel.callsOf(number);
-        return KERNEL_COMMANDS[number] || value > 0 ? [{ labels: { command }, value }] : [];
+        const isOfKernel = command !== "" && number < KERNEL_COMMANDS.length;
+        return isOfKernel || value > 0 ? [{ labels: { command }, value }] : [];
       }),
   });
   metrics.add({

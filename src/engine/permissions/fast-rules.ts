@@ -6,7 +6,7 @@
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import { setU32 } from "../../base/little-endian.ts";
-import { NUMBERED_COMMANDS } from "../../base/run-commands.ts";
+import { CHECKED_COMMANDS } from "../../base/run-commands.ts";
 import type { CommandRow, CommandTable } from "../command-table.ts";
 import { keyFlagsOf } from "./key-flags.ts";
 import { kindsOf } from "./needs-of.ts";
@@ -47,7 +47,7 @@ const UNLIMITED: FastRule = { last: 0, step: 1, most: Infinity, patterns: [] };
 /** Returns rules that allow the named commands with any keys and arguments. */
 export function rulesAllowing(names: readonly string[]): FastRules {
   const bytes = new Uint8Array(PATTERNS_AT);
-  for (const [number, name] of NUMBERED_COMMANDS.entries()) {
+  for (const [number, name] of CHECKED_COMMANDS.entries()) {
     if (names.includes(name)) bytes.set([1, 0, 255], number * COMMAND_BYTES + 4);
   }
   return { bytes, byName: new Map(names.map((name) => [name, UNLIMITED])) };
@@ -56,7 +56,7 @@ export function rulesAllowing(names: readonly string[]): FastRules {
 /** Returns a copy of the rules that leaves the named commands to the host. */
 export function rulesWithout(rules: FastRules, names: ReadonlySet<string>): FastRules {
   const bytes = rules.bytes.slice();
-  for (const [number, name] of NUMBERED_COMMANDS.entries()) {
+  for (const [number, name] of CHECKED_COMMANDS.entries()) {
     if (names.has(name)) bytes.fill(0, number * COMMAND_BYTES, (number + 1) * COMMAND_BYTES);
   }
   return { bytes, byName: new Map([...rules.byName].filter(([name]) => !names.has(name))) };
@@ -84,7 +84,7 @@ export class UserFastRules implements FastRules {
       }
       return 1 << numbers.get(name)!;
     };
-    for (const [number, name] of NUMBERED_COMMANDS.entries()) {
+    for (const [number, name] of CHECKED_COMMANDS.entries()) {
       const row = number === 0 ? undefined : table.get(name);
       const selector = row && selectors.find((one) => one.allows(row));
       const rule = selector && ruleOf(row!, selector);

@@ -17,7 +17,7 @@ import { countLarge, failCall, uncountCall } from "../../calls";
 import { argument, argumentLength, hashOf } from "../../commands/command";
 import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT, GATE_WATCHING } from "../../connection";
 import { CTX_CONSUMED, CTX_END, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_LEVEL, CTX_RUN_WRITES } from "../../context";
-import { BLIND, DELETE, GET, MGET } from "../../generated/commands";
+import { BLIND, DELETE, EXPIRE, EXPIREAT, GET, MGET, PEXPIRE } from "../../generated/commands";
 import { ordersWrites } from "../../ring-format";
 import { rulesAllow } from "../../rules";
 import { COMMANDS_COORDINATED, incrementCounter } from "../counters";
@@ -51,6 +51,8 @@ export function allowRunCommands(allows: bool): void {
  * if the command must go through the host.
  */
 function groupOfCommand(command: u32, argv: u32, argc: u32): u32 {
+  // Executors of 0.3.0 return an expiry that has an option.
+  if (!hasRunCommands && argc == 4 && (command == EXPIRE || command == PEXPIRE || command == EXPIREAT)) return NO_GROUP;
   let group = NO_GROUP;
   const last = keysEnd(command, argc);
   for (let i: u32 = 1; i < last; i += keyStep(command)) {

@@ -2,10 +2,11 @@
 // batch, and replicates what the journal has recorded after the last run.
 
 import { changes } from "../../clock";
-import { DONE, FULL, hashOf, HOST, setDatabase } from "../../commands/command";
+import { argument, argumentLength, DONE, FULL, hashOf, HOST, setDatabase } from "../../commands/command";
 import { CONNECTION_NO_TOUCH, CONNECTION_RESP3 } from "../../connection";
 import { CTX_ARGC, CTX_ARGV, CTX_COMMAND, CTX_CONSUMED, CTX_LARGE, CTX_OUT_LENGTH, CTX_OUTPUT, CTX_OUTPUT_BYTES, CTX_RUN_COMMANDS, CTX_RUN_WRITES } from "../../context";
 import { hashed } from "../../generated/commands";
+import { identifyAny } from "../../names";
 import { mayBeAwaited } from "../../table/awaited";
 import { arenaMaintain } from "../../table/compaction";
 import { keyHash } from "../../records/key-hash";
@@ -53,8 +54,9 @@ export function executeRun(context: u32, database: u32, flags: u32, at: u32, end
     if (command == 0 || command >= MULTI) {
       if (command == MULTI) status = describeTransaction(context, end);
       else if (command == 0 || command == EXEC || (isPop(command) && hasWaiters(command))) status = EXECUTE_RETURNED;
+      else if (runsShortcut(command)) at = commandEnd;
       else status = handOver(context, EXECUTE_HOST);
-      break;
+      continue;
     }
     const argv = commandArgv;
     const reply = outNext;
@@ -80,6 +82,25 @@ export function executeRun(context: u32, database: u32, flags: u32, at: u32, end
   store<u32>(context, at, CTX_CONSUMED);
   store<u32>(context, outNext - output, CTX_OUT_LENGTH);
   return status;
+}
+
+/** Tries the kernel's shortcut for a command of the host. Returns false if the host must run it. */
+function runsShortcut(command: u32): bool {
+  const argv = commandArgv;
+  const shortcut = identifyAny(argument(argv, 0), argumentLength(argv, 0), commandArgc);
+  // runSole() would take the timeout of a pop for a key.
+  if (!hashed(shortcut) && (isSoleRun || !isPop(command))) return false;
+  const reply = outNext;
+  const hash = hashed(shortcut) ? hashOf(argv, 1) : 0;
+  tableHint(0);
+  const outcome = isSoleRun ? runSole(shortcut, argv, commandArgc, hash) : runHere(shortcut, argv, commandArgc, hash);
+  if (outcome == DONE && <u32>load<u8>(reply) != ERROR_MARKER) {
+    arenaMaintain();
+    return true;
+  }
+  // A shortcut that fails has changed nothing. The host repeats the error and counts it.
+  setOutput(reply, outEnd);
+  return false;
 }
 
 function handOver(context: u32, status: i32): i32 {
