@@ -379,5 +379,5 @@ const undecided = ({ decisions }: DecidingKeeper): RingletError =>
     "RING_UNDECIDED",
     decisions.lacksVotes
       ? "restarted members can vote only after they have heard from the other members, and too few have: start the members that are down, and try again"
-      : "fewer than half of the members have answered, so whether the change has begun is unknown: see ringlet status, and try again",
+      : "no majority of the members has answered, so whether the change has begun is unknown: see ringlet status, and try again. If half or more of the members are permanently lost, use ringlet recover",
   );
