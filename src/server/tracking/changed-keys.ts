@@ -1,9 +1,9 @@
 // Reports the keys that change in any database, on this node and on other ring members.
 
-import { latin1 } from "../../base/latin1.ts";
 import type { Keyspace, Keyspaces } from "../../engine/keyspace.ts";
+import { FRAME, frameHead, frameLength } from "../../link/frame.ts";
 import type { ReplicaReports, ReportListener } from "../../ring/changes/replica-reports.ts";
-import { isEviction, readChange } from "../../store/changes/change.ts";
+import { isAutomatic, isChange, keyTextOf } from "../../store/changes/change.ts";
 import { allKeysOf } from "../../store/changes/followers.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
@@ -54,7 +54,11 @@ export class ChangedKeys {
         // Every member of a Raft group applies all writes.
         const relay = keyspace.group === undefined ? host.changes.relay : undefined;
         if (relay === undefined) {
-          this.#read(keyspace, databases, (frame) => this.#report(frame));
+          const stop = keyspace.changes.observe({
+            changed: (frames) => this.#report(frames, databases),
+            missed: () => listener.allChanged(),
+          });
+          this.#stops.push(stop);
           continue;
         }
         const { started, reports, changedHere, stop } = relay.observe({
@@ -108,11 +112,12 @@ export class ChangedKeys {
     this.#stops.push(() => reader.stop());
   }
 
-  #report(frame: Uint8Array): void {
-    const change = readChange(frame);
-    if (change.kind === "flushed") this.#listener.allChanged();
-    else {
-      this.#listener.changed(latin1(change.key), change.kind !== "expired" && !isEviction(frame));
+  #report(frames: Uint8Array, databases: readonly number[]): void {
+    for (let at = 0; at < frames.length; at += frameLength(frames, at)) {
+      const { type, database } = frameHead(frames, at);
+      if (!isChange(frames, at) || !databases.includes(database)) continue;
+      if (type === FRAME.floor) this.#listener.allChanged();
+      else this.#listener.changed(keyTextOf(frames, at), !isAutomatic(frames, at));
     }
   }
 }

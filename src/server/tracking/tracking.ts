@@ -139,7 +139,7 @@ export class Tracking implements ChangeListener {
   changed(key: string, byCommand: boolean): void {
     const silent = byCommand && this.#writer?.options.noLoop === true ? this.#writer : undefined;
     this.#invalidate(key, silent);
-    this.#broadcast(key, (tracker) => tracker !== silent);
+    if (this.#prefixes.size !== 0) this.#broadcast(key, (tracker) => tracker !== silent);
   }
 
   allChanged(): void {
@@ -190,7 +190,9 @@ export class Tracking implements ChangeListener {
 
   /** Removes a key from the table, and notifies the clients that have read it. */
   #invalidate(key: string, silent?: Tracker): void {
-    for (const tracker of this.#keys.get(key) ?? []) {
+    const trackers = this.#keys.get(key);
+    if (trackers === undefined) return;
+    for (const tracker of trackers) {
       this.#forget(tracker, key);
       if (tracker !== silent) tracker.pending.add(key);
     }

@@ -1,4 +1,5 @@
 /** Decodes the frames of the change feed into the events of a change stream. */
+import { latin1 } from "../../base/latin1.ts";
 import { u32At } from "../../base/little-endian.ts";
 import {
   decodeWrite,
@@ -26,14 +27,29 @@ export const GAP: Uint8Array = newFrame(FRAME_BYTES.header, 0);
 
 export const isGap = (frame: Uint8Array): boolean => frame.length === GAP.length;
 
-/** Returns true if a frame reports a change that clients can see. */
-export function isChange(frame: Uint8Array): boolean {
-  const { type, aux } = frameHead(frame);
+/** Returns true if the frame at offset `at` reports a change that clients can see. */
+export function isChange(frames: Uint8Array, at = 0): boolean {
+  const { type, aux } = frameHead(frames, at);
   return type === FRAME.floor || (type === FRAME.write && aux !== AUX_FORGOTTEN);
 }
 
 /** Returns true if the key of a "deleted" frame was evicted. */
 export const isEviction = (frame: Uint8Array): boolean => frameHead(frame).aux === AUX_EVICTED;
+
+/** The offsets of the 48-bit expiry and of the key length in a WRITE frame. */
+const WRITE = { expiryAt: 18, keyLengthAt: 24 } as const;
+
+/** Returns true if the WRITE frame at offset `at` reports an expiry or an eviction. */
+export function isAutomatic(frames: Uint8Array, at: number): boolean {
+  const { flags, aux } = frameHead(frames, at);
+  if ((flags & FRAME_FLAG.tombstone) === 0) return false;
+  const expiryAt = at + WRITE.expiryAt;
+  return aux === AUX_EVICTED || u32At(frames, expiryAt) !== 0 || u32At(frames, expiryAt + 2) !== 0;
+}
+
+/** Returns the key of the WRITE frame at offset `at`, with one character per byte. */
+export const keyTextOf = (frames: Uint8Array, at: number): string =>
+  latin1(frames, at + FRAME_BYTES.key, u32At(frames, at + WRITE.keyLengthAt));
 
 /** Longer values are not included in events. */
 const MAX_VALUE_BYTES = 64 * 1024;

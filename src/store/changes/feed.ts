@@ -130,7 +130,7 @@ export class ChangeFeed {
     this.#isShort ||= isShort;
     const from = this.#told;
     this.#told = length;
-    if (this.#listeners.length === 0) return;
+    if (this.#listeners.length === 0 || (length === from && !isShort)) return;
     const frames = kernel.changesFrames() >>> 0;
     for (const listener of this.#listeners) {
       if (length > from) listener.changed(memory.bytes.subarray(frames + from, frames + length));

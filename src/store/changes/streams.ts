@@ -45,11 +45,15 @@ export interface ChangeFollower {
   more(): void;
 }
 
+/** Receives all changes at once, and so needs no log. It must not call the kernel. */
+export type ChangeObserver = Pick<FeedListener, "changed" | "missed">;
+
 export class ChangeStreams implements FeedListener {
   readonly #parts: ChangeStreamsParts;
   #store: EmbeddedStore | undefined;
   readonly #all = new Set<ChangeFollower>();
   readonly #followers = new Followers<ChangeFollower>();
+  #observers: readonly ChangeObserver[] = [];
   #log: ChangeLog;
   #run = "";
   #onFieldEvent: ((event: FieldEvent) => void) | undefined;
@@ -87,6 +91,29 @@ export class ChangeStreams implements FeedListener {
     return () => this.#leave(follower);
   }
 
+  /** Like follow(), but passes the frames of the feed to `observer` without logging them. */
+  observe(observer: ChangeObserver): () => void {
+    this.#listen();
+    this.#observers = [...this.#observers, observer];
+    return () => {
+      this.#observers = this.#observers.filter((other) => other !== observer);
+      if (!this.#isListening) this.#store?.changes.follow(undefined);
+    };
+  }
+
+  get #isListening(): boolean {
+    return this.#run !== "" || this.#observers.length !== 0;
+  }
+
+  get #isOnlyObserved(): boolean {
+    return this.#run === "" && this.#observers.length !== 0;
+  }
+
+  #listen(): void {
+    const store = this.#store;
+    if (!this.#isListening && store?.changes.follow(this) === false) throw store.outOfMemory();
+  }
+
   #leave(follower: ChangeFollower): void {
     if (!this.#all.delete(follower)) return;
     for (const keys of follower.followed) this.#followers.remove(follower, keys);
@@ -120,7 +147,7 @@ export class ChangeStreams implements FeedListener {
   moveTo(store: EmbeddedStore): void {
     this.#store = store;
     store.fieldEvents.listen(this.#onFieldEvent);
-    if (this.#run === "") return;
+    if (!this.#isListening) return;
     store.changes.follow(this);
     this.missed();
   }
@@ -137,8 +164,7 @@ export class ChangeStreams implements FeedListener {
   }
 
   #begin(): void {
-    const store = this.#store;
-    if (store?.changes.follow(this) === false) throw store.outOfMemory();
+    this.#listen();
     this.#run = toHex(this.#parts.runtime.randomBytes(RUN_BYTES));
   }
 
@@ -146,7 +172,7 @@ export class ChangeStreams implements FeedListener {
     this.#lingering?.cancel();
     this.#lingering = undefined;
     this.#run = "";
-    this.#store?.changes.follow(undefined);
+    if (!this.#isListening) this.#store?.changes.follow(undefined);
     this.#log = new ChangeLog(this.#parts.maxBytes);
   }
 
@@ -158,6 +184,8 @@ export class ChangeStreams implements FeedListener {
 
   changed(all: Uint8Array): void {
     const frames = this.#store?.foreign?.ownFrames(all) ?? all;
+    for (const observer of this.#observers) observer.changed(frames);
+    if (this.#isOnlyObserved) return;
     const concerned = new Set<ChangeFollower>();
     for (let at = 0; at < frames.length; ) {
       const frame = frames.subarray(at, at + frameHead(frames, at).length);
@@ -170,6 +198,8 @@ export class ChangeStreams implements FeedListener {
   }
 
   missed(): void {
+    for (const observer of this.#observers) observer.missed();
+    if (this.#isOnlyObserved) return;
     const concerned = new Set<ChangeFollower>();
     this.#add(GAP, [...this.#all], concerned);
     for (const follower of concerned) follower.more();
