@@ -29,7 +29,8 @@ export interface CommandRow<Session = CommandFacts> {
   readonly counters: CommandCounters;
   /** The number of the command in the kernel, or 0 if only the host runs it. */
   readonly kernelNumber: number;
-  // The flags that are checked on every call.
+  // The facts that are checked on every call.
+  readonly arity: number;
   readonly write: boolean;
   readonly reads: boolean;
   readonly denyOom: boolean;
@@ -171,13 +172,7 @@ export function keyspaceRow(command: Command, prefix: string): CommandRow<never>
   const subcommands = command.subcommands?.map(
     (sub) => [sub.name, keyspaceRow(sub, `${fullName}|`)] as const,
   );
-  return {
-    ...row(command, fullName),
-    keyspace: command,
-    session: undefined,
-    findKeys: command.findKeys?.bind(command),
-    subcommands: subcommands === undefined ? undefined : new Map(subcommands),
-  };
+  return row<never>(fullName, command, undefined, subcommands && new Map(subcommands));
 }
 
 function sessionRow<Session extends SessionFacts<Session>>(
@@ -188,20 +183,26 @@ function sessionRow<Session extends SessionFacts<Session>>(
   const subcommands = command.subcommands?.map(
     (sub) => [sub.name, sessionRow(sub, `${fullName}|`)] as const,
   );
-  return {
-    ...row(command, fullName),
-    keyspace: undefined,
-    session: command,
-    findKeys: undefined,
-    subcommands: subcommands === undefined ? undefined : new Map(subcommands),
-  };
+  return row(fullName, undefined, command, subcommands && new Map(subcommands));
 }
 
-function row(facts: CommandFacts, fullName: string) {
+/** All rows come from one literal. With a spread, V8 would give each row its own hidden class. */
+function row<Session extends CommandFacts>(
+  fullName: string,
+  keyspace: Command | undefined,
+  session: Session | undefined,
+  subcommands: CommandRow<Session>["subcommands"],
+): CommandRow<Session> {
+  const facts: CommandFacts = keyspace ?? session!;
   const { flags } = facts;
   return {
     facts,
     fullName,
+    keyspace,
+    session,
+    subcommands,
+    findKeys: keyspace?.findKeys?.bind(keyspace),
+    arity: facts.arity,
     counters: new CommandCounters(),
     kernelNumber: Math.max(0, (KERNEL_COMMANDS as readonly string[]).indexOf(fullName)),
     write: flags.includes("write"),

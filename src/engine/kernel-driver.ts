@@ -13,6 +13,8 @@ import { replyTooLong } from "../store/reply.ts";
 /** The word of a connection that has its consistency levels, and their value outside a ring. */
 const LEVELS_WORD = 4;
 const NO_LEVELS = 0xffff;
+/** The longest transaction whose opening replies are cached. */
+const MAX_CACHED_COMMANDS = 32;
 
 /**
  * A deferred reply. Resolves to a function that writes it, and delays the client's next commands.
@@ -180,6 +182,8 @@ export class KernelDriver {
   };
   /** The output of the running transaction that did not fit into the output region. */
   #withheld: Uint8Array[] | undefined;
+  /** The replies that precede the results of a short transaction, by its number of commands. */
+  readonly #openings: (Uint8Array | undefined)[] = [];
   /** The number of commands that ran on the host. */
   hostCommands = 0;
 
@@ -322,16 +326,31 @@ export class KernelDriver {
     const withheld: Uint8Array[] = [];
     this.#withheld = withheld;
     try {
-      this.#reply(client, (reply) => {
-        writeQueued(reply, commands);
-        reply.array(commands);
-      });
+      this.#openTransaction(client, commands);
       this.#runUntil(client, end);
     } finally {
       this.#withheld = undefined;
       if (!wasOnHost && !client.closing) this.#memory.words[flagsAt]! &= ~CONNECTION.host;
     }
     for (const bytes of withheld) client.send(bytes);
+  }
+
+  /** Appends the replies to MULTI and to the queued commands, and the header of EXEC's reply. */
+  #openTransaction(client: FeedClient, commands: number): void {
+    const writer = this.#writer;
+    // As in writeQueued(), the limit of the previous reply must not apply to what follows.
+    writer.limitBytes = Number.POSITIVE_INFINITY;
+    const opening = this.#openings[commands];
+    const before = this.#field(CONTEXT.outLength);
+    if (opening !== undefined && before + opening.length <= this.#outputBytes) {
+      this.#memory.bytes.set(opening, this.#output + before);
+      this.#setOutLength(before + opening.length);
+      return;
+    }
+    writeQueued(writer, commands);
+    writer.array(commands);
+    if (commands <= MAX_CACHED_COMMANDS) this.#openings[commands] = writer.view().slice();
+    this.#flush(client);
   }
 
   /** Runs commands up to the EXEC that ends at `end`. A reply over the limit becomes an error. */
@@ -373,7 +392,8 @@ export class KernelDriver {
 
   /** The number of bytes that this driver has output, modulo 2^32. */
   get #outputPosition(): number {
-    return this.#field(CONTEXT.taken) + this.#field(CONTEXT.outLength);
+    const { words } = this.#memory;
+    return words[this.#fields + CONTEXT.taken]! + words[this.#fields + CONTEXT.outLength]!;
   }
 
   /** The kernel holds the rules of one client, and the host may have changed them or fed others. */
@@ -524,29 +544,33 @@ export class KernelDriver {
   #runOnHost(client: FeedClient): void {
     this.hostCommands++;
     const args = this.#command();
-    this.#reply(client, (reply) => {
-      const later = client.execute(args, reply);
-      if (later instanceof ComesAgain) {
-        this.#outcome.again = requestOf(args);
-        this.#outcome.later = untilRetry(later);
-      } else this.#outcome.later = later;
-    });
+    this.#writer.protocol = client.protocol;
+    const later = client.execute(args, this.#writer);
+    if (later instanceof ComesAgain) {
+      this.#outcome.again = requestOf(args);
+      this.#outcome.later = untilRetry(later);
+    } else this.#outcome.later = later;
+    this.#flush(client);
     this.#store.afterCommand();
   }
 
-  /**
-   * Calls `write` and appends its reply to the kernel's output. Sends both if the reply does not
-   * fit.
-   */
+  /** Calls `write` and appends its reply to the kernel's output. */
   #reply(client: FeedClient, write: (reply: RespWriter) => void): void {
+    this.#writer.protocol = client.protocol;
+    write(this.#writer);
+    this.#flush(client);
+  }
+
+  /** Moves the writer's reply to the kernel's output. Sends both if the reply does not fit. */
+  #flush(client: FeedClient): void {
     const writer = this.#writer;
-    writer.protocol = client.protocol;
-    write(writer);
-    const length = writer.length;
-    const before = this.#field(CONTEXT.outLength);
+    const { length } = writer;
+    const { bytes, words } = this.#memory;
+    const at = this.#fields + CONTEXT.outLength;
+    const before = words[at]!;
     if (before + length <= this.#outputBytes) {
-      writer.copyTo(this.#memory.bytes, this.#output + before);
-      this.#setOutLength(before + length);
+      writer.copyTo(bytes, this.#output + before);
+      words[at] = before + length;
     } else {
       this.#sendOutput(client);
       this.#send(client, writer.view());

@@ -1,7 +1,7 @@
 // The commands that MULTI queues, and the keys that WATCH observes.
 
 import { GrowingBytes } from "../base/growing-bytes.ts";
-import { fromLatin1, keywordOf, latin1 } from "../base/latin1.ts";
+import { keywordOf, latin1, writeLatin1 } from "../base/latin1.ts";
 import {
   ARRAY,
   BULK,
@@ -193,7 +193,13 @@ function selectedBy(name: string, args: readonly Uint8Array[]): number | undefin
  * The state of a key at WATCH: its version or, for a missing key, the kernel's count of how often
  * the key has been created.
  */
-type Seen = { readonly version: bigint | string } | { readonly made: number };
+interface Seen {
+  readonly database: number;
+  /** The key, with one character per byte. */
+  readonly key: string;
+  readonly version: bigint | string | undefined;
+  readonly made: number;
+}
 
 /**
  * The keys that a client watches. The owner must call clear() before discarding this object,
@@ -230,10 +236,9 @@ export class WatchedKeys {
   }
 
   clear(): void {
-    for (const [name, seen] of this.#seen) {
-      if ("version" in seen) continue;
-      const { kernel, index, key } = placed(this.#store!, name);
-      kernel.hostWatch(index, key.pointer, key.length, -1);
+    for (const { database, key, version } of this.#seen.values()) {
+      if (version !== undefined) continue;
+      this.#store!.kernel.hostWatch(database, placed(this.#store!, key).pointer, key.length, -1);
     }
     // Clearing a Map allocates, and most transactions watch nothing.
     if (this.#seen.size > 0) this.#seen.clear();
@@ -275,18 +280,16 @@ export class WatchedKeys {
    * Throws OutOfMemory.
    */
   add(store: EmbeddedStore, database: number, args: Arguments, index: number): void {
-    const name = `${database}:${args.text(index)}`;
+    const text = args.text(index);
+    const name = `${database}:${text}`;
     if (this.#seen.has(name)) return;
     this.#store = store;
     const key = { pointer: args.pointer(index), length: args.size(index) };
     const version = versionOf(store, database, key);
-    if (version !== undefined) {
-      this.#seen.set(name, { version });
-      return;
-    }
-    const made = store.kernel.hostWatch(database, key.pointer, key.length, 1);
+    const made =
+      version === undefined ? store.kernel.hostWatch(database, key.pointer, key.length, 1) : 0;
     if (made < 0) throw store.outOfMemory();
-    this.#seen.set(name, { made });
+    this.#seen.set(name, { database, key: text, version, made });
   }
 
   /**
@@ -296,29 +299,21 @@ export class WatchedKeys {
   haveChanged(): boolean {
     if (this.#isInvalid) return true;
     const store = this.#store!;
-    for (const [name, seen] of this.#seen) {
-      const { kernel, index, key } = placed(store, name);
-      const version = versionOf(store, index, key);
-      if ("version" in seen) {
-        if (version !== seen.version) return true;
-      } else if (
-        version !== undefined ||
-        kernel.hostWatch(index, key.pointer, key.length, 0) !== seen.made
-      ) {
-        return true;
-      }
+    for (const { database, key: text, version, made } of this.#seen.values()) {
+      const key = placed(store, text);
+      if (versionOf(store, database, key) !== version) return true;
+      if (version !== undefined) continue;
+      if (store.kernel.hostWatch(database, key.pointer, key.length, 0) !== made) return true;
     }
     return false;
   }
 }
 
-/**
- * Copies the key of a "database:key" name into kernel memory, where it stays until the next copy.
- */
-function placed(store: EmbeddedStore, name: string) {
-  const colon = name.indexOf(":");
-  const key = store.place(fromLatin1(name.slice(colon + 1)));
-  return { kernel: store.kernel, index: Number(name.slice(0, colon)), key };
+/** Copies a key into kernel memory, where it stays until the next copy. */
+function placed(store: EmbeddedStore, key: string): Key {
+  const pointer = store.reserveScratch(key.length);
+  writeLatin1(store.memory.bytes, pointer, key);
+  return { pointer, length: key.length };
 }
 
 function versionOf(store: EmbeddedStore, index: number, key: Key): bigint | string | undefined {

@@ -421,7 +421,7 @@ export class Dispatcher implements CommandHost {
     try {
       session.disabled?.require(args);
       row = this.table.find(args);
-      if (!fitsArity(row.facts, args.length)) throw wrongArity(row.fullName);
+      if (!fitsArity(row, args.length)) throw wrongArity(row.fullName);
       requireAdmission(this, session, row, args);
       if (!this.#inTransaction) session.tracker?.before(row, args, reply);
     } catch (error) {
@@ -511,9 +511,9 @@ export class Dispatcher implements CommandHost {
     const before = reply.length;
     const inTransaction = this.#inTransaction;
     try {
-      if (row.facts.scope !== undefined) {
+      if (this.wholeServer !== undefined && row.facts.scope !== undefined) {
         const call = { host: this, session, args, reply, inTransaction };
-        if (this.wholeServer?.covers(call, row)) return this.wholeServer.run(call, row);
+        if (this.wholeServer.covers(call, row)) return this.wholeServer.run(call, row);
       }
       return row.session === undefined
         ? this.#runOnKeys(session, row, args, reply)
@@ -527,7 +527,7 @@ export class Dispatcher implements CommandHost {
   #runOnKeys(session: ClientState, row: ServerRow, args: Arguments, reply: RespWriter) {
     const { strict } = this;
     const keyspace = this.keyspaces.of(session.database);
-    return row.keyspace?.changesIndex && keyspace === strict && session.isRestricted
+    return keyspace === strict && session.isRestricted && row.keyspace?.changesIndex
       ? this.#changeStrictIndex!(strict, session, row, args)
       : keyspace.run(session, row, args, reply, this.#inTransaction);
   }

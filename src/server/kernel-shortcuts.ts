@@ -3,7 +3,7 @@
 // client-side caching. The dispatcher gets everything else, and so produces all refusals.
 
 import type { Settings } from "../base/settings/settings.ts";
-import { type CommandTable, fitsArity } from "../engine/command-table.ts";
+import { type CommandRow, type CommandTable, fitsArity } from "../engine/command-table.ts";
 import type { FeedClient, KernelDriver } from "../engine/kernel-driver.ts";
 import type { Keyspaces } from "../engine/keyspace.ts";
 import { allowsTransactions } from "../engine/permissions/fast-rules.ts";
@@ -20,6 +20,7 @@ export interface ShortcutsHost {
   readonly table: Pick<CommandTable, "get" | "ofKernel" | "findFrom">;
   readonly keyspaces: Pick<Keyspaces, "guard">;
   readonly statistics: Statistics;
+  readonly timings: { readonly timesQueued: boolean };
   asTransaction(run: () => void): void;
   isLoaded(args: Arguments): boolean;
 }
@@ -28,6 +29,8 @@ type Connection = FeedClient & { readonly session: ClientState };
 
 export class KernelShortcuts {
   readonly #host: ShortcutsHost;
+  #multi: CommandRow | undefined;
+  #exec: CommandRow | undefined;
 
   constructor(host: ShortcutsHost) {
     this.#host = host;
@@ -41,12 +44,14 @@ export class KernelShortcuts {
 
   #runsTransaction(client: Connection, driver: KernelDriver): boolean {
     const { session } = client;
-    if (session.tracker !== undefined) return false;
+    if (session.tracker !== undefined || this.#host.timings.timesQueued) return false;
     const commands = driver.scanTransaction((args) => this.#wouldQueue(session, args));
     if (commands === 0 || client.mustWait || !allowsTransactions(session.fastRules)) return false;
     const { store, settings, table, statistics } = this.#host;
     // The rows are missing until the dispatcher has loaded all commands.
-    const exec = table.get("exec");
+    this.#multi ??= table.get("multi");
+    this.#exec ??= table.get("exec");
+    const exec = this.#exec;
     const mayBeTooLong = driver.bytesAfterCommand > settings.get("maxRequestBytes");
     if (exec === undefined || mayBeTooLong) return false;
     if (session.watched.size !== 0) {
@@ -56,7 +61,7 @@ export class KernelShortcuts {
     this.#host.asTransaction(() =>
       runTransaction(store, () => driver.runTransaction(client, commands)),
     );
-    table.get("multi")!.counters.calls.total++;
+    this.#multi!.counters.calls.total++;
     exec.counters.calls.total++;
     statistics.hostCommands.total += 2;
     session.lastCommand = exec.fullName;
@@ -68,7 +73,7 @@ export class KernelShortcuts {
   #wouldQueue({ permissions, fastRules }: ClientState, args: Arguments): boolean {
     const { table, keyspaces } = this.#host;
     const row = permissions || fastRules ? undefined : table.findFrom(args, 0);
-    if (row === undefined || row.noMulti || !fitsArity(row.facts, args.length)) return false;
+    if (row === undefined || row.noMulti || !fitsArity(row, args.length)) return false;
     if (!this.#host.isLoaded(args)) return false;
     if (row.keyspace === undefined) return row.fullName === "publish";
     return !keyspaces.guard.concerns(row.fullName);

@@ -49,6 +49,8 @@ export class CommandTimings implements ScriptLogs {
   percentiles: readonly number[] = [];
   /** True if a log takes every command, which only the host can measure one by one. */
   logsAll = false;
+  /** True if a threshold is so low that the commands of a transaction are timed one by one. */
+  timesQueued = false;
   readonly #parts: TimingsParts;
   /** The histogram of all commands. CONFIG RESETSTAT does not reset it. */
   readonly #cells = new Float64Array(LATENCY_BOUNDS_SECONDS.length + 1);
@@ -79,6 +81,7 @@ export class CommandTimings implements ScriptLogs {
     this.#isTracking = settings.get("latencyTracking");
     this.#eventMs = settings.get("latencyMonitorMs") || Number.POSITIVE_INFINITY;
     this.#notableMs = Math.min(slow.threshold / 1000, this.#eventMs);
+    this.timesQueued = this.#notableMs < LATENCY_SETTINGS.slowlogMicroseconds.default / 1000;
     this.logsAll = [slow, requests, replies].some(({ threshold }) => threshold === 0);
     for (const { session } of clients) session.setHostOnly("logged", this.logsAll);
   }

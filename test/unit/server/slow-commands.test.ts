@@ -69,6 +69,12 @@ describe("the slow log", () => {
     expect(logged()).toEqual(["LREM l 0 x ... (pipeline of 1 lrem, 1 get)"]);
   });
 
+  it("logs each command of a transaction that arrives whole if the threshold is lowered", () => {
+    const { client, logged, slowly } = start({ slowlogMicroseconds: 1000 });
+    slowly(1, () => client.send(["MULTI"], ["LREM", "l", 0, "x"], ["GET", "k"], ["EXEC"]));
+    expect(logged()).toEqual(["MULTI", "LREM l 0 x", "GET k"]);
+  });
+
   it("logs a blocking command when it ends, without the time that it was blocked", async () => {
     const { node, client, admin, entries } = start({ slowlogMicroseconds: 0 });
     client.send(["BLPOP", "l", 0]);
