@@ -6,7 +6,7 @@
 /** The maximum number of arguments passed to one String.fromCharCode() call. */
 const CHARACTERS_AT_ONCE = 8192;
 
-/** Appending single characters is fastest up to this length, above which V8 builds a rope. */
+/** Appending characters is fastest up to this length, above which V8 builds a rope. */
 const MAX_SHORT_CHARACTERS = 12;
 
 /** Decodes `length` bytes at `start`. */
@@ -14,7 +14,11 @@ export function latin1(bytes: Uint8Array, start = 0, length = bytes.length - sta
   const end = start + length;
   if (length <= MAX_SHORT_CHARACTERS) {
     let text = "";
-    for (let at = start; at < end; at++) text += String.fromCharCode(bytes[at]!);
+    let at = start;
+    for (; at + 4 <= end; at += 4) {
+      text += String.fromCharCode(bytes[at]!, bytes[at + 1]!, bytes[at + 2]!, bytes[at + 3]!);
+    }
+    for (; at < end; at++) text += String.fromCharCode(bytes[at]!);
     return text;
   }
   if (length <= CHARACTERS_AT_ONCE) {

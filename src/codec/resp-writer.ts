@@ -9,6 +9,7 @@ import { RingletError } from "../base/errors.ts";
 const TEXT = new TextEncoder();
 const CR = 13;
 const LF = 10;
+const ZERO = 48;
 
 /** Capacity that clear() shrinks a larger buffer to, in bytes. */
 const RETAINED_BYTES = 64 * 1024;
@@ -125,7 +126,8 @@ export class RespWriter {
   }
 
   integer(value: number | bigint): void {
-    this.#line(58, String(value));
+    if (typeof value === "number") this.#numberLine(58, value);
+    else this.#line(58, String(value));
   }
 
   bulk(value: Uint8Array | string): void {
@@ -135,10 +137,25 @@ export class RespWriter {
       return;
     }
     const bytes = typeof value === "string" ? TEXT.encode(value) : value;
-    this.#line(36, String(bytes.length));
+    this.#numberLine(36, bytes.length);
     this.#reserve(bytes.length + 2);
     this.#bytes.set(bytes, this.#length);
     this.#length += bytes.length;
+    this.#endLine();
+  }
+
+  /** Writes the bytes from `start` to before `end` as a bulk string. Short ones need no view. */
+  bulkFrom(source: Uint8Array, start: number, end: number): void {
+    if (end - start > SHORT_BYTES) {
+      this.bulk(source.subarray(start, end));
+      return;
+    }
+    this.#numberLine(36, end - start);
+    this.#reserve(end - start + 2);
+    const bytes = this.#bytes;
+    let at = this.#length;
+    for (let from = start; from < end; from++) bytes[at++] = source[from]!;
+    this.#length = at;
     this.#endLine();
   }
 
@@ -147,7 +164,7 @@ export class RespWriter {
    * with bulkEnd().
    */
   bulkHeader(length: number): void {
-    this.#line(36, String(length));
+    this.#numberLine(36, length);
   }
 
   /** Finishes a bulk string that was started with bulkHeader(). */
@@ -157,7 +174,7 @@ export class RespWriter {
   }
 
   latin1(text: string): void {
-    this.#line(36, String(text.length));
+    this.#numberLine(36, text.length);
     this.#ascii(text);
     this.#endLine();
   }
@@ -173,7 +190,7 @@ export class RespWriter {
   }
 
   array(length: number): void {
-    this.#line(42, String(length));
+    this.#numberLine(42, length);
   }
 
   map(pairs: number): void {
@@ -225,6 +242,24 @@ export class RespWriter {
     else this.latin1(String(value));
   }
 
+  /** Most lengths and integer replies have up to three digits, which need no string. */
+  #numberLine(type: number, value: number): void {
+    if (value >>> 0 !== value || value >= 1000) {
+      this.#line(type, String(value));
+      return;
+    }
+    this.#reserve(value < 10 ? 4 : value < 100 ? 5 : 6);
+    const bytes = this.#bytes;
+    let at = this.#length;
+    bytes[at++] = type;
+    if (value >= 100) bytes[at++] = ZERO + ((value / 100) | 0);
+    if (value >= 10) bytes[at++] = ZERO + (((value / 10) | 0) % 10);
+    bytes[at++] = ZERO + ((value | 0) % 10);
+    bytes[at++] = CR;
+    bytes[at++] = LF;
+    this.#length = at;
+  }
+
   #line(type: number, text: string): void {
     this.#reserve(text.length + 3);
     this.#bytes[this.#length++] = type;
@@ -247,7 +282,10 @@ export class RespWriter {
 
   #reserve(length: number): void {
     const needed = this.#length + length;
-    if (needed <= this.#bytes.length) return;
+    if (needed > this.#bytes.length) this.#grow(needed);
+  }
+
+  #grow(needed: number): void {
     if (needed > this.limitBytes) throw tooLong(this.limitBytes);
     const doubled = Math.min(this.#bytes.length * 2, this.limitBytes);
     const grown = new Uint8Array(Math.max(needed, doubled));

@@ -3,7 +3,7 @@
 import { latin1 } from "../base/latin1.ts";
 import { Arguments } from "../store/arguments.ts";
 import { type Call, CommandError } from "../store/command.ts";
-import type { Database } from "../store/database.ts";
+import type { Database, Key } from "../store/database.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { GIVEN_NUMBERS, RAN } from "../store/kernel/kernel-types.ts";
 
@@ -12,13 +12,16 @@ const PAGE_BYTES = 65536;
 const REPLY_PAGES = 8;
 const MINUS = 45;
 
+/** The bytes of a word, or the place of an argument of the running command. */
+type Word = Uint8Array | Key;
+
 /**
  * Places a command in linear memory as if a client had sent it, and calls `use` with its arguments.
  * One spare byte separates consecutive words.
  */
 export function withWords<Result>(
   store: EmbeddedStore,
-  words: readonly Uint8Array[],
+  words: readonly Word[],
   use: (args: Arguments) => Result,
 ): Result {
   const { kernel, memory } = store;
@@ -29,10 +32,12 @@ export function withWords<Result>(
   try {
     let at = argv + words.length * 8;
     let place = argv >>> 2;
+    const { bytes, words: table } = memory;
     for (const word of words) {
-      memory.words[place++] = at;
-      memory.words[place++] = word.length;
-      memory.bytes.set(word, at);
+      table[place++] = at;
+      table[place++] = word.length;
+      if ("pointer" in word) bytes.copyWithin(at, word.pointer, word.pointer + word.length);
+      else bytes.set(word, at);
       at += word.length + 1;
     }
     return use(new Arguments(memory).point(argv, words.length));
@@ -47,7 +52,7 @@ export function withWords<Result>(
  */
 export function runWords(
   { store, database }: Pick<Call, "store" | "database">,
-  words: readonly Uint8Array[],
+  words: readonly Word[],
 ): Uint8Array {
   return withWords(store, words, (args) => runPart(store, database, args, GIVEN_NUMBERS));
 }

@@ -12,6 +12,7 @@ export interface LongDouble {
 export const ZERO: LongDouble = { mantissa: 0n, exponent: 0 };
 
 const MANTISSA_BITS = 64;
+const MAX_MANTISSA = 0xffff_ffff_ffff_ffffn;
 /** The exponent of the smallest number, whose mantissa has one bit. */
 const MIN_EXPONENT = -16445;
 /** Finite numbers are below 2^MAX_BITS. */
@@ -19,6 +20,8 @@ const MAX_BITS = 16384;
 /** Powers of ten and of two that are out of range regardless of the digits before them. */
 const FAR_POWER_OF_TEN = 11_000;
 const FAR_POWER_OF_TWO = 60_000;
+/** Every integer with this many digits is exact as a number. */
+export const EXACT_DIGITS = 15;
 const DECIMALS = 17;
 const DECIMAL_SCALE = 10n ** BigInt(DECIMALS);
 
@@ -31,6 +34,8 @@ const INFINITE = /^([+-]?)inf(?:inity)?$/i;
  * for any other text, for NaN, and if the number overflows or underflows to zero.
  */
 export function parseLongDouble(text: string): LongDouble | undefined {
+  const short = parseShort(text);
+  if (short !== undefined) return short;
   const infinite = INFINITE.exec(text);
   if (infinite !== null) {
     return { mantissa: infinite[1] === "-" ? -1n : 1n, exponent: Number.POSITIVE_INFINITY };
@@ -47,6 +52,25 @@ export function parseLongDouble(text: string): LongDouble | undefined {
       : fromBinary(digits, Number(power) - 4 * fraction.length);
   if (value.mantissa === 0n || isInfinite(value)) return undefined;
   return sign === "-" ? { mantissa: -value.mantissa, exponent: value.exponent } : value;
+}
+
+/** Parses a short decimal such as "-12.5" without a regular expression. Otherwise undefined. */
+function parseShort(text: string): LongDouble | undefined {
+  const first = text[0] === "-" ? 1 : 0;
+  if (text.length === first || text.length > EXACT_DIGITS) return undefined;
+  let digits = 0;
+  // The scale is 0 before the decimal point.
+  let scale = 0;
+  for (let at = first; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - 48;
+    if (digit >= 0 && digit <= 9) {
+      digits = digits * 10 + digit;
+      scale *= 10;
+    } else if (text[at] === "." && scale === 0 && at > first) scale = 1;
+    else return undefined;
+  }
+  const value = round(BigInt(digits), BigInt(scale || 1), 0);
+  return first === 0 ? value : { mantissa: -value.mantissa, exponent: value.exponent };
 }
 
 /** Returns the rounded sum. It is infinite on overflow, or if an operand is infinite. */
@@ -71,7 +95,9 @@ export function formatLongDouble(value: LongDouble): string {
   const units = value.exponent >= 0 ? places << shift : divideToEven(places, 1n << shift);
   if (units === 0n) return "0";
   const digits = units.toString().padStart(DECIMALS + 1, "0");
-  const fraction = digits.slice(-DECIMALS).replace(/0+$/, "");
+  let end = digits.length;
+  while (digits[end - 1] === "0") end--;
+  const fraction = digits.slice(-DECIMALS, end);
   const sign = value.mantissa < 0n ? "-" : "";
   return sign + digits.slice(0, -DECIMALS) + (fraction === "" ? "" : `.${fraction}`);
 }
@@ -92,6 +118,8 @@ function fromBinary(digits: bigint, power: number): LongDouble {
  */
 function round(numerator: bigint, denominator: bigint, exponent: number): LongDouble {
   if (numerator === 0n) return ZERO;
+  const isExact = exponent === 0 && denominator === 1n && numerator <= MAX_MANTISSA;
+  if (isExact) return { mantissa: numerator, exponent };
   const excess = quotientBits(numerator, denominator) - MANTISSA_BITS;
   const drop = Math.max(excess, MIN_EXPONENT - exponent);
   const mantissa =
@@ -109,6 +137,9 @@ function round(numerator: bigint, denominator: bigint, exponent: number): LongDo
  * number of zeros after the binary point.
  */
 function quotientBits(numerator: bigint, denominator: bigint): number {
+  // The estimate is certain unless the quotient is close to a power of two, or a double overflows.
+  const power = Math.log2(Number(numerator) / Number(denominator));
+  if (Math.abs(power - Math.round(power)) > 1e-6) return Math.floor(power) + 1;
   const bits = bitLength(numerator) - bitLength(denominator);
   const full =
     bits >= 0
@@ -127,7 +158,7 @@ function divideToEven(numerator: bigint, denominator: bigint): bigint {
 
 /** Returns the mantissa of `value` rescaled to a smaller exponent. */
 function scaled(value: LongDouble, exponent: number): bigint {
-  if (value.mantissa === 0n) return 0n;
+  if (value.mantissa === 0n || value.exponent === exponent) return value.mantissa;
   return value.mantissa << BigInt(value.exponent - exponent);
 }
 

@@ -3,18 +3,33 @@
 import type { ArgumentReader, Arguments } from "../store/arguments.ts";
 import { type Call, CommandError, notAnInteger } from "../store/command.ts";
 import { storedExpiry } from "../store/far-expiry.ts";
-import { type LongDouble, parseLongDouble } from "./long-double.ts";
+import { EXACT_DIGITS, type LongDouble, parseLongDouble } from "./long-double.ts";
 
 /** The length of the longest 64-bit integer, including its sign. */
 export const MAX_INTEGER_CHARACTERS = 20;
 
 const INTEGER = /^(?:0|-?[1-9][0-9]{0,18})$/;
 
+/** Parses up to 15 digits without a leading zero. Returns -1 for any other text. */
+export function parseDigits(text: string): number {
+  const { length } = text;
+  if (length === 0 || length > EXACT_DIGITS || (length > 1 && text[0] === "0")) return -1;
+  let value = 0;
+  for (let at = 0; at < length; at++) {
+    const digit = text.charCodeAt(at) - 48;
+    if (digit < 0 || digit > 9) return -1;
+    value = value * 10 + digit;
+  }
+  return value;
+}
+
 /**
  * Parses a 64-bit integer without leading zeros, plus sign or spaces. Returns undefined for any
  * other text.
  */
 export function parseInteger(text: string): bigint | undefined {
+  const small = parseDigits(text);
+  if (small >= 0) return BigInt(small);
   if (!INTEGER.test(text)) return undefined;
   const value = BigInt(text);
   return BigInt.asIntN(64, value) === value ? value : undefined;

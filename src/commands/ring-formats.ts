@@ -1,6 +1,6 @@
 // Refuses commands and values until a ring has switched to the format that has them.
 
-import { RING_FORMAT, type RingFormatName } from "../base/ring-format.ts";
+import { LATEST_RING_FORMAT, RING_FORMAT, type RingFormatName } from "../base/ring-format.ts";
 import { CommandError, type CommandFacts } from "../store/command.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 
@@ -15,7 +15,9 @@ const FEATURES: Readonly<Partial<Record<CommandFacts["group"], string>>> = {
 };
 
 /** Throws CommandError if a command's row names a format that the store's ring cannot use yet. */
-export function requireFormatOf(store: EmbeddedStore, { name, ring, group }: CommandFacts): void {
+export function requireFormatOf(store: EmbeddedStore, command: CommandFacts): void {
+  if (store.ringFormat >= LATEST_RING_FORMAT) return;
+  const { name, ring, group } = command;
   if (ring?.format === undefined || store.ringFormat >= RING_FORMAT[ring.format]) return;
   // Newer formats also add single commands to types that older formats have.
   const isSingle =

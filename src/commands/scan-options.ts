@@ -4,7 +4,7 @@ import type { ArgumentReader } from "../store/arguments.ts";
 import { CommandError, syntaxError } from "../store/command.ts";
 import { Glob } from "../store/glob.ts";
 import { VALUE_TYPES } from "../store/types/registry.ts";
-import { readInteger } from "./parse.ts";
+import { parseDigits, readInteger } from "./parse.ts";
 
 /** The options of a scan. */
 export interface ScanOptions {
@@ -27,6 +27,8 @@ const MAX_CURSOR_CHARACTERS = 64;
 /** Parses a cursor, which may be any unsigned 64-bit number. Throws "invalid cursor". */
 export function readCursor(args: ArgumentReader, index: number): bigint {
   const text = args.size(index) <= MAX_CURSOR_CHARACTERS ? args.text(index) : "?";
+  const small = parseDigits(text);
+  if (small >= 0) return BigInt(small);
   if (!CURSOR.test(text)) throw invalidCursor();
   const distance = BigInt(text.replace(/^[+-]/, "") || "0");
   if (BigInt.asUintN(64, distance) !== distance) throw invalidCursor();

@@ -1,6 +1,6 @@
 // Reads and writes string values for the string and bitmap commands.
 
-import { fromLatin1, latin1 } from "../base/latin1.ts";
+import { latin1, writeLatin1 } from "../base/latin1.ts";
 import { type Call, CommandError, wrongType } from "../store/command.ts";
 import type { Database, Entry } from "../store/database.ts";
 
@@ -28,8 +28,7 @@ export function bytesOf(database: Database, entry: Entry): Uint8Array {
  */
 export function shortText(database: Database, entry: Entry, most: number): string | undefined {
   if (database.length(entry) > most) return undefined;
-  const value = database.value(entry);
-  return latin1(value);
+  return latin1(database.store.memory.bytes, database.valuePointer(entry), database.length(entry));
 }
 
 /** Stores argument `value` at the key in argument `key`, replacing a value of any type. */
@@ -40,7 +39,7 @@ export function writeArgument(call: Call, key: number, value: number, expiry = 0
 
 /** Stores text with one character per byte at the key in argument `key`. */
 export function writeText(call: Call, key: number, text: string, expiry: number): void {
-  call.database.set(call.key(key), fromLatin1(text), expiry);
+  writeLatin1(call.database.write(call.key(key), text.length, expiry), 0, text);
 }
 
 /** Throws if a string of this length would exceed proto-max-bulk-len. */

@@ -2,7 +2,6 @@
 // u64 checksum of everything before it.
 
 import { Crc64 } from "./crc64.ts";
-import { RdbInput } from "./rdb-input.ts";
 import type { RdbOutput } from "./rdb-output.ts";
 
 /** The newest supported RDB version, which is that of Valkey 9. */
@@ -29,7 +28,7 @@ export function sealPayload(output: RdbOutput, version: number, from = 0): Uint8
 export function openPayload(payload: Uint8Array): OpenPayload | undefined {
   const end = payload.length - FOOT_BYTES;
   if (end < 0) return undefined;
-  const foot = RdbInput.of(payload.subarray(end)).view(FOOT_BYTES);
+  const foot = new DataView(payload.buffer, payload.byteOffset + end, FOOT_BYTES);
   const version = foot.getUint16(0, true);
   const sum = new Crc64().add(payload.subarray(0, end + 2)).value;
   if (version > NEWEST_VERSION || foot.getBigUint64(2, true) !== sum) return undefined;

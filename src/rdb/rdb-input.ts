@@ -21,11 +21,13 @@ const SPECIAL = {
   lzf: 0xc3,
 } as const;
 
+const NO_BYTES = new Uint8Array(0);
+
 export class RdbInput {
   readonly #total: number;
   readonly #more: () => Uint8Array | undefined;
   readonly #sum: Crc64 | undefined;
-  #bytes: Uint8Array = new Uint8Array(0);
+  #bytes: Uint8Array = NO_BYTES;
   #at = 0;
   /** The position of the current chunk in the input. */
   #begin: number;
@@ -44,12 +46,9 @@ export class RdbInput {
   }
 
   static of(bytes: Uint8Array): RdbInput {
-    let rest: Uint8Array | undefined = bytes;
-    return new RdbInput(bytes.length, () => {
-      const next = rest;
-      rest = undefined;
-      return next;
-    });
+    const input = new RdbInput(bytes.length, () => undefined);
+    input.#bytes = bytes;
+    return input;
   }
 
   /** The number of bytes read so far. */

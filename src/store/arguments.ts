@@ -12,6 +12,8 @@ export class Arguments {
   readonly #memory: KernelMemory;
   #argv = 0;
   #length = 0;
+  /** Recent results of word(), by hash. Building a string takes longer than comparing one. */
+  #words: string[] | undefined;
 
   constructor(memory: KernelMemory) {
     this.#memory = memory;
@@ -52,9 +54,10 @@ export class Arguments {
   /** Returns a hash of a short argument. It is not safe against chosen input. */
   hash(index: number): number {
     const { bytes } = this.#memory;
-    const end = this.pointer(index) + this.size(index);
+    const start = this.pointer(index);
+    const end = start + this.size(index);
     let hash = 0;
-    for (let at = this.pointer(index); at < end; at++) hash = (hash * 37 + bytes[at]!) | 0;
+    for (let at = start; at < end; at++) hash = (hash * 37 + bytes[at]!) | 0;
     return hash;
   }
 
@@ -75,6 +78,18 @@ export class Arguments {
     const { bytes } = this.#memory;
     const start = this.pointer(index);
     for (let at = 0; at < length; at++) if (bytes[start + at] !== wanted[at]) return false;
+    return true;
+  }
+
+  /** Returns true if two arguments are equal. */
+  areEqual(index: number, other: number): boolean {
+    const size = this.size(index);
+    if (this.size(other) !== size) return false;
+    const { bytes } = this.#memory;
+    const start = this.pointer(index);
+    const otherStart = this.pointer(other);
+    for (let at = 0; at < size; at++)
+      if (bytes[start + at] !== bytes[otherStart + at]) return false;
     return true;
   }
 
@@ -124,7 +139,17 @@ export class Arguments {
    * argument is longer than any such name.
    */
   word(index: number): string {
-    return this.size(index) <= LONGEST_WORD ? this.text(index).toLowerCase() : "";
+    const size = this.size(index);
+    if (size === 0 || size > LONGEST_WORD) return "";
+    const { bytes } = this.#memory;
+    const start = this.pointer(index);
+    this.#words ??= new Array<string>(CACHED_WORDS);
+    const slot = (size * 17 + bytes[start]! * 5 + bytes[start + size - 1]!) & (CACHED_WORDS - 1);
+    const cached = this.#words[slot];
+    if (cached?.length === size && spells(bytes, start, cached)) return cached;
+    const word = latin1(bytes, start, size).toLowerCase();
+    this.#words[slot] = word;
+    return word;
   }
 }
 
@@ -164,6 +189,18 @@ export class ListedArguments implements ArgumentReader {
   }
 }
 
+/** Returns true if the bytes at `start` equal a lower-case word, ignoring the case of A to Z. */
+function spells(bytes: Uint8Array, start: number, word: string): boolean {
+  for (let at = 0; at < word.length; at++) {
+    const byte = bytes[start + at]!;
+    const lower = byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte;
+    if (lower !== word.charCodeAt(at)) return false;
+  }
+  return true;
+}
+
+/** The number of slots in the cache of words. Must be a power of two. */
+const CACHED_WORDS = 64;
 /** The maximum length of a command or option name, in bytes. */
 const LONGEST_WORD = 64;
 /** Up to this size, copying in a loop is faster than creating a view. */

@@ -173,7 +173,7 @@ export class Database extends EntryReader {
    * key that exists throughout the scan is returned exactly once, regardless of writes between
    * steps.
    */
-  walk(cursor: number): { entries: Uint32Array; next: number } {
+  walk(cursor: number): { entries: Entry[]; next: number } {
     const step = this.walkAll(cursor);
     const { hidden } = this.#store;
     if (hidden) step.entries = step.entries.filter((entry) => !hidden.has(this.keyView(entry)));
@@ -181,11 +181,14 @@ export class Database extends EntryReader {
   }
 
   /** Like walk(), but includes hidden keys. */
-  walkAll(cursor: number): { entries: Uint32Array; next: number } {
+  walkAll(cursor: number): { entries: Entry[]; next: number } {
     const { kernel, memory, walkArea } = this.#store;
     const next = kernel.hostWalk(this.index, cursor, walkArea) >>> 0;
     const start = walkArea >>> 2;
-    return { entries: memory.words.slice(start, start + kernel.walkedCount()), next };
+    const entries = new Array<Entry>(kernel.walkedCount());
+    const { words } = memory;
+    for (let index = 0; index < entries.length; index++) entries[index] = words[start + index]!;
+    return { entries, next };
   }
 
   /** Returns a uniformly random entry, or 0 if the database is empty. */

@@ -4,6 +4,7 @@ import { latin1 } from "../base/latin1.ts";
 import { RECORD } from "./kernel/kernel.ts";
 import { COLLECTION, KIND, listEncoding } from "./kernel/kernel-types.ts";
 import { flagsOf, isTagged, stampTime } from "./records.ts";
+import type { LongReply } from "./slices/steps.ts";
 import type { Entry, Table } from "./table.ts";
 import { typeOfKind } from "./types/registry.ts";
 import { kindIn, type ValueType } from "./types/value-type.ts";
@@ -90,6 +91,14 @@ export class EntryReader {
   keyView(entry: Entry): Uint8Array<ArrayBuffer> {
     const start = this.#key(entry);
     return this.store.memory.bytes.subarray(start, start + this.#keyLength(entry));
+  }
+
+  /** Writes the entry's key as a bulk string. */
+  replyKey(entry: Entry, reply: Pick<LongReply, "bulkFrom">): void {
+    const { memory, records } = this.store;
+    const { bytes, words } = memory;
+    const start = records.key(words, entry);
+    reply.bulkFrom(bytes, start, start + records.keyLength(words, entry));
   }
 
   /** Returns the entry's key as a string with one character per byte. */

@@ -33,7 +33,7 @@ export const bitop: Command = {
     } else if (length * sources.length <= STEP_BYTES || store.hasRingKernel) {
       // The sources stay readable at their addresses, but the result may overlap one of them.
       const result = database.write(call.key(2), length, 0);
-      combine(operation, store.memory.bytes, sources, result);
+      combine(operation, store, sources, result);
       reply.integer(length);
     } else {
       combineInSteps(call, operation);
@@ -54,7 +54,7 @@ function combineInSteps(call: Call, operation: Operation): void {
       const step = Math.max(MIN_STEP_BYTES, Math.floor(STEP_BYTES / (count - 3)));
       for (let from = 0; from < length; from += step) {
         const part = result.subarray(from, from + step);
-        combine(operation, at.store.memory.bytes, findSources(at, count), part, from);
+        combine(operation, at.store, findSources(at, count), part, from);
         yield;
       }
       return result;
@@ -72,7 +72,8 @@ const MIN_STEP_BYTES = 16 * 1024;
 function readOperation({ args, store }: Call): Operation {
   const word = args.size(1) <= 5 ? args.word(1) : "";
   const newer = store.logVersion < LOG_VERSION.offlineDevices ? [] : SET_OPERATIONS;
-  const name = [...BASIC_OPERATIONS, ...newer].find((known) => known === word);
+  const isNamed = (known: string) => known === word;
+  const name = BASIC_OPERATIONS.find(isNamed) ?? newer.find(isNamed);
   if (name === undefined) throw syntaxError();
   if ((name === "diff" || name === "diff1" || name === "andor") && args.length === 4) {
     const shown = name.toUpperCase();

@@ -1,6 +1,8 @@
 // Implements the BITOP operations block by block. A block of every source is read before that block
 // of the result is written, so the result may overlap a source.
 
+import type { Table } from "../../store/table.ts";
+
 /** A range of bytes in linear memory. */
 export interface Span {
   readonly pointer: number;
@@ -28,14 +30,16 @@ const BLOCK_BYTES = 16 * 1024;
  */
 export function combine(
   operation: Operation,
-  memory: Uint8Array,
+  { memory: { bytes: memory }, walkArea }: Pick<Table, "memory" | "walkArea">,
   sources: readonly Span[],
   result: Uint8Array,
   start = 0,
 ): void {
   const words = (Math.min(result.length, BLOCK_BYTES) + 3) >>> 2;
-  const block = new Int32Array(words);
-  const other = new Int32Array(words);
+  // The blocks are in linear memory, because allocating them takes longer than a short BITOP.
+  const { buffer } = memory;
+  const block = new Int32Array(buffer, walkArea, words);
+  const other = new Int32Array(buffer, walkArea + BLOCK_BYTES, words);
   for (let at = 0; at < result.length; at += BLOCK_BYTES) {
     const loadSource = (into: Int32Array, i: number) => load(into, memory, sources[i]!, start + at);
     if (isBasic(operation)) {
@@ -59,7 +63,7 @@ export function combine(
       for (let j = 0; j < words; j++) block[j] = compare(other[j]!, block[j]!, repeated[j]!);
     }
     const length = Math.min(result.length - at, BLOCK_BYTES);
-    result.set(new Uint8Array(block.buffer, 0, length), at);
+    result.set(new Uint8Array(buffer, walkArea, length), at);
   }
 }
 
@@ -97,9 +101,10 @@ function combineBlocks(operation: BasicOperation, block: Int32Array, other: Int3
 
 /** Copies a block of a source from offset `at`, padded with zeros. */
 function load(block: Int32Array, memory: Uint8Array, source: Span, at: number): void {
-  const bytes = new Uint8Array(block.buffer);
-  const length = Math.max(0, Math.min(source.length - at, bytes.length));
+  const to = block.byteOffset;
+  const blockBytes = 4 * block.length;
+  const length = Math.max(0, Math.min(source.length - at, blockBytes));
   const start = source.pointer + at;
-  bytes.set(memory.subarray(start, start + length));
-  bytes.fill(0, length);
+  memory.copyWithin(to, start, start + length);
+  if (length < blockBytes) memory.fill(0, to + length, to + blockBytes);
 }

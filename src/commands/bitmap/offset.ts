@@ -1,7 +1,7 @@
 // Parses bit offset arguments.
 
 import { type Call, CommandError } from "../../store/command.ts";
-import { MAX_INTEGER_CHARACTERS, parseInteger } from "../parse.ts";
+import { MAX_INTEGER_CHARACTERS, parseDigits } from "../parse.ts";
 
 /**
  * Parses a bit offset, which must lie within the maximum string length. With `fieldBits`, "#n"
@@ -12,11 +12,10 @@ export function readBitOffset(call: Call, index: number, fieldBits?: number): nu
   // Allow one extra character for the "#".
   const text = args.size(index) <= MAX_INTEGER_CHARACTERS + 1 ? args.text(index) : "";
   const counted = fieldBits !== undefined && text.startsWith("#");
-  const number = parseInteger(counted ? text.slice(1) : text);
-  if (number === undefined) throw badOffset();
-  const offset = counted ? number * BigInt(fieldBits) : number;
-  if (offset < 0n || offset >= BigInt(store.maxBulkBytes) * 8n) throw badOffset();
-  return Number(offset);
+  const number = parseDigits(counted ? text.slice(1) : text);
+  const offset = counted ? number * fieldBits : number;
+  if (offset < 0 || offset >= store.maxBulkBytes * 8) throw badOffset();
+  return offset;
 }
 
 const badOffset = (): CommandError =>

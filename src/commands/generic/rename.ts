@@ -1,6 +1,5 @@
 // RENAME key newkey
 
-import { areEqualBytes } from "../../base/compare-bytes.ts";
 import { type Call, type Command, CommandError } from "../../store/command.ts";
 
 export const rename: Command<"OK"> = {
@@ -31,5 +30,5 @@ export function requireSource(call: Call): void {
 
 /** Returns true if both keys of a command are the same. */
 export function isSameKey({ args }: Call): boolean {
-  return areEqualBytes(args.view(1), args.view(2));
+  return args.areEqual(1, 2);
 }

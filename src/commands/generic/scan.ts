@@ -6,7 +6,7 @@ import type { Database, Entry } from "../../store/database.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { BufferedReplies } from "../../store/slices/buffered-replies.ts";
 import type { LongReply, LongWork, Steps } from "../../store/slices/steps.ts";
-import { isMeant, readCursor, readScanOptions, type ScanOptions } from "../scan-options.ts";
+import { readCursor, readScanOptions, type ScanOptions } from "../scan-options.ts";
 
 export const scan: Command<"[bulk, bulk[]]"> = {
   name: "scan",
@@ -39,7 +39,7 @@ export const scan: Command<"[bulk, bulk[]]"> = {
     reply.array(2);
     reply.latin1(String(store.walker.cursor(next)));
     reply.array(found.length);
-    for (const entry of found) reply.bulk(database.keyView(entry));
+    for (const entry of found) database.replyKey(entry, reply);
   },
 };
 
@@ -108,7 +108,7 @@ function walk(
   let next = start;
   for (let steps = MIN_STEPS + 10 * count; steps > 0 && entries.length < count; steps--) {
     const step = database.walk(next);
-    entries.push(...step.entries);
+    for (const entry of step.entries) entries.push(entry);
     next = step.next;
     if (next === 0) break;
   }
@@ -117,5 +117,5 @@ function walk(
 
 function isWanted(database: Database, entry: Entry, options: ScanOptions): boolean {
   if (options.type !== undefined && database.type(entry) !== options.type) return false;
-  return isMeant(options.pattern, () => database.keyView(entry));
+  return options.pattern === undefined || options.pattern.matches(database.keyView(entry));
 }

@@ -19,7 +19,9 @@ import { type ExpiryForm, invalidExpiry, MAX_EXPIRY_MS, readInteger } from "../p
  * Returns the index of the FIELDS argument, searching from `from`, or undefined if there is none.
  */
 export function findFields({ args }: Pick<Call, "args">, from: number): number | undefined {
-  for (let i = from; i < args.length - 1; i++) if (args.word(i) === "fields") return i;
+  for (let i = from; i < args.length - 1; i++) {
+    if (args.size(i) === "fields".length && args.word(i) === "fields") return i;
+  }
   return undefined;
 }
 
@@ -33,10 +35,10 @@ export function readFields(
   each = 1,
   error: () => CommandError = wrongNumber,
 ): number[] {
-  const count = readInteger(args, index, notAnInteger);
+  const count = Number(readInteger(args, index, notAnInteger));
   const given = args.length - index - 1;
-  if (count <= 0n || count * BigInt(each) !== BigInt(given)) throw error();
-  return listOf(Number(count), (i) => index + 1 + i * each);
+  if (count <= 0 || count * each !== given) throw error();
+  return listOf(count, (i) => index + 1 + i * each);
 }
 
 export const wrongNumber = (): CommandError =>
@@ -84,7 +86,8 @@ export function expireFields(
   // Freeing memory may have evicted the key.
   if (openElements(store, database, call.key(1), KIND.hash).size === 0) throw store.outOfMemory();
   const types = store.types;
-  for (const [i, index] of fields.entries()) {
+  for (let i = 0; i < fields.length; i++) {
+    const index = fields[i]!;
     const at = typeof expiry === "number" ? expiry : expiry[i]!;
     const isDone = types.fieldExpire(args.pointer(index), args.size(index), at);
     if (isDone === 0) throw store.outOfMemory();
@@ -97,8 +100,7 @@ const HDEL = new TextEncoder().encode("hdel");
 /** Removes the fields in the given arguments, if they exist. */
 export function removeFields(call: Call, fields: readonly number[]): void {
   if (fields.length === 0) return;
-  const { args } = call;
-  runWords(call, [HDEL, args.bytes(1), ...fields.map((index) => args.bytes(index))]);
+  runWords(call, [HDEL, call.key(1), ...fields.map((index) => call.key(index))]);
 }
 
 /** The reply codes for a field. */
@@ -111,21 +113,20 @@ export const expiringAt =
     const { args, store } = call;
     const at = findFields(call, 3);
     if (at === undefined) throw wrongNumber();
-    const options = readExpiryOptions(args, 3, at);
+    const options = at === 3 ? undefined : readExpiryOptions(args, 3, at);
     const fields = readFields(call, at + 1);
     const expiry = readFieldExpiry(call, 2, form);
     const isOver = expiry <= store.expiredUpTo;
     const before = expiriesOf(call, fields);
-    const seen = new Set<string>();
+    // The same field may be named twice.
+    const seen = fields.length > 1 ? new Set<string>() : undefined;
     const changed: number[] = [];
     const outcomes = fields.map((index, i) => {
-      // The same field may be named twice.
-      const name = args.text(index);
-      const isTwice = seen.has(name);
+      const isTwice = seen?.has(args.text(index)) === true;
       if (before[i] === -1 || (isTwice && isOver)) return OUTCOME.missing;
-      if (!isAllowed(options, BigInt(isTwice ? expiry : before[i]!), BigInt(expiry)))
+      if (options && !isAllowed(options, BigInt(isTwice ? expiry : before[i]!), BigInt(expiry)))
         return OUTCOME.refused;
-      seen.add(name);
+      seen?.add(args.text(index));
       changed.push(index);
       return isOver ? OUTCOME.gone : OUTCOME.done;
     });

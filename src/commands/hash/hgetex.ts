@@ -2,8 +2,9 @@
 // …]
 
 import { type Command, ONE_KEY } from "../../store/command.ts";
+import type { Decoder } from "../../store/elements.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
-import { openElements, replyValue } from "../hash-value.ts";
+import { openElements } from "../hash-value.ts";
 import { readOptions } from "../string/options.ts";
 import {
   expireFields,
@@ -38,14 +39,16 @@ export const hgetex: Command = {
     const { expiry, persist } = options;
     const expiresAt = expiry === undefined ? 0 : readFieldExpiry(call, expiry.index, expiry.form);
     const isOver = expiry !== undefined && expiresAt <= store.expiredUpTo;
-    const gone = new Set<string>();
+    const gone = isOver ? new Set<string>() : undefined;
     if (!isOver) reply.checkLimit(elements.valueBytes(args, at + 2));
     reply.array(fields.length);
+    const write: Decoder<true> = ({ bytes }, _name, value, end) => {
+      reply.bulkFrom(bytes, value, end);
+      return true;
+    };
     for (const index of fields) {
-      const place = { pointer: args.pointer(index), length: args.size(index) };
-      const isGone = isOver && gone.has(args.text(index));
-      replyValue(reply, isGone ? undefined : elements.find(place)?.value);
-      if (isOver) gone.add(args.text(index));
+      if (gone?.has(args.text(index)) || !elements.findAs(call.key(index), write)) reply.null();
+      gone?.add(args.text(index));
     }
     if (isOver) {
       removeFields(call, fields);

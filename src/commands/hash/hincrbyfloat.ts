@@ -33,10 +33,11 @@ export const hincrbyfloat: Command<"bulk"> = {
     const increment = readFloat(args, 3);
     if (isInfinite(increment)) throw new CommandError("ERR value is NaN or Infinity");
     const sum = sumOf(findField(call) ?? ZERO, increment);
-    if (!shareField(call, fromLatin1(sum))) {
-      const [expiry] = expiriesOf(call, [2]);
-      runWords(call, [HSET, args.bytes(1), args.bytes(2), fromLatin1(sum)]);
-      if (expiry! > 0) expireFields(call, [2], expiry!);
+    const value = fromLatin1(sum);
+    if (!shareField(call, value)) {
+      const expiry = expiriesOf(call, [2])[0]!;
+      runWords(call, [HSET, call.key(1), call.key(2), value]);
+      if (expiry > 0) expireFields(call, [2], expiry);
     }
     reply.latin1(sum);
   },

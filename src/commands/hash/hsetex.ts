@@ -1,7 +1,6 @@
 // HSETEX key [NX | XX] [FNX | FXX] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL] FIELDS
 // numfields field value [field value …]
 
-import { listOf } from "../../base/list-of.ts";
 import { type Command, ONE_KEY } from "../../store/command.ts";
 import { runWords } from "../kernel-words.ts";
 import { readOptions } from "../string/options.ts";
@@ -49,18 +48,14 @@ export const hsetex: Command = {
     if (expiry !== undefined && expiresAt <= store.expiredUpTo) {
       removeFields(call, fields);
     } else {
-      runWords(call, [
-        HSET,
-        args.bytes(1),
-        ...listOf(fields.length * 2, (i) => args.bytes(fields[0]! + i)),
-      ]);
-      const expiries = before.map((one) => (keepTtl ? Math.max(0, one) : expiresAt));
-      const changed = fields.filter((_, i) => expiries[i] !== 0);
-      expireFields(
-        call,
-        changed,
-        expiries.filter((one) => one !== 0),
-      );
+      const words = [HSET, call.key(1)];
+      for (let index = at + 2; index < args.length; index++) words.push(call.key(index));
+      runWords(call, words);
+      if (keepTtl) {
+        const expiring = fields.filter((_, i) => before[i]! > 0);
+        const expiries = before.filter((one) => one > 0);
+        expireFields(call, expiring, expiries);
+      } else if (expiresAt !== 0) expireFields(call, fields, expiresAt);
     }
     reply.integer(1);
   },

@@ -46,6 +46,8 @@ export interface LongReply extends Reply {
   readonly limitBytes: number;
   /** Writes encoded replies, which must be valid in both protocols. */
   raw(bytes: Uint8Array): void;
+  /** Writes the bytes from `start` to before `end` as a bulk string. */
+  bulkFrom(source: Uint8Array, start: number, end: number): void;
 }
 
 /** Runs all steps without interruption. */

@@ -197,7 +197,7 @@ describe("a table scan", () => {
 
   test("of an empty database ends at once", () => {
     const store = openStore({}, kernel);
-    expect(store.databases[7]!.walk(0)).toEqual({ entries: new Uint32Array(0), next: 0 });
+    expect(store.databases[7]!.walk(0)).toEqual({ entries: [], next: 0 });
   });
 
   test("advances from any starting cursor", () => {
