@@ -86,11 +86,18 @@ export class ChunkMeter {
     const byName = new Map<string, Calls>();
     let commands = 0;
     for (const request of fastRequests(chunk, requests)) {
-      const name = input.nameOf(request);
-      // A name may be cut off or quoted. The table may not have loaded the kernel's commands yet.
-      if (!IN_KERNEL.has(name) && table.get(name) === undefined) continue;
-      if (!byName.has(name)) byName.set(name, { first: request, count: 0 });
-      byName.get(name)!.count++;
+      let name = input.nameOf(request);
+      let calls = byName.get(name);
+      if (calls === undefined) {
+        // A name may be cut off or quoted. The table may not have loaded the kernel's commands yet.
+        if (!IN_KERNEL.has(name)) {
+          if (table.get(name)?.subcommands !== undefined) name += `|${input.nameOf(request, 1)}`;
+          if (table.get(name) === undefined) continue;
+        }
+        calls = byName.get(name) ?? { first: request, count: 0 };
+        byName.set(name, calls);
+      }
+      calls.count++;
       commands++;
     }
     // The part of a pipeline that was not copied is assumed to resemble its start.
@@ -144,7 +151,8 @@ function execOfSoleTransaction(chunk: ChunkMeasurement): string[] | undefined {
 }
 
 /** Returns the requests of a chunk that took a fast path. */
-function fastRequests({ hostEnds }: ChunkMeasurement, requests: readonly Span[]): Span[] {
+function fastRequests({ hostEnds }: ChunkMeasurement, requests: readonly Span[]): readonly Span[] {
+  if (hostEnds.length === 0) return requests;
   // A command's end in `hostEnds` includes any empty requests that follow the command.
   let host = 0;
   return requests.filter(({ start }, index) => {

@@ -15,10 +15,17 @@ export interface Span {
 }
 
 const [LF, SPACE, STAR, MINUS, ZERO] = [10, 32, 42, 45, 48];
+const CASE_BIT = 32;
+const MAX_CACHED_NAMES = 8;
 
 export class ChunkRequests {
   readonly #parts: readonly Uint8Array[];
   readonly #length: number;
+  /** The first part, which is usually the only one, and the number of its bytes to read. */
+  readonly #first: Uint8Array | undefined;
+  readonly #firstLength: number;
+  /** The results of nameOf(). A pipeline repeats a few names, and decoding them is slow. */
+  readonly #names: string[] = [];
   /** The part that was read last, and the offset of its first byte. */
   #part = 0;
   #partStart = 0;
@@ -29,6 +36,8 @@ export class ChunkRequests {
   constructor(parts: readonly Uint8Array[], length: number) {
     this.#parts = parts;
     this.#length = length;
+    this.#first = parts[0];
+    this.#firstLength = Math.min(length, parts[0]?.length ?? 0);
   }
 
   /** Returns the requests, except empty ones. */
@@ -40,11 +49,24 @@ export class ChunkRequests {
     return requests;
   }
 
-  /** Returns the command name of a request, in lower case. */
-  nameOf({ start }: Span): string {
+  /** Returns the command name of a request in lower case, or with index 1 its subcommand. */
+  nameOf({ start }: Span, index = 0): string {
     const words: Span[] = [];
-    this.#parse(start, words, 1);
-    return words.length === 0 ? "" : latin1(this.#head(words[0]!)).toLowerCase();
+    this.#parse(start, words, index + 1);
+    const word = words[index];
+    if (word === undefined) return "";
+    for (const name of this.#names) if (this.#spells(word, name)) return name;
+    const name = latin1(this.#head(word)).toLowerCase();
+    if (this.#names.length < MAX_CACHED_NAMES) this.#names.push(name);
+    return name;
+  }
+
+  #spells({ start, end }: Span, name: string): boolean {
+    if (end - start !== name.length) return false;
+    let at = start;
+    while (at < end && (this.#byte(at) | CASE_BIT) === (name.charCodeAt(at - start) | CASE_BIT))
+      at++;
+    return at === end;
   }
 
   /** Returns a request as the command logs show it. */
@@ -99,6 +121,10 @@ export class ChunkRequests {
 
   /** Returns the byte at an offset. Beyond the input it returns LF, which ends every loop. */
   #byte(offset: number): number {
+    return offset < this.#firstLength ? this.#first![offset]! : this.#laterByte(offset);
+  }
+
+  #laterByte(offset: number): number {
     if (offset >= this.#length) return LF;
     const parts = this.#parts;
     while (offset < this.#partStart) this.#partStart -= parts[--this.#part]!.length;
