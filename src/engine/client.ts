@@ -24,8 +24,8 @@ export interface Client extends IndexReader {
   readonly isEncrypted?: boolean;
   /** Whether its database is strict and its requests may go to the Raft log without dispatch. */
   readonly isPlainAndStrict: boolean;
-  /** Set if only CLIENT TRACKING makes `isPlainAndStrict` false, and its reads need no dispatch. */
-  readonly strictTracker?: ReadTracker | undefined;
+  /** Set if only CLIENT TRACKING makes `isPlainAndStrict` false, and its commands need no dispatch. */
+  readonly strictTracker?: KeyTracker | undefined;
   readonly transaction: Transaction | undefined;
   readonly watched: WatchedKeys;
   /** Its series of numbered writes, if the series is stored in the Raft log. */
@@ -36,13 +36,17 @@ export interface Client extends IndexReader {
   readonly onBlocked?: ((request: WaitRequest) => void) | undefined;
 }
 
-/** Tracks the keys of reads that skip the dispatcher, for client-side caching. */
-export interface ReadTracker {
+/** Tracks the keys of commands that skip the dispatcher, for client-side caching. */
+export interface KeyTracker {
   /**
    * Call it before the reads run. Invalidations are held until the returned function is called,
    * which may append them to the replies.
    */
-  beforeReads(commands: readonly (readonly Uint8Array[])[]): (replies: RespWriter) => void;
+  beforeReads(keys: readonly string[]): (replies: RespWriter) => void;
+  /** Returns true if a write of the key may send an invalidation to this client. */
+  mayHaveCached(key: string): boolean;
+  /** Appends the pending invalidations to the replies of writes. */
+  afterWrites(replies: RespWriter): void;
 }
 
 /** Identifies a write that runs only once, however often it is sent. See RINGLET ONCE. */

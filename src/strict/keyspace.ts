@@ -25,7 +25,7 @@ import { EntropyError } from "../snapshot/entropy-error.ts";
 import type { Arguments } from "../store/arguments.ts";
 import type { DeviceStep } from "../store/changes/devices.ts";
 import { ChangeStreams } from "../store/changes/streams.ts";
-import { CommandError, type CommandFacts } from "../store/command.ts";
+import { CommandError } from "../store/command.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
@@ -33,13 +33,9 @@ import { BlockedClient } from "./clients/blocked-client.ts";
 import { ClientTransactions, MIXED_KINDS } from "./clients/client-transactions.ts";
 import { FramedRuns } from "./clients/framed-runs.ts";
 import type { Freshness } from "./clients/freshness.ts";
+import { keepsResults, plainCommandOf } from "./clients/plain-commands.ts";
 import { type Done, Proposals } from "./clients/proposals.ts";
-import {
-  blockingOf,
-  RequestScanner,
-  type SlotFilter,
-  scannedKeysOf,
-} from "./clients/request-scanner.ts";
+import { RequestScanner, type SlotFilter } from "./clients/request-scanner.ts";
 import { type ProposalClient, proposalOf, StrictDriver } from "./clients/strict-driver.ts";
 import { VersionWait } from "./clients/version-wait.ts";
 import type { DescribingHost } from "./describe.ts";
@@ -53,7 +49,6 @@ import { type WaiterId, WaitingLines } from "./machine/waiting-lines.ts";
 import type { StrictMember } from "./member.ts";
 import { addStrictMetrics } from "./metrics.ts";
 import { recoverStrict } from "./recovery.ts";
-import { LUA_COMMANDS } from "./scripts/lua-commands.ts";
 import { type LogScripts, type PublishMessage, SCRIPT_READS } from "./scripts/scripts.ts";
 import type { OwnedSlots } from "./shards/owned-slots.ts";
 import type { Shards } from "./shards/shards.ts";
@@ -189,29 +184,15 @@ export class StrictKeyspace implements Keyspace {
     });
     const guard = new CrossDatabaseGuard(parts.databases);
     const plain = commands.filter(
-      ({ name, subcommands, group, keys }) =>
-        subcommands === undefined &&
+      ({ name, group, keys }) =>
         // Commands on indexes have no keys. They are dispatched, so that queries run in slices.
-        (group !== "search" || keys.first !== 0) &&
-        !guard.concerns(name),
+        (group !== "search" || keys.first !== 0) && !guard.concerns(name),
     );
-    this.scanner = new RequestScanner(
-      plain.map((command) => ({
-        name: command.name,
-        writes: command.flags.includes("write") || keepsResults(command),
-        readsClock: command.readsClock === true,
-        runsLua: LUA_COMMANDS.has(command.name),
-        isEnabled:
-          command.logVersion === undefined
-            ? undefined
-            : () => machine.logVersion >= command.logVersion!,
-        keys: scannedKeysOf(command),
-        arity: command.flags.includes("no_multi") ? undefined : command.arity,
-        blocks: blockingOf(command),
-        calls: this.counters.counterFor(command.name),
-      })),
+    const { counters } = this;
+    const scanner = new RequestScanner(
+      plain.map((one) => plainCommandOf(one, { machine, counters })),
     );
-    const { scanner, counters } = this;
+    this.scanner = scanner;
     this.#framed = new FramedRuns({ proposals: this.#proposals, scanner, counters, runtime });
   }
 
@@ -488,10 +469,3 @@ export class StrictKeyspace implements Keyspace {
     }
   }
 }
-
-/**
- * Returns true for a read that caches its result in the value, such as PFCOUNT. Such a read must
- * run on all members or on none.
- */
-export const keepsResults = ({ redisServer }: CommandFacts): boolean =>
-  redisServer?.changesValue === true;

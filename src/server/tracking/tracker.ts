@@ -3,7 +3,7 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
-import type { ReadTracker } from "../../engine/client.ts";
+import type { KeyTracker } from "../../engine/client.ts";
 import { type CommandRow, fitsArity } from "../../engine/command-table.ts";
 import type { LaterReply, LateWrite } from "../../engine/kernel-driver.ts";
 import type { Keyspace, Keyspaces } from "../../engine/keyspace.ts";
@@ -33,7 +33,7 @@ export interface TrackingOptions {
   readonly noLoop: boolean;
 }
 
-export class Tracker implements ScriptReads, ReadTracker {
+export class Tracker implements ScriptReads, KeyTracker {
   options: TrackingOptions;
   /** True if CLIENT CACHING applies to the next command or transaction. */
   isChosen = false;
@@ -181,21 +181,22 @@ export class Tracker implements ScriptReads, ReadTracker {
     this.#trackQueued(transaction, index);
   }
 
-  beforeReads(commands: readonly (readonly Uint8Array[])[]): (replies: RespWriter) => void {
-    const { table, tracking } = this.#host;
+  beforeReads(keys: readonly string[]): (replies: RespWriter) => void {
+    const { tracking } = this.#host;
     const { pending } = this;
     tracking.catchUp();
-    for (const words of commands) {
-      const args = new ListedArguments(words);
-      const row = table.get(args.word(0));
-      if (row !== undefined) this.#track(row, args);
-    }
+    if (this.#tracksReads) for (const key of keys) tracking.addKey(this, key);
     pending.heldBy++;
     return (replies) => {
       tracking.catchUp();
       pending.heldBy--;
       pending.release(replies);
     };
+  }
+
+  afterWrites(replies: RespWriter): void {
+    this.#host.tracking.catchUp();
+    this.pending.release(replies);
   }
 
   beforeScriptRead(fullName: string, args: Arguments): void {
@@ -226,7 +227,7 @@ export class Tracker implements ScriptReads, ReadTracker {
     if (written !== undefined) {
       pending.writes.add(written);
       for (const key of written) this.#writing.add(key);
-      this.#writesCachedKey ||= written.some((key) => this.#mayHaveCached(key));
+      this.#writesCachedKey ||= written.some((key) => this.mayHaveCached(key));
     }
     this.#unanswered++;
     const finish = (to: RespWriter | undefined) => {
@@ -267,7 +268,7 @@ export class Tracker implements ScriptReads, ReadTracker {
     const { reports } = tracking;
     const isBroadcast = this.options.mode === "bcast";
     tracking.catchUp();
-    const keys = written.filter((key) => this.#mayHaveCached(key));
+    const keys = written.filter((key) => this.mayHaveCached(key));
     if (this.#isInShards) for (const key of keys) tracking.invalidateFor(this, key);
     if (reports === undefined || this.#isInShards) return undefined;
     const broadcast = () => (isBroadcast ? reports.untilVisible(keys, this.needed) : undefined);
@@ -283,6 +284,11 @@ export class Tracker implements ScriptReads, ReadTracker {
     return this.#host.ring === undefined && this.#host.strict === undefined;
   }
 
+  get #tracksReads(): boolean {
+    const { mode } = this.options;
+    return mode !== "bcast" && this.isChosen === (mode === "optin");
+  }
+
   get #isInRing(): boolean {
     return this.#host.keyspaces.of(this.#client.session.database) === this.#host.ring;
   }
@@ -291,7 +297,7 @@ export class Tracker implements ScriptReads, ReadTracker {
     return this.#host.keyspaces.of(this.#client.session.database).fetchChanges !== undefined;
   }
 
-  #mayHaveCached(key: string): boolean {
+  mayHaveCached(key: string): boolean {
     return this.keys.has(key) || this.#hasPrefixOf(key);
   }
 
@@ -327,12 +333,11 @@ export class Tracker implements ScriptReads, ReadTracker {
   }
 
   #track({ facts, write, reads: isReadOnly }: CommandRow, args: Arguments | ListedArguments): void {
-    const { mode } = this.options;
     const { tracking } = this.#host;
     const isScript = facts.group === "scripting";
     // A standalone node reports the reads of a script. Otherwise the declared keys stand for them.
     const readsKeys = isScript ? !this.#isStandalone : isReadOnly;
-    const isTracked = readsKeys && mode !== "bcast" && this.isChosen === (mode === "optin");
+    const isTracked = readsKeys && this.#tracksReads;
     // Other members report the changes of such a write, possibly after its reply.
     const isRemoteWrite =
       (write || (isScript && !isReadOnly)) && (this.#isInRing || this.#isInShards);

@@ -11,6 +11,7 @@ import { decodeReplies, encodeTransaction, type StrictTransaction } from "../log
 import type { StrictMachine } from "../machine/machine.ts";
 import type { PlacedKey } from "../machine/watches.ts";
 import type { StrictMember } from "../member.ts";
+import { isLuaRequest } from "../scripts/lua-commands.ts";
 import { SCRIPTS_IN_LOG } from "../scripts/scripts.ts";
 import type { Done, Proposals } from "./proposals.ts";
 import { type ProposalClient, proposalOf } from "./strict-driver.ts";
@@ -38,7 +39,8 @@ export class ClientTransactions {
     const { member, machine } = this.#parts;
     const { database } = session;
     const keys = names.map((key) => ({ database, key }));
-    const versions = () => keys.map((key) => ({ ...key, version: machine.versionOf(key) }));
+    const versions = () =>
+      keys.map((one) => ({ database, key: one.key, version: machine.versionOf(one) }));
     try {
       let watched = versions();
       if (!member.isLinearizable) {
@@ -117,8 +119,9 @@ export class ClientTransactions {
     slot?: number,
   ): Promise<Done> {
     const bytes = encodeTransaction(transaction);
+    const runsLua = transaction.commands?.some(({ request }) => isLuaRequest(request)) === true;
     return this.#parts.proposals.propose({
-      ...proposalOf(session, bytes, false),
+      ...proposalOf(session, bytes, false, false, runsLua),
       isTransaction: true,
       slot,
     });

@@ -4,6 +4,7 @@
  * replies are added afterwards. A blocking command in a proposal replies with null if it finds no data.
  */
 
+import type { Copies } from "../../base/copies.ts";
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
@@ -29,10 +30,20 @@ export class FramedRun {
   readonly body: Uint8Array;
   readonly commands: number;
 
-  constructor(input: Uint8Array, units: readonly Unit[]) {
+  constructor(input: Uint8Array, units: readonly Unit[], copies: Copies) {
+    const from = units[0]!.start;
+    const copy = copies.of(input.subarray(from, units.at(-1)!.end));
+    let length = 0;
+    let commands = 0;
+    for (const unit of units) {
+      // Close the gaps that EXEC and MULTI leave.
+      if (unit.start - from !== length) copy.copyWithin(length, unit.start - from, unit.end - from);
+      length += unit.end - unit.start;
+      commands += unit.commands;
+    }
     this.units = units;
-    this.body = concat(units.map(({ start, end }) => input.subarray(start, end)));
-    this.commands = units.reduce((sum, { commands }) => sum + commands, 0);
+    this.body = length === copy.length ? copy : copy.subarray(0, length);
+    this.commands = commands;
   }
 
   /** The offset after the run in the client's input. */

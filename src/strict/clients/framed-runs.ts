@@ -5,6 +5,7 @@ import { type RespWriter, SpareWriter } from "../../codec/resp-writer.ts";
 import type { SessionClient } from "../../engine/client.ts";
 import { isSlotsMoved } from "../error.ts";
 import type { Proposal } from "../log/entry.ts";
+import { NeedsLog } from "../scripts/script-time-limit.ts";
 import type { TableCounters } from "../table-counters.ts";
 import type { FramedRun } from "./framed-run.ts";
 import type { Proposals } from "./proposals.ts";
@@ -60,7 +61,7 @@ export class FramedRuns implements FramedRunTaker {
       answer: (replies) => deliver((to) => run.answer(replies, to, proposals.replyLimitBytes)),
       fail: (error) =>
         deliver((to) => {
-          if (isSlotsMoved(error)) return 0;
+          if (isSlotsMoved(error) || error instanceof NeedsLog) return 0;
           run.fail((count) => proposals.errorReplies(error, count), to);
           return run.units.length;
         }),
@@ -72,8 +73,8 @@ export class FramedRuns implements FramedRunTaker {
 
   /** Returns the units from `index` on to the client's input. They have changed no data. */
   #feedAgain(client: SessionClient, run: FramedRun, index: number): void {
-    const { proposals, scanner, runtime } = this.#parts;
-    scanner.scan(run.bodyFrom(index), 0, proposals.maxBulkBytes);
+    const { scanner, runtime } = this.#parts;
+    scanner.rescan(run.bodyFrom(index));
     this.#tally(run, index, -1);
     const mustBlock = run.units[index]!.kind === "blocking";
     if (index === 0 || mustBlock) this.#declined.add(client);
@@ -84,9 +85,7 @@ export class FramedRuns implements FramedRunTaker {
 
   /** Counts the calls of the units from `index` on, whose body the scanner has just scanned. */
   #tally({ units }: FramedRun, index: number, sign: 1 | -1): void {
-    const { scanner } = this.#parts;
-    scanner.tally(sign);
-    if (scanner.blocking !== undefined) scanner.blocking.calls.total += sign;
+    this.#parts.scanner.tally(sign);
     for (let at = index; at < units.length; at++) {
       if (units[at]!.kind === "transaction") for (const calls of this.#calls) calls.total += sign;
     }

@@ -54,6 +54,12 @@ export interface ProposalsParts {
     | undefined;
 }
 
+interface TimeRead extends Pick<Proposal, "routedBy"> {
+  /** When it was proposed, in ms of Runtime.monotonic(). */
+  readonly at: number;
+  readonly applied: Promise<unknown>;
+}
+
 const LIMITS = [
   "maxBulkBytes",
   "maxRequestBytes",
@@ -80,6 +86,8 @@ export class Proposals implements ProposalTaker {
   #slice: (ReadSlice & { readonly store: EmbeddedStore }) | undefined;
   /** The time after the first command on the host of the running read. */
   #sliceAt: number | undefined;
+  /** The latest read that was proposed only to supply the time. */
+  #timeRead: TimeRead | undefined;
   /** Cached copies of the settings that are read for every chunk of input. */
   readonly #limits: Record<(typeof LIMITS)[number], number>;
 
@@ -201,15 +209,24 @@ export class Proposals implements ProposalTaker {
 
   /** Resolves when the local table is recent enough for a read. Rejects with StrictError. */
   #untilRecent(read: Proposal, needsLog: boolean): Promise<unknown> {
+    if (!needsLog) return this.catchUp();
+    const { member, runtime } = this.#parts;
+    const { routedBy } = read;
+    const at = runtime?.monotonic() ?? Number.NaN;
+    const pending = this.#timeRead;
+    const isRecent = pending && pending.routedBy === routedBy && at - pending.at < FRESH_MS;
+    // A leader with a lease lacks only the time, so its reads can share an earlier entry.
+    if (isRecent && member.isLinearizable) return pending.applied;
     // Only a cheap read enters the log and supplies the time, because an entry cannot stop early.
-    return needsLog
-      ? this.propose({ ...read, bytes: this.#barrier, runsLua: false })
-      : this.catchUp();
+    const applied = this.propose({ ...read, bytes: this.#barrier, runsLua: false });
+    this.#timeRead = { at, routedBy, applied };
+    return applied;
   }
 
   /**
-   * Runs a proposal without scripts on one state of the table. A read gets a single slice, so its last
-   * replies may be missing. The proposal's bytes must stay valid. May call `to` before it returns.
+   * Runs a proposal on one state of the table. A read gets a single slice, so its last replies may be
+   * missing, and it fails with NeedsLog if a script is slow. The proposal's bytes must stay valid.
+   * May call `to` before it returns.
    */
   serveOnce(
     proposal: Proposal,
@@ -232,7 +249,13 @@ export class Proposals implements ProposalTaker {
   #readOnce(proposal: Proposal, to: Recipient): void {
     const { member } = this.#parts;
     const needsLog = !this.#needsNoLog(proposal);
-    const replies = needsLog ? undefined : this.#readNow(proposal, this.#sliceNow());
+    let replies: Uint8Array | undefined;
+    try {
+      if (!needsLog) replies = this.#readNow(proposal, this.#sliceNow());
+    } catch (error) {
+      to.fail(error);
+      return;
+    }
     if (replies !== undefined) {
       this.#abandonLong();
       to.answer(replies);

@@ -7,25 +7,29 @@
 
 import { SLOTS, slotAt } from "../../base/key-slot.ts";
 import { fromLatin1 } from "../../base/latin1.ts";
+import type { Client } from "../../engine/client.ts";
 import { fitsArity } from "../../engine/command-table.ts";
 import { allowsKey, type FastRule, type FastRules } from "../../engine/permissions/fast-rules.ts";
-import type { Command, KeyRange } from "../../store/command.ts";
-import { LUA_COMMANDS } from "../scripts/lua-commands.ts";
+import type { Command } from "../../store/command.ts";
 import { isCostly, readsWholeValue } from "./command-costs.ts";
 import { inlineRequest } from "./inline-request.ts";
+import type { PlainCommand } from "./plain-commands.ts";
 import { RequestHead } from "./request-head.ts";
 
 /** A command that can skip dispatch, as a node of a hash chain. */
-interface Known extends Omit<PlainCommand, "name"> {
-  /** The name in lower case. */
+interface Known extends Omit<PlainCommand, "name" | "subcommands"> {
+  /** The name in lower case, without that of a parent command. */
   readonly name: Uint8Array;
   readonly text: string;
   readonly isCostly: boolean;
   readonly readsWholeValue: boolean;
   readonly hasOneKey: boolean;
   readonly arity: number;
+  readonly subcommands: KnownByHash | undefined;
   readonly next: Known | undefined;
 }
+
+type KnownByHash = ReadonlyMap<number, Known>;
 
 const [STAR, DOLLAR, CR, LF, ZERO] = [42, 36, 13, 10, 48];
 const CR_LF = CR | (LF << 8);
@@ -38,40 +42,19 @@ const MAX_DIGITS = 9;
 const MAX_ARGUMENTS = 1024 * 1024;
 /** The index of the number of keys in EVAL and FCALL. */
 const SCRIPT_KEY_COUNT = 2;
-const BLOCK = fromLatin1("block");
+const BLOCK = [fromLatin1("block")];
+const STORE = ["store", "storedist"].map(fromLatin1);
 
-export interface PlainCommand {
-  readonly name: string;
-  readonly writes: boolean;
-  /** See Proposal.readsClock. */
-  readonly readsClock: boolean;
-  readonly runsLua: boolean;
-  /** Returns false while the log version lacks the command, so that the dispatcher refuses it. */
-  readonly isEnabled?: (() => boolean) | undefined;
-  /**
-   * The positions of the keys. "script" stands for those of EVAL. If omitted, a shard leaves the
-   * command to the dispatcher.
-   */
-  readonly keys?: KeyRange | "script" | undefined;
-  /** See CommandFacts.arity. If omitted, a transaction with the command is left to the dispatcher. */
-  readonly arity?: number | undefined;
-  /** Whether the command blocks if it finds no data: always, or only with the option BLOCK. */
-  readonly blocks?: "always" | "option" | undefined;
-  /** See RequestScanner.tally(). */
-  readonly calls: { total: number };
-}
+/**
+ * Decides which blocking commands end a scan.
+ * - "pipeline": those that may block.
+ * - "stale": also XREAD without BLOCK, which returns the newest entries even after READONLY.
+ * - "atomic": none, because commands do not block in a transaction or a proposal.
+ */
+export type ScanMode = "pipeline" | "stale" | "atomic";
 
-/** See PlainCommand.keys. SORT_RO is left out, because its patterns may name further keys. */
-export function scannedKeysOf({ name, keys, findKeys }: Command): PlainCommand["keys"] {
-  if (LUA_COMMANDS.has(name)) return "script";
-  return findKeys === undefined && keys.first !== 0 && name !== "sort_ro" ? keys : undefined;
-}
-
-/** See PlainCommand.blocks. */
-export function blockingOf({ flags, group }: Command): PlainCommand["blocks"] {
-  if (!flags.includes("blocking")) return undefined;
-  return group === "stream" ? "option" : "always";
-}
+export const scanModeOf = ({ reads }: Pick<Client, "reads">): ScanMode =>
+  reads === "here" ? "stale" : "pipeline";
 
 /** Selects the commands that a scan accepts in strict shards. */
 export interface SlotFilter {
@@ -87,7 +70,7 @@ export interface SlotFilter {
 }
 
 export class RequestScanner {
-  readonly #known = new Map<number, Known>();
+  readonly #known: KnownByHash;
   /**
    * The results of the last scan: the offset after the accepted commands, their number, and whether
    * any of them writes, reads the clock or runs Lua.
@@ -97,10 +80,12 @@ export class RequestScanner {
   writes = false;
   readsClock = false;
   runsLua = false;
+  /** Like `writes`, but ignores commands such as SORT if they lack the option STORE. */
+  changesData = false;
   /** Whether MULTI would certainly queue all of those commands. */
   areQueueable = false;
   /** The command at `end` and the offset after it, if the scan stopped only because it may block. */
-  blocking: Pick<PlainCommand, "keys" | "calls"> | undefined;
+  blocking: Command | undefined;
   blockingEnd = 0;
   /** The number of costly commands in the last scan (see PipelineWindow), and their offsets. */
   costly = 0;
@@ -127,27 +112,7 @@ export class RequestScanner {
   readonly #head = new RequestHead<Known>();
 
   constructor(commands: Iterable<PlainCommand>) {
-    for (const command of commands) {
-      const { name, writes, readsClock, runsLua, isEnabled, keys, calls } = command;
-      const bytes = fromLatin1(name);
-      const hash = hashOf(bytes, 0, bytes.length);
-      this.#known.set(hash, {
-        name: bytes,
-        text: name,
-        isCostly: isCostly(name),
-        readsWholeValue: readsWholeValue(name),
-        hasOneKey: typeof keys === "object" && keys.first === keys.last,
-        keys,
-        writes,
-        readsClock,
-        runsLua,
-        isEnabled,
-        calls,
-        arity: command.arity ?? MAX_ARGUMENTS + 1,
-        blocks: command.blocks,
-        next: this.#known.get(hash),
-      });
-    }
+    this.#known = byHash(commands);
   }
 
   /**
@@ -161,6 +126,7 @@ export class RequestScanner {
     maxBulkBytes: number,
     rules?: FastRules,
     slots?: SlotFilter,
+    mode: ScanMode = "pipeline",
   ): void {
     if (bytes !== this.#bytes) {
       const { buffer } = bytes;
@@ -179,6 +145,7 @@ export class RequestScanner {
     let costly = 0;
     this.readsClock = false;
     this.runsLua = false;
+    this.changesData = false;
     this.areQueueable = true;
     this.blocking = undefined;
     this.#firstWriteAt = from;
@@ -194,16 +161,17 @@ export class RequestScanner {
           if (argc < 1 || argc > MAX_ARGUMENTS) break;
           at = this.#endOfArgument(bytes, this.#at, maxBulkBytes);
           if (at < 0) break;
-          known = this.#find(bytes, this.#at, at - 2 - this.#at);
+          known = find(this.#known, bytes, this.#at, at - 2 - this.#at);
           if (known !== undefined) head.keep(view, offset + end, at - end, argc, known);
         } else {
           const line = inlineRequest(bytes, end, maxBulkBytes);
           if (line === undefined) break;
-          known = this.#find(bytes, end, line.nameLength);
+          known = find(this.#known, bytes, end, line.nameLength);
           at = line.end;
           argc = 0;
         }
       }
+      if (known?.subcommands !== undefined) known = this.#subcommand(known, bytes, at, argc);
       if (known === undefined) break;
       if (rules !== undefined && !this.#isAllowed(rules.byName.get(known.text), bytes, at, argc))
         break;
@@ -228,16 +196,18 @@ export class RequestScanner {
         else at = this.#endOfArgument(bytes, at, maxBulkBytes);
         if (at < 0) break commands;
       }
-      if (known.blocks !== undefined && this.#mayBlock(known, bytes, argumentsAt, argc)) {
-        if (fitsArity(known, argc)) this.blocking = known;
+      if (known.blocks !== undefined && this.#endsScan(known, mode, bytes, argumentsAt, argc)) {
+        if (fitsArity(known, argc)) this.blocking = known.facts;
         this.blockingEnd = at;
         break;
       }
       if (!fitsArity(known, argc)) this.areQueueable = false;
       if (known.isCostly) this.#costlyAt[costly++] = end;
-      if (known.writes && !anyWrites) {
+      if (known.writes && !this.changesData) {
+        if (!anyWrites) this.#firstWriteAt = end;
         anyWrites = true;
-        this.#firstWriteAt = end;
+        this.changesData =
+          known.needsStoreOption !== true || this.#mayHave(STORE, bytes, argumentsAt, argc);
       }
       end = at;
       count++;
@@ -249,14 +219,38 @@ export class RequestScanner {
     this.#runCount = runs;
   }
 
-  /** Any argument that reads BLOCK counts as the option. `argc` is 0 for an inline command. */
-  #mayBlock({ blocks }: Known, bytes: Uint8Array, from: number, argc: number): boolean {
-    if (blocks === "always" || argc === 0) return true;
+  /** Scans requests that an earlier scan has accepted, and that form one proposal. */
+  rescan(requests: Uint8Array): void {
+    this.scan(requests, 0, 10 ** MAX_DIGITS, undefined, undefined, "atomic");
+  }
+
+  /** Returns the subcommand whose name is the argument at `from`, if its arity is right. */
+  #subcommand(
+    { subcommands }: Known,
+    bytes: Uint8Array,
+    from: number,
+    argc: number,
+  ): Known | undefined {
+    const end = argc < 2 ? -1 : this.#endOfArgument(bytes, from, bytes.length);
+    const known = end < 0 ? undefined : find(subcommands!, bytes, this.#at, end - 2 - this.#at);
+    return known !== undefined && fitsArity(known, argc) ? known : undefined;
+  }
+
+  /** Returns true if a blocking command whose arguments start at `from` ends the scan. */
+  #endsScan(known: Known, mode: ScanMode, bytes: Uint8Array, from: number, argc: number): boolean {
+    if (mode === "atomic") return false;
+    if (known.blocks === "always" || (mode === "stale" && !known.writes)) return true;
+    return this.#mayHave(BLOCK, bytes, from, argc);
+  }
+
+  /** Any argument that spells one of the options counts. `argc` is 0 for an inline command. */
+  #mayHave(options: readonly Uint8Array[], bytes: Uint8Array, from: number, argc: number): boolean {
     for (let index = 1, at = from; index < argc; index++) {
       at = this.#endOfArgument(bytes, at, bytes.length);
-      if (isWord(BLOCK, bytes, this.#at, at - 2 - this.#at)) return true;
+      for (const option of options)
+        if (isWord(option, bytes, this.#at, at - 2 - this.#at)) return true;
     }
-    return false;
+    return argc === 0;
   }
 
   /** Checks the keys of a command whose arguments start at `from`. `argc` is 0 if it is inline. */
@@ -295,9 +289,14 @@ export class RequestScanner {
     return last < argc ? slot : -1;
   }
 
-  /** The offset of the first write in the last scan, or the end of that scan. */
-  get endOfReads(): number {
-    return this.writes ? this.#firstWriteAt : this.end;
+  /** Returns the command of each request in the last scan. */
+  listCommands(): Pick<PlainCommand, "facts" | "writes" | "runsLua">[] {
+    const commands: Known[] = [];
+    for (let run = 0; run < this.#runCount; run++) {
+      const end = run + 1 < this.#runCount ? this.#before[run + 1]! : this.count;
+      while (commands.length < end) commands.push(this.#runs[run]!);
+    }
+    return commands;
   }
 
   /**
@@ -316,7 +315,8 @@ export class RequestScanner {
   wholeValueKey(bytes: Uint8Array, index: number): Uint8Array | undefined {
     if (this.#number(bytes, this.#costlyAt[index]!, STAR) < 2) return undefined;
     const at = this.#endOfArgument(bytes, this.#at, bytes.length);
-    if (this.#find(bytes, this.#at, at - 2 - this.#at)?.readsWholeValue !== true) return undefined;
+    if (find(this.#known, bytes, this.#at, at - 2 - this.#at)?.readsWholeValue !== true)
+      return undefined;
     const end = this.#endOfArgument(bytes, at, bytes.length);
     return bytes.subarray(this.#at, end - 2);
   }
@@ -359,12 +359,46 @@ export class RequestScanner {
     this.#at = at + 2;
     return value;
   }
+}
 
-  #find(bytes: Uint8Array, start: number, length: number): Known | undefined {
-    let known = this.#known.get(hashOf(bytes, start, length));
-    while (known !== undefined && !isWord(known.name, bytes, start, length)) known = known.next;
-    return known;
+function byHash(commands: Iterable<PlainCommand>): KnownByHash {
+  const known = new Map<number, Known>();
+  for (const command of commands) {
+    const { name, writes, readsClock, runsLua, isEnabled, keys, calls, subcommands } = command;
+    const bytes = fromLatin1(name.slice(name.indexOf("|") + 1));
+    const hash = hashOf(bytes, 0, bytes.length);
+    known.set(hash, {
+      name: bytes,
+      text: name,
+      isCostly: isCostly(name),
+      readsWholeValue: readsWholeValue(name),
+      hasOneKey: typeof keys === "object" && keys.first === keys.last,
+      keys,
+      writes,
+      needsStoreOption: command.needsStoreOption,
+      readsClock,
+      runsLua,
+      isEnabled,
+      calls,
+      facts: command.facts,
+      arity: command.arity ?? MAX_ARGUMENTS + 1,
+      blocks: command.blocks,
+      subcommands: subcommands && byHash(subcommands),
+      next: known.get(hash),
+    });
   }
+  return known;
+}
+
+function find(
+  among: KnownByHash,
+  bytes: Uint8Array,
+  start: number,
+  length: number,
+): Known | undefined {
+  let known = among.get(hashOf(bytes, start, length));
+  while (known !== undefined && !isWord(known.name, bytes, start, length)) known = known.next;
+  return known;
 }
 
 /** Returns true if the `length` bytes at `start` spell `word` in any letter case. */

@@ -5,17 +5,17 @@
  * connection commands, go to the wrapped driver.
  */
 
+import { Copies } from "../../base/copies.ts";
 import { joined } from "../../codec/concat.ts";
-import { requestWords } from "../../codec/resp-lengths.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { Client, RequestDriver, SessionClient } from "../../engine/client.ts";
 import type { FeedOutcome, KernelDriver, LaterReply } from "../../engine/kernel-driver.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { Proposal } from "../log/entry.ts";
 import type { OwnedSlots } from "../shards/owned-slots.ts";
-import { FramedRun } from "./framed-run.ts";
+import { FramedRun, type Unit } from "./framed-run.ts";
 import { MAX_UNLIMITED_COMMANDS, PipelineWindow } from "./pipeline-window.ts";
-import type { RequestScanner, SlotFilter } from "./request-scanner.ts";
+import { type RequestScanner, type SlotFilter, scanModeOf } from "./request-scanner.ts";
 import { UnitScanner } from "./unit-scanner.ts";
 
 /** Runs the proposals that a StrictDriver creates. */
@@ -96,6 +96,9 @@ export const proposalOf = (
   runsLua,
   reads,
   isEncrypted,
+  // Copies that set these fields keep the shape of the object, which V8 needs for fast access.
+  isFull: false,
+  slot: undefined,
   routedBy: undefined,
   bytes,
 });
@@ -116,6 +119,7 @@ export class StrictDriver implements RequestDriver {
     broken: false,
   };
   readonly #windows = new WeakMap<SessionClient, PipelineWindow>();
+  readonly #copies = new Copies();
   #requests = 0;
 
   /**
@@ -159,23 +163,26 @@ export class StrictDriver implements RequestDriver {
     const databases = this.#databases;
     const scanner = this.#scanner;
     const bytes = joined(parts);
+    const mode = scanModeOf(session);
     let at = 0;
     while (!client.mustWait) {
       const { slots } = databases;
       if (slots === "none") break;
       const filter = slots && (this.#narrow?.(slots) ?? slots);
-      scanner.scan(bytes, at, databases.maxBulkBytes, session.fastRules, filter);
+      scanner.scan(bytes, at, databases.maxBulkBytes, session.fastRules, filter, mode);
       if (this.#units.isAtUnit(bytes) && this.#framed?.declines(client) === false) {
-        const framed = this.#serveFramed(client, bytes, at, filter);
+        const units = this.#units.scan(session, bytes, at, filter);
+        const isPlain = units.every(({ kind }) => kind === "plain");
+        const framed = isPlain ? undefined : this.#serveUnits(client, bytes, units);
         if (framed !== undefined) {
           at = framed.end;
           if (framed.isAnswered && at !== total) continue;
           this.#outcome.consumed = at;
           return this.#outcome;
         }
-        scanner.scan(bytes, at, databases.maxBulkBytes, session.fastRules, filter);
+        scanner.scan(bytes, at, databases.maxBulkBytes, session.fastRules, filter, mode);
       }
-      const isLogged = scanner.writes || session.reads === "logged";
+      const isLogged = !this.#isRead(session) || session.reads === "logged";
       const share =
         isLogged && scanner.costly !== 0 && scanner.count > 1
           ? this.#fit(client, bytes, at)
@@ -185,14 +192,14 @@ export class StrictDriver implements RequestDriver {
       const proposal = proposalOf(
         session,
         at === 0 && end === total ? bytes : bytes.subarray(at, end),
-        !writes,
+        this.#isRead(session),
         scanner.readsClock,
         scanner.runsLua,
       );
       const served = databases.serve(client, proposal, count, share);
       // The requests after a long read will be fed again, so do not count them now.
       if (typeof served === "object") {
-        scanner.scan(proposal.bytes.subarray(0, served.consumed), 0, databases.maxBulkBytes);
+        scanner.rescan(proposal.bytes.subarray(0, served.consumed));
       }
       scanner.tally();
       this.#requests += scanner.count;
@@ -209,27 +216,32 @@ export class StrictDriver implements RequestDriver {
     return outcome;
   }
 
-  /** Serves the leading reads of a client with CLIENT TRACKING together, except in shards. */
+  /**
+   * Returns true if the commands of the last scan can run as a read. SORT without STORE can, unless
+   * the read may be stale.
+   */
+  #isRead({ reads }: Client): boolean {
+    return !(reads === "newest" ? this.#scanner.changesData : this.#scanner.writes);
+  }
+
+  /** Serves consecutive reads or writes of a client with CLIENT TRACKING together, except in shards. */
   #feedTracked(client: SessionClient, bytes: Uint8Array): FeedOutcome {
     const { session } = client;
-    const { slots, maxBulkBytes } = this.#databases;
+    const { slots } = this.#databases;
     const mayServe =
       slots === undefined && session.reads !== "logged" && this.#framed?.declines(client) === false;
     let at = 0;
     while (mayServe && !client.mustWait) {
       const tracker = session.strictTracker;
-      const units = this.#units.scanReads(session, bytes, at);
-      if (units.length === 0 || tracker === undefined) break;
-      const run = new FramedRun(bytes, units);
-      const append = tracker.beforeReads(
-        units.map(({ start, end }) => requestWords(bytes.subarray(start, end))),
+      if (tracker === undefined) break;
+      const { units, readKeys } = this.#units.scanTracked(session, tracker, bytes, at);
+      if (units.length === 0) break;
+      const served = this.#serveUnits(client, bytes, units, () =>
+        readKeys === undefined ? (to) => tracker.afterWrites(to) : tracker.beforeReads(readKeys),
       );
-      this.#scanner.scan(run.body, 0, maxBulkBytes);
-      this.#requests += run.commands;
-      const proposal = proposalOf(session, run.body, true, this.#scanner.readsClock, false);
-      at = run.inputEnd;
-      if (this.#framed!.serve(client, run, proposal, undefined, append) && at !== bytes.length)
-        continue;
+      if (served === undefined) break;
+      at = served.end;
+      if (served.isAnswered && at !== bytes.length) continue;
       return { ...this.#outcome, consumed: at };
     }
     const outcome = this.#driver.feed(client, [bytes.subarray(at)], bytes.length - at);
@@ -237,44 +249,45 @@ export class StrictDriver implements RequestDriver {
     return outcome;
   }
 
-  /** Runs the units from offset `from` on. Returns undefined if they must take another path. */
-  #serveFramed(
+  /**
+   * Runs as many of the units as fit into one proposal. Returns undefined if they must take another
+   * path. `track` is called before they run, and returns the `append` of FramedRunTaker.serve().
+   */
+  #serveUnits(
     client: SessionClient,
     bytes: Uint8Array,
-    from: number,
-    slots: SlotFilter | undefined,
+    units: readonly Unit[],
+    track?: () => (replies: RespWriter) => void,
   ): { readonly end: number; readonly isAnswered: boolean } | undefined {
     const { session } = client;
     const databases = this.#databases;
     const scanner = this.#scanner;
-    const units = this.#units.scan(session, bytes, from, slots);
-    if (units.every(({ kind }) => kind === "plain")) return undefined;
-    let run = new FramedRun(bytes, units);
-    scanner.scan(run.body, 0, databases.maxBulkBytes);
-    const mayWrite = () => scanner.writes || scanner.blocking !== undefined;
+    let run = new FramedRun(bytes, units, this.#copies);
+    scanner.rescan(run.body);
     let share: WindowShare | undefined;
-    if ((mayWrite() || session.reads === "logged") && scanner.costly !== 0) {
+    if ((!this.#isRead(session) || session.reads === "logged") && scanner.costly !== 0) {
       const { end } = scanner;
       const { window } = this.#fit(client, run.body, 0);
       // A shortened scan may omit the writes although it still has all costly commands.
       if (scanner.end < end) {
         const fitting = scanner.end;
-        run = new FramedRun(bytes, run.unitsWithin(fitting));
-        scanner.scan(run.body, 0, databases.maxBulkBytes);
+        run = new FramedRun(bytes, run.unitsWithin(fitting), this.#copies);
+        scanner.rescan(run.body);
         // The replies of a transaction beyond the window could be cut off, also those of its writes.
         if (scanner.end > fitting && scanner.costly > MAX_UNLIMITED_COMMANDS) return undefined;
       }
       if (scanner.costly !== 0) share = { window, commands: scanner.costly };
     }
-    const writes = mayWrite();
+    const { writes, readsClock, runsLua } = scanner;
     // READONLY allows stale reads, but a transaction always sees the newest data.
-    if (!writes && session.reads === "here") return undefined;
+    if (!writes && session.reads === "here" && track === undefined) return undefined;
     if (writes && (session.isMoved || !databases.hasFreeMemory(run.body.length))) return undefined;
     for (const { kind, commands } of run.units) {
       this.#requests += kind === "transaction" ? commands + 2 : commands;
     }
-    const proposal = proposalOf(session, run.body, !writes, scanner.readsClock, false);
-    return { end: run.inputEnd, isAnswered: this.#framed!.serve(client, run, proposal, share) };
+    const proposal = proposalOf(session, run.body, this.#isRead(session), readsClock, runsLua);
+    const isAnswered = this.#framed!.serve(client, run, proposal, share, track?.());
+    return { end: run.inputEnd, isAnswered };
   }
 
   /** Shortens the last scan, which began at `from`, to the client's window. */
@@ -289,7 +302,7 @@ export class StrictDriver implements RequestDriver {
     const size = window.sizeFor(scanner, bytes, settledStore, client.session.database);
     if (size < scanner.costly) {
       const end = scanner.endOfCostly(size, client.session.reads === "logged");
-      scanner.scan(bytes.subarray(0, end), from, maxBulkBytes);
+      scanner.scan(bytes.subarray(0, end), from, maxBulkBytes, undefined, undefined, "atomic");
     }
     return { window, commands: scanner.costly };
   }

@@ -1,26 +1,34 @@
 /** Finds the units of a FramedRun in a client's input. */
 
 import { requestWords } from "../../codec/resp-lengths.ts";
-import type { Client } from "../../engine/client.ts";
-import { repliesEnd } from "../../engine/encoded-replies.ts";
+import type { Client, KeyTracker } from "../../engine/client.ts";
 import { allowsTransactions } from "../../engine/permissions/fast-rules.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import { keyIndexes } from "../../store/key-indexes.ts";
+import { EncodedRequest } from "./encoded-request.ts";
 import { EXEC, MULTI, type Unit } from "./framed-run.ts";
 import { valueBytes } from "./pipeline-window.ts";
-import type { RequestScanner, SlotFilter } from "./request-scanner.ts";
+import { type RequestScanner, type SlotFilter, scanModeOf } from "./request-scanner.ts";
 
 /** More commands between two transactions form a proposal of their own, which can be divided. */
 const MAX_PLAIN_COMMANDS = 16;
 /** No further unit is added to a run of this size. */
 const FULL_BYTES = 64 * 1024;
-/** The most input that scanReads() examines. It is scanned again after each write. */
-const READS_BYTES = 8 * 1024;
+/** The most input that scanTracked() examines. The part after the run is scanned again. */
+const TRACKED_BYTES = 8 * 1024;
 const [LETTER_A, CASE_BIT] = [97, 32];
 
 export interface UnitLimits {
   readonly maxBulkBytes: number;
   readonly maxRequestBytes: number;
   readonly settledStore: EmbeddedStore | undefined;
+}
+
+/** Commands of a client with CLIENT TRACKING, with one unit for each. */
+export interface TrackedUnits {
+  readonly units: readonly Unit[];
+  /** The keys that the commands read. Undefined if the commands write. */
+  readonly readKeys: readonly string[] | undefined;
 }
 
 export class UnitScanner {
@@ -40,9 +48,8 @@ export class UnitScanner {
   /** Returns the leading units from offset `from` on. */
   scan(session: Client, bytes: Uint8Array, from: number, slots: SlotFilter | undefined): Unit[] {
     const scanner = this.#scanner;
-    const { maxBulkBytes, settledStore } = this.#limits;
-    // Blocked clients get their turn between proposals, and later commands must not overtake them.
-    const endsAtWrite = settledStore?.waits.isEmpty !== true;
+    const { maxBulkBytes } = this.#limits;
+    const endsAtWrite = this.#endsAtWrite;
     const units: Unit[] = [];
     let writes = false;
     for (let at = from; at < bytes.length && at - from < FULL_BYTES && !(writes && endsAtWrite); ) {
@@ -52,32 +59,54 @@ export class UnitScanner {
         units.push({ kind: "transaction", commands: scanner.count, start, end: scanner.end });
         at = scanner.end + EXEC.length;
       } else {
-        scanner.scan(bytes, at, maxBulkBytes, session.fastRules, slots);
+        scanner.scan(bytes, at, maxBulkBytes, session.fastRules, slots, scanModeOf(session));
         const { count, end, blocking, blockingEnd } = scanner;
         // After a write the attempt is free. Otherwise a futile attempt would cost a round of the log.
         if (count === 0 && blocking && (writes || this.#hasData(session, bytes))) {
           units.push({ kind: "blocking", commands: 1, start: at, end: blockingEnd });
         }
-        if (count === 0 || count > MAX_PLAIN_COMMANDS || scanner.runsLua) break;
+        if (count === 0 || count > MAX_PLAIN_COMMANDS) break;
         units.push({ kind: "plain", commands: count, start: at, end });
         at = end;
       }
-      writes ||= scanner.writes;
+      writes ||= scanner.changesData;
     }
     return units;
   }
 
-  /** Returns a unit for each of the leading reads from offset `from` on. */
-  scanReads({ fastRules }: Client, bytes: Uint8Array, from: number): Unit[] {
+  /**
+   * Returns either the leading reads or the leading writes from offset `from` on. A write would
+   * otherwise invalidate the keys of the reads after it, which are tracked in advance.
+   */
+  scanTracked(session: Client, tracker: KeyTracker, bytes: Uint8Array, from: number): TrackedUnits {
     const scanner = this.#scanner;
-    scanner.scan(bytes.subarray(0, from + READS_BYTES), from, this.#limits.maxBulkBytes, fastRules);
+    const { maxBulkBytes } = this.#limits;
+    const input = bytes.subarray(0, from + TRACKED_BYTES);
+    scanner.scan(input, from, maxBulkBytes, session.fastRules, undefined, scanModeOf(session));
+    const commands = scanner.areQueueable ? scanner.listCommands() : [];
+    const readKeys: string[] | undefined = commands[0]?.writes ? undefined : [];
     const units: Unit[] = [];
-    if (!scanner.areQueueable || scanner.runsLua) return units;
-    for (let start = from; start < scanner.endOfReads; start = units.at(-1)!.end) {
-      // A request that is not inline has the form of a reply.
-      units.push({ kind: "plain", commands: 1, start, end: repliesEnd(bytes, start, 1) });
+    let start = from;
+    for (const { facts, writes, runsLua } of commands) {
+      if (runsLua || writes !== commands[0]!.writes) break;
+      const request = new EncodedRequest(bytes, start);
+      const keys = request.keysOf(facts);
+      const isReadOnly = facts.flags.includes("readonly");
+      // The dispatcher gets flushes, and reads such as PFCOUNT that enter the log.
+      if (writes && (keys.length === 0 || isReadOnly)) break;
+      units.push({ kind: "plain", commands: 1, start, end: request.end });
+      start = request.end;
+      if (isReadOnly) for (const key of keys) readKeys!.push(key);
+      if (writes && this.#endsAtWrite) break;
+      // The invalidation of a client's own write must directly follow that reply.
+      if (writes && keys.some((key) => tracker.mayHaveCached(key))) break;
     }
-    return units;
+    return { units, readKeys };
+  }
+
+  /** Blocked clients get their turn between proposals, and later commands must not overtake them. */
+  get #endsAtWrite(): boolean {
+    return this.#limits.settledStore?.waits.isEmpty !== true;
   }
 
   /** Scans the commands after a MULTI. Returns true if the transaction needs no dispatcher. */
@@ -90,21 +119,23 @@ export class UnitScanner {
     if (watched.size !== 0 || !allowsTransactions(fastRules)) return false;
     const scanner = this.#scanner;
     const { maxBulkBytes, maxRequestBytes } = this.#limits;
-    scanner.scan(bytes, start, maxBulkBytes, fastRules, slots && oneSlotOf(slots));
-    const { count, end, areQueueable, runsLua } = scanner;
-    if (count === 0 || !areQueueable || runsLua) return false;
+    scanner.scan(bytes, start, maxBulkBytes, fastRules, slots && oneSlotOf(slots), "atomic");
+    const { count, end, areQueueable } = scanner;
+    if (count === 0 || !areQueueable) return false;
     return end - start <= maxRequestBytes && isAt(EXEC, bytes, end);
   }
 
   /** Returns true if the blocking command of the last scan pops from a key that this member has. */
   #hasData({ database }: Client, bytes: Uint8Array): boolean {
     const { blocking, end, blockingEnd } = this.#scanner;
-    const { keys } = blocking!;
+    const { keys, group } = blocking!;
     const store = this.#limits.settledStore;
-    if (typeof keys !== "object" || store === undefined) return false;
+    // A stream exists even if it has no new entries.
+    if (group === "stream" || store === undefined) return false;
+    const words = requestWords(bytes.subarray(end, blockingEnd));
     // The second key of a move is its destination.
-    const sources = requestWords(bytes.subarray(end, blockingEnd)).slice(1, keys.last < 0 ? -1 : 2);
-    return sources.some((key) => valueBytes(store, database, key) !== 0);
+    const sources = keys.last === 2 ? [keys.first] : keyIndexes(blocking!, words);
+    return sources.some((index) => valueBytes(store, database, words[index]!) !== 0);
   }
 }
 

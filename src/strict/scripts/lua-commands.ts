@@ -18,8 +18,7 @@ export const LUA_COMMANDS: ReadonlySet<string> = new Set([
   "function",
 ]);
 
-/** Bytes at the start of a request that are enough to hold any of these names. */
-const HEAD_BYTES = 32;
+const [CR, LF] = [13, 10];
 
 /**
  * Returns true if a proposal runs Lua. It must be a transaction, or one request as encoded by
@@ -30,8 +29,11 @@ export function hasLuaCommand({ isTransaction, bytes }: Proposal): boolean {
   return decodeTransaction(bytes).commands.some(({ request }) => isLuaRequest(request));
 }
 
-function isLuaRequest(request: Uint8Array): boolean {
-  const [, , name = ""] = latin1(request.subarray(0, HEAD_BYTES)).split("\r\n");
+/** Returns true if a request that encodeRequest() has encoded runs Lua. */
+export function isLuaRequest(request: Uint8Array): boolean {
+  // The name is on the third line.
+  const start = request.indexOf(LF, request.indexOf(LF) + 1) + 1;
+  const name = latin1(request, start, request.indexOf(CR, start) - start);
   return LUA_COMMANDS.has(name.toLowerCase());
 }
 

@@ -3,21 +3,14 @@ import { expect, it } from "vitest";
 import { commands } from "../../../../src/commands/commands.ts";
 import { CommandTable } from "../../../../src/engine/command-table.ts";
 import { encodeRequest } from "../../../../src/engine/kernel-driver.ts";
-import { RequestScanner, scannedKeysOf } from "../../../../src/strict/clients/request-scanner.ts";
-import { slotOf } from "../../../../src/strict/shards/command-slot.ts";
+import { plainCommandOf } from "../../../../src/strict/clients/plain-commands.ts";
+import { RequestScanner } from "../../../../src/strict/clients/request-scanner.ts";
+import { rowOf, slotOf } from "../../../../src/strict/shards/command-slot.ts";
 import { OwnedSlots } from "../../../../src/strict/shards/owned-slots.ts";
 
 const table = new CommandTable(commands, []);
-const scanner = new RequestScanner(
-  commands.map((command) => ({
-    name: command.name,
-    writes: true,
-    readsClock: false,
-    runsLua: false,
-    keys: scannedKeysOf(command),
-    calls: { total: 0 },
-  })),
-);
+const parts = { machine: { logVersion: Infinity }, counters: { counterFor: () => ({ total: 0 }) } };
+const scanner = new RequestScanner(commands.map((command) => plainCommandOf(command, parts)));
 const WORDS = ["{b}1", "{b}2", "{b}3", "x{b}", "b", "{a}", "{}b", "", "1", "2", "by", "{b}*", "*"];
 const pick = () => WORDS[Math.floor(Math.random() ** 2 * WORDS.length)]!;
 
@@ -27,17 +20,19 @@ it.each([
 ])("with %s, the scanner accepts only commands on one owned slot", (_, slots) => {
   const wrong: string[] = [];
   let accepted = 0;
-  for (const { name, arity } of commands) {
+  for (const { fullName, facts } of table.allRows()) {
+    const { arity } = facts;
+    const names = fullName.split("|");
     for (let round = 0; round < 40; round++) {
       const length = arity > 0 ? arity : -arity + (round % 4);
-      const words = [name, ...Array.from({ length: length - 1 }, pick)].map((one) =>
+      const words = [...names, ...Array.from({ length: length - names.length }, pick)].map((one) =>
         Buffer.from(one),
       );
-      scanner.scan(encodeRequest(words), 0, 100, undefined, slots);
+      scanner.scan(encodeRequest(words), 0, 100, undefined, slots, "atomic");
       if (scanner.count === 0) continue;
       accepted++;
       try {
-        if (!slots.has(slotOf(table.get(name)!, words)!)) wrong.push(words.join(" "));
+        if (!slots.has(slotOf(rowOf(table, words)!, words)!)) wrong.push(words.join(" "));
       } catch {
         wrong.push(words.join(" "));
       }

@@ -1,0 +1,43 @@
+/** Tests how reads get a recent time from the Raft log. */
+import { expect, it } from "vitest";
+import { Settings } from "../../../../src/base/settings/settings.ts";
+import { nodeRuntime } from "../../../../src/runtime/node/node-runtime.ts";
+import { Proposals } from "../../../../src/strict/clients/proposals.ts";
+import type { Requester } from "../../../../src/strict/machine/replies.ts";
+import type { StrictMember } from "../../../../src/strict/member.ts";
+import { Member, proposalOf } from "../machine-under-test.ts";
+
+it.each([
+  { isLinearizable: true, gapMs: 1, entries: 1 },
+  { isLinearizable: true, gapMs: 5, entries: 2 },
+  { isLinearizable: false, gapMs: 1, entries: 2 },
+])(
+  "two reads $gapMs ms apart need $entries proposals (lease: $isLinearizable)",
+  async ({ isLinearizable, gapMs, entries }) => {
+    const table = new Member().begin();
+    table.run("SET k v EX 100");
+    const proposed: Requester[] = [];
+    let now = 0;
+    const proposals = new Proposals({
+      machine: table.machine,
+      settings: new Settings({}),
+      runtime: { ...nodeRuntime, monotonic: () => now },
+      member: {
+        isLinearizable,
+        age: 100,
+        order: (_, requester) => void proposed.push(requester),
+        whenSettled: async (read) => read(),
+      } as StrictMember,
+    });
+    const reads = [0, gapMs].map((at) => {
+      now = at;
+      return new Promise<Uint8Array>((answer, fail) =>
+        proposals.serveOnce(proposalOf("EXISTS k"), 1, undefined, { answer, fail }),
+      );
+    });
+    expect(proposed).toHaveLength(entries);
+    table.run("DEL k");
+    for (const requester of proposed) requester.answer(new Uint8Array(0), undefined);
+    for (const read of reads) expect(new TextDecoder().decode(await read)).toBe(":0\r\n");
+  },
+);
