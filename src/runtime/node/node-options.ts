@@ -174,7 +174,8 @@ export type SharedListeners = Readonly<Record<"redis" | "memcached" | "web", Lis
  * Validates the options of a node. Throws SettingError for an unknown option or an invalid value.
  */
 export function readNodeOptions(given: unknown): NodeOptions {
-  const options = readOptions(READERS, given, NAMING) as Listens & FoundOptions;
+  const readers = { ...READERS, ...AUTOPILOT_READERS };
+  const options = readOptions(readers, given, NAMING) as Listens & FoundOptions;
   const { log, logLevel, backend, capabilities, shutdown } = options;
   const { memcachedListen, gossipJsonListen, webListen, statsListen, entropyListen } = options;
   const { snapshotSource, snapshotSink } = options;
@@ -248,7 +249,19 @@ const READERS: OptionTable = {
 
 export const NODE_OPTION_NAMES: readonly string[] = Object.keys(READERS);
 
-const JOIN_CLUSTER = "joinCluster() instead of createNode()";
+const refuseAutopilot = (_: unknown, at: string): never => {
+  throw new SettingError(
+    at,
+    "this option needs the autopilot: use joinCluster() instead of createNode()",
+  );
+};
+const AUTOPILOT_READERS: OptionTable = {
+  discover: refuseAutopilot,
+  bootstrap: refuseAutopilot,
+  replaceAfterMs: refuseAutopilot,
+  machine: refuseAutopilot,
+};
+
 const NAMING = {
   alsoCalled: {
     ...REDIS_NAMES,
@@ -256,10 +269,6 @@ const NAMING = {
     address: "listen",
     connect: 'role: "edge" together with connect',
     seeds: "dynSeeds",
-    discover: JOIN_CLUSTER,
-    bootstrap: JOIN_CLUSTER,
-    replaceAfterMs: JOIN_CLUSTER,
-    machine: JOIN_CLUSTER,
   },
   hint: "options are named after the flags of `ringlet serve --help all`, in camel case",
 };

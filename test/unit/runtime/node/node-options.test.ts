@@ -42,7 +42,9 @@ describe("a node created by an application", () => {
       if (ofTheCommand.includes(name)) continue;
       const options = { tokens: "0", [optionOf(name)]: exampleOf(name) };
       if (AUTOPILOT_FLAGS.some((flag) => flag.name === name)) {
-        expect(refusal(options)).toContain("use joinCluster() instead of createNode()");
+        expect(refusal(options)).toContain(
+          "needs the autopilot: use joinCluster() instead of createNode()",
+        );
         continue;
       }
       expect([name, typeof readNodeOptions(options)]).toEqual([name, "object"]);
