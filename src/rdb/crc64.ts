@@ -68,7 +68,8 @@ export class Crc64 {
 
   add(bytes: Uint8Array): this {
     const { lows, highs } = SUMS;
-    let [low, high] = [this.#low, this.#high];
+    let low = this.#low;
+    let high = this.#high;
     let at = 0;
     for (const end = bytes.length - STEP + 1; at < end; at += STEP) {
       const one =
@@ -101,7 +102,8 @@ export class Crc64 {
       low = lows[byte]! ^ ((low >>> 8) | (high << 24));
       high = highs[byte]! ^ (high >>> 8);
     }
-    [this.#low, this.#high] = [low, high];
+    this.#low = low;
+    this.#high = high;
     return this;
   }
 }

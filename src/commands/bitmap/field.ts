@@ -2,6 +2,8 @@
 // first. Fields of up to 32 bits are represented as numbers. Wider fields, and results that are too
 // large for a number, are bigints.
 
+import { parseDigits } from "../parse.ts";
+
 /** The type of a field: i1 to i64, or u1 to u63. */
 export interface FieldType {
   readonly signed: boolean;
@@ -13,9 +15,9 @@ export type Overflow = "wrap" | "sat" | "fail";
 
 /** Parses a type such as "u8". Returns undefined if it is invalid. */
 export function parseFieldType(word: string): FieldType | undefined {
-  if (!/^[iu][1-9][0-9]?$/.test(word)) return undefined;
   const signed = word[0] === "i";
-  const bits = Number(word.slice(1));
+  const bits = parseDigits(word.slice(1));
+  if (bits < 1 || !(signed || word[0] === "u")) return undefined;
   return bits <= (signed ? 64 : 63) ? { signed, bits } : undefined;
 }
 
@@ -81,7 +83,10 @@ function boundsOf(
   bits: number,
 ): { readonly min: number | bigint; readonly max: number | bigint } {
   const magnitudeBits = signed ? bits - 1 : bits;
-  if (bits <= 32) return { min: signed ? -(2 ** magnitudeBits) : 0, max: 2 ** magnitudeBits - 1 };
+  if (bits <= 32) {
+    const max = magnitudeBits === 0 ? 0 : 0xffffffff >>> (32 - magnitudeBits);
+    return { min: signed ? -max - 1 : 0, max };
+  }
   const limit = 1n << BigInt(magnitudeBits);
   return { min: signed ? -limit : 0n, max: limit - 1n };
 }
@@ -96,7 +101,7 @@ function readBits(bytes: Uint8Array, offset: number, bits: number): number {
     value = value * 256 + (bytes[++at] ?? 0);
     read += 8;
   }
-  return Math.floor(value / 2 ** (read - bits));
+  return Math.floor(value / (1 << (read - bits)));
 }
 
 /** Writes the lowest `bits` bits of `value`, at most 32, from the last byte to the first. */

@@ -28,9 +28,9 @@ export const msetex: Command = {
   },
   run(call) {
     const { args, database, reply } = call;
-    const count = readInteger(args, 1, invalidCount);
-    if (count < 1n || count >= 2n ** 31n) throw invalidCount();
-    const end = 2 + 2 * Number(count);
+    const count = Number(readInteger(args, 1, invalidCount));
+    if (count < 1 || count >= 2 ** 31) throw invalidCount();
+    const end = 2 + 2 * count;
     if (end > args.length) throw new CommandError("ERR wrong number of key-value pairs");
     const { condition, keepTtl, expiry: given } = readOptions(args, end, ALLOWED);
     const expiry = given === undefined ? 0 : readExpiry(call, given.index, given.form);
@@ -40,13 +40,13 @@ export const msetex: Command = {
       return;
     }
     // Eviction could remove a key whose expiry must be preserved, so expiries are read first.
-    const expiries = listOf(Number(count), (pair) => {
+    const expiries = listOf(count, (pair) => {
       const entry = keepTtl ? database.peek(call.key(2 + 2 * pair)) : 0;
       return entry === 0 ? expiry : database.expiry(entry);
     });
     makeRoomForPairs(call, 2, end);
-    for (const [pair, time] of expiries.entries()) {
-      writeArgument(call, 2 + 2 * pair, 3 + 2 * pair, time);
+    for (let pair = 0; pair < count; pair++) {
+      writeArgument(call, 2 + 2 * pair, 3 + 2 * pair, expiries[pair]);
     }
     reply.integer(1);
   },

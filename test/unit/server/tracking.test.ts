@@ -1,6 +1,7 @@
 // Tests client-side caching on a standalone node: modes, the order of messages, and limits.
 import { describe, expect, it } from "vitest";
 import { readGrant } from "../../../src/engine/permissions/grant.ts";
+import { LINGER_MS } from "../../../src/store/changes/streams.ts";
 import { failed, TestNode } from "./node-under-test.ts";
 
 const invalidate = (...keys: string[]) =>
@@ -33,6 +34,21 @@ describe("the default mode", () => {
       invalidate("b"),
     );
     expect(await receivedAfter("FLUSHALL")).toBe(FLUSH);
+  });
+
+  it("logs no changes, and continues after the last change stream has ended", async () => {
+    const { node, reader, receivedAfter } = start();
+    const { streams } = node.served.dispatcher.changes;
+    reader.raw("MGET", "a", "b", "c");
+    expect(await receivedAfter("SET", "a", "1")).toBe(invalidate("a"));
+    expect(streams.log.end).toBe(0);
+    const leave = streams.follow({ followed: [], found() {}, more() {} });
+    expect(await receivedAfter("SET", "b", "1")).toBe(invalidate("b"));
+    expect(streams.log.end).toBe(1);
+    leave();
+    await node.runtime.advance(LINGER_MS + 1);
+    expect(await receivedAfter("SET", "c", "1")).toBe(invalidate("c"));
+    expect(streams.log.end).toBe(0);
   });
 
   it("invalidates keys that expire or are swapped", async () => {
