@@ -12,7 +12,7 @@ import { isError } from "../../engine/encoded-replies.ts";
 import { encodeRequest, type LaterReply, lateBytes } from "../../engine/kernel-driver.ts";
 import type { EndedTransaction, RunQueued } from "../../engine/transaction.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
-import { isInLog, isThere, MIXED_KINDS } from "../../strict/clients/client-transactions.ts";
+import { execInLog, isThere } from "../../strict/clients/client-transactions.ts";
 import { StrictError } from "../../strict/error.ts";
 import type { StrictSeries } from "../../strict/keyspace.ts";
 import {
@@ -82,29 +82,21 @@ export class ForwardedTransactions implements StrictSeries {
   }
 
   /** `slot` is undefined if the transaction has no keys. It is sent once `prepared` resolves. */
-  async exec(
+  exec(
     session: Client,
-    { queue, watched, afterCommit }: EndedTransaction,
+    ended: EndedTransaction,
     { slot, prepared }: { slot: number | undefined; prepared: Promise<unknown> },
     runQueued: RunQueued,
   ): LaterReply {
     const { router, covers } = this.#parts;
-    const { onKeys, merge } = queue.split(session.database, isInLog);
-    const all = [...onKeys, ...watched];
-    if (!all.every(({ database }) => covers(database))) return (reply) => reply.error(MIXED_KINDS);
-    if (all.length === 0) return merge([], runQueued);
-    const commands = onKeys.map(({ database, args }) => ({
-      database,
-      request: encodeRequest(args),
-    }));
-    const permissions = queue.runsScripts ? session.scriptPermissions : undefined;
-    const call = callOf(session, { watched, commands, permissions }, slot);
-    const sent = prepared.then(() => router.call({ ...call, writes: queue.writes }));
-    if (watched.length !== 0) this.#execs.set(session, sent.then(nothing));
-    const result = await sent;
-    if (isError(result)) return lateBytes(result);
-    const replies = decodeReplies(result);
-    return merge(replies && afterCommit ? await afterCommit(onKeys, replies) : replies, runQueued);
+    const commit = async (transaction: Partial<StrictTransaction>) => {
+      const call = callOf(session, transaction, slot);
+      const sent = prepared.then(() => router.call({ ...call, writes: ended.queue.writes }));
+      if (ended.watched.length !== 0) this.#execs.set(session, sent.then(nothing));
+      const result = await sent;
+      return isError(result) ? result : decodeReplies(result);
+    };
+    return execInLog(session, ended, runQueued, { covers, commit });
   }
 
   /** Every shard has its own record of a series. A series continues only if all still know it. */

@@ -5,7 +5,7 @@
 
 import { commands } from "../../commands/commands.ts";
 import type { Client } from "../../engine/client.ts";
-import { encodeRequest, type LaterReply } from "../../engine/kernel-driver.ts";
+import { encodeRequest, type LaterReply, lateBytes } from "../../engine/kernel-driver.ts";
 import type { EndedTransaction, RunQueued } from "../../engine/transaction.ts";
 import { decodeReplies, encodeTransaction, type StrictTransaction } from "../log/transaction.ts";
 import type { StrictMachine } from "../machine/machine.ts";
@@ -26,6 +26,34 @@ export interface TransactionsParts {
   readonly proposals: Proposals;
   /** The indexes of the strict databases. */
   readonly databases: ReadonlySet<number>;
+}
+
+/** The log that runs the commands on the keys of a transaction. */
+interface TransactionLog {
+  covers(database: number): boolean;
+  /** Resolves to the replies, to undefined if WATCH failed, or to a single error reply. */
+  commit(
+    transaction: Partial<StrictTransaction>,
+  ): Promise<readonly Uint8Array[] | undefined | Uint8Array>;
+}
+
+/** Runs EXEC: first the commands on keys through `log`, and then the others on this member. */
+export async function execInLog(
+  session: Client,
+  { queue, watched, afterCommit }: EndedTransaction,
+  runQueued: RunQueued,
+  log: TransactionLog,
+): LaterReply {
+  const { onKeys, merge } = queue.split(session.database, isInLog);
+  const all = [...onKeys, ...watched];
+  if (!all.every(({ database }) => log.covers(database)))
+    return (reply) => reply.error(MIXED_KINDS);
+  if (all.length === 0) return merge([], runQueued);
+  const commands = onKeys.map(({ database, args }) => ({ database, request: encodeRequest(args) }));
+  const permissions = queue.runsScripts ? session.scriptPermissions : undefined;
+  const replies = await log.commit({ watched, commands, permissions });
+  if (replies instanceof Uint8Array) return lateBytes(replies);
+  return merge(replies && afterCommit ? await afterCommit(onKeys, replies) : replies, runQueued);
 }
 
 export class ClientTransactions {
@@ -65,27 +93,15 @@ export class ClientTransactions {
 
   async exec(
     session: Client,
-    { queue, watched, afterCommit }: EndedTransaction,
+    ended: EndedTransaction,
     runQueued: RunQueued,
     slot?: number,
   ): LaterReply {
-    const { onKeys, merge } = queue.split(session.database, isInLog);
-    const all = [...onKeys, ...watched];
-    if (all.some((one) => !this.#parts.databases.has(one.database))) {
-      return (reply) => reply.error(MIXED_KINDS);
-    }
-    if (all.length === 0) return merge([], runQueued);
     try {
-      const commands = onKeys.map(({ database, args }) => ({
-        database,
-        request: encodeRequest(args),
-      }));
-      const permissions = queue.runsScripts ? session.scriptPermissions : undefined;
-      const replies = await this.run(session, { watched, commands, permissions }, slot);
-      return merge(
-        replies && afterCommit ? await afterCommit(onKeys, replies) : replies,
-        runQueued,
-      );
+      return await execInLog(session, ended, runQueued, {
+        covers: (database) => this.#parts.databases.has(database),
+        commit: (transaction) => this.run(session, transaction, slot),
+      });
     } catch (error) {
       return (reply) => reply.raw(this.#parts.proposals.errorReplies(error, 1));
     }
