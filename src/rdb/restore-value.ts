@@ -47,7 +47,7 @@ export function restoreValue(call: Call): void {
   }
   const ttl = readInteger(args, 2);
   if (ttl < 0n) throw new CommandError("ERR Invalid TTL value, must be >= 0");
-  const payload = openPayload(args.bytes(3));
+  const payload = openPayload(args.view(3));
   if (payload === undefined) {
     throw new CommandError("ERR DUMP payload version or checksum are wrong");
   }
@@ -84,19 +84,22 @@ function readOptions(args: Arguments) {
   return { replaces, isAbsolute, idleSeconds, frequency };
 }
 
-/** Validates the whole value, and returns a function that writes it. Throws CommandError. */
+/**
+ * Validates the whole value, and returns a function that writes it. Throws CommandError. `body` is
+ * a view of linear memory, and must be copied before the next call into the kernel.
+ */
 function prepare(call: Call, { version, body }: OpenPayload, expiry: number): () => void {
   try {
     const type = body[0] ?? Number.NaN;
     if (type === TYPE.module && call.store.logVersion >= LOG_VERSION.jsonAndSearch) {
-      return prepareModule(call, RdbInput.of(body.subarray(1)), expiry);
+      return prepareModule(call, RdbInput.of(body.slice(1)), expiry);
     }
     const kind = kindOf(type, version);
     if (type === TYPE.stream5 && call.store.logVersion < LOG_VERSION.deterministicScripts) {
       throw newerType(type);
     }
-    const value = { key: call.args.bytes(1), expiry, bytes: body.subarray(1), type };
-    if (kind === "string") return prepareString(call, value);
+    if (kind === "string") return prepareString(call, body.subarray(1), expiry);
+    const value = { key: call.args.bytes(1), expiry, bytes: body.slice(1), type };
     const { ringFormat, plural } = typeNamed(kind)!;
     requireRingFormat(call.store, ringFormat, plural);
     if (kind === "stream") return restoreStream(call, value);
@@ -127,8 +130,12 @@ function prepareModule(call: Call, input: RdbInput, expiry: number): () => void 
     });
 }
 
-function prepareString({ database, store }: Call, { key, expiry, bytes }: Restored): () => void {
-  const value = RdbInput.of(bytes).string();
+function prepareString(call: Call, bytes: Uint8Array, expiry: number): () => void {
+  const { args, database, store } = call;
+  const key = args.bytes(1);
+  const decoded = RdbInput.of(bytes).string();
+  // A string that needed no decoding is still a view of linear memory.
+  const value = decoded.byteOffset === 0 ? decoded : decoded.slice();
   return () => {
     if (!store.makeRoom(key.length + value.length)) throw store.outOfMemory();
     database.set(store.place(key), value, expiry);
