@@ -18,6 +18,7 @@ import {
   CONNECTION_NO_TOUCH,
   CONNECTION_RESP3,
   CONNECTION_RESTRICTED,
+  CONNECTION_TRACKED,
   CONNECTION_UNAUTHENTICATED,
   CONNECTION_UNHEARD,
   connectionIsOfRing,
@@ -85,7 +86,7 @@ import { sameBytesOfEach } from "./memory/bytes";
 import { identify } from "./names";
 import { clientBegin, clientEnd, FORWARD, leaveToHost, PEERS } from "./ring/coordinate/client";
 import { coordinate } from "./ring/coordinate/coordinate";
-import { startsRun, startsRunOfHost } from "./ring/coordinate/forward";
+import { startsRun, startsRunOfHost, startsTrackedRun } from "./ring/coordinate/forward";
 import { ringOn } from "./ring/coordinate/route";
 import { MIN_ROOM, outEnd, outNext, replyErrorByte, replyErrorWith, setOutput, setProtocol } from "./reply";
 import { keyHash } from "./records/key-hash";
@@ -321,6 +322,8 @@ function runBatch(context: u32, flags: u32, ofRing: bool): i32 {
       else outcome = run(command, argv, argc, hash);
     } else if (RING && ofRing && command == 0 && !(flags & CONNECTION_HOST)) {
       if (startsRunOfHost(context)) return STATUS_FORWARD;
+    } else if (RING && ofRing && (flags & CONNECTION_TRACKED) != 0) {
+      if (startsTrackedRun(context)) return STATUS_FORWARD;
     }
     if (outcome == FULL || outcome == PEERS) {
       store<u32>(context, next, CTX_BATCH_NEXT);

@@ -1,3 +1,6 @@
+/** Up to this length, a loop copies faster than a view can be created. */
+const MAX_LOOP_BYTES = 64;
+
 /** An append-only byte buffer that grows as needed. */
 export class GrowingBytes {
   /** The whole buffer and a DataView of it. take() may replace both. */
@@ -25,6 +28,14 @@ export class GrowingBytes {
   add(bytes: Uint8Array): void {
     const at = this.take(bytes.length);
     this.bytes.set(bytes, at);
+  }
+
+  /** Appends the bytes from the offset `from` up to `to`. */
+  addRange(bytes: Uint8Array, from: number, to: number): void {
+    let at = this.take(to - from);
+    const target = this.bytes;
+    if (to - from > MAX_LOOP_BYTES) target.set(bytes.subarray(from, to), at);
+    else for (let i = from; i < to; i++) target[at++] = bytes[i]!;
   }
 
   addByte(byte: number): void {

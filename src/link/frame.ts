@@ -343,7 +343,7 @@ function setKey(frame: Uint8Array, stamp: bigint, second: bigint, key: Uint8Arra
 
 function keyLengthOf(frame: Uint8Array, type: string): number {
   if (frame.length < FRAME_BYTES.key) throw badFrame(type, frame);
-  const keyLength = view(frame).getUint32(24, true);
+  const keyLength = u32At(frame, 24);
   if (keyLength > frame.length - FRAME_BYTES.key) throw badFrame(type, frame);
   return keyLength;
 }

@@ -12,6 +12,7 @@ import { Flush } from "./all-keys/flush.ts";
 import { Gather } from "./all-keys/gather.ts";
 import { EmbeddedKeys, GatherServer } from "./all-keys/gather-server.ts";
 import { runOverAll } from "./all-keys/over-all-owners.ts";
+import { OwnKeys } from "./all-keys/own-keys.ts";
 import { BatchedCommands } from "./commands/batches/batched-commands.ts";
 import type { EntryQueue } from "./commands/batches/entry-queue.ts";
 import { transactionCommand } from "./commands/batches/entry-runner.ts";
@@ -80,6 +81,7 @@ export class RingCommands {
   /** Runs the commands of the host in those batches, from ring format 4 on. */
   readonly batched: BatchedCommands;
   readonly sole: SoleReplica;
+  readonly ownKeys: OwnKeys;
   readonly #context: RingContext;
   readonly #executor: Executor;
   readonly #parts: PartRunner;
@@ -165,6 +167,7 @@ export class RingCommands {
     );
     this.#server = server;
     const keys = server?.keys ?? new EmbeddedKeys(parts.store, slicer);
+    this.ownKeys = new OwnKeys(this.#context);
     this.#overAllOwners = {
       gather: new Gather(this.#context, new GatherServer(this.#context, keys)),
       flush: new Flush(this.#context, server?.flush),

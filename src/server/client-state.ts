@@ -68,6 +68,7 @@ export class ClientState implements Client {
   #isRedirected = false;
   #isOrderedByKey = false;
   #hostReasons = 0;
+  #executorsNotify = false;
   #levels: SessionLevels | undefined;
   #following: Following | undefined;
   #watched: WatchedKeys | undefined;
@@ -452,6 +453,16 @@ export class ClientState implements Client {
       LEVELS.indexOf(levels.read),
       LEVELS.indexOf(levels.write),
     );
+    this.#writeFlags();
+  }
+
+  /**
+   * Sets whether the executors of a ring generate the keyspace notifications for the runs that the
+   * kernel forwards. A client at the quorum levels then does not need the host for them.
+   */
+  setExecutorsNotify(notify: boolean): void {
+    this.#executorsNotify = notify;
+    this.#writeFlags();
   }
 
   /** Ends the transaction, whether or not it ran, and unwatches all keys. */
@@ -470,7 +481,13 @@ export class ClientState implements Client {
 
   #writeFlags(): void {
     let flags = 0;
-    if (this.#hostReasons !== 0 || !this.#authenticated) flags |= CONNECTION.host;
+    const usesRuns = isLocalQuorum(this.#levels?.read) && isLocalQuorum(this.#levels?.write);
+    const waived = this.#executorsNotify && usesRuns ? HOST_REASONS.events : 0;
+    const reasons = this.#hostReasons & ~waived;
+    if (reasons !== 0 || !this.#authenticated) flags |= CONNECTION.host;
+    const onlyTracks =
+      reasons === HOST_REASONS.tracking && this.tracker?.options.mode === "default";
+    if (onlyTracks && usesRuns && this.#authenticated) flags |= CONNECTION.tracked;
     this.#fastRules = this.#disabled?.fastRules(this.#user?.fastRules) ?? this.#user?.fastRules;
     if (this.#fastRules !== undefined) flags |= CONNECTION.restricted;
     if (this.#protocol === 3) flags |= CONNECTION.resp3;
@@ -492,6 +509,9 @@ const LAST_NUMBER = 255;
 /** The byte offset of the GATE_ flags, and the flag that directs reads to the executor. */
 const GATE = 18;
 const GATE_EXECUTED = 8;
+
+const isLocalQuorum = (level: ConsistencyLevel | undefined): boolean =>
+  level === "DC_QUORUM" || level === "DC_SAFE_QUORUM";
 
 export interface SessionLevels {
   readonly read: ConsistencyLevel;

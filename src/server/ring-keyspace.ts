@@ -7,7 +7,7 @@ import { SettingError, type Settings } from "../base/settings/settings.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { type CommandRow, fitsArity } from "../engine/command-table.ts";
 import { isNull } from "../engine/encoded-replies.ts";
-import type { LaterReply, Pipeline } from "../engine/kernel-driver.ts";
+import type { ForwardedRun, LaterReply, Pipeline } from "../engine/kernel-driver.ts";
 import { lateBytes } from "../engine/kernel-driver.ts";
 import { runCommand } from "../engine/run-command.ts";
 import type {
@@ -26,6 +26,8 @@ import { type BlockingCommand, readBlocking } from "../ring/blocking/blocking-co
 import { ServedKeys } from "../ring/blocking/served-keys.ts";
 import { Waiters } from "../ring/blocking/waiters.ts";
 import { defineRunCommands } from "../ring/commands/batches/run-commands.ts";
+import { runKernelOf } from "../ring/commands/batches/run-kernel.ts";
+import { keysOfRun } from "../ring/commands/claims/key-lists.ts";
 import type { ClientCommand, ClientOptions } from "../ring/commands/client-command.ts";
 import { isSameSet } from "../ring/commands/command-keys.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/requests/own-copy.ts";
@@ -67,6 +69,7 @@ import { type ManagedMembers, manageMembers } from "./managing-members.ts";
 import { UNSUPPORTED_IN_RING, wantedEvents, wantsCommands } from "./messages/event-classes.ts";
 import { RingPipeline } from "./ring-pipeline.ts";
 import { SharedSettings } from "./shared-settings.ts";
+import { runTracked, type TrackedRun } from "./tracking/tracked-run.ts";
 import { WriteHolders } from "./write-holders.ts";
 
 /** The parts of the ring that client commands use. */
@@ -182,7 +185,21 @@ export class RingKeyspace extends LocalKeyspace {
     parts.clients.onAdd(({ session }) => {
       session.setLevels(this.defaultLevels);
       session.isOrderedByKey = settings.get("pipelineOrder") === "key";
+      session.setExecutorsNotify(this.#executorsNotify);
     });
+  }
+
+  override notifyWith(watch: Parameters<LocalKeyspace["notifyWith"]>[0]): void {
+    super.notifyWith(watch);
+    const notify = this.#executorsNotify;
+    runKernelOf(this.store).observeWrites(notify);
+    for (const { session } of this.#parts.clients) session.setExecutorsNotify(notify);
+  }
+
+  /** True if the executors of runs can generate all of the enabled keyspace notifications. */
+  get #executorsNotify(): boolean {
+    const { watch, ringFormat } = this.store;
+    return watch?.reportsMisses === false && ringFormat >= RING_FORMAT.datacenters;
   }
 
   /** The consistency levels of new connections. */
@@ -272,6 +289,7 @@ export class RingKeyspace extends LocalKeyspace {
     reply: RespWriter,
     inTransaction: boolean,
   ): LaterReply | undefined {
+    if (!inTransaction && this.#answersOverAll(client, row, args, reply)) return undefined;
     const soleKeys = inTransaction ? undefined : this.#soleKeysOf(client, row, args);
     const blocking = inTransaction || this.#hasBackend ? undefined : readBlocking(row, args);
     if (soleKeys !== undefined) {
@@ -299,6 +317,20 @@ export class RingKeyspace extends LocalKeyspace {
     // A command without keys runs as on a standalone node.
     if (routed === undefined) return super.run(client, row, args, reply, inTransaction);
     return routed.then((whole) => lateBytes(this.#counted(row, whole)));
+  }
+
+  /** Answers a read of all keys at once if this member can. Returns false if it must be routed. */
+  #answersOverAll(
+    client: ClientState,
+    row: CommandRow,
+    args: Arguments,
+    reply: RespWriter,
+  ): boolean {
+    if (!row.keyspace!.ring?.overAll || this.#hasBackend || !this.#served.isEmpty) return false;
+    if (client.entryQueue !== undefined || this.ring.replies.isGated(client.kernelConnection))
+      return false;
+    if (this.#parts.shares().keysOf(client) !== undefined) return false;
+    return this.commands.ownKeys.answers(row.fullName, args, this.#optionsOf(client), reply);
   }
 
   /**
@@ -354,6 +386,26 @@ export class RingKeyspace extends LocalKeyspace {
     return commands.runAsSole(keys, this.#optionsOf(client, isScript), (reach) =>
       runCommand(store, row, args, reply, { database, noTouch, client: reach, notifies: true }),
     );
+  }
+
+  /** Sends a run that the kernel has gathered to its executor. */
+  forward(
+    client: TrackedRun["client"] & { readonly session: ClientState },
+    run: ForwardedRun,
+    tracking: TrackedRun["tracking"],
+  ): LaterReply {
+    const { commands, store } = this;
+    const { tracker } = client.session;
+    const after = this.#earlier(client.session);
+    if (tracker === undefined) return commands.runs.add(run, after);
+    const start = run.requests.byteOffset;
+    const end = start + run.requests.length;
+    const send = (ready: Promise<void> | undefined) => {
+      // Tracking may have grown the kernel's memory, which invalidates its views.
+      const requests = store.memory.bytes.subarray(start, end);
+      return commands.runs.add({ ...run, requests }, after?.then(() => ready) ?? ready);
+    };
+    return runTracked({ tracking, tracker, client, keys: keysOfRun(store, start, end), send });
   }
 
   /**

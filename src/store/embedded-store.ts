@@ -521,14 +521,30 @@ export class EmbeddedStore implements Table {
    * WRITE frames. Throws RingletError OUTCOME_UNKNOWN if there was no memory for them.
    */
   endFrames(): Uint8Array {
+    const isComplete = this.#stopEffects();
+    const frames = takeEncoded(this);
+    if (!isComplete) throw notReplicated();
+    return frames;
+  }
+
+  /** Like endFrames(), but passes a temporary view of the frames to `target`. Returns their length. */
+  endFramesInto(target: { add(frames: Uint8Array): void }): number {
+    const { kernel } = this;
+    const isComplete = this.#stopEffects();
+    const length = kernel.encodedLength() >>> 0;
+    if (length === 0 && isComplete) return 0;
+    const start = kernel.encodedStart() >>> 0;
+    if (isComplete) target.add(this.memory.bytes.subarray(start, start + length));
+    kernel.encodedClear();
+    if (!isComplete) throw notReplicated();
+    return length;
+  }
+
+  /** Encodes the frames in the kernel. Returns false if there was no memory for some of them. */
+  #stopEffects(): boolean {
     const isComplete = this.kernel.effectsEnd() !== 0;
     this.kernel.holdStamp(0);
-    const frames = takeEncoded(this);
-    if (isComplete) return frames;
-    throw new RingletError(
-      "OUTCOME_UNKNOWN",
-      `there is no memory left to replicate the write${UNKNOWN}`,
-    );
+    return isComplete;
   }
 
   /** Like endFrames(), but returns one effect per frame. */
@@ -593,3 +609,6 @@ export const TICK_SLOTS = 65536;
 const TICK_COMPACT_BYTES = 256 * 1024;
 /** The maximum number of keys that one free() evicts, which takes about a millisecond. */
 const FREE_KEYS = 1000;
+
+const notReplicated = (): RingletError =>
+  new RingletError("OUTCOME_UNKNOWN", `there is no memory left to replicate the write${UNKNOWN}`);

@@ -8,6 +8,7 @@ import type { ClientState } from "../../server/client-state.ts";
 import type { KernelShortcuts } from "../../server/kernel-shortcuts.ts";
 import type { Channels } from "../../server/messages/channels.ts";
 import type { RingKeyspace } from "../../server/ring-keyspace.ts";
+import type { Tracking } from "../../server/tracking/tracking.ts";
 import type { Arguments } from "../../store/arguments.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
@@ -31,7 +32,8 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>,
     readonly runtime: Pick<Runtime, "after" | "monotonic" | "nextTurn">;
     readonly channels: Pick<Channels, "sendBuffered">;
     /** In a ring, forwards commands to the executor of their keys. */
-    readonly ring?: Pick<RingKeyspace, "commands" | "ring" | "openPipeline"> | undefined;
+    readonly tracking: Tracking;
+    readonly ring?: Pick<RingKeyspace, "forward" | "openPipeline"> | undefined;
   };
   /** In a ring, holds back replies until other nodes have acknowledged them. */
   readonly gate: ReplyGate | undefined;

@@ -227,10 +227,9 @@ export class RespConnection
   }
 
   forward(run: ForwardedRun): LaterReply {
-    const { commands, ring } = this.#door.dispatcher.ring!;
-    const after = this.#isGated() ? ring.replies.settled(this.kernelConnection) : undefined;
+    const { ring, tracking } = this.#door.dispatcher;
     this.#awaitsSeveral = true;
-    return commands.runs.add(run, after);
+    return ring!.forward(this, run, tracking);
   }
 
   openPipeline(args: Arguments): Pipeline | undefined {

@@ -401,7 +401,7 @@ export class ChangeRelay {
       at += frame.length;
       this.#reports?.report(frame, source.member);
       // This member receives floors directly, and the key's range may have another source.
-      if (frameHead(frame).type !== FRAME.write) continue;
+      if (this.#tellers.size === 0 || frameHead(frame).type !== FRAME.write) continue;
       const teller = this.#tellers.get(port.replicasOf(frameKey(frame)));
       if (teller === source.member) told.push(frame);
     }

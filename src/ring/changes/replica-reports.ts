@@ -150,6 +150,7 @@ export class ReplicaReports {
 
   /** Records that a client is about to read a key, and will cache the value. */
   beforeRead(key: string, needed: Visibility): void {
+    if (this.#flushes.size === 0 && !this.#keys.has(key)) return;
     for (const change of this.#changesOf([key])) change.isMissed ||= change.visibility < needed;
   }
 

@@ -56,7 +56,7 @@ export interface CommandTable {
 }
 
 /** A command that runs on this member's own table. */
-interface LocalCommand extends KeyspaceCommand {
+export interface LocalCommand extends KeyspaceCommand {
   readonly command: Command;
   readonly row: RunnableRow;
   /** True if the command needs free memory. */
@@ -70,7 +70,7 @@ export interface RunOptions {
   /** CLIENT NO-TOUCH: look-ups do not update the access time of keys. */
   readonly noTouch: boolean;
   /** In a transaction, the number of bytes left for the reply of a read-only command. */
-  readonly readLimitBytes?: number;
+  readonly readLimitBytes?: number | undefined;
   /** True if the command has already run once, so that it produces no keyspace notifications. */
   readonly isRepeat?: boolean;
 }
@@ -155,7 +155,16 @@ export class LocalCommands implements CommandTable {
     options: RunOptions,
     reach?: ScriptReach,
   ): Uint8Array {
-    return this.#run(found, args, options, reach);
+    return this.#run(this.#byName.get(found.name)!, args, options, reach).slice();
+  }
+
+  /** Like run(), but also takes arguments in linear memory. The next command overwrites the reply. */
+  runInPlace(
+    found: LocalCommand,
+    args: readonly Uint8Array[] | Arguments,
+    options: RunOptions,
+  ): Uint8Array {
+    return this.#run(found, args, options, undefined);
   }
 
   /**
@@ -169,26 +178,22 @@ export class LocalCommands implements CommandTable {
     options: RunOptions,
     caller?: ScriptReach | WaitingCaller,
   ): Uint8Array | Promise<Uint8Array> {
-    const begun = this.#beginRead(found, args, options, caller);
-    return begun instanceof Uint8Array ? begun : this.#finishRead(begun, found.name);
+    const begun = this.#beginRead(this.#byName.get(found.name)!, args, options, caller);
+    return begun instanceof Uint8Array ? begun.slice() : this.#finishRead(begun, found.name);
   }
 
-  /** Like read(), but abandons a command that needs several slices, and then returns undefined. */
-  readAtOnce(
-    found: Pick<KeyspaceCommand, "name">,
-    args: readonly Uint8Array[],
-    options: RunOptions,
-  ): Uint8Array | undefined {
+  /** Like runInPlace(), but abandons a read that needs several slices, and then returns undefined. */
+  readAtOnce(found: LocalCommand, args: Arguments, options: RunOptions): Uint8Array | undefined {
     const begun = this.#beginRead(found, args, options, undefined);
     if (begun instanceof Uint8Array) return begun;
     begun.steps.return();
     return undefined;
   }
 
-  /** Runs a read up to the end of its first slice. Returns the reply if that completes it. */
+  /** Runs a read up to the end of its first slice. Returns a view of the reply if that completes it. */
   #beginRead(
-    found: Pick<KeyspaceCommand, "name">,
-    args: readonly Uint8Array[],
+    found: LocalCommand,
+    args: readonly Uint8Array[] | Arguments,
     options: RunOptions,
     caller: ScriptReach | WaitingCaller | undefined,
   ): Uint8Array | LongRead {
@@ -209,7 +214,7 @@ export class LocalCommands implements CommandTable {
     } finally {
       this.#store.afterCommand();
     }
-    const written = reply.view().slice();
+    const written = reply.view();
     this.#store.writers.give(reply);
     return written;
   }
@@ -229,27 +234,28 @@ export class LocalCommands implements CommandTable {
     reply.errorInstead(0, isOfRing ? ringErrorText(error) : this.#errorTextOf(error, name));
   }
 
+  /** Returns a view of the reply. */
   #run(
-    { name }: Pick<KeyspaceCommand, "name">,
-    args: readonly Uint8Array[],
+    { name, row, reads, needsRoom }: LocalCommand,
+    args: readonly Uint8Array[] | Arguments,
     options: RunOptions,
     client: ScriptReach | WaitingCaller | undefined,
     onWork?: (work: LongWork) => undefined,
   ): Uint8Array {
-    const { row, reads, needsRoom } = this.#byName.get(name)!;
     const store = this.#store;
     const reply = this.#reply;
     reply.protocol = options.protocol;
     const left = reads ? options.readLimitBytes : undefined;
     reply.limitBytes = Math.min(this.#maxReplyBytes, left ?? Number.POSITIVE_INFINITY);
     try {
-      const bytes = bytesOf(args);
+      const bytes = args instanceof Arguments ? args.totalBytes : bytesOf(args);
       if (needsRoom && !makeRoomForWrites(store, bytes)) throw store.outOfMemory();
       const { database, noTouch } = options;
       const notifies = options.isRepeat !== true;
-      this.#withArguments(args, bytes, (placed) => {
+      const run = (placed: Arguments) =>
         runCommand(store, row, placed, reply, { database, noTouch, client, onWork, notifies });
-      });
+      if (args instanceof Arguments) run(args);
+      else this.#withArguments(args, bytes, run);
     } catch (error) {
       const isOverOutputLimit = error instanceof ReplyTooLong && reply.limitBytes === left;
       const limitBytes = store.replyLimitBytes;
@@ -259,7 +265,7 @@ export class LocalCommands implements CommandTable {
       );
     }
     store.afterCommand();
-    const written = reply.view().slice();
+    const written = reply.view();
     reply.clear();
     return written;
   }

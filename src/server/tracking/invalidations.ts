@@ -107,8 +107,12 @@ export class Invalidations {
     } else this.#schedule();
   }
 
+  get isEmpty(): boolean {
+    return this.#keys.size === 0 && !this.#isFlush;
+  }
+
   get #maySend(): boolean {
-    return !this.isHeld && this.heldBy === 0 && (this.#keys.size !== 0 || this.#isFlush);
+    return !this.isHeld && this.heldBy === 0 && !this.isEmpty;
   }
 
   /** Returns true if the messages wait for the reply to a write, and limits that wait. */

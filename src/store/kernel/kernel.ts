@@ -240,6 +240,7 @@ export const CONNECTION = {
   restricted: 32,
   orderedByKey: 64,
   redirected: 128,
+  tracked: 256,
 } as const;
 
 /**

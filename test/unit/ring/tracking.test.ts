@@ -1,6 +1,8 @@
 // Client-side caching in a ring whose replicas apply a write at different times.
 import { describe, expect, it } from "vitest";
 import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
+import { concat } from "../../../src/codec/concat.ts";
+import { encodeRequest } from "../../../src/engine/kernel-driver.ts";
 import { isError, type Reply, ReplyReader } from "../../../src/sim/client/replies.ts";
 import type { SimNode } from "../../../src/sim/cluster.ts";
 import { Random } from "../../../src/sim/random.ts";
@@ -11,6 +13,8 @@ import { QUORUM, SIX, SimulatedRing, THREE } from "./simulated-ring.ts";
 const ONE = { readConsistency: "dc_one", writeConsistency: "dc_one" } as const;
 const invalidate = (...keys: string[]) => ["invalidate", keys];
 const FLUSH = ["invalidate", null];
+/** Inline commands would never be part of a run. */
+const requestOf = (line: string) => encodeRequest(line.trim().split(/ +/).map(fromLatin1));
 const some = (nodes: readonly SimNode[]) => breadth(nodes.slice(0, 2), nodes);
 
 /** Opens a RESP3 connection with tracking. Its pushes are parsed as arrays. */
@@ -33,7 +37,7 @@ async function track(ring: SimulatedRing, node: SimNode, options = "") {
   });
   const client = {
     onReply: (reply: Reply): void => void inbox.push(reply),
-    send: (...lines: string[]) => stream.write(fromLatin1(`${lines.join("\r\n")}\r\n`)),
+    send: (...lines: string[]) => stream.write(concat(lines.map(requestOf))),
     /** Sends commands, and returns all that has arrived as soon as anything has. */
     run: async (...lines: string[]) => {
       client.send(...lines);

@@ -32,6 +32,13 @@ export let writeLevel: u32 = 0;
 let gated: bool = false;
 let output: u32 = 0;
 
+export let areWritesObserved: bool = false;
+
+/** Sets whether writes produce keyspace notifications. Only the host or an executor may then run them. */
+export function observeWrites(observes: bool): void {
+  areWritesObserved = observes;
+}
+
 /** Starts to run commands of a connection, whose replies are written from `from` on. */
 export function clientBegin(connection: u32, from: u32): void {
   client = connection;

@@ -32,7 +32,7 @@ import { coordinateDnode } from "../dynomite/dnode-coordinate";
 import { COMMANDS_COORDINATED, incrementCounter } from "../counters";
 import { countAtOnce } from "../latency";
 import { isFenced, SELF_COORDINATING, SELF_WITH_DNODE, selfFlags } from "../limits";
-import { FORWARD, leaveToExecutor, leaveToHost, mayBeRedirected, mayHaveToWait, noteWritten, readLevel, writeLevel } from "./client";
+import { areWritesObserved, FORWARD, leaveToExecutor, leaveToHost, mayBeRedirected, mayHaveToWait, noteWritten, readLevel, writeLevel } from "./client";
 import { hasCounter } from "./counters";
 import { countCrossTag, isRefusedCrossTag } from "./cross-tag";
 import { othersToWrite, runHere } from "./here";
@@ -59,9 +59,11 @@ export function coordinate(command: u32, argv: u32, argc: u32, hash: u32, reply:
   // GET never reads a list or a sorted set, and stays on the fast path.
   if (servedKeys != 0 && reads && command != GET && mayBeServed(hashOf(argv, 1))) return leaveToHost();
   const level = reads ? readLevel : writeLevel;
-  if (sole != 0) return coordinateSole(command, argv, argc, hash, sole, level, !reads);
+  const isObserved = areWritesObserved && !reads;
+  if (sole != 0) return isObserved ? leaveToHost() : coordinateSole(command, argv, argc, hash, sole, level, !reads);
   const isCoordinating = (selfFlags & SELF_COORDINATING) != 0 && level <= LEVEL_SAFE;
   if (ordersWrites && isCoordinating && level >= (reads ? LEVEL_SAFE : LEVEL_QUORUM) && !isOnlyReplica(kind, argv)) return FORWARD;
+  if (isObserved) return leaveToHost();
   if (command > LAST_COORDINATED) {
     if (!isCoordinating || !hasAllTypes) return leaveToHost();
     return kind == READ ? readHere(command, argv, argc, hash, level) : FORWARD;

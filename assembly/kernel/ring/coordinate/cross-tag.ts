@@ -6,7 +6,7 @@
 import { argument, argumentLength } from "../../commands/command";
 import { LMOVE, RPOPLPUSH } from "../../generated/commands";
 import { EXEC, MULTI } from "../execute/run-commands";
-import { commandArgc, commandArgv, commandEnd, keysEnd, keyStep, readCommand } from "../execute/run-reader";
+import { commandArgc, commandArgv, commandEnd, firstKey, keysEnd, nextKey, readCommand } from "../execute/run-reader";
 import { haveSameTag } from "./route";
 
 let lmoves: f64 = 0;
@@ -78,10 +78,10 @@ function transactionSpansTags(body: u32, end: u32): bool {
   let firstLength: u32 = 0;
   for (let command = readCommand(body, end); command != EXEC && command != 0; command = readCommand(commandEnd, end)) {
     if (first == 0 || isSplitting) {
-      first = argument(commandArgv, 1);
-      firstLength = argumentLength(commandArgv, 1);
+      first = argument(commandArgv, firstKey(command));
+      firstLength = argumentLength(commandArgv, firstKey(command));
     }
-    for (let i: u32 = 1, last = keysEnd(command, commandArgc); i < last; i += keyStep(command)) {
+    for (let i = firstKey(command), last = keysEnd(command, commandArgc); i < last; i = nextKey(command, i)) {
       if (!haveSameTag(first, firstLength, argument(commandArgv, i), argumentLength(commandArgv, i))) return true;
     }
   }

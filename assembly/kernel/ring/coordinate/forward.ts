@@ -15,26 +15,29 @@
 
 import { countLarge, failCall, uncountCall } from "../../calls";
 import { argument, argumentLength, hashOf } from "../../commands/command";
-import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT, GATE_WATCHING } from "../../connection";
+import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, CONNECTION_TRACKED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT, GATE_WATCHING } from "../../connection";
 import { CTX_CONSUMED, CTX_END, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_LEVEL, CTX_RUN_WRITES } from "../../context";
 import { BLIND, DELETE, EXPIRE, EXPIREAT, GET, MGET, PEXPIRE } from "../../generated/commands";
 import { ordersWrites } from "../../ring-format";
 import { rulesAllow } from "../../rules";
 import { COMMANDS_COORDINATED, incrementCounter } from "../counters";
 import { EXEC, FIRST_ORDINARY, isPop, MULTI } from "../execute/run-commands";
-import { ARRAY_MARKER, commandArgc, commandArgv, commandEnd, isBlind, isRead, keysEnd, keyStep, kindOf, MAX_RUN_ARGUMENTS, readCommand } from "../execute/run-reader";
+import { ARRAY_MARKER, commandArgc, commandArgv, commandEnd, firstKey, isBlind, isRead, keysEnd, kindOf, MAX_RUN_ARGUMENTS, nextKey, readCommand } from "../execute/run-reader";
 import { SELF_COORDINATING, selfFlags } from "../limits";
-import { client, mayBeRedirected, noteWritten, readLevel, writeLevel } from "./client";
+import { areWritesObserved, client, mayBeRedirected, noteWritten, readLevel, writeLevel } from "./client";
 import { isDeclaredCounter } from "./counters";
 import { countCrossTag, countCrossTagTransaction, isRefusedCrossTag, isRefusedTransaction } from "./cross-tag";
 import { LEVEL_ONE, LEVEL_SAFE } from "./levels";
-import { executionGroup, routeExecution, setAt } from "./route";
+import { executionGroup, haveSameTag, routeExecution, setAt } from "./route";
 import { mayBeServed } from "./served-keys";
 import { soleSetOfKey } from "./sole";
 
 /** The limits of a run. A single command that is longer goes through the host. */
 const MAX_RUN_BYTES: u32 = 64 * 1024;
 const MAX_RUN_COMMANDS: u32 = 512;
+
+/** The number of requests that startsTrackedRun() examines. */
+const TRACKED_LOOKAHEAD: u32 = 8;
 
 const NO_GROUP: u32 = u32.MAX_VALUE;
 const SEVERAL_GROUPS: u32 = 1 << 31;
@@ -54,13 +57,17 @@ function groupOfCommand(command: u32, argv: u32, argc: u32): u32 {
   // Executors of 0.3.0 return an expiry that has an option.
   if (!hasRunCommands && argc == 4 && (command == EXPIRE || command == PEXPIRE || command == EXPIREAT)) return NO_GROUP;
   let group = NO_GROUP;
+  const first = firstKey(command);
   const last = keysEnd(command, argc);
-  for (let i: u32 = 1; i < last; i += keyStep(command)) {
+  // The host counts its own writes on keys with different hash tags, and may refuse them.
+  const needsOneTag = command >= FIRST_ORDINARY && !isRead(command);
+  for (let i = first; i < last; i = nextKey(command, i)) {
     const key = argument(argv, i);
     const length = argumentLength(argv, i);
     const next = executionGroup(routeExecution(key, length));
-    if ((i != 1 && isRefusedCrossTag(command, argv)) || isDeclaredCounter(key, length)) return NO_GROUP;
-    if (i == 1) group = next;
+    if ((i != first && isRefusedCrossTag(command, argv)) || isDeclaredCounter(key, length)) return NO_GROUP;
+    if (i == first) group = next;
+    else if (needsOneTag && !haveSameTag(argument(argv, first), argumentLength(argv, first), key, length)) return NO_GROUP;
     else if (next != group) {
       if (command != MGET || !ordersWrites || readLevel == LEVEL_ONE) return NO_GROUP;
       group = SEVERAL_GROUPS;
@@ -73,6 +80,11 @@ function groupOfCommand(command: u32, argv: u32, argc: u32): u32 {
 function isAllowed(command: u32): bool {
   if (!(connectionFlags(client) & CONNECTION_RESTRICTED)) return true;
   return command < FIRST_ORDINARY && rulesAllow(command, commandArgv, commandArgc);
+}
+
+/** Calls mayBeRedirected() for the first key of the command that readCommand() has returned. */
+function isRedirectable(command: u32): bool {
+  return mayBeRedirected(commandArgv + ((firstKey(command) - 1) << 3));
 }
 
 /** Set by groupOfTransaction(): the number of requests from MULTI to EXEC, and the address after them. */
@@ -91,7 +103,7 @@ function groupOfTransaction(end: u32): u32 {
       transactionEnd = commandEnd;
       return isRefusedTransaction(body, end) ? NO_GROUP : group;
     }
-    if (command == MULTI || isPop(command) || mayBeRedirected(commandArgv)) break;
+    if (command == MULTI || isRedirectable(command)) break;
     const next = groupOfCommand(command, commandArgv, commandArgc);
     if (next == NO_GROUP || next == SEVERAL_GROUPS || (group != NO_GROUP && next != group)) break;
     group = next;
@@ -123,9 +135,36 @@ export function startsRunOfHost(context: u32): bool {
   if (level > LEVEL_SAFE) return false;
   if (command == MULTI) return groupOfTransaction(end) != NO_GROUP;
   // At DC_ONE, and at a sole replica, the host may need no other member.
-  if (command < FIRST_ORDINARY || level == LEVEL_ONE || mayBeRedirected(commandArgv)) return false;
-  if (soleSetOfKey(argument(commandArgv, 1), argumentLength(commandArgv, 1)) != 0) return false;
-  return !mayBeServed(hashOf(commandArgv, 1)) && groupOfCommand(command, commandArgv, commandArgc) != NO_GROUP;
+  if (command == EXEC || isPop(command) || level == LEVEL_ONE) return false;
+  const first = firstKey(command);
+  if (soleSetOfKey(argument(commandArgv, first), argumentLength(commandArgv, first)) != 0) return false;
+  return mayBeFirst(command);
+}
+
+/** Like startsRunOfHost(), for a client with CONNECTION_TRACKED. */
+export function startsTrackedRun(context: u32): bool {
+  if (!hasRunCommands || !(selfFlags & SELF_COORDINATING)) return false;
+  const end = runLimit(context);
+  const command = readCommand(load<u32>(context, CTX_CONSUMED), end);
+  if (takeHostNext() || !isKernelRead(command) || !isAllowed(command) || !mayBeFirst(command)) return false;
+  // The host sends a mix of reads and other commands in fewer round trips.
+  for (let i: u32 = 1; i < TRACKED_LOOKAHEAD && commandEnd < end; i++) {
+    if (!isKernelRead(readCommand(commandEnd, end))) return false;
+  }
+  return true;
+}
+
+function isKernelRead(command: u32): bool {
+  return command != 0 && command < MULTI && isRead(command);
+}
+
+/** Returns true if the keys of the command that readCommand() has returned let it start a run. */
+function mayBeFirst(command: u32): bool {
+  if (isRedirectable(command)) return false;
+  for (let i = firstKey(command), last = keysEnd(command, commandArgc); i < last; i = nextKey(command, i)) {
+    if (mayBeServed(hashOf(commandArgv, i))) return false;
+  }
+  return groupOfCommand(command, commandArgv, commandArgc) != NO_GROUP;
 }
 
 /** Clears GATE_HOST_NEXT, and returns true if it was set. */
@@ -161,7 +200,9 @@ export function gatherRun(context: u32): void {
   let group = NO_GROUP;
   let written = NO_GROUP;
   let writes = false;
-  let maySplit = ordersWrites && writeLevel != LEVEL_ONE;
+  // Keyspace notifications would reveal that the writes of a split run have no order.
+  let maySplit = ordersWrites && writeLevel != LEVEL_ONE && !areWritesObserved;
+  const isTracked = (connectionFlags(client) & CONNECTION_TRACKED) != 0;
   const isByKey = ordersWrites && (connectionFlags(client) & CONNECTION_ORDERED_BY_KEY) != 0;
   let isSplit = false;
   let hasPop = false;
@@ -171,8 +212,9 @@ export function gatherRun(context: u32): void {
   while (count < MAX_RUN_COMMANDS) {
     const command = readCommand(at, end);
     if (command == 0 || command == EXEC || (command >= MULTI && !hasRunCommands) || !isAllowed(command)) break;
+    if (isTracked && !isKernelRead(command)) break;
     const isTransaction = command == MULTI;
-    if (count != 0 && !isTransaction && mayBeRedirected(commandArgv)) break;
+    if (count != 0 && !isTransaction && isRedirectable(command)) break;
     const next = isTransaction ? groupOfTransaction(end) : groupOfCommand(command, commandArgv, commandArgc);
     if (count != 0 && (next == NO_GROUP || (!mayMix && isRead(command) == writes))) break;
     listed += isTransaction ? transactionRequests : next == SEVERAL_GROUPS ? commandArgc : 1;

@@ -15,13 +15,13 @@ import { tableHint } from "../../table/table";
 import { isOutOfMemory, runHere } from "../coordinate/here";
 import { isSoleRun, runSole } from "../coordinate/sole";
 import { EXEC, isPop, MULTI } from "./run-commands";
-import { commandArgc, commandArgv, commandEnd, isRead, keysEnd, readCommand } from "./run-reader";
+import { commandArgc, commandArgv, commandEnd, firstKey, isRead, keysEnd, readCommand } from "./run-reader";
 
 /** The run is complete, or the output has no space for the next reply. */
 const EXECUTE_STOPPED: i32 = 0;
 /**
- * The next command did not run. The client's member must run it through its host. For a kernel command,
- * the fields are those of EXECUTE_HOST.
+ * The next command did not run. The client's member must run it through its host. For a command
+ * with keys, the fields are those of EXECUTE_HOST.
  */
 const EXECUTE_RETURNED: i32 = 1;
 /** The host must run the next command, which is in CTX_ARGC and CTX_ARGV and ends at CTX_LARGE. */
@@ -33,6 +33,8 @@ const EXECUTE_FAILED: i32 = 3;
  * and its EXEC ends at CTX_LARGE. CTX_RUN_WRITES is the number of its writes.
  */
 const EXECUTE_TRANSACTION: i32 = 4;
+/** With `stopsAtWrites`: the next command is a write of the kernel. The fields are those of EXECUTE_HOST. */
+const EXECUTE_WRITE: i32 = 5;
 
 const ERROR_MARKER: u32 = 45;
 
@@ -42,7 +44,7 @@ const ERROR_MARKER: u32 = 45;
  * CTX_CONSUMED to the address after the last command that ran. Commands are not counted here,
  * because the client's member counts them.
  */
-export function executeRun(context: u32, database: u32, flags: u32, at: u32, end: u32): i32 {
+export function executeRun(context: u32, database: u32, flags: u32, at: u32, end: u32, stopsAtWrites: bool): i32 {
   const output = load<u32>(context, CTX_OUTPUT);
   setOutput(output, output + load<u32>(context, CTX_OUTPUT_BYTES));
   setProtocol((flags & CONNECTION_RESP3) != 0);
@@ -51,12 +53,18 @@ export function executeRun(context: u32, database: u32, flags: u32, at: u32, end
   while (status == EXECUTE_STOPPED && at < end && outEnd - outNext >= MIN_ROOM) {
     const command = readCommand(at, end);
     store<u32>(context, command, CTX_COMMAND);
+    const isObserved = stopsAtWrites && !isRead(command);
     if (command == 0 || command >= MULTI) {
       if (command == MULTI) status = describeTransaction(context, end);
-      else if (command == 0 || command == EXEC || (isPop(command) && hasWaiters(command))) status = EXECUTE_RETURNED;
-      else if (runsShortcut(command)) at = commandEnd;
+      else if (command == 0 || command == EXEC) status = EXECUTE_RETURNED;
+      else if (isPop(command) && hasWaiters(command)) status = handOver(context, EXECUTE_RETURNED);
+      else if (!isObserved && runsShortcut(command)) at = commandEnd;
       else status = handOver(context, EXECUTE_HOST);
       continue;
+    }
+    if (isObserved) {
+      status = handOver(context, EXECUTE_WRITE);
+      break;
     }
     const argv = commandArgv;
     const reply = outNext;
@@ -88,6 +96,7 @@ export function executeRun(context: u32, database: u32, flags: u32, at: u32, end
 function runsShortcut(command: u32): bool {
   const argv = commandArgv;
   const shortcut = identifyAny(argument(argv, 0), argumentLength(argv, 0), commandArgc);
+  if (shortcut == 0) return false;
   // runSole() would take the timeout of a pop for a key.
   if (!hashed(shortcut) && (isSoleRun || !isPop(command))) return false;
   const reply = outNext;
@@ -112,7 +121,7 @@ function handOver(context: u32, status: i32): i32 {
 
 /** Returns true if a blocking pop could overtake clients that are already blocked on its keys. */
 function hasWaiters(command: u32): bool {
-  for (let i: u32 = 1, last = keysEnd(command, commandArgc); i < last; i++) {
+  for (let i = firstKey(command), last = keysEnd(command, commandArgc); i < last; i++) {
     if (mayBeAwaited(hashOf(commandArgv, i))) return true;
   }
   return false;
@@ -125,7 +134,7 @@ function describeTransaction(context: u32, end: u32): i32 {
   let commands: u32 = 0;
   let writes: u32 = 0;
   for (let command = readCommand(at, end); command != EXEC; command = readCommand(at, end)) {
-    if (command == 0 || command == MULTI || isPop(command)) return EXECUTE_RETURNED;
+    if (command == 0 || command == MULTI) return EXECUTE_RETURNED;
     at = commandEnd;
     commands++;
     if (!isRead(command)) writes++;

@@ -3,6 +3,7 @@
 
 export { failCall } from "../../calls";
 export { mayBeAwaited } from "../../table/awaited";
+export { observeWrites } from "../coordinate/client";
 export { allowRunCommands, countRunFailed, gatherRun, hasHostReads, listRunGroups, returnRun } from "../coordinate/forward";
 export { crossTagCount, refuseCrossTag, splitTransactions } from "../coordinate/cross-tag";
 export { countServed } from "../coordinate/served-keys";

@@ -8,7 +8,7 @@ import { mix } from "../../records/hash-bytes";
 import { ordersWrites } from "../../ring-format";
 import { routeExecution, executionGroup, routeMembers, setAnswersHere } from "../coordinate/route";
 import { FRAME_READ, frameDatabase, frameKey, frameKeyLength, frameLength, frameStamp, KEY_HEADER_BYTES, putHeader } from "../links/frames";
-import { commandArgc, commandArgv, commandEnd, isBlind, keysEnd, keyStep, readCommand } from "./run-reader";
+import { commandArgc, commandArgv, commandEnd, firstKey, isBlind, keysEnd, nextKey, readCommand } from "./run-reader";
 
 /** The group of the last key of a blind write in the list that is being built. */
 let blindGroup: u32 = 0;
@@ -25,7 +25,7 @@ export function listRunKeys(database: u32, at: u32, end: u32, list: u32, out: u3
   for (let command = readCommand(at, end); command != 0; command = readCommand(commandEnd, end)) {
     const last = keysEnd(command, commandArgc);
     const isUncompared = ordersWrites && isBlind(command, commandArgv, commandArgc);
-    for (let i: u32 = 1; i < last; i += keyStep(command)) {
+    for (let i = firstKey(command); i < last; i = nextKey(command, i)) {
       const key = argument(commandArgv, i);
       const length = argumentLength(commandArgv, i);
       if (isUncompared) {

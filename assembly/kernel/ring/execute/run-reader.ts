@@ -5,7 +5,8 @@ import { parseRequest, REQUEST_COMPLETE, requestArgc, requestPos, requestResume 
 import { isBlindSet } from "../../commands/set";
 import { BLIND, EFFECT, hashed, KEYLESS, MSET, READ, READ_MANY, ringKinds, SET } from "../../generated/commands";
 import { identify } from "../../names";
-import { FIRST_ORDINARY, identifyRunCommand, kindOfRunCommand, MULTI } from "./run-commands";
+import { foundAfter, foundEnd, foundFirst } from "./key-layouts";
+import { EXEC, identifyRunCommand, kindOfRunCommand, MULTI } from "./run-commands";
 
 /** The first byte of a RESP array. */
 export const ARRAY_MARKER: u32 = 42;
@@ -31,7 +32,7 @@ export function readCommand(at: u32, end: u32): u32 {
   commandArgc = requestArgc;
   commandEnd = requestPos;
   const command = identify(load<u32>(argv), load<u32>(argv, 4), commandArgc);
-  if (command == 0) return identifyRunCommand(load<u32>(argv), load<u32>(argv, 4), commandArgc);
+  if (command == 0) return identifyRunCommand(argv, commandArgc);
   return kindOf(command) == KEYLESS ? 0 : command;
 }
 
@@ -51,11 +52,22 @@ export function isBlind(command: u32, argv: u32, argc: u32): bool {
   return command == MSET || kindOf(command) == BLIND;
 }
 
-/** Returns the index after the last argument that is a key. The first key is argument 1. */
+/**
+ * Returns the index of the first key. Here and in nextKey() and keysEnd(), a command of the host must
+ * be the one that readCommand() has returned last.
+ */
+export function firstKey(command: u32): u32 {
+  return command > EXEC ? foundFirst : 1;
+}
+
+/** Returns the index of the key after the key at `index`. */
+export function nextKey(command: u32, index: u32): u32 {
+  return command > EXEC ? foundAfter(index) : index + keyStep(command);
+}
+
+/** Returns the index after the last argument that is a key. */
 export function keysEnd(command: u32, argc: u32): u32 {
-  if (command >= FIRST_ORDINARY) return kindOf(command) == READ_MANY ? argc : 2;
-  // The last argument of a blocking pop is its timeout.
-  if (command >= MULTI) return argc - 1;
+  if (command >= MULTI) return command > EXEC ? foundEnd : 0;
   if (hashed(command)) return 2;
   // LMOVE and RPOPLPUSH have a source and a destination.
   return <u32>load<u8>(ringKinds + command) == EFFECT ? 3 : argc;
@@ -66,7 +78,7 @@ export function hasOneKey(command: u32, argc: u32): bool {
   return <u32>load<u8>(ringKinds + command) != KEYLESS && keysEnd(command, argc) <= 1 + keyStep(command);
 }
 
-/** Returns the distance between the keys in a command's arguments. */
+/** Returns the distance between the keys in a kernel command's arguments. */
 export function keyStep(command: u32): u32 {
   return command == MSET ? 2 : 1;
 }

@@ -8,8 +8,10 @@ import { Arguments } from "../../../store/arguments.ts";
 import { CONNECTION, CONTEXT } from "../../../store/kernel/kernel.ts";
 import { replyTooLong } from "../../../store/reply.ts";
 import { makeRoomForWrites } from "../../../store/write-memory.ts";
-import type { RunOptions } from "../local-commands.ts";
+import type { LocalCommand, RunOptions } from "../local-commands.ts";
 import type { RingContext } from "../ring-context.ts";
+import type { BatchChanges } from "./batch-changes.ts";
+import { isPop, numberedCommands } from "./run-commands.ts";
 import type { RunContext } from "./run-context.ts";
 import {
   endRunResult,
@@ -23,8 +25,7 @@ import { appendQueued } from "./run-transactions.ts";
 /** The output of a batch so far. */
 export interface RunOutput {
   readonly result: GrowingBytes;
-  /** The frames that replicas must apply in one step each. */
-  readonly changes: Uint8Array[];
+  readonly changes: BatchChanges;
   /** For each error reply, the number of its command and the first letter of its code. */
   readonly failures: number[];
   /** The Runtime.monotonic() time after which the host starts no further command. */
@@ -46,11 +47,14 @@ export class KernelRuns {
   readonly #context: RingContext;
   readonly #kernelContext: RunContext;
   readonly #args: Arguments;
+  /** The commands by their numbers in the kernel. */
+  readonly #commands: readonly (LocalCommand | undefined)[];
 
   constructor(context: RingContext, kernelContext: RunContext) {
     this.#context = context;
     this.#kernelContext = kernelContext;
     this.#args = new Arguments(context.store.memory);
+    this.#commands = numberedCommands().map((name) => context.local.get(name));
   }
 
   /** Executes consecutive runs. Kernel commands in a row replicate only the final state of a key. */
@@ -63,7 +67,7 @@ export class KernelRuns {
     try {
       for (const run of runs) this.#run(run, input, writes, output);
     } finally {
-      if (replicates) output.changes.push(store.endFrames());
+      if (replicates) store.endFramesInto(output.changes);
     }
     if (writes) store.afterCommand();
   }
@@ -75,13 +79,13 @@ export class KernelRuns {
     const header = result.take(RESULT_HEADER_BYTES);
     const [start, end] = [input + run.start, input + run.end];
     let at = start;
-    // The kernel does not generate keyspace notifications.
-    let toHost = this.#context.store.watch !== undefined;
+    // The kernel does not generate the notifications about missing keys.
+    let toHost = this.#context.store.watch?.reportsMisses === true;
     while (at < end && !toHost && result.length < MAX_RESULT_BYTES) {
       const status = this.#step(run, at, end, output);
       at = context.field(CONTEXT.consumed);
       if (status === EXECUTE.stopped) break;
-      if (status === EXECUTE.failed) continue;
+      if (status === EXECUTE.failed || status === EXECUTE.write) continue;
       const isRunCommand = context.field(CONTEXT.command) >= FIRST_RUN_COMMAND;
       if (isRunCommand && this.#isSpent(output)) break;
       const next = context.field(CONTEXT.large);
@@ -99,15 +103,47 @@ export class KernelRuns {
     return result.length > MAX_BYTES_BEFORE_ENTRY || this.#context.runtime.monotonic() > endsAt;
   }
 
-  /** Runs commands until the kernel stops, and appends their replies. Returns one of EXECUTE. */
-  #step({ database, flags }: RunPlace, at: number, end: number, output: RunOutput): number {
+  /**
+   * Runs commands until the kernel stops, and appends their replies. Returns one of EXECUTE. With
+   * keyspace notifications, the kernel stops after each write, and the status is EXECUTE.write.
+   */
+  #step(run: RunPlace, at: number, end: number, output: RunOutput): number {
+    const { store } = this.#context;
+    const { watch } = store;
+    const status = this.#inKernel(run, at, end, watch !== undefined, output);
+    if (status !== EXECUTE.write) return status;
+    const context = this.#kernelContext;
+    const start = context.field(CONTEXT.consumed);
+    const next = context.field(CONTEXT.large);
+    const { command } = this.#handedCommand();
+    const ofWrite = watch!.around(
+      { store, command, args: this.#handedArgs(), database: run.database },
+      () => this.#inKernel(run, start, next, false, output),
+    );
+    return ofWrite === EXECUTE.stopped ? EXECUTE.write : ofWrite;
+  }
+
+  #inKernel(
+    { database, flags }: RunPlace,
+    at: number,
+    end: number,
+    stopsAtWrites: boolean,
+    output: RunOutput,
+  ): number {
     const { store } = this.#context;
     const context = this.#kernelContext;
-    const status = runKernelOf(store).executeRun(context.address, database, flags, at, end);
+    const status = runKernelOf(store).executeRun(
+      context.address,
+      database,
+      flags,
+      at,
+      end,
+      stopsAtWrites,
+    );
     const { bytes } = store.memory;
     const start = context.field(CONTEXT.output);
     const length = context.field(CONTEXT.outLength);
-    if (length > 0) output.result.add(bytes.subarray(start, start + length));
+    output.result.addRange(bytes, start, start + length);
     if (status === EXECUTE.failed) {
       output.failures.push(
         context.field(CONTEXT.command),
@@ -124,17 +160,17 @@ export class KernelRuns {
   #runOnHost(run: RunPlace, writes: boolean, output: RunOutput): boolean {
     const { local, sole, store } = this.#context;
     const number = this.#kernelContext.field(CONTEXT.command);
-    const args = this.#handedOver();
-    const found = local.find(args);
+    const args = this.#handedArgs();
+    const found = this.#handedCommand();
     // The kernel hands over its own reads if they are long.
-    if (found === undefined || (found.writes ? !writes : number < FIRST_RUN_COMMAND)) return false;
+    if (found.writes ? !writes : number < FIRST_RUN_COMMAND) return false;
     const isOwnChange = found.writes && isOrdinary(number) && !sole.isRunning;
     if (isOwnChange) this.#nextChange(output, true);
     const reply = found.writes
-      ? local.run(found, args, optionsOf(run))
+      ? local.runInPlace(found, args, optionsOf(run))
       : local.readAtOnce(found, args, optionsOf(run));
     const mayHaveWritten = isOwnChange ? this.#nextChange(output, false) : found.writes;
-    if (reply === undefined || (isPop(number) && isNull(reply))) return false;
+    if (reply === undefined || (isNull(reply) && isPop(found.command))) return false;
     if (!mayHaveWritten && isError(reply) && !COMMON_ERROR.test(latin1(reply))) return false;
     const isTooLong = reply.length > store.replyLimitBytes && reply[0] !== DOLLAR;
     this.#append(isTooLong ? this.#tooLong() : reply, output);
@@ -159,10 +195,10 @@ export class KernelRuns {
       const status = this.#step(run, at, end, output);
       at = context.field(CONTEXT.consumed);
       left = this.#limit(result, start, left);
-      if (status === EXECUTE.stopped || status === EXECUTE.failed) continue;
+      if (status !== EXECUTE.host && status !== EXECUTE.returned) continue;
       at = context.field(CONTEXT.large);
-      const args = this.#handedOver();
-      const reply = local.run(local.find(args)!, args, { ...optionsOf(run), readLimitBytes: left });
+      const options = optionsOf(run, left);
+      const reply = local.runInPlace(this.#handedCommand(), this.#handedArgs(), options);
       const fits = reply.length <= left;
       this.#append(fits ? reply : this.#tooLong(), output);
       if (fits) left -= reply.length;
@@ -174,10 +210,9 @@ export class KernelRuns {
   /** Ends the current change and starts another. Returns false if the ended change is empty. */
   #nextChange({ changes }: RunOutput, hasOneStamp: boolean): boolean {
     const { store } = this.#context;
-    const frames = store.endFrames();
-    if (frames.length > 0) changes.push(frames);
+    const bytes = store.endFramesInto(changes);
     store.beginEffects(hasOneStamp);
-    return frames.length > 0;
+    return bytes > 0;
   }
 
   /** Replaces the replies from `start` on that exceed `left` bytes with errors. Returns the bytes left. */
@@ -199,10 +234,15 @@ export class KernelRuns {
     return errorReply(replyTooLong({ limitBytes: this.#context.store.replyLimitBytes }));
   }
 
-  /** Returns the arguments of the command that the kernel has handed to the host. */
-  #handedOver(): Uint8Array[] {
+  /** Returns the command that the kernel has handed to the host. */
+  #handedCommand(): LocalCommand {
+    return this.#commands[this.#kernelContext.field(CONTEXT.command)]!;
+  }
+
+  /** Returns the arguments of that command. */
+  #handedArgs(): Arguments {
     const context = this.#kernelContext;
-    return this.#args.point(context.field(CONTEXT.argv), context.field(CONTEXT.argc)).copy();
+    return this.#args.point(context.field(CONTEXT.argv), context.field(CONTEXT.argc));
   }
 
   /** Appends the reply to that command. */
@@ -213,10 +253,10 @@ export class KernelRuns {
 }
 
 const isOrdinary = (number: number): boolean => number >= NUMBERED_COMMANDS.length;
-const isPop = (number: number): boolean => number >= FIRST_RUN_COMMAND && !isOrdinary(number);
 
-const optionsOf = ({ database, flags }: RunPlace): RunOptions => ({
+const optionsOf = ({ database, flags }: RunPlace, readLimitBytes?: number): RunOptions => ({
   database,
+  readLimitBytes,
   protocol: flags & CONNECTION.resp3 ? 3 : 2,
   noTouch: (flags & CONNECTION.noTouch) !== 0,
 });

@@ -40,6 +40,8 @@ interface Lane {
   open: Batch | undefined;
   timer: Timer | undefined;
   inFlight: number;
+  /** The buffer of an answered batch, which the next batch reuses. */
+  spare: GrowingBytes | undefined;
 }
 
 /** Where a batch is sent. */
@@ -228,7 +230,8 @@ export class RunBatches implements EntrySender {
       void Promise.resolve().then(() => this.#complete(lane, full));
     }
     if (lane.open !== undefined) return lane.open;
-    const bytes = new GrowingBytes(2048);
+    const bytes = lane.spare ?? new GrowingBytes(2048);
+    lane.spare = undefined;
     lane.open = { to, bytes, hostRuns: undefined, runs: [], openedAt: runtime.monotonic() };
     if (lane.inFlight === 0) runtime.endOfTurn(() => this.#flush(lane));
     else lane.timer = runtime.after(MAX_DELAY_MS, () => this.#flush(lane));
@@ -255,6 +258,7 @@ export class RunBatches implements EntrySender {
     const deadline = batch.openedAt + requestTimeoutMs();
     try {
       this.#answer(batch, await this.#sendToCurrent(batch, deadline));
+      recycle(lane, batch);
     } catch (error) {
       this.#fail(batch, error, deadline);
     }
@@ -348,7 +352,19 @@ export class RunBatches implements EntrySender {
   }
 }
 
-const newLane = (): Lane => ({ open: undefined, timer: undefined, inFlight: 0 });
+const newLane = (): Lane => ({ open: undefined, timer: undefined, inFlight: 0, spare: undefined });
+
+/**
+ * Keeps the buffer of an answered batch, unless something may still refer to it: a read that was
+ * also given to another replica, or the arguments of the entries of a host run.
+ */
+function recycle(lane: Lane, { to, bytes, hostRuns }: Batch): void {
+  if (!to.writes || hostRuns !== undefined || bytes.length > FULL_BATCH_BYTES) return;
+  // The key lists of host runs need zeros.
+  bytes.bytes.fill(0, 0, bytes.length);
+  bytes.length = 0;
+  lane.spare = bytes;
+}
 
 const KINDS = 2 * LEVELS.length;
 

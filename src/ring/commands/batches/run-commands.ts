@@ -5,27 +5,71 @@ import { fromLatin1 } from "../../../base/latin1.ts";
 import { RING_FORMAT } from "../../../base/ring-format.ts";
 import { FIRST_RUN_COMMAND, NUMBERED_COMMANDS } from "../../../base/run-commands.ts";
 import { commands } from "../../../commands/commands.ts";
-import type { Command } from "../../../store/command.ts";
+import type { Command, KeyRange } from "../../../store/command.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { runKernelOf } from "./run-kernel.ts";
 
-/** The kernel's ring kinds: a read of one key, a write, and a read whose arguments are all keys. */
-const KIND = { read: 1, effect: 3, readMany: 4 } as const;
+/** The kernel's ring kinds of a read and of a write. */
+const KIND = { read: 1, effect: 3 } as const;
 /** The number of a command is one byte. */
 const MAX_COMMANDS = 256;
 
-/** Defines the commands in a store's kernel. Returns all commands that it counts, by number. */
+/** The ways in which the kernel finds keys. See assembly/kernel/ring/execute/key-layouts.ts. */
+const LAYOUT = {
+  range: 0,
+  subcommand: 1,
+  cursor: 2,
+  options: 3,
+  counted: 4,
+  countedAfterTarget: 5,
+  streams: 6,
+} as const;
+
+/** The range defaults to that of the command's row. */
+interface KeyLayout extends Partial<KeyRange> {
+  readonly kind: keyof typeof LAYOUT;
+}
+
+/** The commands whose keys depend on their arguments. */
+const VARIABLE_KEYS: readonly (readonly [KeyLayout, readonly string[]])[] = [
+  [{ kind: "options" }, ["copy", "georadius", "georadiusbymember", "sort", "sort_ro"]],
+  [
+    { kind: "counted", first: 2, step: 1 },
+    ["lmpop", "sintercard", "zdiff", "zinter", "zintercard", "zmpop", "zunion"],
+  ],
+  [{ kind: "counted", first: 2, step: 2 }, ["msetex"]],
+  [{ kind: "counted", first: 3, step: 1 }, ["blmpop", "bzmpop"]],
+  [{ kind: "countedAfterTarget", first: 3 }, ["zdiffstore", "zinterstore", "zunionstore"]],
+  [{ kind: "streams", step: 1 }, ["xread", "xreadgroup"]],
+];
+
+/** Returns the commands and subcommands on keys by their full names. */
+function commandsByName(): Map<string, Command> {
+  const byName = new Map<string, Command>();
+  for (const command of commands) {
+    byName.set(command.name, command);
+    for (const sub of command.subcommands ?? []) byName.set(`${command.name}|${sub.name}`, sub);
+  }
+  return byName;
+}
+
+/** Returns the full names of all commands that the kernel counts, by number. */
+export function numberedCommands(): readonly string[] {
+  const ordinary = [...commandsByName()]
+    .filter(([name, command]) => !NUMBERED_COMMANDS.includes(name) && layoutOf(name, command))
+    .map(([name]) => name);
+  return [...NUMBERED_COMMANDS, ...ordinary].slice(0, MAX_COMMANDS);
+}
+
+/** Defines the commands in a store's kernel. Returns numberedCommands(). */
 export function defineRunCommands(store: EmbeddedStore): readonly string[] {
   const kernel = runKernelOf(store);
-  const ordinary = commands.filter(isOrdinary).map(({ name }) => name);
-  const names = ordinary.filter((name) => !NUMBERED_COMMANDS.includes(name));
-  const numbered = [...NUMBERED_COMMANDS, ...names].slice(0, MAX_COMMANDS);
+  const byName = commandsByName();
+  const numbered = numberedCommands();
   for (let number = FIRST_RUN_COMMAND; number < numbered.length; number++) {
-    const command = commands.find(({ name }) => name === numbered[number]);
-    const { pointer, length } = store.place(fromLatin1(numbered[number]!));
-    // MULTI and EXEC have no row here. A transaction counts as a write even if it only reads.
-    const kind = command === undefined ? KIND.effect : kindOf(command);
-    kernel.defineRunCommand(number, pointer, length, command?.arity ?? 1, kind);
+    const name = numbered[number]!;
+    const entry = [name.length, ...fieldsOf(name, byName.get(name)), ...fromLatin1(name)];
+    kernel.defineRunCommand(number, store.place(Uint8Array.from(entry)).pointer);
   }
   const followFormat = () => kernel.allowRunCommands(store.ringFormat >= RING_FORMAT.datacenters);
   followFormat();
@@ -33,18 +77,28 @@ export function defineRunCommands(store: EmbeddedStore): readonly string[] {
   return numbered;
 }
 
-/** Returns true if the positions of a command's keys are all that is needed to route it. */
-function isOrdinary(command: Command): boolean {
-  const { name, keys, flags, ring, group, findKeys, patterns, cursor, subcommands } = command;
-  if ([findKeys, patterns, cursor, subcommands].some((field) => field !== undefined)) return false;
-  // The target of MOVE may be a strict database.
-  if (flags.includes("blocking") || group === "search" || name === "move") return false;
-  if (RING_FORMAT[ring?.format ?? "initial"] > RING_FORMAT.datacenters) return false;
-  if (keys.first !== 1 || keys.step !== 1) return false;
-  return keys.last === 1 || (keys.last === -1 && !flags.includes("write"));
+/** Returns true for a command that may block in a run. Stream reads with BLOCK are not part of runs. */
+export const isPop = ({ flags, group }: Command): boolean =>
+  flags.includes("blocking") && group !== "stream";
+
+/** Returns the fields of an entry in assembly/kernel/ring/execute/run-commands.ts. */
+function fieldsOf(name: string, command: Command | undefined): number[] {
+  // MULTI and EXEC have no row here. A transaction counts as a write even if it only reads.
+  if (command === undefined) return [KIND.effect, 1, 0, LAYOUT.range, 0, 0, 0];
+  const { kind, first, last, step } = { ...command.keys, ...layoutOf(name, command)! };
+  const access = command.flags.includes("write") ? KIND.effect : KIND.read;
+  return [access, command.arity, isPop(command) ? 1 : 0, LAYOUT[kind], first, last, step];
 }
 
-function kindOf({ flags, keys }: Command): number {
-  if (flags.includes("write")) return KIND.effect;
-  return keys.last === 1 ? KIND.read : KIND.readMany;
+/** Returns undefined unless the positions of a command's keys are all that is needed to route it. */
+function layoutOf(name: string, command: Command): KeyLayout | undefined {
+  const { keys, ring, group, findKeys, patterns, cursor } = command;
+  // The target of MOVE may be a strict database.
+  if (group === "search" || name === "move") return undefined;
+  if (RING_FORMAT[ring?.format ?? "initial"] > RING_FORMAT.datacenters) return undefined;
+  const variable = VARIABLE_KEYS.find(([, names]) => names.includes(name));
+  if (variable !== undefined) return variable[0];
+  if (keys.first === 0 || findKeys !== undefined || patterns !== undefined) return undefined;
+  if (cursor !== undefined) return { kind: "cursor" };
+  return { kind: name.includes("|") ? "subcommand" : "range" };
 }

@@ -8,11 +8,12 @@ import { concat } from "../../../codec/concat.ts";
 import { OutOfMemory } from "../../../store/embedded-store.ts";
 import type { ReplicaSet } from "../../placement/topology.ts";
 import { type ConsistencyLevel, majority, readLevelOfWrite } from "../../quorum/levels.ts";
-import { groupsOfKeys } from "../claims/key-lists.ts";
+import { groupsOfKeys, KEY_LIST_FACTOR } from "../claims/key-lists.ts";
 import type { LookingExecutor } from "../claims/looking-executor.ts";
 import { isSameSet, ownersOfAll } from "../command-keys.ts";
 import type { RingContext } from "../ring-context.ts";
 import { crossOwnerTransaction, notHere } from "../ring-error.ts";
+import { BatchChanges } from "./batch-changes.ts";
 import type { HostEntry } from "./entries.ts";
 import { type BatchPlace, EntryRunner } from "./entry-runner.ts";
 import { HostRunReader, hasWatchedKeys, isHostRun, keysOfHostRun } from "./host-run.ts";
@@ -43,9 +44,6 @@ export interface RunBatch {
 /** No further entries start once a batch has run for this many ms, so that its replies can be sent. */
 const MAX_BATCH_MS = 20;
 
-/** The largest ratio between the size of a key list and the size of its runs. */
-const KEY_LIST_FACTOR = 5;
-
 /** A batch that is being executed. */
 interface Execution extends BatchPlace {
   readonly batch: Uint8Array;
@@ -64,6 +62,9 @@ export class RunExecutor {
   readonly #context: RingContext;
   readonly #executor: LookingExecutor | undefined;
   readonly #kernelRuns: KernelRuns;
+  readonly #changes = new BatchChanges();
+  /** The buffer for the next result. A batch with a long read holds it for several turns. */
+  #spare: GrowingBytes | undefined;
 
   constructor(context: RingContext, executor: LookingExecutor | undefined) {
     this.#context = context;
@@ -99,18 +100,23 @@ export class RunExecutor {
     const needsTombstones = requests.some((run) => isHostRun(run) && hasWatchedKeys(run));
     const reach = { set, ...limits, needsTombstones };
     if (set === sole.set) {
-      const work = () => this.#runAll(execution, []);
+      const work = () => this.#runAll(execution);
       return writes ? executor.writeAlone(reach, work) : sole.run(work);
     }
-    if (!writes) return executor.read(keys, reach, () => this.#runAll(execution, []), offer);
+    if (!writes) return executor.read(keys, reach, () => this.#runAll(execution), offer);
     const { sets } = port;
     const write = () => {
       // The list omits keys of blind writes, which a split of their range may have moved elsewhere.
       if (port.sets !== sets && this.#listOf(batch, runs) === undefined) {
         throw notHere("the keys have different owners now");
       }
-      const changes: Uint8Array[] = [];
-      return { result: this.#runAll(execution, changes), changes };
+      try {
+        return { result: this.#runAll(execution), changes: this.#changes.take() };
+      } catch (error) {
+        // The changes of a failed batch must not become part of the next batch.
+        this.#changes.take();
+        throw error;
+      }
     };
     return executor.write(keys, reach, write, needsTombstones ? undefined : offer);
   }
@@ -172,19 +178,24 @@ export class RunExecutor {
     }
   }
 
-  /** Executes the runs, and adds what they write to `changes`. Returns the encoded result. */
-  #runAll(execution: Execution, changes: Uint8Array[]): Uint8Array | Promise<Uint8Array> {
+  /** Executes the runs, and adds what they write to #changes. Returns the encoded result. */
+  #runAll(execution: Execution): Uint8Array | Promise<Uint8Array> {
     const { runtime } = this.#context;
     const { batch, runs, entries, writes } = execution;
-    const result = new GrowingBytes(Math.min(batch.length, MAX_BYTES_BEFORE_ENTRY));
+    const result = this.#spare ?? new GrowingBytes();
+    this.#spare = undefined;
+    result.length = 0;
     const failures: number[] = [];
+    const changes = this.#changes;
     const output = { result, changes, failures, endsAt: runtime.monotonic() + MAX_BATCH_MS };
     let next = 0;
     const finish = (): Uint8Array => {
       for (; next < runs.length; next++) appendUnrun(result, runs[next]!, entries[next], false);
       if (failures.length > 0) result.add(Uint8Array.from(failures));
+      if (result.bytes.length <= MAX_BYTES_BEFORE_ENTRY) this.#spare = result;
+      else if (result.length === result.bytes.length) return result.bytes;
       // The result of a write is cached, and must not keep the larger buffer alive.
-      return result.length === result.bytes.length ? result.bytes : result.taken.slice();
+      return result.bytes.slice(0, result.length);
     };
     while (next < runs.length) {
       const first = next++;
@@ -220,7 +231,7 @@ export class RunExecutor {
         break;
       let reply: Uint8Array | Promise<Uint8Array>;
       try {
-        reply = this.#entries.run(entry, execution, (frames) => changes.push(frames));
+        reply = this.#entries.run(entry, execution, (frames) => changes.add(frames));
       } catch (error) {
         if (!(error instanceof RingletError) || error.code !== "NOT_HERE") throw error;
         if (!execution.isAlone) return finish(true);

@@ -6,12 +6,21 @@ import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 export interface RunKernelExports {
   /** Sets whether runs may contain the commands of run-commands.ts. */
   allowRunCommands(allows: boolean): void;
-  /** Defines one of those commands. `kind` says whether it reads or writes, and where its keys are. */
-  defineRunCommand(number: number, name: number, length: number, arity: number, kind: number): void;
+  /** Defines one of those commands, by copying its entry in the kernel's table. */
+  defineRunCommand(number: number, entry: number): void;
+  /** Sets whether the kernel leaves the writes that it does not forward to the host. */
+  observeWrites(observes: boolean): void;
   /** Returns 1 if the run that was gathered last has reads that the host runs. */
   hasHostReads(): number;
   /** Runs the commands from `at` to `end`. Returns one of EXECUTE. */
-  executeRun(context: number, database: number, flags: number, at: number, end: number): number;
+  executeRun(
+    context: number,
+    database: number,
+    flags: number,
+    at: number,
+    end: number,
+    stopsAtWrites: boolean,
+  ): number;
   /** Returns 1 if the state of this node lets it act as a sole replica (sole-replica.ts). */
   mayBeSole(): number;
   /** Returns 0 unless this node is the sole replica of a key. */
@@ -48,7 +57,14 @@ export interface RunKernelExports {
 }
 
 /** The statuses of executeRun(). See assembly/kernel/ring/execute/execute.ts. */
-export const EXECUTE = { stopped: 0, returned: 1, host: 2, failed: 3, transaction: 4 } as const;
+export const EXECUTE = {
+  stopped: 0,
+  returned: 1,
+  host: 2,
+  failed: 3,
+  transaction: 4,
+  write: 5,
+} as const;
 
 export const runKernelOf = ({ kernel }: EmbeddedStore): RunKernelExports =>
   kernel as unknown as RunKernelExports;

@@ -83,7 +83,7 @@ export class SplitRun {
       }
       const part = partOf(group);
       const [from, to] = [i === 0 ? 0 : words[list - 1]!, words[list + 1]!];
-      append(part.requests, requests, from, to);
+      part.requests.addRange(requests, from, to);
       part.commands++;
       this.#commands.push({ part, length: to - from });
     }
@@ -108,7 +108,7 @@ export class SplitRun {
       if (!hasRun && merged.length > 0) return this.#followedByRest(lateBytes(merged.taken));
       if ("part" in command) {
         const { bytes, at, end } = hasRun ? takeReply(command) : await this.#runLate(command);
-        append(merged, bytes, at, end);
+        merged.addRange(bytes, at, end);
         continue;
       }
       const replies = [];
@@ -179,13 +179,13 @@ function splitMget(
   });
   for (const [index, piece] of pieces.entries()) {
     const head = fromLatin1(`*${counts[index]! + 1}\r\n$4\r\nMGET\r\n`);
-    append(piece.part.requests, head, 0, head.length);
+    piece.part.requests.addRange(head, 0, head.length);
     piece.part.commands++;
     piece.length = head.length;
   }
   for (const [key, index] of pieceOfKey.entries()) {
     const piece = pieces[index]!;
-    append(piece.part.requests, requests, startOf(key), startOf(key + 1));
+    piece.part.requests.addRange(requests, startOf(key), startOf(key + 1));
     piece.length += startOf(key + 1) - startOf(key);
   }
   return { pieces, pieceOfKey };
@@ -200,7 +200,7 @@ function mergeMget(
 ): void {
   const failed = replies.find(({ bytes, at }) => bytes[at] === MINUS);
   if (failed !== undefined) {
-    append(merged, failed.bytes, failed.at, failed.end);
+    merged.addRange(failed.bytes, failed.at, failed.end);
     return;
   }
   if (replies.reduce((sum, { at, end }) => sum + end - at, 0) > limitBytes) {
@@ -212,20 +212,7 @@ function mergeMget(
   for (const index of pieceOfKey) {
     const reply = replies[index]!;
     const end = itemEnd(reply.bytes, reply.at);
-    append(merged, reply.bytes, reply.at, end);
+    merged.addRange(reply.bytes, reply.at, end);
     reply.at = end;
   }
-}
-
-/** Up to this length, a loop copies faster than a view can be created. */
-const MAX_LOOP_BYTES = 64;
-
-function append(out: GrowingBytes, bytes: Uint8Array, from: number, to: number): void {
-  if (to - from > MAX_LOOP_BYTES) {
-    out.add(bytes.subarray(from, to));
-    return;
-  }
-  let at = out.take(to - from);
-  const target = out.bytes;
-  for (let i = from; i < to; i++) target[at++] = bytes[i]!;
 }

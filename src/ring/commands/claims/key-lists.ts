@@ -2,10 +2,26 @@
 // layout of a READ frame, with the key's version in place of the stamp.
 
 import { GrowingBytes } from "../../../base/growing-bytes.ts";
+import { latin1 } from "../../../base/latin1.ts";
 import { FRAME, FRAME_BYTES, frameHead, frameKey, frameLength } from "../../../link/frame.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { runKernelOf } from "../batches/run-kernel.ts";
 import type { PlacedKey } from "../requests/own-copy.ts";
+
+/** The largest ratio between the size of a key list and the size of its runs. */
+export const KEY_LIST_FACTOR = 5;
+
+/** Returns the keys of the reads between two addresses, as strings. Throws OutOfMemory. */
+export function keysOfRun(store: EmbeddedStore, start: number, end: number): string[] {
+  const list = store.reserveScratch((end - start) * KEY_LIST_FACTOR);
+  const listEnd = runKernelOf(store).listRunKeys(0, start, end, list, list) >>> 0;
+  const { bytes } = store.memory;
+  const keys: string[] = [];
+  for (let at = list; at < listEnd; at += frameLength(bytes, at)) {
+    keys.push(latin1(bytes, at + FRAME_BYTES.key, frameLength(bytes, at) - FRAME_BYTES.key));
+  }
+  return keys;
+}
 
 /** Returns a list of keys without versions. */
 export function keyListOf(keys: readonly PlacedKey[]): Uint8Array {

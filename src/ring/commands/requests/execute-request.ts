@@ -19,6 +19,7 @@
 
 import { RingletError } from "../../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
+import { GrowingBytes } from "../../../base/growing-bytes.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
 import { type ConsistencyLevel, LEVELS } from "../../quorum/levels.ts";
 import type { RunOptions } from "../local-commands.ts";
@@ -95,6 +96,9 @@ export const MAX_RELAYS = 3;
 const RELAYS_SHIFT = 4;
 const HAS_START_BY = 128;
 
+/** The usual maximum size of a request without its runs. */
+const AROUND_RUNS_BYTES = 256;
+
 const KINDS = ["", "read", "write", "transaction", "versions", "readRuns", "writeRuns"] as const;
 const FLAG = {
   resp3: 1,
@@ -108,7 +112,8 @@ const FLAG = {
 export function encodeExecute(request: ExecuteRequest): Uint8Array {
   const { options } = request;
   const id = "id" in request ? request.id : undefined;
-  const writer = new FieldWriter()
+  const bytes = AROUND_RUNS_BYTES + ("runs" in request ? request.runs.length : 0);
+  const writer = new FieldWriter(new GrowingBytes(bytes))
     .u8(KINDS.indexOf(request.kind))
     .u8(options.database)
     .u8(LEVELS.indexOf(options.level) | (options.startBy === undefined ? 0 : HAS_START_BY))

@@ -81,8 +81,8 @@ function turnOn(call: SessionCall, request: TrackingRequest): Tracker {
     options.mode === "bcast" && request.prefixes.length === 0 ? [""] : request.prefixes;
   checkPrefixes(request.prefixes, session.tracker?.prefixes ?? new Set());
   const tracker = session.tracker ?? new Tracker(host, host.clients.get(session.id)!, options);
-  session.track(tracker);
   tracker.options = options;
+  session.track(tracker);
   tracker.pending.redirect = request.redirect;
   tracker.pending.remoteTarget = call.remoteTarget;
   tracker.pending.isBroken = false;
