@@ -5,7 +5,7 @@
  */
 import type { Logger } from "../../base/logger.ts";
 import { frameHead } from "../../link/frame.ts";
-import { isEviction, readChange } from "../../store/changes/change.ts";
+import { isAutomatic, isEviction, readChange } from "../../store/changes/change.ts";
 import { ChangeReader } from "../../store/changes/reader.ts";
 import type { ChangeStreams } from "../../store/changes/streams.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
@@ -71,7 +71,7 @@ export class ExpiryEvents {
   #publish(): void {
     const { notifier } = this.#parts;
     for (let frame = this.#reader?.next(); frame !== undefined; frame = this.#reader?.next()) {
-      if (frame === "gap") continue;
+      if (frame === "gap" || !isAutomatic(frame, 0)) continue;
       const change = readChange(frame);
       const isEvicted = change.kind === "deleted" && isEviction(frame);
       if (change.kind !== "expired" && !isEvicted) continue;

@@ -1,6 +1,6 @@
 /** Decodes the frames of the change feed into the events of a change stream. */
 import { latin1 } from "../../base/latin1.ts";
-import { u32At } from "../../base/little-endian.ts";
+import { setU32, u32At } from "../../base/little-endian.ts";
 import {
   decodeWrite,
   encodeWrite,
@@ -36,8 +36,8 @@ export function isChange(frames: Uint8Array, at = 0): boolean {
 /** Returns true if the key of a "deleted" frame was evicted. */
 export const isEviction = (frame: Uint8Array): boolean => frameHead(frame).aux === AUX_EVICTED;
 
-/** The offsets of the 48-bit expiry and of the key length in a WRITE frame. */
-const WRITE = { expiryAt: 18, keyLengthAt: 24 } as const;
+/** The offsets of the aux field, the 48-bit expiry and the key length in a WRITE frame. */
+const WRITE = { auxAt: 6, expiryAt: 18, keyLengthAt: 24 } as const;
 
 /** Returns true if the WRITE frame at offset `at` reports an expiry or an eviction. */
 export function isAutomatic(frames: Uint8Array, at: number): boolean {
@@ -64,6 +64,12 @@ const COUNTER = { kind: 6, valueLengthAt: 44, valueAt: 48 } as const;
 export function withoutState(frame: Uint8Array, now: number): Uint8Array {
   const { type, flags } = frameHead(frame);
   if (type !== FRAME.write || (flags & FRAME_FLAG.object) === 0) return frame;
+  const valueAt = FRAME_BYTES.key + u32At(frame, WRITE.keyLengthAt);
+  if ((flags & FRAME_FLAG.tombstone) === 0 && frame[valueAt] !== COUNTER.kind) {
+    const head = frame.slice(0, valueAt);
+    setU32(head, 0, valueAt);
+    return head.fill(0, WRITE.auxAt, FRAME_BYTES.header);
+  }
   const write = decodeWrite(frame);
   const { value, stamp, expiry } = write;
   if ((flags & FRAME_FLAG.tombstone) !== 0) {
@@ -71,7 +77,7 @@ export function withoutState(frame: Uint8Array, now: number): Uint8Array {
     const hasExpired = expiry <= now && expiry >= stamp >> 16n;
     return encodeWrite({ ...write, value: NO_VALUE, expiry: hasExpired ? expiry : 0n });
   }
-  const length = value[0] === COUNTER.kind ? u32At(value, COUNTER.valueLengthAt) : Infinity;
+  const length = u32At(value, COUNTER.valueLengthAt);
   if (length > MAX_VALUE_BYTES) return encodeWrite({ ...write, value: NO_VALUE });
   const visible = value.subarray(COUNTER.valueAt, COUNTER.valueAt + length);
   return encodeWrite({ ...write, flags: 0, value: visible });
