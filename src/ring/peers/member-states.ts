@@ -70,7 +70,9 @@ export class MemberStates {
   }
 
   get hasOlderMembers(): boolean {
-    return this.#peers.sessions.some((session) => session.capability(PART_READS.name) !== 1);
+    return this.#peers.open.some(
+      ({ session }) => session !== undefined && session.capability(PART_READS.name) !== 1,
+    );
   }
 
   holdingOf(member: Member): string {

@@ -203,7 +203,7 @@ describe.each([
       expect(parts[8]).toBe(parts[2]);
   });
 
-  // A ring has no fast path with notifications or tracking, and its pops may overtake a woken client.
+  // In a ring, pops may overtake a woken client.
   if (options === RING) return;
 
   it("invalidate the keys of a pipeline of tracked reads", async () => {

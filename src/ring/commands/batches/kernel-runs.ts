@@ -42,6 +42,8 @@ const MAX_RESULT_BYTES = 4 * 1024 * 1024;
 const DOLLAR = 36;
 /** The errors that the kernel can count, and that every replica would give. */
 const COMMON_ERROR = /^-(ERR|WRONGTYPE) /;
+/** Other errors that always mean that nothing was written. */
+const GROUP_ERROR = /^-(BUSYGROUP|NOGROUP) /;
 
 export class KernelRuns {
   readonly #context: RingContext;
@@ -171,7 +173,10 @@ export class KernelRuns {
       : local.readAtOnce(found, args, optionsOf(run));
     const mayHaveWritten = isOwnChange ? this.#nextChange(output, false) : found.writes;
     if (reply === undefined || (isNull(reply) && isPop(found.command))) return false;
-    if (!mayHaveWritten && isError(reply) && !COMMON_ERROR.test(latin1(reply))) return false;
+    if (isError(reply)) {
+      const text = latin1(reply);
+      if (mayHaveWritten ? GROUP_ERROR.test(text) : !COMMON_ERROR.test(text)) return false;
+    }
     const isTooLong = reply.length > store.replyLimitBytes && reply[0] !== DOLLAR;
     this.#append(isTooLong ? this.#tooLong() : reply, output);
     return true;

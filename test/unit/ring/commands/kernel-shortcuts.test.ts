@@ -22,7 +22,7 @@ const REPLIES = Object.entries({
 
 it("runs shortcuts in the executor's kernel, and replicates and counts them", async () => {
   const { nodes, ask, world } = await startRing();
-  const spies = (["run", "readAtOnce"] as const).map((name) =>
+  const spies = (["run", "runInPlace", "readAtOnce"] as const).map((name) =>
     vi.spyOn(LocalCommands.prototype, name),
   );
   const replies = await ask(nodes[1], ...lines(...REPLIES.map(([line]) => line)));
