@@ -1,5 +1,6 @@
 // The search engine of one table. It runs the FT.* commands, which reach it as `store.search`.
 
+import { listOf } from "../base/list-of.ts";
 import type { Settings } from "../base/settings/settings.ts";
 import type { SearchRunner } from "../commands/search/family.ts";
 import { requireVersion5 } from "../commands/since-version-5.ts";
@@ -74,7 +75,7 @@ export class SearchEngine implements SearchRunner {
     if (command.logVersion! > this.#store.logVersion) {
       throw unsupported(command.name.toUpperCase(), "docs/search.md lists the supported features");
     }
-    const words = Array.from({ length: args.length }, (_, index) => args.text(index));
+    const words = listOf(args.length, (index) => args.text(index));
     const source = this.sourceOf(call);
     const readableKeys = (call.client as IndexReader | undefined)?.readableKeys;
     const mayChange = command.changesIndex && readableKeys?.indexCheckOf(command, args);

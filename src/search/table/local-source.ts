@@ -103,13 +103,14 @@ export class LocalSource implements SearchSource {
       this.#indexes.run(this.#database, index, operation, request, { deadline });
     const partitions: Partitions = {
       count: 1,
-      *ask(operation, request) {
-        return [yield* run(operation, request)];
-      },
-      *askEach(operation, [request]) {
-        return [request === undefined ? undefined : yield* run(operation, request)];
-      },
+      ask: (operation, request) => inList(run(operation, request)),
+      askEach: (operation, [request]) =>
+        request === undefined ? finished([undefined]) : inList(run(operation, request)),
     };
     return deadline.limit(work(partitions));
   }
+}
+
+function* inList<Result>(work: Work<Result>): Work<Result[]> {
+  return [yield* work];
 }
