@@ -12,8 +12,16 @@ const PAGE_BYTES = 65536;
 const REPLY_PAGES = 8;
 const MINUS = 45;
 
-/** The bytes of a word, or the place of an argument of the running command. */
-type Word = Uint8Array | Key;
+/** The size of a number that the host passes to the kernel: a zero byte, then 8 bytes of double. */
+export const NUMBER_BYTES = 9;
+
+/**
+ * The bytes of a word, or the place of an argument of the running command. runWords() also accepts
+ * a number for a score, which the kernel then need not parse.
+ */
+export type Word = Uint8Array | Key | number;
+
+const sizeOf = (word: Word): number => (typeof word === "number" ? NUMBER_BYTES : word.length);
 
 /**
  * Places a command in linear memory as if a client had sent it, and calls `use` with its arguments.
@@ -25,7 +33,7 @@ export function withWords<Result>(
   use: (args: Arguments) => Result,
 ): Result {
   const { kernel, memory } = store;
-  const length = words.reduce((sum, word) => sum + word.length + 1, words.length * 8);
+  const length = words.reduce<number>((sum, word) => sum + sizeOf(word) + 1, words.length * 8);
   const pages = Math.ceil(length / PAGE_BYTES);
   const argv = kernel.takePages(pages, 1) >>> 0;
   if (argv === 0) throw store.outOfMemory();
@@ -35,10 +43,13 @@ export function withWords<Result>(
     const { bytes, words: table } = memory;
     for (const word of words) {
       table[place++] = at;
-      table[place++] = word.length;
-      if ("pointer" in word) bytes.copyWithin(at, word.pointer, word.pointer + word.length);
+      table[place++] = sizeOf(word);
+      if (typeof word === "number") {
+        bytes[at] = 0;
+        memory.data.setFloat64(at + 1, word, true);
+      } else if ("pointer" in word) bytes.copyWithin(at, word.pointer, word.pointer + word.length);
       else bytes.set(word, at);
-      at += word.length + 1;
+      at += sizeOf(word) + 1;
     }
     return use(new Arguments(memory).point(argv, words.length));
   } finally {
@@ -77,13 +88,6 @@ export function runPart(
   } finally {
     kernel.freePages(area, REPLY_PAGES);
   }
-}
-
-/** Encodes a number as a binary word for runWords(), which the kernel need not parse. */
-export function numberWord(value: number): Uint8Array<ArrayBuffer> {
-  const word = new Uint8Array(9);
-  new DataView(word.buffer).setFloat64(1, value, true);
-  return word;
 }
 
 /** Throws a CommandError if the reply is an error. */

@@ -12,13 +12,11 @@ import type { Reply } from "../store/reply.ts";
 import type { Computation } from "../store/slices/computation.ts";
 import { StagingKey } from "../store/slices/staging-key.ts";
 import type { Combination } from "../store/sources.ts";
-import { runPart } from "./kernel-words.ts";
+import { NUMBER_BYTES, runPart } from "./kernel-words.ts";
 
 const PAGE_BYTES = 65536;
 /** The size of an argument's address and length in linear memory. */
 const PLACE_BYTES = 8;
-/** The size of a number that the host passes to the kernel: a zero byte, then 8 bytes of double. */
-const NUMBER_BYTES = 9;
 /** Elements are written to the staging key once more than this many have been added. */
 const STEP_ELEMENTS = 500;
 
@@ -39,8 +37,8 @@ export type ElementParts = Generator<NewElements, void, void>;
 export class Made {
   readonly #store: EmbeddedStore;
   readonly #adding: Adding;
-  readonly #names: string[] = [];
-  readonly #scores: number[] = [];
+  #names: string[] = [];
+  #scores: number[] = [];
   /** The temporary key that holds the elements until the collection is complete. */
   #staging: StagingKey | undefined;
   /** The number of elements written to the kernel so far, without duplicates in a set. */
@@ -80,8 +78,8 @@ export class Made {
   #putAside(): void {
     this.#staging ??= new StagingKey(this.#store);
     this.#add(this.#store.staging, this.#staging.key, GIVEN_NUMBERS);
-    this.#names.length = 0;
-    this.#scores.length = 0;
+    this.#names = [];
+    this.#scores = [];
   }
 
   /**

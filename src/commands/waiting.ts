@@ -48,7 +48,7 @@ export const popFirst =
       const entry = database.find(call.key(index));
       if (entry === 0) continue;
       if (database.type(entry) !== type) throw wrongType();
-      const popped = borrowReply(call, pop, [pop.name, index]);
+      const popped = replyOf(call, pop, [pop.name, index]);
       reply.array(items + 1);
       reply.bulk(args.view(index));
       reply.raw(items === 1 ? popped : popped.subarray(popped.indexOf(LF) + 1));
@@ -64,7 +64,7 @@ export function runOrWait(
   words: readonly (string | number)[],
   waitRequest: WaitRequest,
 ): void {
-  const reply = borrowReply(call, command, words);
+  const reply = replyOf(call, command, words);
   if (isNothing(reply)) call.waitFor(waitRequest);
   else call.reply.raw(reply);
 }
@@ -94,12 +94,9 @@ export const isNothing = (reply: Uint8Array): boolean =>
 /**
  * Runs another command as a part of this one, and returns its reply. `words` are its arguments,
  * including its name. A number stands for this command's argument at that index.
+ * The reply is valid only until the next call.
  */
-export const replyOf: typeof borrowReply = (call, command, words) =>
-  borrowReply(call, command, words).slice();
-
-/** Like replyOf(), but the reply is valid only until the next call. */
-function borrowReply(
+function replyOf(
   call: Call,
   command: Pick<Command, "run">,
   words: readonly (string | number)[],

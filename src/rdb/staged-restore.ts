@@ -3,7 +3,7 @@
 // out before that, the key keeps its old value.
 
 import { fromLatin1 } from "../base/latin1.ts";
-import { numberWord, runWords, withWords } from "../commands/kernel-words.ts";
+import { runWords, withWords } from "../commands/kernel-words.ts";
 import { MAX_EXPIRY_MS } from "../commands/parse.ts";
 import type { Call } from "../store/command.ts";
 import { StagingKey } from "../store/slices/staging-key.ts";
@@ -49,7 +49,7 @@ export function addElements(
   const words =
     scores === undefined
       ? items.filter((_, at) => isLive(at))
-      : items.flatMap((member, at) => [numberWord(scores[at]!), member]);
+      : items.flatMap((member, at) => [scores[at]!, member]);
   if (words.length === 0) return;
   runWords(staged, [fromLatin1(typeNamed(kind)!.items!.add), name, ...words]);
   if (expiries === undefined) return;

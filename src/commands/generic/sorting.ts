@@ -172,7 +172,7 @@ class Sorting {
     while (from + names.length < to) {
       const most = Math.min(STEP_ELEMENTS, to - from - names.length);
       for (const name of this.#source.open().names(from + names.length, most)) names.push(name);
-      yield;
+      if (most === STEP_ELEMENTS) yield;
     }
     return names;
   }

@@ -2,7 +2,7 @@
 
 import { fromLatin1 } from "../../base/latin1.ts";
 import { type Call, type Command, ONE_KEY, syntaxError } from "../../store/command.ts";
-import { numberWord, runWords } from "../kernel-words.ts";
+import { runWords, type Word } from "../kernel-words.ts";
 import { readPlace } from "./coordinates.ts";
 import { scoreOf } from "./grid.ts";
 
@@ -34,10 +34,10 @@ function addPlaces(call: Call): void {
   if ((args.length - first) % 3 !== 0 || (options.includes("nx") && options.includes("xx"))) {
     throw syntaxError();
   }
-  const words = [ZADD, args.bytes(1)];
+  const words: Word[] = [ZADD, call.key(1)];
   for (const option of options) words.push(fromLatin1(option));
   for (let i = first; i < args.length; i += 3) {
-    words.push(numberWord(scoreOf(readPlace(call, i))), args.bytes(i + 2));
+    words.push(scoreOf(readPlace(call, i)), call.key(i + 2));
   }
   reply.raw(runWords(call, words));
 }

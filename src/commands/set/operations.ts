@@ -6,7 +6,7 @@ import type { Call, Command } from "../../store/command.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
 import { BufferedReplies, limitOf } from "../../store/slices/buffered-replies.ts";
-import type { Computation } from "../../store/slices/computation.ts";
+import { type Computation, sortInPlace } from "../../store/slices/computation.ts";
 import { NameMap } from "../../store/slices/name-map.ts";
 import { combine, type Source } from "../../store/sources.ts";
 import { type ElementParts, make, storing } from "../store-result.ts";
@@ -95,9 +95,10 @@ export const storedUnion: SetOperation = (sources, store) =>
 
 /** Yields the intersection by looking up the members of the smallest set in the other sets. */
 export function* intersection(sources: readonly Source[]): Parts {
-  const [smallest, ...others] = [...sources].sort((a, b) => a.size - b.size);
-  for (let rank = 0; rank < smallest!.size; rank += STEP_MEMBERS) {
-    let names: readonly string[] = smallest!.open().names(rank, STEP_MEMBERS);
+  const others = sortInPlace(sources.slice(), (a, b) => a.size - b.size);
+  const smallest = others.shift()!;
+  for (let rank = 0; rank < smallest.size; rank += STEP_MEMBERS) {
+    let names: readonly string[] = smallest.open().names(rank, STEP_MEMBERS);
     for (const other of others) names = among(names, other, true);
     yield names;
   }
@@ -131,10 +132,12 @@ export function* union(sources: readonly Source[]): Parts {
     sources.length > FEW_SETS
       ? new NameMap<true>(sources.reduce((sum, { size }) => sum + size, 0))
       : undefined;
-  for (const [index, source] of sources.entries()) {
-    for (let names of all([source])) {
+  for (let index = 0; index < sources.length; index++) {
+    const source = sources[index]!;
+    for (let rank = 0; rank < source.size; rank += STEP_MEMBERS) {
+      let names: readonly string[] = source.open().names(rank, STEP_MEMBERS);
       if (seen === undefined) {
-        for (const other of sources.slice(0, index)) names = among(names, other, false);
+        for (let other = 0; other < index; other++) names = among(names, sources[other]!, false);
       } else {
         names = names.filter((name) => !seen.has(name));
         for (const name of names) seen.set(name, true);

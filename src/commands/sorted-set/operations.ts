@@ -5,7 +5,7 @@ import type { Command } from "../../store/command.ts";
 import type { Member } from "../../store/elements.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { KIND } from "../../store/kernel/kernel-types.ts";
-import { type Computation, sorted } from "../../store/slices/computation.ts";
+import { type Computation, sorted, sortInPlace } from "../../store/slices/computation.ts";
 import { NameMap } from "../../store/slices/name-map.ts";
 import type { LongReply, Steps } from "../../store/slices/steps.ts";
 import { combine, type Source } from "../../store/sources.ts";
@@ -93,7 +93,7 @@ export function inOrder(a: Member, b: Member): number {
 const nameOf = (member: Member): string => member[0];
 const scoreOf = (member: Member): number => member[1];
 
-export function weighted(
+function weighted(
   sources: readonly Source[],
   { weights, ignoresScores }: Pick<SortedSetOptions, "weights" | "ignoresScores">,
 ): Weighted[] {
@@ -120,7 +120,7 @@ export function* tellMembers(
  * Sorts the sources, smallest first. Scores are summed in this order, which affects their rounding.
  */
 const bySize = (sources: readonly Weighted[]): Weighted[] =>
-  [...sources].sort((a, b) => a.source.size - b.source.size);
+  sortInPlace(sources.slice(), (a, b) => a.source.size - b.source.size);
 
 /** Applies a weight. An infinite score times 0 is 0. */
 const times = (score: number, weight: number): number => {
@@ -130,8 +130,9 @@ const times = (score: number, weight: number): number => {
 
 /** Yields the members that are in all sources. */
 export function* intersection(sources: readonly Weighted[], aggregate: Aggregate): Parts {
-  const [smallest, ...others] = bySize(sources);
-  for (let members of own(smallest!)) {
+  const others = bySize(sources);
+  const smallest = others.shift()!;
+  for (let members of own(smallest)) {
     for (const other of others) {
       const scores = scoresIn(other.source, members);
       for (let i = 0; i < scores.length; i++) {

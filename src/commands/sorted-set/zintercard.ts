@@ -4,8 +4,9 @@ import type { Command } from "../../store/command.ts";
 import { counted } from "../../store/slices/computation.ts";
 import { combine } from "../../store/sources.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
+import { intersection } from "../set/operations.ts";
 import { readKeys, readOptions } from "./operation-options.ts";
-import { intersection, KINDS, weighted } from "./operations.ts";
+import { KINDS } from "./operations.ts";
 
 export const zintercard: Command = {
   name: "zintercard",
@@ -24,8 +25,7 @@ export const zintercard: Command = {
       const options = readOptions(call, keys, { counts: true });
       const most = options.limit || Number.POSITIVE_INFINITY;
       return {
-        compute: (sources) =>
-          counted(intersection(weighted(sources, options), options.aggregate), most),
+        compute: (sources) => counted(intersection(sources), most),
         tell(count, reply) {
           reply.integer(count);
         },

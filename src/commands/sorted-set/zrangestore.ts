@@ -8,7 +8,7 @@ import { resultOf } from "../../store/slices/computation.ts";
 import { TELL } from "../../store/slices/held-elements.ts";
 import { combine, type Source } from "../../store/sources.ts";
 import { runInKernel } from "../kernel-command.ts";
-import { throwError, withWords } from "../kernel-words.ts";
+import { throwError, type Word, withWords } from "../kernel-words.ts";
 import { storeAndReply, storing } from "../store-result.ts";
 import { makeSorted } from "./operations.ts";
 
@@ -29,8 +29,10 @@ export const zrangestore: Command = {
   ring: { format: "allTypes" },
   run(call) {
     const { database, store } = call;
-    const words = wordsOf(call);
-    const range = findRange(call, words);
+    const range = findRange(
+      call,
+      wordsOf(call, (index) => call.key(index)),
+    );
     if (range.count <= STEP_MEMBERS) {
       const source = new Elements(store, database.index, call.key(2));
       const members = source.members(range.rank, range.count);
@@ -38,6 +40,7 @@ export const zrangestore: Command = {
       storeAndReply(made, database, call.args.bytes(1), call.reply);
       return;
     }
+    const words = wordsOf(call, (index) => call.args.bytes(index));
     combine(call, [2], [KIND.zset], () =>
       storing(call, 1, ([source]) => {
         // Other clients may have changed the source in the meantime.
@@ -66,8 +69,8 @@ const ZRANGE = TEXT.encode("zrange");
 const FIRST_OPTION = 5;
 
 /** Returns the ZRANGE command that selects the members to store. */
-function wordsOf({ args }: Call): Uint8Array[] {
-  const words = listOf(args.length - 2, (i) => args.bytes(i + 2));
+function wordsOf({ args }: Call, wordAt: (index: number) => Word): Word[] {
+  const words = listOf(args.length - 2, (i) => wordAt(i + 2));
   // Only ZRANGE accepts WITHSCORES, so blank that word to get a syntax error.
   for (let i = FIRST_OPTION; i < args.length; i++) {
     if (args.word(i) === "withscores") words[i - 2] = new Uint8Array(0);
@@ -76,7 +79,7 @@ function wordsOf({ args }: Call): Uint8Array[] {
 }
 
 /** Runs ZRANGE in the kernel and returns the selected ranks. Throws the errors of ZRANGE. */
-function findRange({ store, database }: Pick<Call, "store" | "database">, words: Uint8Array[]) {
+function findRange({ store, database }: Pick<Call, "store" | "database">, words: Word[]) {
   const reply = store.writers.take(2);
   withWords(store, words, (range) =>
     runInKernel({ store, database, args: range, reply }, () => true),
