@@ -3,8 +3,9 @@
 import { fromLatin1 } from "../base/latin1.ts";
 import { type Call, syntaxError, wrongType } from "../store/command.ts";
 import type { Database } from "../store/database.ts";
-import { type Element, Elements } from "../store/elements.ts";
+import { Elements } from "../store/elements.ts";
 import type { Reply } from "../store/reply.ts";
+import { TELL, tellSome } from "../store/slices/held-elements.ts";
 import { runWords } from "./kernel-words.ts";
 import { isLongPop, popMany } from "./long-pop.ts";
 import { readCount, readKeys } from "./numbered-keys.ts";
@@ -19,8 +20,7 @@ export interface Popping {
    * the key as argument 1.
    */
   removal(count: number, isLast: boolean): readonly [name: string, ...rest: string[]];
-  tell(element: Element, reply: Reply): void;
-  /** The TELL flags with which the kernel produces the same output as tell(). */
+  /** The TELL flags that select the parts of each element. */
   readonly what: number;
 }
 
@@ -47,10 +47,14 @@ export function popSeveral(call: Call, popping: Popping): void {
       });
       return;
     }
-    const taken = elements.read(isLast ? elements.size - length : 0, length);
-    if (isLast) taken.reverse();
     beginReply(reply, args.view(index), length);
-    for (const element of taken) popping.tell(element, reply);
+    const what =
+      popping.what | (isLast ? TELL.backwards : 0) | (reply.protocol === 3 ? TELL.resp3 : 0);
+    const output = { encoded: (part: Uint8Array) => reply.raw(part) };
+    for (let done = 0; done < length; ) {
+      const rank = isLast ? elements.size - 1 - done : done;
+      done += tellSome(store, output, rank, length - done, what);
+    }
     // In a ring, deleting the key would also delete what other members have added concurrently.
     const isAll = length === elements.size && !store.hasRingKernel;
     remove(call, database, index, isAll, popping.removal(length, isLast));

@@ -27,5 +27,4 @@ const LISTS: Popping = {
   removal: (count, isLast) =>
     isLast ? ["ltrim", "0", String(-count - 1)] : ["ltrim", String(count), "-1"],
   what: TELL.names,
-  tell: ({ name }, reply) => reply.bulk(name),
 };

@@ -5,7 +5,6 @@ import { KIND } from "../../store/kernel/kernel-types.ts";
 import { TELL } from "../../store/slices/held-elements.ts";
 import { NUMBERED_KEYS } from "../numbered-keys.ts";
 import { type Popping, popSeveral } from "../pop-several.ts";
-import { replyScore } from "../score-text.ts";
 
 export const zmpop: Command = {
   name: "zmpop",
@@ -31,9 +30,4 @@ const SORTED_SETS: Popping = {
       ? ["zremrangebyrank", String(-count), "-1"]
       : ["zremrangebyrank", "0", String(count - 1)],
   what: TELL.names | TELL.scores | TELL.pairs,
-  tell({ name, value }, reply) {
-    reply.array(2);
-    reply.bulk(name);
-    replyScore(reply, new DataView(value.buffer, value.byteOffset).getFloat64(0, true));
-  },
 };
