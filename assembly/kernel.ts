@@ -99,7 +99,6 @@ export {
   hostSetExpiry,
   hostWalk,
   hostWrite,
-  randomBelow,
   tick,
   walkedCount,
 } from "./kernel/host";

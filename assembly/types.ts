@@ -54,7 +54,7 @@ export { rulesAddress } from "./kernel/rules";
 export { changesBegin, changesEnd, changesFilled, changesForget, changesFrames, changesGather, changesLeftOut, changesLost, changesRoom, changesSeal, changesTaken, changesWait } from "./kernel/disk/changes";
 export { entryLength, entrySeal } from "./kernel/disk/entry";
 export { restoredRecords, restoreFrames, restoreStatus } from "./kernel/disk/restore";
-export { hostChanged, hostCount, hostFind, hostFlush, hostFree, hostMaintain, hostRandom, hostRemove, hostRename, hostSetExpiry, hostWalk, hostWrite, randomBelow, tick, walkedCount } from "./kernel/host";
+export { hostChanged, hostCount, hostFind, hostFlush, hostFree, hostMaintain, hostRandom, hostRemove, hostRename, hostSetExpiry, hostWalk, hostWrite, tick, walkedCount } from "./kernel/host";
 export { hostExchange } from "./kernel/table/exchange";
 export { listingBegin, listingNext } from "./kernel/table/listing";
 export { hostWatch } from "./kernel/table/watched";

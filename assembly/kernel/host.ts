@@ -96,11 +96,6 @@ export function hashOfKey(key: u32, length: u32): u32 {
   return keyHash(key, length);
 }
 
-/** Returns a nearly uniform random number from 0 to `bound` - 1. Not for secrets. */
-export function randomBelow(bound: u32): u32 {
-  return <u32>(random() % <u64>bound);
-}
-
 /** Notes that the host has changed a record's value in place. */
 export function hostChanged(record: u32): void {
   entryChanged(record);

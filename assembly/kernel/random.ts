@@ -36,6 +36,11 @@ export function random(): u64 {
   return mix(local);
 }
 
+/** Returns a nearly uniform random number from 0 to `bound` - 1. Not for secrets. */
+export function randomBelow(bound: u32): u32 {
+  return <u32>(random() % <u64>bound);
+}
+
 export function replicatedRandom(): u64 {
   replicated += STEP;
   return mix(replicated);

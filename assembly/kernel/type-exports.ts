@@ -36,7 +36,7 @@ export { setLogVersion } from "./log-version";
 export { setPacked } from "./types/encoding";
 export { nestedGet, nestedPut, nestedRun, ranLarge, ranLargeLength, ranLength, runFor, unreadKind, unreadNumber } from "./run";
 export { handedCommand, runHanded, scannedArgc, scannedArgv, scannedEnd, scanOn, scanTransaction } from "./handed";
-export { randomSeed, randomState, replicatedRandomBelow } from "./random";
+export { randomBelow, randomSeed, randomState, replicatedRandomBelow } from "./random";
 export { awaitHash, readyKeys, takeReady } from "./table/awaited";
 export { hashOfKey, hostNode, hostObserve, hostPeek } from "./host";
 export { floorNodeOf, floorOf } from "./records/floors";

@@ -1,9 +1,9 @@
 // Shortcuts for SRANDMEMBER, HRANDFIELD and ZRANDMEMBER with a small count.
 
 import { HASH, SET, SORTED_SET } from "../collections/kinds";
-import { randomBelow } from "../host";
 import { INITIAL_LOG, logVersion } from "../log-version";
 import { parsedInteger } from "../number";
+import { randomBelow } from "../random";
 import { outNext, replyArray, replyNull, resp3 } from "../reply";
 import { noteHit } from "../table/lookups";
 import { record, size } from "../types/collection";
