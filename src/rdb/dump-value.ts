@@ -27,6 +27,7 @@ export const STEP_ELEMENTS = 250;
 /** MDUMP adds no more values to a reply of this size, so that other clients wait only briefly. */
 const FULL_REPLY_BYTES = 1024 * 1024;
 const FULL_REPLY_ELEMENTS = 10_000;
+const SHORT_STRING_BYTES = 4000;
 
 const TYPES: Readonly<Record<number, number>> = {
   [KIND.hash]: TYPE.hash,
@@ -50,8 +51,15 @@ export function dumpValue(call: Call, streamType: number = TYPE.stream2): void {
     call.goOn(new LongDump(store, held, type, elements.kind, call.args.bytes(1), database.index));
     return;
   }
-  const output = new RdbOutput();
+  const isShort = elements.kind === KIND.string && database.length(entry) <= SHORT_STRING_BYTES;
+  const output = isShort ? reusedOutput(store) : new RdbOutput();
   reply.bulk(sealPayload(output, writeValue(call, 1, entry, output, streamType)));
+}
+
+/** Allocating the buffers of an output takes longer than serializing a short string. */
+function reusedOutput(store: EmbeddedStore): RdbOutput {
+  store.dumpOutput ??= new RdbOutput();
+  return (store.dumpOutput as RdbOutput).clear();
 }
 
 /** Runs MDUMP. Its reply is described in commands/generic/mdump.ts. */

@@ -99,6 +99,8 @@ export class EmbeddedStore implements Table {
    * format. Undefined if it is not available.
    */
   valueFormat: unknown;
+  /** The RdbOutput (rdb/rdb-output.ts) that DUMP reuses for short strings. */
+  dumpOutput: unknown;
   /** See packedLimits(). */
   readonly #packed = new Map<number, PackedLimits>();
   /** The observer of the keys that commands read and write, if there is one. */
@@ -137,7 +139,7 @@ export class EmbeddedStore implements Table {
   /** The key listing in progress. The kernel runs one at a time. */
   listing: Unfinished | undefined;
   #walker: Walker | undefined;
-  /** The address at which the kernel writes the results of Database.walk(). */
+  /** The address of a page for short-lived data, such as the results of Database.walk(). */
   readonly walkArea: number;
   #scratch = 0;
   #scratchPages = 0;
