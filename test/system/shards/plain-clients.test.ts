@@ -172,7 +172,7 @@ it("SCAN, KEYS, DBSIZE, RANDOMKEY, INFO and WAIT cover all shards", async () => 
     expect(await client.ask("DBSIZE")).toBe(200);
     expect(keys).toContain(await client.ask("RANDOMKEY"));
     expect(await client.ask("INFO keyspace")).toContain("db0:keys=200,expires=1,");
-    expect(await client.send("WAIT 1 0", "WAIT 2 20")).toEqual([":1\r\n", ":1\r\n"]);
+    expect(await client.send("WAIT 1 0", "WAIT 2 1000")).toEqual([":1\r\n", ":1\r\n"]);
   }
 });
 

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 import { RingletError } from "../../../src/base/errors.ts";
 import { SILENT } from "../../../src/base/logger.ts";
-import { substr } from "../../../src/commands/string/substr.ts";
+import { lcs } from "../../../src/commands/string/lcs.ts";
 import type { ServedNode } from "../../../src/doors/served-node.ts";
 import type { FeatureLoaders } from "../../../src/local/late-features.ts";
 import { LocalDatabase } from "../../../src/local/local-database.ts";
@@ -74,11 +74,11 @@ it("queries report a storage error once, and recover when the node is available 
 
 it("a query recovers from a temporary error although none of its keys changes", async () => {
   const { db, settle, watch } = await open();
-  // Unlike GET, SUBSTR runs in the host, where the test can make it fail.
-  const seen = watch("SUBSTR", "k", "0", "-1");
+  // Unlike GET, LCS runs in the host, where the test can make it fail.
+  const seen = watch("LCS", "k", "k");
   await settle();
   expect(seen.splice(0)).toEqual(["loading", "old"]);
-  const spy = vi.spyOn(substr, "run").mockImplementationOnce(() => {
+  const spy = vi.spyOn(lcs, "run").mockImplementationOnce(() => {
     throw new CommandError("BUSY a script is running");
   });
   onTestFinished(() => spy.mockRestore());
