@@ -6,7 +6,7 @@ import { noteHit } from "../table/lookups";
 import { answer, findKey, HOST, isObject, readInteger, touch } from "./command";
 
 /** The host runs longer ranges, because it can pause between commands and within them. */
-const MAX_RANGE_BYTES: i64 = 128 * 1024;
+const MAX_RANGE_BYTES: i64 = 16 * 1024;
 
 /** Set by openRange(): the address of the string (0 if it is missing), and the addresses of the range. */
 let value: u32 = 0;
