@@ -154,7 +154,11 @@ const END_OF_VALUES = "$3\r\nend\r\n";
 export async function ready({ name, statsPort }: Server): Promise<void> {
   const until = performance.now() + READY_MS;
   for (;;) {
-    const { status } = await fetch(`http://127.0.0.1:${statsPort}/readyz`);
+    // The client port opens before the HTTP port.
+    const status = await fetch(`http://127.0.0.1:${statsPort}/readyz`).then(
+      (response) => response.status,
+      () => "no connection",
+    );
     if (status === 200) return;
     if (performance.now() > until)
       throw new Error(`${name} did not become ready (/readyz: ${status})`);

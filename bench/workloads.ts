@@ -47,6 +47,8 @@ const SEQUENCES: readonly (readonly [string, string, string])[] = [
   ["HRANDFIELD with a count", "HGET", "HRANDFIELD @a 3"],
   ["SRANDMEMBER with a count", "SADD", "SRANDMEMBER @a 3"],
   ["SPOP with a count", "SADD", "SPOP @a 3"],
+  ["SINTER of two sets", "SINTERSTORE", "SINTER @a @b"],
+  ["ZUNIONSTORE of two sets", "ZUNIONSTORE", "ZUNIONSTORE @c 2 @a @b"],
   ["ZRANDMEMBER with a count", "ZADD", "ZRANDMEMBER @a 3"],
   ["ZRANGE WITHSCORES", "ZADD", "ZRANGE @a 0 -1 REV WITHSCORES"],
   ["ZRANGEBYSCORE LIMIT", "ZADD", "ZRANGEBYSCORE @a -inf +inf LIMIT 0 3"],
