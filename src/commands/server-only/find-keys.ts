@@ -55,7 +55,8 @@ export const ofStreams: FindKeys = (args) => {
   let at = 1;
   // A group or a consumer may be named "streams", too.
   while (at < args.length && args[at]!.toLowerCase() !== "streams") {
-    at += args[at]!.toLowerCase() === "group" ? 3 : 1;
+    const option = args[at]!.toLowerCase();
+    at += option === "group" ? 3 : option === "count" || option === "block" ? 2 : 1;
   }
   if (at >= args.length) return [];
   const first = at + 1;
