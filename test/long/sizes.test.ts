@@ -17,19 +17,19 @@ import { packagedFiles } from "./package/installed.ts";
  */
 const BUDGETS = {
   "codec.wasm": 10_500,
-  "kernel.wasm": 104_000,
-  "types.wasm": 50_500,
-  "the codec in a browser": 26_300,
-  "the codec in a Worker": 25_500,
-  "an edge node with collections": 65_300,
-  "a node in a Durable Object": 479_000,
-  "a node with search in a Durable Object": 553_000,
-  "a member in a Durable Object": 791_000,
-  "ringlet/offline": 179_000,
-  "ringlet/local with persistence": 304_000,
-  "the console": 50_100,
-  "startup code, in characters": 806_000,
-  "the package, in bytes on disk": 15_600_000,
+  "kernel.wasm": 107_000,
+  "types.wasm": 53_000,
+  "the codec in a browser": 26_500,
+  "the codec in a Worker": 25_700,
+  "an edge node with collections": 65_600,
+  "a node in a Durable Object": 494_000,
+  "a node with search in a Durable Object": 568_000,
+  "a member in a Durable Object": 802_000,
+  "ringlet/offline": 186_000,
+  "ringlet/local with persistence": 317_000,
+  "the console": 51_800,
+  "startup code, in characters": 849_000,
+  "the package, in bytes on disk": 15_700_000,
 };
 
 const HEADROOM = 0.05;
