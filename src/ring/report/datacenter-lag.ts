@@ -43,6 +43,8 @@ const TREND_SAMPLES = 20;
 const TOO_SLOW_HOLD_MS = 15_000;
 /** After a cut, how long the members that have not reconnected yet still count, in ms. */
 const REUNION_MS = 10_000;
+/** How long a peer that begins a copy needs to measure its lag and to send the result, in ms. */
+const REPORT_MS = 3000;
 
 /** The data that is queued for a datacenter. */
 interface Backlog {
@@ -76,6 +78,8 @@ export class LagMeter {
   #tracks = new Map<string, Track>();
   /** When this node last had no writes stored for a peer. */
   readonly #clearAt = new WeakMap<Peer, number>();
+  /** The time of the oldest write that a peer had to copy, in the last sample that found one. */
+  readonly #missed = new WeakMap<Peer, { readonly since: number; readonly sampledAt: number }>();
 
   constructor(parts: LagMeterParts) {
     this.#parts = parts;
@@ -120,6 +124,7 @@ export class LagMeter {
     const waitingSince = Math.min(
       track.stalledAt ?? Infinity,
       ...connected.map((peer) => this.#storedSince(peer, now)),
+      ...connected.map((peer) => this.#unreportedSince(peer)),
     );
     const backlog = this.#backlogOf(connected, now);
     const lagSeconds = Math.max(now - waitingSince, backlog.linkMs) / 1000;
@@ -184,13 +189,26 @@ export class LagMeter {
   #storedSince(peer: Peer, now: number): number {
     const { hints, heldBack } = this.#parts;
     const { index, datacenter } = peer.member;
-    const oldest = oldestOf(hints.oldestOf(index), heldBack.oldestMissed(index));
+    const missed = heldBack.oldestMissed(index);
+    const oldest = oldestOf(hints.oldestOf(index), missed);
     if (oldest === undefined) {
       this.#clearAt.set(peer, now - this.#linkMs(peer, now));
       return Infinity;
     }
     if (!this.#clearAt.has(peer)) this.#clearAt.set(peer, this.#tracks.get(datacenter)!.syncedAt);
-    return Math.max(this.#clearAt.get(peer)!, this.#times.before(oldest));
+    const since = Math.max(this.#clearAt.get(peer)!, this.#times.before(oldest));
+    if (missed !== undefined) this.#missed.set(peer, { since, sampledAt: now });
+    return since;
+  }
+
+  /**
+   * Returns the time of the oldest write that a peer is copying but may not have reported yet, or
+   * Infinity. This node forgets a missed stamp as soon as the copy begins.
+   */
+  #unreportedSince(peer: Peer): number {
+    const missed = this.#missed.get(peer);
+    if (missed === undefined) return Infinity;
+    return peer.session!.reachedAt < missed.sampledAt + REPORT_MS ? missed.since : Infinity;
   }
 
   #backlogOf(connected: readonly Peer[], now: number): Backlog {

@@ -5,7 +5,6 @@ import { RingReport } from "../../../src/ring/report/report.ts";
 import { describeRing } from "../../../src/ring/report/view.ts";
 import { places, type SimNode } from "../../../src/sim/cluster.ts";
 import { CALM_PATH } from "../../../src/sim/network.ts";
-import { breadth } from "../../breadth.ts";
 import { SimulatedRing } from "./simulated-ring.ts";
 
 const describeAt = ({ served }: SimNode) =>
@@ -66,7 +65,7 @@ const VARIANTS = [
   ["without hints", { hintBytes: 0 }],
 ] as const;
 
-describe.each(VARIANTS.slice(0, breadth(1, 2)))("the lag %s", (_, settings) => {
+describe.each(VARIANTS)("the lag %s", (_, settings) => {
   it("grows on both sides of a cut, and stays until the missed writes have arrived", async () => {
     const { ring, far, link, run } = await start(settings);
     expectHealthy(ring);
