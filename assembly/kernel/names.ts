@@ -34,7 +34,7 @@ export function identify(name: u32, length: u32, argc: u32): u32 {
   return RING && command >= FIRST_SHORTCUT ? 0 : command;
 }
 
-/** Like identify(), but always includes shortcuts. */
+/** Like identify(), but in a ring also finds shortcuts: host commands whose common cases the kernel runs. */
 export function identifyAny(name: u32, length: u32, argc: u32): u32 {
   let first = wordOfEach(name, length);
   let last: u64 = 0;

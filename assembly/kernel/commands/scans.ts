@@ -32,7 +32,8 @@ function scanWhole(argv: u32, argc: u32, hash: u32, kind: u32, what: u32): i32 {
   if (argc != 3 && (argc != 5 || wordAt(argv, 3) != WORD_COUNT || !readInteger(argv, 4))) return HOST;
   const count = argc == 3 ? DEFAULT_COUNT : parsedInteger;
   if (count < 1 || peekKey(argv, 1, hash, kind) != THERE || size() > MAX_ELEMENTS) return HOST;
-  // COUNT does not limit a compact collection. The scores of other sorted sets have another format.
+  // As in Redis, a collection with a compact encoding is returned whole, whatever COUNT is. Sorted
+  // sets without that encoding go to the host, because ZSCAN formats their scores differently.
   if (flags() == SPREAD && (kind == SORTED_SET || <i64>size() > count)) return HOST;
   const start = outNext;
   replyText("*2\r\n$1\r\n0\r\n");

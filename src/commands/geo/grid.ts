@@ -56,7 +56,10 @@ export function neighbor({ column, row, steps }: Cell, east: number, north: numb
   return { column: moved(column, east, steps), row: moved(row, north, steps), steps };
 }
 
-/** The maximum coordinate has a column of its own, which must not wrap if the offset is 0. */
+/**
+ * Moves a column or row, and wraps around at the edges. The maximum coordinate lies one cell past
+ * the edge, so a move by 0 must not wrap.
+ */
 const moved = (part: number, by: number, steps: number): number =>
   by === 0 ? part : (part + by + (1 << steps)) % (1 << steps);
 
