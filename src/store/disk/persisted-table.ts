@@ -369,6 +369,8 @@ export class PersistedTable implements Settling {
     const { store, fsync } = this.#parts;
     const files = this.#files;
     if (!files.isSingle) files.noteLength();
+    // The timer can run between a write and the end of its turn, and must not store it twice.
+    if (this.#isScheduled) this.#snapshotIfDue();
     if (store.refusal !== undefined) this.#recover();
     else if (this.flush() && (fsync() !== "no" || this.#files.changes.mustSync)) this.#sync();
     if (!files.isSingle && this.#isRewriteDue(0)) this.writeTable().catch(() => {});

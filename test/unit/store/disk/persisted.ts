@@ -5,7 +5,11 @@ import { SILENT } from "../../../../src/base/logger.ts";
 import { SimDisk } from "../../../../src/sim/disk.ts";
 import { Random } from "../../../../src/sim/random.ts";
 import type { Owner } from "../../../../src/store/disk/files.ts";
-import { type FsyncMode, PersistedTable } from "../../../../src/store/disk/persisted-table.ts";
+import {
+  type FsyncMode,
+  PersistedTable,
+  type PersistedTableParts,
+} from "../../../../src/store/disk/persisted-table.ts";
 import { type Restored, restoreTable } from "../../../../src/store/disk/restore.ts";
 import { Elements } from "../../../../src/store/elements.ts";
 import type { EmbeddedStore } from "../../../../src/store/embedded-store.ts";
@@ -21,6 +25,7 @@ export interface KeptOptions extends HarnessOptions {
   readonly fsync?: FsyncMode;
   readonly minChangedBytes?: number;
   readonly reserveBytes?: number;
+  readonly singleFile?: PersistedTableParts["singleFile"];
 }
 
 /** One process of a node. */
@@ -51,6 +56,7 @@ export class PersistedStore {
         fsync: () => this.fsync,
         minChangedBytes: () => options.minChangedBytes ?? 1024 * 1024,
         reserveBytes: options.reserveBytes ?? 4096,
+        singleFile: options.singleFile,
       },
       this.restored,
       { epoch: undefined, since: undefined, ranges: undefined },
