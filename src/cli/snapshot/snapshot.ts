@@ -12,7 +12,6 @@ import { Progress } from "../../migration/progress.ts";
 import { type ImportSource, openSource } from "../../migration/rdb/import-source.ts";
 import { NoAnswerError, type NodeConnection } from "../../migration/rdb/node-connection.ts";
 import { PIECE_BYTES, type RdbFile, temporaryFile } from "../../migration/rdb/rdb-file.ts";
-import { MARKER_KEY, markerOf, requireNoMigration } from "../../migration/replication/marker.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
 import { scratchFiles } from "../../runtime/node/disk/scratch-file.ts";
@@ -33,6 +32,7 @@ import { CannotAskError, CannotSnapshotError } from "../refusals.ts";
 import { enableFailover, withConnection } from "./connection.ts";
 import { SnapshotReader, SnapshotWriter } from "./file.ts";
 import { findMembers, type SnapshotMembers } from "./members.ts";
+import { MigrationCheck } from "./migration-check.ts";
 import { ProgressLines, type ProgressStream } from "./progress.ts";
 import type { SnapshotOptions } from "./snapshot-options.ts";
 
@@ -54,8 +54,9 @@ export async function snapshot(
 }
 
 async function runExport(options: SnapshotOptions, progress: Progress): Promise<string> {
-  const summary = await writeExport(options, progress);
-  return summary + (options.web ? LEFT_OUT : await usersNote(options));
+  const migration = new MigrationCheck();
+  const summary = await writeExport(options, progress, migration);
+  return summary + (options.web ? LEFT_OUT : await usersNote(options)) + migration.note;
 }
 
 const LEFT_OUT =
@@ -74,9 +75,13 @@ async function usersNote(options: SnapshotOptions): Promise<string> {
   return hasUsers ? "; ACL users are not included: save the output of ACL LIST" : "";
 }
 
-async function writeExport(options: SnapshotOptions, progress: Progress): Promise<string> {
+async function writeExport(
+  options: SnapshotOptions,
+  progress: Progress,
+  migration: MigrationCheck,
+): Promise<string> {
   const { file, target, writesRdb, skipsFunctions } = options;
-  if (!writesRdb) return exportTo(file, options, channelOf(options, progress));
+  if (!writesRdb) return exportTo(file, options, channelOf(options, progress), migration);
   const { exportRdb } = await import("../../migration/rdb/export-rdb.ts");
   const { ExportFile } = await import("../../migration/rdb/export-file.ts");
   const needsDefinitions = options.web !== undefined || mayBeRestricted(options);
@@ -84,21 +89,13 @@ async function writeExport(options: SnapshotOptions, progress: Progress): Promis
     const line = await exportRdb(node, new ExportFile(file), target, {
       skipsFunctions,
       needsDefinitions,
-      check: refuseMigrationTarget,
+      check: migration.run,
     });
     if (options.web === undefined) return line;
     const { restoreNote } = await import("../../migration/rdb/fit-memory.ts");
     // The file is complete by now, so the export succeeds even if the node does not answer.
     return line + (await restoreNote(node.shards?.nodes ?? [node]).catch(() => ""));
   });
-}
-
-/**
- * Rejects during a migration into the node. An error reply is ignored, because a member without a
- * quorum, a restricted user and a Redis Cluster node can export without being able to read the key.
- */
-async function refuseMigrationTarget(node: NodeConnection): Promise<void> {
-  requireNoMigration(markerOf(await node.ask("HGETALL", MARKER_KEY)));
 }
 
 async function runImport(options: SnapshotOptions, progress: Progress): Promise<string> {
@@ -215,6 +212,7 @@ async function exportTo(
   file: string,
   options: SnapshotOptions,
   { codec, cipher, settings, progress }: Parts,
+  migration: MigrationCheck,
 ): Promise<string> {
   const writer = new SnapshotWriter(file, codec, {
     cipher,
@@ -243,7 +241,7 @@ async function exportTo(
   });
   try {
     const cluster = await findMembers(options, { codec, progress });
-    await withConnection(options, { codec, progress }, refuseMigrationTarget);
+    await withConnection(options, { codec, progress }, migration.run);
     const listener = await tcpTransport().listen(options.receiveAt, (stream) =>
       receiver.accept(stream),
     );
@@ -264,7 +262,7 @@ async function exportTo(
         for (const name of ["streams", "records", "bytes"] as const) sent[name] += numbers[name]!;
       }
       await cluster?.requireUnmoved("nothing was written");
-      await withConnection(options, { codec, progress }, refuseMigrationTarget);
+      await withConnection(options, { codec, progress }, migration.run);
       if (sent.streams !== writer.streams) {
         throw new EntropyError(
           "ENTROPY_SOURCE",

@@ -20,7 +20,14 @@ import {
   startMigration,
   startSource,
 } from "./migration.ts";
-import { type Endpoint, exportFrom, importInto, runLines, startStandalone } from "./servers.ts";
+import {
+  type Endpoint,
+  exportFrom,
+  importInto,
+  runLines,
+  runSnapshot,
+  startStandalone,
+} from "./servers.ts";
 
 /** Writes whose keys are in different slots. */
 const SPANNING = [
@@ -39,6 +46,18 @@ const SPANNING = [
   "BITOP OR bits w_x w_y",
   "DEL one w_z",
 ];
+
+it("warns if the user of an export may not read the marker of a migration", async () => {
+  const node = await startStandalone();
+  await runLines(node, "ACL SETUSER backup on >secret +@all -hgetall ~*", "SET app:1 a");
+  const file = `${temporaryFolder()}/dump.rdb`;
+  expect(await exportFrom(node, file)).not.toContain("warning");
+  await runLines(node, `HSET ${MARKER_KEY} id 1 state following`);
+  const url = `redis://backup:secret@127.0.0.1:${node.port}`;
+  expect(await runSnapshot("export", file, "--node", url)).toContain(
+    `warning: the key ${MARKER_KEY} could not be read (NOPERM)`,
+  );
+});
 
 describe.for(DIVISIONS)("%s", ([, options]) => {
   it("exports nothing while a migration has shifted the expiry times", async () => {
