@@ -10,8 +10,8 @@
  */
 import { latin1 } from "../../base/latin1.ts";
 import type { Runtime } from "../../base/runtime.ts";
-import { frameHead, view } from "../../link/frame.ts";
-import { readChange } from "../../store/changes/change.ts";
+import { frameHead, frameKey } from "../../link/frame.ts";
+import { kindOfChange, stampCounterOf, stampTimeOf } from "../../store/changes/change.ts";
 import { AUX_EVICTED, AUX_GONE } from "../../store/kernel/kernel-disk.ts";
 import { besideOf, type Member, type ReplicaSet } from "../placement/topology.ts";
 import { neededReplicas } from "../quorum/levels.ts";
@@ -46,8 +46,10 @@ interface Change {
   /** Undefined for a flush. */
   readonly key: string | undefined;
   readonly database: number;
-  /** Twice the stamp, plus one for an expiry, which has the stamp of the value. */
-  readonly order: bigint;
+  /** The time in the stamp, in ms since the epoch. */
+  readonly time: number;
+  /** Twice the stamp's counter, plus one for an expiry, which has the stamp of the value. */
+  readonly step: number;
   readonly sets: readonly ReplicaSet[];
   /**
    * False for a flush, an expiry and an eviction. The key then has no newer stamp, so a quorum read
@@ -100,22 +102,23 @@ export class ReplicaReports {
   report(frame: Uint8Array, member: Member): void {
     const { port, runtime, listener, isReporting } = this.#parts;
     const { aux, database } = frameHead(frame);
-    const read = readChange(frame);
-    const stamp = view(frame).getBigUint64(8, true);
-    const order = 2n * stamp + (read.kind === "expired" ? 1n : 0n);
-    const key = read.kind === "flushed" ? undefined : latin1(read.key);
-    const sets = read.kind === "flushed" ? port.sets : [port.replicasOf(read.key)];
+    const kind = kindOfChange(frame);
+    const time = stampTimeOf(frame);
+    const step = 2 * stampCounterOf(frame) + (kind === "expired" ? 1 : 0);
+    const name = kind === "flushed" ? undefined : frameKey(frame);
+    const key = name && latin1(name);
+    const sets = name === undefined ? port.sets : [port.replicasOf(name)];
     const isOwner = sets.some(
       (set) => set.local.includes(member) || besideOf(set).includes(member),
     );
     // The log also has the changes that were fetched for change streams, which were reported already.
     if (!isOwner && key !== undefined && member === port.topology.self) return;
     const known = key === undefined ? this.#flushes.get(database) : this.#keys.get(key);
-    const isDropped = read.kind === "deleted" && (aux === AUX_GONE || aux === AUX_EVICTED);
-    const isKnown = known?.database === database && order <= known.order;
-    if (isKnown && !isDropped && !known.reporters.includes(member)) {
+    const isDropped = kind === "deleted" && (aux === AUX_GONE || aux === AUX_EVICTED);
+    const order = known?.database === database ? time - known.time || step - known.step : 1;
+    if (known !== undefined && order <= 0 && !isDropped && !known.reporters.includes(member)) {
       if (known.isMissed) listener.invalidateReads(key);
-      if (order === known.order) this.#count(known, member);
+      if (order === 0) this.#count(known, member);
       // The newer change may never reach this replica, which then returns the older change.
       else
         listener.broadcast(key, (needed) => known.visibility < needed && needed > known.expected);
@@ -124,13 +127,14 @@ export class ReplicaReports {
     if (known !== undefined) this.#forget(known);
     if (this.#bytes > MAX_BYTES) this.clear();
     // The other replicas do not report an eviction, and have reported a repaired write long ago.
-    const isOld = read.kind !== "expired" && Number(stamp >> 16n) < runtime.now() - FORGET_MS;
+    const isOld = kind !== "expired" && time < runtime.now() - FORGET_MS;
     const isAlone = isOld || !isOwner || isDropped;
-    const leavesStamp = !isDropped && (read.kind === "set" || read.kind === "deleted");
+    const leavesStamp = !isDropped && (kind === "set" || kind === "deleted");
     const change: Change = {
       key,
       database,
-      order,
+      time,
+      step,
       sets,
       leavesStamp,
       reporters: [],
@@ -273,9 +277,12 @@ export class ReplicaReports {
     for (const set of sets) {
       const { local } = set;
       // Reads of a moving range can go to other members, and Dynomite nodes have other rules.
-      const isIrregular =
-        besideOf(set).length !== 0 || local.some((member) => this.#parts.port.dnode(member));
-      const lacking = local.length - local.filter(has).length;
+      let isIrregular = besideOf(set).length !== 0;
+      let lacking = 0;
+      for (const member of local) {
+        if (this.#parts.port.dnode(member)) isIrregular = true;
+        if (!has(member)) lacking++;
+      }
       const asked = acceptsQuorum ? neededReplicas("DC_QUORUM", local.length) : 1;
       if (isIrregular || lacking >= asked) return VISIBLE_TO.none;
       if (lacking !== 0) visibility = VISIBLE_TO.quorumReads;
@@ -298,6 +305,6 @@ export class ReplicaReports {
 const isAwaited = ({ visibility, expected }: Change, needed: Visibility): boolean =>
   visibility < needed && needed <= expected;
 
-const isExpiry = ({ order }: Change): boolean => (order & 1n) === 1n;
+const isExpiry = ({ step }: Change): boolean => step % 2 === 1;
 
 const bytesOf = ({ key }: Change): number => CHANGE_BYTES + (key?.length ?? 0);

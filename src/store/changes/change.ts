@@ -3,7 +3,6 @@ import { latin1 } from "../../base/latin1.ts";
 import { setU32, u32At } from "../../base/little-endian.ts";
 import {
   decodeWrite,
-  encodeWrite,
   FRAME,
   FRAME_BYTES,
   FRAME_FLAG,
@@ -36,15 +35,31 @@ export function isChange(frames: Uint8Array, at = 0): boolean {
 /** Returns true if the key of a "deleted" frame was evicted. */
 export const isEviction = (frame: Uint8Array): boolean => frameHead(frame).aux === AUX_EVICTED;
 
-/** The offsets of the aux field, the 48-bit expiry and the key length in a WRITE frame. */
-const WRITE = { auxAt: 6, expiryAt: 18, keyLengthAt: 24 } as const;
+/** The offsets of fields in a WRITE frame. A stamp is a 16-bit counter and a 48-bit time. */
+const WRITE = {
+  flagsAt: 5,
+  auxAt: 6,
+  counterAt: 8,
+  timeAt: 10,
+  expiryAt: 18,
+  keyLengthAt: 24,
+} as const;
+
+const u16At = (bytes: Uint8Array, at: number): number => bytes[at]! | (bytes[at + 1]! << 8);
+const u48At = (bytes: Uint8Array, at: number): number =>
+  u32At(bytes, at) + u16At(bytes, at + 4) * 2 ** 32;
+
+/** Returns the time in the stamp of a change, in ms since the epoch. */
+export const stampTimeOf = (frame: Uint8Array): number => u48At(frame, WRITE.timeAt);
+
+/** Returns the counter that orders the stamps of one millisecond. */
+export const stampCounterOf = (frame: Uint8Array): number => u16At(frame, WRITE.counterAt);
 
 /** Returns true if the WRITE frame at offset `at` reports an expiry or an eviction. */
 export function isAutomatic(frames: Uint8Array, at: number): boolean {
   const { flags, aux } = frameHead(frames, at);
   if ((flags & FRAME_FLAG.tombstone) === 0) return false;
-  const expiryAt = at + WRITE.expiryAt;
-  return aux === AUX_EVICTED || u32At(frames, expiryAt) !== 0 || u32At(frames, expiryAt + 2) !== 0;
+  return aux === AUX_EVICTED || u48At(frames, at + WRITE.expiryAt) !== 0;
 }
 
 /** Returns the key of the WRITE frame at offset `at`, with one character per byte. */
@@ -62,38 +77,48 @@ const COUNTER = { kind: 6, valueLengthAt: 44, valueAt: 48 } as const;
  * epoch.
  */
 export function withoutState(frame: Uint8Array, now: number): Uint8Array {
-  const { type, flags } = frameHead(frame);
+  const { type, flags, database } = frameHead(frame);
   if (type !== FRAME.write || (flags & FRAME_FLAG.object) === 0) return frame;
   const valueAt = FRAME_BYTES.key + u32At(frame, WRITE.keyLengthAt);
-  if ((flags & FRAME_FLAG.tombstone) === 0 && frame[valueAt] !== COUNTER.kind) {
-    const head = frame.slice(0, valueAt);
-    setU32(head, 0, valueAt);
-    return head.fill(0, WRITE.auxAt, FRAME_BYTES.header);
-  }
-  const write = decodeWrite(frame);
-  const { value, stamp, expiry } = write;
   if ((flags & FRAME_FLAG.tombstone) !== 0) {
     // A collection keeps its expiry when it loses its last element, before or after that time.
-    const hasExpired = expiry <= now && expiry >= stamp >> 16n;
-    return encodeWrite({ ...write, value: NO_VALUE, expiry: hasExpired ? expiry : 0n });
+    const expiry = u48At(frame, WRITE.expiryAt);
+    const hasExpired = expiry <= now && expiry >= stampTimeOf(frame);
+    const head = shortened(frame, valueAt);
+    return hasExpired ? head : head.fill(0, WRITE.expiryAt, WRITE.keyLengthAt);
   }
-  const length = u32At(value, COUNTER.valueLengthAt);
-  if (length > MAX_VALUE_BYTES) return encodeWrite({ ...write, value: NO_VALUE });
-  const visible = value.subarray(COUNTER.valueAt, COUNTER.valueAt + length);
-  return encodeWrite({ ...write, flags: 0, value: visible });
+  if (frame[valueAt] !== COUNTER.kind) return shortened(frame, valueAt);
+  const length = u32At(frame, valueAt + COUNTER.valueLengthAt);
+  if (length > MAX_VALUE_BYTES) return shortened(frame, valueAt);
+  const plain = shortened(frame, valueAt + length);
+  plain[WRITE.flagsAt] = database;
+  for (let i = 0; i < length; i++) plain[valueAt + i] = frame[valueAt + COUNTER.valueAt + i]!;
+  return plain;
 }
 
-const NO_VALUE = new Uint8Array(0);
+/** Returns the first `length` bytes of a frame as a frame of its own, without the aux field. */
+function shortened(frame: Uint8Array, length: number): Uint8Array {
+  const copy = frame.slice(0, length);
+  setU32(copy, 0, length);
+  return copy.fill(0, WRITE.auxAt, FRAME_BYTES.header);
+}
+
+/** Returns the kind of a frame for which isChange() is true. */
+export function kindOfChange(frame: Uint8Array): TableChange["kind"] {
+  const { type, flags } = frameHead(frame);
+  if (type === FRAME.floor) return "flushed";
+  if ((flags & FRAME_FLAG.tombstone) === 0) return "set";
+  return u48At(frame, WRITE.expiryAt) === 0 ? "deleted" : "expired";
+}
 
 /** Decodes a frame for which isChange() is true. */
 export function readChange(frame: Uint8Array): TableChange {
-  const { type, aux } = frameHead(frame);
-  if (type === FRAME.floor) return { kind: "flushed" };
-  const { flags, key, value, expiry } = decodeWrite(frame);
-  if ((flags & FRAME_FLAG.tombstone) !== 0)
-    return { kind: expiry === 0n ? "deleted" : "expired", key };
+  const kind = kindOfChange(frame);
+  if (kind === "flushed") return { kind };
+  const { flags, key, value } = decodeWrite(frame);
+  if (kind !== "set") return { kind, key };
   const isObject = (flags & FRAME_FLAG.object) !== 0;
-  if (aux === AUX_LEFT_OUT || isObject) return { kind: "set", key, value: undefined };
+  if (frameHead(frame).aux === AUX_LEFT_OUT || isObject) return { kind, key, value: undefined };
   const isTagged = (flags & FRAME_FLAG.tagged) !== 0;
-  return { kind: "set", key, value: isTagged ? value.subarray(0, -TAG_BYTES) : value };
+  return { kind, key, value: isTagged ? value.subarray(0, -TAG_BYTES) : value };
 }

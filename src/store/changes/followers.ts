@@ -20,40 +20,62 @@ export const allKeysOf = (database: number): FollowedKeys => ({
   prefixes: [new Uint8Array(0)],
 });
 
+/** The followers of one database. */
+interface DatabaseFollowers<Follower> {
+  /** The followers of any keys, all of which a flush concerns. */
+  readonly all: Set<Follower>;
+  /** The followers of the empty prefix, and the same as an array, which is filled on demand. */
+  readonly ofAllKeys: Set<Follower>;
+  listed: readonly Follower[] | undefined;
+}
+
 export class Followers<Follower> {
-  /** The followers by database, key and prefix. See namesOf(). */
+  readonly #databases: (DatabaseFollowers<Follower> | undefined)[] = [];
+  /** The followers of some keys of a database, by key and by prefix. See namesOf(). */
   readonly #byName = new Map<string, Set<Follower>>();
   /** The number of followed prefixes of each length. */
   readonly #lengths = new Map<number, number>();
-  /** The followers of each database while all of them follow all of its keys. Filled on demand. */
-  #ofAllKeys: (readonly Follower[])[] = [];
-  /** The number of indexed names that stand for only some keys of a database. */
-  #selections = 0;
 
   add(follower: Follower, followed: FollowedKeys): void {
-    this.#ofAllKeys = [];
-    for (const { name, length, selects } of namesOf(followed)) {
+    this.#databases[followed.database] ??= {
+      all: new Set(),
+      ofAllKeys: new Set(),
+      listed: undefined,
+    };
+    const database = this.#databases[followed.database]!;
+    database.all.add(follower);
+    if (hasAllKeys(followed)) {
+      database.ofAllKeys.add(follower);
+      database.listed = undefined;
+      return;
+    }
+    for (const { name, length } of namesOf(followed)) {
       const found = this.#byName.get(name);
       if (found !== undefined) {
         found.add(follower);
         continue;
       }
       this.#byName.set(name, new Set<Follower>().add(follower));
-      if (selects) this.#selections++;
       if (length !== undefined) this.#lengths.set(length, (this.#lengths.get(length) ?? 0) + 1);
     }
   }
 
   /** Reverses add(). */
   remove(follower: Follower, followed: FollowedKeys): void {
-    this.#ofAllKeys = [];
-    for (const { name, length, selects } of namesOf(followed)) {
+    const database = this.#databases[followed.database];
+    if (database === undefined) return;
+    database.all.delete(follower);
+    if (hasAllKeys(followed)) {
+      database.ofAllKeys.delete(follower);
+      database.listed = undefined;
+      return;
+    }
+    for (const { name, length } of namesOf(followed)) {
       const found = this.#byName.get(name);
       if (found === undefined) continue;
       found.delete(follower);
       if (found.size !== 0) continue;
       this.#byName.delete(name);
-      if (selects) this.#selections--;
       if (length === undefined) continue;
       const left = this.#lengths.get(length)! - 1;
       if (left === 0) this.#lengths.delete(length);
@@ -66,41 +88,34 @@ export class Followers<Follower> {
    * `frame`.
    */
   find(frame: Uint8Array): readonly Follower[] {
-    if (this.#byName.size === 0) return [];
     const { type, database } = frameHead(frame);
-    if (type === FRAME.floor) return [...(this.#byName.get(ofDatabase(database)) ?? [])];
-    if (this.#selections === 0) {
-      this.#ofAllKeys[database] ??= [...(this.#byName.get(ofPrefix(database, "")) ?? [])];
-      return this.#ofAllKeys[database];
-    }
+    const followers = this.#databases[database];
+    if (followers === undefined) return [];
+    if (type === FRAME.floor) return [...followers.all];
+    followers.listed ??= [...followers.ofAllKeys];
+    if (this.#byName.size === 0) return followers.listed;
     const key = keyTextOf(frame, 0);
-    const found = [...(this.#byName.get(ofKey(database, key)) ?? [])];
+    const found = [...followers.listed, ...(this.#byName.get(ofKey(database, key)) ?? [])];
     for (const length of this.#lengths.keys()) {
       if (length > key.length) continue;
-      const followers = this.#byName.get(ofPrefix(database, key.slice(0, length)));
-      if (followers !== undefined) found.push(...followers);
+      const ofLength = this.#byName.get(ofPrefix(database, key.slice(0, length)));
+      if (ofLength !== undefined) found.push(...ofLength);
     }
     return found;
   }
 }
 
-/** Returns the names under which a follower is indexed. `length` is set for prefixes. */
-function namesOf({ database, keys, prefixes }: FollowedKeys) {
-  const names: { name: string; length: number | undefined; selects: boolean }[] = [
-    { name: ofDatabase(database), length: undefined, selects: false },
-  ];
-  for (const key of keys)
-    names.push({ name: ofKey(database, latin1(key)), length: undefined, selects: true });
-  for (const prefix of prefixes) {
-    names.push({
-      name: ofPrefix(database, latin1(prefix)),
-      length: prefix.length,
-      selects: prefix.length !== 0,
-    });
-  }
-  return names;
-}
+const hasAllKeys = ({ prefixes }: FollowedKeys): boolean =>
+  prefixes.some(({ length }) => length === 0);
 
-const ofDatabase = (database: number): string => String(database);
+/** Returns the names under which a follower is indexed. `length` is set for prefixes. */
+const namesOf = ({ database, keys, prefixes }: FollowedKeys) => [
+  ...keys.map((key) => ({ name: ofKey(database, latin1(key)), length: undefined })),
+  ...prefixes.map((prefix) => ({
+    name: ofPrefix(database, latin1(prefix)),
+    length: prefix.length,
+  })),
+];
+
 const ofKey = (database: number, key: string): string => `${database}=${key}`;
 const ofPrefix = (database: number, prefix: string): string => `${database}^${prefix}`;

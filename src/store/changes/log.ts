@@ -79,12 +79,12 @@ export class ChangeLog {
    */
   from(number: number): ChangeCursor | undefined {
     if (number < this.oldest || number > this.#end) return undefined;
-    const after = this.#pages.findIndex(({ first }) => first > number);
-    const index = (after === -1 ? this.#pages.length : after) - 1;
-    if (index === -1) return this.atEnd();
-    const cursor = { next: this.#pages[index]!.first, page: this.#gone + index, at: 0 };
-    while (cursor.next < number) this.read(cursor);
-    return cursor;
+    if (number === this.#end) return this.atEnd();
+    const index = this.#pages.findLastIndex(({ first }) => first <= number);
+    const { first, data } = this.#pages[index]!;
+    let at = 0;
+    for (let skipped = first; skipped < number; skipped++) at += data.getUint32(at, true);
+    return { next: number, page: this.#gone + index, at };
   }
 
   /** Returns a cursor after the last change. */
