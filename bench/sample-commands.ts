@@ -78,6 +78,7 @@ const VALUES: Readonly<Record<string, string>> = {
   "unix-time-seconds": "4000000000",
   "unix-time-milliseconds": "4000000000000",
   start: "0",
+  cursor: "0",
   min: "0",
   max: "2",
   path: "$",
