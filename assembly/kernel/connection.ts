@@ -30,7 +30,7 @@ export const CONNECTION_RESTRICTED: u32 = 32;
 export const CONNECTION_ORDERED_BY_KEY: u32 = 64;
 /** In database 0, a command whose first key this node does not store goes to the host, which sends MOVED. */
 export const CONNECTION_REDIRECTED: u32 = 128;
-/** With CONNECTION_HOST in a ring: reads may still form runs, whose keys the host tracks for the client. */
+/** With CONNECTION_HOST in a ring: commands may still form runs, whose keys the host examines for tracking. */
 export const CONNECTION_TRACKED: u32 = 256;
 
 export const CONNECTION_READ_LEVEL: u32 = 16;

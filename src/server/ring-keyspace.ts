@@ -400,12 +400,15 @@ export class RingKeyspace extends LocalKeyspace {
     if (tracker === undefined) return commands.runs.add(run, after);
     const start = run.requests.byteOffset;
     const end = start + run.requests.length;
-    const send = (ready: Promise<void> | undefined) => {
-      // Tracking may have grown the kernel's memory, which invalidates its views.
-      const requests = store.memory.bytes.subarray(start, end);
-      return commands.runs.add({ ...run, requests }, after?.then(() => ready) ?? ready);
-    };
-    return runTracked({ tracking, tracker, client, keys: keysOfRun(store, start, end), send });
+    const keys = keysOfRun(store, start, end);
+    // Tracking may have grown the kernel's memory, which invalidates its views.
+    const requests = () => store.memory.bytes.subarray(start, end);
+    const send = (ready?: Promise<void>) =>
+      commands.runs.add({ ...run, requests: requests() }, after?.then(() => ready) ?? ready);
+    if (!run.writes) return runTracked({ tracking, tracker, client, keys, send });
+    // Only the host puts the invalidation of a client's own write directly after its reply.
+    const isCached = keys.some((key) => tracker.mayHaveCached(key));
+    return isCached ? commands.runs.decline(run, requests().slice()) : send();
   }
 
   /**

@@ -14,7 +14,7 @@
 // round trip.
 
 import { countLarge, failCall, uncountCall } from "../../calls";
-import { argument, argumentLength, hashOf } from "../../commands/command";
+import { argument, argumentLength, hashOf, withKeyAt } from "../../commands/command";
 import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, CONNECTION_TRACKED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT, GATE_WATCHING } from "../../connection";
 import { CTX_CONSUMED, CTX_END, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_LEVEL, CTX_RUN_WRITES } from "../../context";
 import { BLIND, DELETE, EXPIRE, EXPIREAT, GET, MGET, PEXPIRE } from "../../generated/commands";
@@ -84,7 +84,7 @@ function isAllowed(command: u32): bool {
 
 /** Calls mayBeRedirected() for the first key of the command that readCommand() has returned. */
 function isRedirectable(command: u32): bool {
-  return mayBeRedirected(commandArgv + ((firstKey(command) - 1) << 3));
+  return mayBeRedirected(withKeyAt(commandArgv, firstKey(command)));
 }
 
 /** Set by groupOfTransaction(): the number of requests from MULTI to EXEC, and the address after them. */
@@ -141,21 +141,22 @@ export function startsRunOfHost(context: u32): bool {
   return mayBeFirst(command);
 }
 
-/** Like startsRunOfHost(), for a client with CONNECTION_TRACKED. */
+/** Like startsRunOfHost(), for a client with CONNECTION_TRACKED. Its runs only read or only write. */
 export function startsTrackedRun(context: u32): bool {
   if (!hasRunCommands || !(selfFlags & SELF_COORDINATING)) return false;
   const end = runLimit(context);
   const command = readCommand(load<u32>(context, CTX_CONSUMED), end);
-  if (takeHostNext() || !isKernelRead(command) || !isAllowed(command) || !mayBeFirst(command)) return false;
-  // The host sends a mix of reads and other commands in fewer round trips.
+  if (takeHostNext() || !isOfKernel(command) || !isAllowed(command) || !mayBeFirst(command)) return false;
+  // The host sends a mix of reads, writes and other commands in fewer round trips.
   for (let i: u32 = 1; i < TRACKED_LOOKAHEAD && commandEnd < end; i++) {
-    if (!isKernelRead(readCommand(commandEnd, end))) return false;
+    const next = readCommand(commandEnd, end);
+    if (!isOfKernel(next) || isRead(next) != isRead(command)) return false;
   }
   return true;
 }
 
-function isKernelRead(command: u32): bool {
-  return command != 0 && command < MULTI && isRead(command);
+function isOfKernel(command: u32): bool {
+  return command != 0 && command < MULTI;
 }
 
 /** Returns true if the keys of the command that readCommand() has returned let it start a run. */
@@ -195,14 +196,14 @@ export function hasHostReads(): bool {
 export function gatherRun(context: u32): void {
   let at = load<u32>(context, CTX_CONSUMED);
   const end = runLimit(context);
+  const isTracked = (connectionFlags(client) & CONNECTION_TRACKED) != 0;
   // A read at a safe level may have to be repeated, so it never shares a run with a write.
-  const mayMix = readLevel == writeLevel && readLevel != LEVEL_SAFE;
+  const mayMix = readLevel == writeLevel && readLevel != LEVEL_SAFE && !isTracked;
   let group = NO_GROUP;
   let written = NO_GROUP;
   let writes = false;
   // Keyspace notifications would reveal that the writes of a split run have no order.
   let maySplit = ordersWrites && writeLevel != LEVEL_ONE && !areWritesObserved;
-  const isTracked = (connectionFlags(client) & CONNECTION_TRACKED) != 0;
   const isByKey = ordersWrites && (connectionFlags(client) & CONNECTION_ORDERED_BY_KEY) != 0;
   let isSplit = false;
   let hasPop = false;
@@ -212,7 +213,7 @@ export function gatherRun(context: u32): void {
   while (count < MAX_RUN_COMMANDS) {
     const command = readCommand(at, end);
     if (command == 0 || command == EXEC || (command >= MULTI && !hasRunCommands) || !isAllowed(command)) break;
-    if (isTracked && !isKernelRead(command)) break;
+    if (isTracked && !isOfKernel(command)) break;
     const isTransaction = command == MULTI;
     if (count != 0 && !isTransaction && isRedirectable(command)) break;
     const next = isTransaction ? groupOfTransaction(end) : groupOfCommand(command, commandArgv, commandArgc);

@@ -16,15 +16,15 @@ let blindGroup: u32 = 0;
 /**
  * Appends the keys of the run from `at` to `end` to the list from `list` to `out`, and returns the
  * new end. A key that equals the previous key is omitted. Blind writes need no comparison, so their
- * keys are listed only to show which groups they belong to. An entry takes at most 5 times as many
- * bytes as its key takes in the run.
+ * keys are listed only to show which groups they belong to, unless `listsAll` is set. An entry takes
+ * at most 5 times as many bytes as its key takes in the run.
  */
-export function listRunKeys(database: u32, at: u32, end: u32, list: u32, out: u32): u32 {
+export function listRunKeys(database: u32, at: u32, end: u32, list: u32, out: u32, listsAll: bool): u32 {
   if (out == list) blindGroup = u32.MAX_VALUE;
   let previous: u32 = 0;
   for (let command = readCommand(at, end); command != 0; command = readCommand(commandEnd, end)) {
     const last = keysEnd(command, commandArgc);
-    const isUncompared = ordersWrites && isBlind(command, commandArgv, commandArgc);
+    const isUncompared = !listsAll && ordersWrites && isBlind(command, commandArgv, commandArgc);
     for (let i = firstKey(command); i < last; i = nextKey(command, i)) {
       const key = argument(commandArgv, i);
       const length = argumentLength(commandArgv, i);

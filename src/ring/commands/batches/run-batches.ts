@@ -127,6 +127,12 @@ export class RunBatches implements EntrySender {
     return after.then(() => this.#addWhole(to, copy));
   }
 
+  /** Returns a run to its connection without running it. The host then runs its first command. */
+  decline(run: ForwardedRun, requests: Uint8Array): LaterReply {
+    const unrun = () => this.#giveBack(run, requests, true);
+    return Promise.resolve(Object.assign(() => {}, { unrun }));
+  }
+
   #addWhole(to: Destination, run: ForwardedRun): LaterReply {
     return new Promise((resolve) => {
       this.#add(to, run, (replies, left, toHost) => {

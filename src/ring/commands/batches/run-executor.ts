@@ -169,7 +169,7 @@ export class RunExecutor {
       const list = store.reserveScratch(batch.length * KEY_LIST_FACTOR);
       let out = list;
       for (const { database, start, end } of ofKernel) {
-        out = kernel.listRunKeys(database, input + start, input + end, list, out) >>> 0;
+        out = kernel.listRunKeys(database, input + start, input + end, list, out, false) >>> 0;
       }
       return concat([store.memory.bytes.subarray(list, out), ...lists]);
     } catch (error) {

@@ -31,8 +31,18 @@ export interface RunKernelExports {
   setSoleRun(enabled: boolean): void;
   /** Adds to one of RING_COUNTER. */
   addToCounter(counter: number, by: number): void;
-  /** Appends the keys of a run to the key list from `list` to `out`. Returns the new end. */
-  listRunKeys(database: number, at: number, end: number, list: number, out: number): number;
+  /**
+   * Appends the keys of a run to the key list from `list` to `out`. Returns the new end. Without
+   * `listsAll`, it omits the keys that a look need not compare.
+   */
+  listRunKeys(
+    database: number,
+    at: number,
+    end: number,
+    list: number,
+    out: number,
+    listsAll: boolean,
+  ): number;
   /** Returns the address of two u32 for each command of a run: its group, and the offset of its end. */
   listRunGroups(start: number, end: number): number;
   /** Writes this node's version of each key into a key list. */

@@ -11,10 +11,10 @@ import type { PlacedKey } from "../requests/own-copy.ts";
 /** The largest ratio between the size of a key list and the size of its runs. */
 export const KEY_LIST_FACTOR = 5;
 
-/** Returns the keys of the reads between two addresses, as strings. Throws OutOfMemory. */
+/** Returns the keys of the requests between two addresses, as strings. Throws OutOfMemory. */
 export function keysOfRun(store: EmbeddedStore, start: number, end: number): string[] {
   const list = store.reserveScratch((end - start) * KEY_LIST_FACTOR);
-  const listEnd = runKernelOf(store).listRunKeys(0, start, end, list, list) >>> 0;
+  const listEnd = runKernelOf(store).listRunKeys(0, start, end, list, list, true) >>> 0;
   const { bytes } = store.memory;
   const keys: string[] = [];
   for (let at = list; at < listEnd; at += frameLength(bytes, at)) {

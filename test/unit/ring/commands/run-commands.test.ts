@@ -112,6 +112,22 @@ it.each(RINGS)("tracks the keys of reads in runs, with %s", async (_, options) =
   expect(tracker!.keys.has("a")).toBe(false);
 });
 
+it.each(RINGS)(
+  "leaves only writes of cached keys to a tracking client's host, with %s",
+  async (_, options) => {
+    const { nodes, ask, connect, finish } = await startRing(options);
+    const send = await connect(nodes[1]);
+    await finish(send(["CLIENT", "TRACKING", "ON"]));
+    await finish(send(["GET", "{t}cached"]));
+    const before = hostCommands(nodes[1]);
+    expect(await finish(send(...parse("SET @a 1; INCR @a; HSET @h f v")))).toEqual(["OK", 2, 1]);
+    expect(hostCommands(nodes[1])).toBe(before);
+    expect(await finish(send(...parse("SET @a 5; SET @cached 1")))).toEqual(["OK", "OK"]);
+    expect(hostCommands(nodes[1])).toBe(before + 2);
+    expect(await ask(nodes[0], ...parse("MGET @a @cached"))).toEqual([["5", "1"]]);
+  },
+);
+
 it("a member with all keys answers SCAN and DBSIZE as the other members do for it", async () => {
   const { nodes, ask, world } = await startRing();
   const keys = Array.from({ length: 300 }, (_, i) => `key${i}`);
