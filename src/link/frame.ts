@@ -280,6 +280,10 @@ export function encodeBatch({ database, stamp, node, writes }: BatchFrame): Uint
   return frame;
 }
 
+/** Returns the number of writes in the BATCH frame that starts at `at`, and 1 for any other frame. */
+export const writesInFrame = (bytes: Uint8Array, at: number): number =>
+  bytes[at + 4] === FRAME.batch ? Math.max(1, u32At(bytes, at + 24)) : 1;
+
 /**
  * Decodes a BATCH frame. The WRITE frames are views of the batch. Throws RingletError BAD_FRAME.
  */

@@ -7,7 +7,7 @@
  *           16 bytes  last position of the range
  *           u64       page number
  *
- *   value    0  u32  number of hints
+ *   value    0  u32  number of hints, where each write of a BATCH frame counts as one
  *            4  u32  checksum of the key and the rest of the value, or 0 for none
  *            8  f64  time at which the first hint was written, in ms since the Unix epoch
  *           16  u64  oldest stamp

@@ -7,6 +7,7 @@
  * its most recent hints. The members that they were for then copy the writes that this node made
  * since they were last connected to it.
  */
+import { writesInFrame } from "../../link/frame.ts";
 import type { Change, Persistence } from "../../store/persistence.ts";
 import { newOwner, type Owner, type Page, type Range } from "./hint-owner.ts";
 import {
@@ -163,8 +164,9 @@ export class HintStore {
     stampMs: number,
   ): void {
     const owner = this.#owners[link]!;
+    const writes = writesInFrame(source, at);
     if (!this.#hasRoom(owner, length)) {
-      this.dropped.full++;
+      this.dropped.full += writes;
       this.#parts.lacks(link, BigInt(stampMs) << 16n);
       return;
     }
@@ -177,12 +179,12 @@ export class HintStore {
     const start = page.bytes - PAGE_OVERHEAD_BYTES;
     if (start + length > page.open!.length) page.open = enlarged(page.open!, start, start + length);
     page.open!.set(source.subarray(at, at + length), start);
-    page.hints++;
+    page.hints += writes;
     page.bytes += length;
     page.isSaved = false;
     if (stampMs < page.oldestMs) page.oldestMs = stampMs;
-    this.#count(owner, 1, length);
-    this.kept++;
+    this.#count(owner, writes, length);
+    this.kept += writes;
   }
 
   /** Writes all unsaved pages to the Persistence. */

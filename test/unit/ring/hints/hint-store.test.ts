@@ -1,7 +1,7 @@
 /** Tests hint storage: pages by member and range, size and age limits, and restarts. */
 import { describe, expect, test } from "vitest";
 import { compareBytes } from "../../../../src/base/compare-bytes.ts";
-import { encodeWrite } from "../../../../src/link/frame.ts";
+import { encodeBatch, encodeWrite } from "../../../../src/link/frame.ts";
 import {
   decodeHintKey,
   encodeHintKey,
@@ -63,6 +63,16 @@ async function drain(hints: HintStore, link: number): Promise<string> {
 }
 
 const text = (...frames: Uint8Array[]): string => Buffer.concat(frames).toString("latin1");
+
+test("each write of a batch counts as a hint", async () => {
+  const { hints } = open();
+  const writes = ["a", "b", "c"].map((name) => frameOf(name, 1));
+  const batch = encodeBatch({ database: 0, stamp: 1n << 16n, node: 0, writes });
+  hints.add(0, 7n, batch, 0, batch.length, 1);
+  expect(hints.waiting(0).hints).toBe(3);
+  expect(await drain(hints, 0)).toBe(text(batch));
+  expect([hints.waiting(0).hints, hints.kept, hints.delivered]).toEqual([0, 3, 3]);
+});
 
 describe("hint keys and page headers", () => {
   test("round-trip through encoding and decoding", () => {
