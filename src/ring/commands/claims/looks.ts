@@ -45,6 +45,7 @@ import type { Claim, Claims } from "./claims.ts";
 import {
   differingEntries,
   digestOfVersions,
+  entryAt,
   groupsOfKeys,
   keyAt,
   withVersions,
@@ -74,6 +75,8 @@ interface Look {
   outOfMemory: OutOfMemory | undefined;
   isRefused: boolean;
   hasReconciled: boolean;
+  /** For each replica that counts toward the quorum, the offsets of the entries that differed. */
+  readonly differences: ReadonlySet<number>[];
   isDecided: boolean;
 }
 
@@ -158,6 +161,7 @@ export class Looks {
       outOfMemory: undefined,
       isRefused: false,
       hasReconciled: false,
+      differences: [],
       isDecided: false,
     };
     const counts = groupsOf(set, level).map(async (replicas, datacenter) => {
@@ -188,13 +192,29 @@ export class Looks {
       if (claim !== undefined) this.#claims.release(keys);
       throw refusedForMemory(look.outOfMemory);
     }
-    if (!withRemoved && this.#claims.lateWrites !== lateWrites) {
+    if (!withRemoved && (this.#claims.lateWrites !== lateWrites || this.#isOvertaken(look))) {
       // A late write may have restored something whose tombstone this node has not received yet.
       return this.look(keys, { ...reach, needsTombstones: true }, claim, limit);
     }
     const isStable =
       !look.hasReconciled || areEqualBytes(list, withVersions(store, keys, withRemoved));
     return isStable ? "stable" : "updated";
+  }
+
+  /**
+   * Returns true if data from another member has changed a key for which a replica reported no
+   * difference. Both may have lacked the key, but that replica because it has the tombstone.
+   */
+  #isOvertaken({ list, claim, hasReconciled, differences }: Look): boolean {
+    const { port, store } = this.#context;
+    if (!hasReconciled) {
+      // On an executor, only its own writes and late writes can have changed a key.
+      if (claim !== undefined) return false;
+      const [group] = groupsOfKeys(store, entryAt(list, 0));
+      if (this.#claims.promises.of(group!).holder === port.topology.self.index) return false;
+    }
+    const changed = differingEntries(store, list, false) ?? [];
+    return changed.some((offset) => differences.some((offsets) => !offsets.has(offset)));
   }
 
   /** Resolves to "held" when this node holds all of the member's data for the keys. */
@@ -214,11 +234,18 @@ export class Looks {
       if ((flags & ANSWER.compared) === 0) return "failed";
       observeStamp(this.#context.store, stamp);
       const differing = new Map<string, PlacedKey>();
+      const offsets = new Set<number>();
       for (let left = reader.u32(); left > 0; left--) {
-        const placed = keyAt(look.list, reader.u32());
+        const offset = reader.u32();
+        const placed = keyAt(look.list, offset);
+        offsets.add(offset);
         differing.set(`${placed.database} ${latin1(placed.key)}`, placed);
       }
-      if (differing.size === 0) return "held";
+      const held = (): Said => {
+        if (!look.isDecided) look.differences.push(offsets);
+        return "held";
+      };
+      if (differing.size === 0) return held();
       // A key that a flush has deleted leaves no tombstone, so reconciling would not remove it here.
       if (!reader.isAtEnd) raiseFloors(this.#context.store, reader.list().map(decodeFloor));
       if (look.isDecided) await this.#repair(member, [...differing.values()], look);
@@ -226,7 +253,7 @@ export class Looks {
         look.hasReconciled = true;
         await this.#reconcileAll(member, [...differing.values()], look);
       }
-      return "held";
+      return held();
     } catch (error) {
       if (error instanceof OutOfMemory) look.outOfMemory = error;
       if (error instanceof RingletError) return "failed";

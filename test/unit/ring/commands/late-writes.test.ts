@@ -1,4 +1,4 @@
-// Tests that old writes which reach an executor during a look never bring back deleted data.
+// Tests that old writes which reach a replica during a look never bring back deleted data.
 
 import { expect, it } from "vitest";
 import { type Command, startRing } from "./simulated-ring.ts";
@@ -35,4 +35,20 @@ it.each([
   isRunning = false;
   await ring.finish(Promise.all(loops));
   expect(taken).toEqual([]);
+});
+
+it("a quorum read misses no deletion if the deleted write reaches its replica during the look", async () => {
+  const delays = new Map<string, number>();
+  const ring = await startRing({ latencyMs: (from, to) => delays.get(`${from} ${to}`) ?? 1 });
+  const [executor, second, lagging] = ring.replicasOf("key");
+  const [writer, reader] = [await ring.connect(executor!), await ring.connect(lagging!)];
+  await ring.finish(writer(["SET", "other", "1"]));
+  await ring.world.advance(100);
+  // The SET arrives after 60 ms, the answer to the look after 70 ms, and the DEL after 85 ms.
+  delays.set(`${executor!.host} ${lagging!.host}`, 60);
+  delays.set(`${second!.host} ${lagging!.host}`, 40);
+  expect(await ring.finish(writer(["SET", "key", "1"]))).toEqual(["OK"]);
+  await ring.world.advance(22);
+  expect(await ring.finish(writer(["DEL", "key"]))).toEqual([1]);
+  expect(await ring.finish(reader(["OBJECT", "ENCODING", "key"]))).toEqual([null]);
 });
