@@ -5,9 +5,11 @@
  * others. An instance pledges to one proposal at a time, and only the proposer can release it. Two
  * clusters therefore need two disjoint sets of `expect` processes.
  */
+
 import { messageOf } from "../base/errors.ts";
 import { toHex } from "../base/hex.ts";
 import { formatHostPort, type HostPort } from "../base/host-port.ts";
+import { SETTINGS } from "../base/settings/setting-table.ts";
 import { firstDocument } from "../ring/membership/edits.ts";
 import type { Joined } from "../ring/membership/joiner.ts";
 import { buildTopology } from "../ring/placement/topology.ts";
@@ -146,6 +148,12 @@ const CLAIM_REFUSED: Wait = {
 
 export const rackName = (number: number): string => `rack${number}`;
 
+/** Returns enough voters for the strict databases to survive the loss of any minority of the owners. */
+function votersFor(replicas: number): number {
+  const { default: usual, max } = SETTINGS.groupVoters;
+  return Math.min(max, Math.max(usual, replicas % 2 === 0 ? replicas - 1 : replicas));
+}
+
 /** Returns the membership of a new cluster with one member. Throws like buildTopology(). */
 export function newCluster(
   { cluster, replicas = DEFAULTS.replicas }: AutopilotParts,
@@ -159,6 +167,10 @@ export function newCluster(
   const members = [{ ...first.members[0]!, id: origin, instance: origin }];
   return {
     topology: { document: { ...first, version: 1, origin, members, replicas }, self: 0 },
-    settings: { readConsistency: "dc_quorum", writeConsistency: "dc_quorum" },
+    settings: {
+      readConsistency: "dc_quorum",
+      writeConsistency: "dc_quorum",
+      groupVoters: votersFor(replicas),
+    },
   };
 }

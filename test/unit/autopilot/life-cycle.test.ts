@@ -121,6 +121,15 @@ describe("an instance beside a running cluster", () => {
     expect(autopilotNote(autopilot)).toBe("1 standby can replace a member: 10.0.0.4:8101.");
   });
 
+  it("keeps the strict databases when two of five owners crash together", async () => {
+    deployment.template = { ...deployment.template, replicas: 5 };
+    const owners = await cluster(7);
+    const { group } = owners[0]!.pilot.owner!.served.dispatcher.strict!;
+    expect(group.own.raft!.configuration.voters).toHaveLength(5);
+    for (const owner of owners.slice(0, 2)) owner.crash("process");
+    await expectData();
+  });
+
   it("reports a wrong secret, and creates no cluster of its own", async () => {
     await cluster(1, { secret: "the secret of the cluster" });
     const wrong = deployment.start({ secret: "another long secret", bootstrap: { expect: 1 } });
