@@ -148,7 +148,10 @@ const CLAIM_REFUSED: Wait = {
 
 export const rackName = (number: number): string => `rack${number}`;
 
-/** Returns enough voters for the strict databases to survive the loss of any minority of the owners. */
+/**
+ * Returns the default number of Raft voters. It grows with the number of owners, up to the limit of
+ * the setting, so that strict databases tolerate as many failures as the ring.
+ */
 function votersFor(replicas: number): number {
   const { default: usual, max } = SETTINGS.groupVoters;
   return Math.min(max, Math.max(usual, replicas % 2 === 0 ? replicas - 1 : replicas));

@@ -75,7 +75,7 @@ interface Look {
   outOfMemory: OutOfMemory | undefined;
   isRefused: boolean;
   hasReconciled: boolean;
-  /** For each replica that counts toward the quorum, the offsets of the entries that differed. */
+  /** One set for each replica that has answered: the offsets in `list` of the keys that differed. */
   readonly differences: ReadonlySet<number>[];
   isDecided: boolean;
 }
@@ -202,13 +202,15 @@ export class Looks {
   }
 
   /**
-   * Returns true if data from another member has changed a key for which a replica reported no
-   * difference. Both may have lacked the key, but that replica because it has the tombstone.
+   * Returns true if another member's write has changed a key here during the look, although a
+   * replica reported that key as equal. A missing key and a tombstone compare as equal, so the
+   * replica may already have deleted the value that this node has just received.
    */
   #isOvertaken({ list, claim, hasReconciled, differences }: Look): boolean {
     const { port, store } = this.#context;
     if (!hasReconciled) {
-      // On an executor, only its own writes and late writes can have changed a key.
+      // An executor makes the current writes itself. The caller detects older writes that reach it,
+      // such as hints, through Claims.lateWrites.
       if (claim !== undefined) return false;
       const [group] = groupsOfKeys(store, entryAt(list, 0));
       if (this.#claims.promises.of(group!).holder === port.topology.self.index) return false;
@@ -242,7 +244,7 @@ export class Looks {
         differing.set(`${placed.database} ${latin1(placed.key)}`, placed);
       }
       const held = (): Said => {
-        if (!look.isDecided) look.differences.push(offsets);
+        look.differences.push(offsets);
         return "held";
       };
       if (differing.size === 0) return held();
