@@ -116,7 +116,7 @@ const anyOf = <Item>(items: readonly Item[]): Item =>
   items[Math.floor(Math.random() * items.length)]!;
 
 export class History {
-  readonly #addresses: readonly Address[];
+  readonly #addresses: Address[] = [];
   readonly #operations = new Map<string, Operation[]>();
   #isOver = false;
   #values = 0;
@@ -125,10 +125,14 @@ export class History {
   /** The replies of the pipelines in which a counter has decreased. */
   readonly reordered: string[][] = [];
 
-  /** A number is a port of 127.0.0.1. */
   constructor(addresses: readonly (number | Address)[]) {
-    this.#addresses = addresses.map((port) =>
-      typeof port === "number" ? { host: "127.0.0.1", port } : port,
+    for (const address of addresses) this.addMember(address);
+  }
+
+  /** Makes the clients use one more member. A number is a port of 127.0.0.1. */
+  addMember(address: number | Address): void {
+    this.#addresses.push(
+      typeof address === "number" ? { host: "127.0.0.1", port: address } : address,
     );
   }
 

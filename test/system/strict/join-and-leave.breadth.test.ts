@@ -59,14 +59,13 @@ it("strict databases lose nothing while their voters join and leave", async () =
   await goOn();
   await fourth.start();
   await fourth.ready();
-  ports.push(fourth.port);
+  history.addMember(fourth.port);
   await quiet();
   await goOn();
 
-  // The leader goes, and the next one is killed meanwhile.
+  // The leader leaves while clients still use it, and the next leader is killed meanwhile.
   const [name] = founders;
   expect(await second.send(["RINGLET", "GROUP", "LEAD", name!, "strict"])).toEqual(["+OK\r\n"]);
-  ports.splice(ports.indexOf(first.port), 1);
   const wish = ["RINGLET", "MEMBER", "LEAVE", `${HOST}:${first.peerPort}`];
   let said = "";
   const isBegun = async () => {
