@@ -53,18 +53,38 @@ function checkJson(input: Uint8Array): string {
   return compact.length === input.length ? "unchanged" : "compacted";
 }
 
-/** Prefixes keep JSON.parse() from rounding numbers and from sorting names such as "2". */
+/**
+ * Prefixes keep JSON.parse() from rounding numbers and from sorting names such as "2". Strings are
+ * percent-encoded for the same reason as the names in parseCompact().
+ */
 function compactByParsing(json: string): string {
   JSON.parse(json);
   const marked = json.replace(STRING_OR_NUMBER, (token) => {
     const value = JSON.parse(token);
     const isNumber = typeof value === "number";
     if (isNumber ? !Number.isFinite(value) : /\p{Surrogate}/u.test(value)) throw new RangeError();
-    return isNumber ? `"n${token}"` : `"s${token.slice(1)}`;
+    return isNumber ? `"n${token}"` : `"s${encodeURIComponent(value)}"`;
   });
-  return JSON.stringify(JSON.parse(marked)).replace(STRING_OR_NUMBER, (token) =>
-    token[1] === "n" ? token.slice(2, -1) : `"${token.slice(2)}`,
+  return JSON.stringify(JSON.parse(marked)).replace(STRING_OR_NUMBER, (token) => {
+    const content = token.slice(2, -1);
+    return token[1] === "n" ? content : JSON.stringify(decodeURIComponent(content));
+  });
+}
+
+/**
+ * Parses JSON without white space. In Node.js 24.16, JSON.parse() can mistake a name that has an
+ * escape for a name with a backslash from an earlier object, so it only sees percent-encoded names.
+ */
+function parseCompact(json: Uint8Array) {
+  const encoded = UTF8.decode(json).replace(STRING_OR_NUMBER, (token, at, text) =>
+    text[at + token.length] === ":" ? `"${encodeURIComponent(JSON.parse(token))}"` : token,
   );
+  return JSON.parse(encoded, (_, value) => {
+    if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+    return Object.fromEntries(
+      Object.entries(value).map(([name, member]) => [decodeURIComponent(name), member]),
+    );
+  });
 }
 
 /**
@@ -73,13 +93,14 @@ function compactByParsing(json: string): string {
  */
 function checkPath(input: Uint8Array, random: Random): string {
   const text = compactJson(fromLatin1(randomJson(random)));
-  const parse = (json: Uint8Array) => JSON.parse(UTF8.decode(json));
   const select = (path: string) =>
-    selectValues(text, parsePath(path)).map(({ start, end }) => parse(text.subarray(start, end)));
+    selectValues(text, parsePath(path)).map(({ start, end }) =>
+      parseCompact(text.subarray(start, end)),
+    );
   const standard = randomPath(random);
   // In a nested filter, json-p3 takes $ for the current value of the outer filter.
   if (!/\?.*\?.*\$/s.test(standard)) {
-    const expected = jsonpath.query(UTF8.decode(fromLatin1(standard)), parse(text));
+    const expected = jsonpath.query(UTF8.decode(fromLatin1(standard)), parseCompact(text));
     expectSame(standard, select(standard), expected.values());
   }
   return outcome(() => select(latin1(input)).length > 0);
