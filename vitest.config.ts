@@ -107,9 +107,10 @@ export default defineConfig({
           name: "long-simulated",
           include: SIMULATED,
           exclude: [BREADTH],
-          // At the lowest priority, a test may have to wait for the processor for many minutes.
-          testTimeout: 3_600_000,
-          hookTimeout: 3_600_000,
+          // At the lowest priority, a test may have to wait for the processor for over an hour.
+          // This is the limit that .ci/run gives the whole project.
+          testTimeout: 18_000_000,
+          hookTimeout: 18_000_000,
         },
       },
       ...projectsOf("breadth", [BREADTH], [...SYSTEM_SERIAL, ...LONG_SERIAL].filter(isBreadth), {
