@@ -27,6 +27,8 @@ interface Verdict {
   /** The member's delay and the lag limit when the member was found slow. */
   readonly delayMs: number;
   readonly limitMs: number;
+  /** True if the verdict takes work away from the member. */
+  readonly movesWork: boolean;
   ageMs: number;
   /** How long the member has been ready to return. */
   stableMs: number;
@@ -38,6 +40,8 @@ class History {
   laggedMs = 0;
   /** The time since the member last had more than a brief lag. */
   calmMs = 0;
+  /** True if the member had work during its current lag. The work can move before the verdict. */
+  hadWork = false;
   /** The delay that the work of a slow member explains, if this member has taken it over. */
   excusedMs = 0;
   /** The stable period of the latest verdict, or 0 if that is long ago. */
@@ -74,9 +78,15 @@ export class Slowness<Id> {
 
   /**
    * Records the delays of the other members during the last `passedMs`, in ms. `needed` of them
-   * form a majority with this node. A member without a delay stays as it is.
+   * form a majority with this node. A member without a delay stays as it is. `hasWork` returns true
+   * for a member with work that another would take over, such as a leader.
    */
-  observe(delays: ReadonlyMap<Id, number>, needed: number, passedMs: number): void {
+  observe(
+    delays: ReadonlyMap<Id, number>,
+    needed: number,
+    passedMs: number,
+    hasWork: (id: Id) => boolean,
+  ): void {
     const usualMs = [...delays.values()].sort((a, b) => a - b)[needed - 1];
     if (usualMs === undefined) return;
     const limitMs = lagLimitMs(usualMs);
@@ -84,12 +94,13 @@ export class Slowness<Id> {
       const history = this.#histories.get(id) ?? new History();
       this.#histories.set(id, history);
       history.add(delayMs > limitMs, passedMs);
+      history.hadWork = history.laggedMs > 0 && (history.hadWork || hasWork(id));
       return { history, delayMs };
     });
     // A member that recovered as soon as it lost its work was overloaded, as its successor will be.
     const relieved = observed.find(
       ({ history: { verdict, isLagging, laggedMs } }) =>
-        verdict !== undefined &&
+        verdict?.movesWork &&
         verdict.ageMs < FOLLOWS_WORK_MS &&
         !isLagging &&
         laggedMs < SLOW_AFTER_MS - BRIEF_LAG_MS / 2,
@@ -112,7 +123,7 @@ export class Slowness<Id> {
       } else if (history.laggedMs === SLOW_AFTER_MS && delayMs > history.excusedMs) {
         history.excusedMs = 0;
         history.periodMs = Math.min(2 * history.periodMs || STABLE_MS, MAX_STABLE_MS);
-        history.verdict = { delayMs, limitMs, ageMs: 0, stableMs: 0 };
+        history.verdict = { delayMs, limitMs, movesWork: history.hadWork, ageMs: 0, stableMs: 0 };
       }
     }
   }

@@ -438,7 +438,7 @@ export class OwnMember {
       this.#owner.beginEmpty(newLog.after);
       raft.startNewLog(newLog);
     }
-    this.delays.tick(raft.configuration.voters);
+    this.delays.tick(raft.configuration.voters, raft.leader);
     this.#manageMembers(raft);
     this.#owner.ticked(raft);
     this.#owner.touch();

@@ -95,7 +95,7 @@ export class VoterDelays {
   }
 
   /** Judges the voters and queues this node's reports, if a round is due. */
-  tick(voters: readonly NodeId[]): void {
+  tick(voters: readonly NodeId[], leader: NodeId | undefined): void {
     const { links, runtime, isOccupied } = this.#parts;
     const now = runtime.monotonic();
     const passedMs = Math.min(now - this.#roundAt, MAX_ROUND_MS);
@@ -115,7 +115,8 @@ export class VoterDelays {
     const quorum = majority(voters.length);
     const delayMs = isOccupied() ? undefined : this.#ownDelay(quorum - 1);
     if (delayMs !== undefined) this.#delays.set(links.self, delayMs);
-    this.#slowness.observe(this.#delays, quorum, passedMs);
+    const isLeader = (node: string) => leader !== undefined && node === nodeOf(leader);
+    this.#slowness.observe(this.#delays, quorum, passedMs, isLeader);
     for (const node of others) this.#report(node, now, delayMs);
   }
 

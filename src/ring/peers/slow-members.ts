@@ -78,7 +78,10 @@ export class SlowMembers implements SlowMembersView {
     this.#tickedAt = now;
     const { members, self } = ring.topology;
     const local = peers.all.filter(({ member }) => member.datacenter === self.datacenter);
-    this.#slowness.observe(this.#delaysOf(local, now), majority(local.length + 1) - 1, passedMs);
+    const needed = majority(local.length + 1) - 1;
+    // Without claims, every replica is the executor of some keys.
+    const isExecutor = (index: number) => !ring.claims?.isOn || this.#executors().includes(index);
+    this.#slowness.observe(this.#delaysOf(local, now), needed, passedMs, isExecutor);
     this.#pingSoon(local);
     // To a slow member, all links seem slow.
     this.#commonRoundTrip.observe(peers.slow.has(self) ? [] : local, passedMs);
@@ -122,10 +125,10 @@ export class SlowMembers implements SlowMembersView {
 
   #change(slow: ReadonlySet<Member>): void {
     const { ring, peers, log } = this.#parts;
-    const executors = () => ring.sets.map(({ local }) => executorOrder(local, ring)[0]?.index);
-    const before = { slow: peers.slow, executors: executors() };
+    const before = { slow: peers.slow, executors: this.#executors() };
     peers.slow = slow;
-    if (ring.claims?.isOn && executors().join() !== before.executors.join()) this.handovers++;
+    const hasMoved = this.#executors().join() !== before.executors.join();
+    if (ring.claims?.isOn && hasMoved) this.handovers++;
     for (const member of ring.topology.members) {
       if (slow.has(member) === before.slow.has(member)) continue;
       const who = member === ring.topology.self ? "This node" : "A member";
@@ -138,6 +141,12 @@ export class SlowMembers implements SlowMembersView {
       } else log.info(`${who} is no longer slow.`, fields);
     }
     for (const listener of this.#listeners) listener();
+  }
+
+  /** Returns the member index of the first executor of each replica set. */
+  #executors(): (number | undefined)[] {
+    const { ring } = this.#parts;
+    return ring.sets.map(({ local }) => executorOrder(local, ring)[0]?.index);
   }
 
   /** Returns the delays of the members that can be judged now, by member index. */

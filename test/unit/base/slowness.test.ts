@@ -2,11 +2,11 @@ import { expect, it } from "vitest";
 import { Slowness, STABLE_MS } from "../../../src/base/slowness.ts";
 
 /** Returns a function that observes two of three members for a time, and lists the slow ones. */
-function judge() {
+function judge(hasWork = (_: string) => true) {
   const slowness = new Slowness<string>();
   return (forMs: number, delays: { a: number; b: number }) => {
     for (let ms = 0; ms < forMs; ms += 100)
-      slowness.observe(new Map(Object.entries(delays)), 1, 100);
+      slowness.observe(new Map(Object.entries(delays)), 1, 100, hasWork);
     return ["a", "b"].filter((id) => slowness.isSlow(id));
   };
 }
@@ -42,6 +42,12 @@ it("changes no verdict while the lag follows the work", () => {
   expect(observe(2000, { a: 100, b: 1 })).toEqual(["a"]);
   expect(observe(300_000, { a: 1, b: 120 })).toEqual(["a"]);
   expect(observe(40_000, HEALTHY)).toEqual([]);
+});
+
+it("does not blame the work if the member that recovered had none", () => {
+  const observe = judge((id) => id === "b");
+  expect(observe(2000, { a: 100, b: 1 })).toEqual(["a"]);
+  expect(observe(1500, { a: 1, b: 120 })).toEqual(["a", "b"]);
 });
 
 it("finds a second member slow if it lags long after the first, which then returns early", () => {

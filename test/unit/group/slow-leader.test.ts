@@ -38,6 +38,18 @@ describe("leadership moves", () => {
     }
   });
 
+  it("away from a leader that becomes slow just as a slow follower recovers", async () => {
+    const group = await begin();
+    const leader = group.leader!;
+    const follower = group.nodes.find((node) => node !== leader)!;
+    group.delayOf = around(follower, 100);
+    await group.world.advance(3000);
+    expect(follower.group!.own.isSlow).toBe(true);
+    group.delayOf = around(leader, 100);
+    await group.world.advance(5000);
+    expect(group.leader!.name).not.toBe(leader.name);
+  });
+
   it("at most twice if the load makes every leader slow", async () => {
     const group = await begin();
     const term = termOf(group);

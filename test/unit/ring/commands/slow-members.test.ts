@@ -103,6 +103,20 @@ async function timed(ring: SimulatedRing, node: SimNode, ...commands: Command[])
   return { replies, isFast: ring.world.nowMs - sentAt < FAST_MS };
 }
 
+it("replaces an executor that becomes slow just as another slow member recovers", async () => {
+  const { ring, executor, others } = await ringOf();
+  const [recovering, healthy] = others;
+  const stop = await load(ring, ring.nodes);
+  const view = healthy.served!.node.ring!.slowMembers;
+  delay(ring, recovering, 150);
+  for (let ms = 0; ms < 5000 && view.votes.length === 0; ms += 100) await ring.world.advance(100);
+  expect([view.votes.length, view.handovers]).toEqual([1, 0]);
+  delay(ring, recovering, -150);
+  await delayed(150)(ring, executor, 5000);
+  await stop();
+  expect((await timed(ring, healthy, ["INCR", "k"])).isFast).toBe(true);
+});
+
 it.each<[string, Fault, RingOptions]>([
   ["is delayed by 150 ms", delayed(150), {}],
   ["is delayed by 700 ms", delayed(700), {}],
