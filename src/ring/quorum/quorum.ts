@@ -35,12 +35,15 @@ export class QuorumFailure extends RingletError {
   }
 }
 
-/** The only replica of some keys is down, or has refused a request. Nothing was done. */
-export class OnlyReplicaFailure extends QuorumFailure {
+/** Every replica of some keys is down, or has refused a request. Nothing was done. */
+export class NoReplicaFailure extends QuorumFailure {
   /** Rings that do not place keys by slot keep Dynomite's exact text. */
-  constructor(replica: Member, { hash }: Topology) {
-    const explanation = `: ${memberName(replica)}, the only member that stores the key, is down or restarting; nothing was done, try again`;
-    super(0, 1, 1, false, hash === "slot" ? explanation : "");
+  constructor({ local }: ReplicaSet, level: ConsistencyLevel, { hash }: Topology) {
+    const explanation =
+      local.length === 1 && hash === "slot"
+        ? `: ${memberName(local[0]!)}, the only member that stores the key, is down or restarting; nothing was done, try again`
+        : "";
+    super(0, neededReplicas(level, local.length), local.length, false, explanation);
   }
 }
 

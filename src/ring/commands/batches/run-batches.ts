@@ -12,7 +12,7 @@ import { view } from "../../../link/frame.ts";
 import { groupsOfSets } from "../../placement/executors.ts";
 import type { Member, ReplicaSet } from "../../placement/topology.ts";
 import { isSafe, LEVELS } from "../../quorum/levels.ts";
-import { mayBeRead, OnlyReplicaFailure } from "../../quorum/quorum.ts";
+import { mayBeRead, NoReplicaFailure } from "../../quorum/quorum.ts";
 import { countFailure } from "../failure-counts.ts";
 import type { Forwarding } from "../requests/forwarding.ts";
 import type { RingContext } from "../ring-context.ts";
@@ -278,20 +278,20 @@ export class RunBatches implements EntrySender {
   }
 
   /**
-   * Sends a batch. When a range with one replica changes its owner, the former owner may refuse the
-   * batch before this node knows of the change, or the new owner before it knows itself. There is
-   * no other replica to ask, so the batch is sent again.
+   * Sends a batch. When all replicas of a range change at once, the former owners may refuse the
+   * batch before this node knows of the change, or the new owners before they know themselves. There
+   * is then no other replica to ask, so the batch is sent again.
    */
   #sendToCurrent({ to, bytes }: Batch, deadline: number): Promise<Uint8Array> {
     const { port, runtime } = this.#context;
     const runs = bytes.taken;
-    if (to.set.local.length !== 1) return this.#send(to, runs, deadline);
+    const answers = (member: Member) => port.isUp(member) && !port.responsiveness?.isSilent(member);
     const attempt = (now: Destination): Promise<Uint8Array> =>
       this.#send(now, runs, deadline).catch(async (error: unknown) => {
         const { set } = now;
-        const isMoving = set.beside !== undefined && port.isUp(set.local[0]!);
+        const isMoving = set.beside !== undefined && set.local.every(answers);
         const mayHaveMoved =
-          error instanceof OnlyReplicaFailure && (isMoving || !port.sets.includes(set));
+          error instanceof NoReplicaFailure && (isMoving || !port.sets.includes(set));
         if (!mayHaveMoved || runtime.monotonic() + MOVE_PAUSE_MS >= deadline) throw error;
         await new Promise<void>((resolve) => runtime.after(MOVE_PAUSE_MS, resolve));
         return attempt({ ...now, first: undefined, set: this.#executor.replicasOf(runs) ?? set });

@@ -8,8 +8,7 @@ import type { Timer } from "../../../base/runtime.ts";
 import { executorOrder, hasSuccessor } from "../../placement/executors.ts";
 import { memberName } from "../../placement/member.ts";
 import type { Member, ReplicaSet } from "../../placement/topology.ts";
-import { neededReplicas } from "../../quorum/levels.ts";
-import { mayBeRead, OnlyReplicaFailure, QuorumFailure } from "../../quorum/quorum.ts";
+import { mayBeRead, NoReplicaFailure } from "../../quorum/quorum.ts";
 import { REQUEST_KIND } from "../../ring-api.ts";
 import type { RingContext } from "../ring-context.ts";
 import {
@@ -166,9 +165,7 @@ export class Forwarding {
     says = loadingOf(this.#context.port, set),
   ): RingletError {
     if (says !== undefined) return allRefuse(says);
-    const n = set.local.length;
-    if (n === 1) return new OnlyReplicaFailure(set.local[0]!, this.#context.port.topology);
-    return new QuorumFailure(0, neededReplicas(options.level, n), n, false);
+    return new NoReplicaFailure(set, options.level, this.#context.port.topology);
   }
 
   /**
