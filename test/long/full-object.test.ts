@@ -5,7 +5,7 @@ import { countMissing, fill, type Send } from "../fill.ts";
 import { freePorts } from "../system/cluster-harness.ts";
 import { newDirectory } from "../system/killed-under-load.ts";
 import { until } from "../system/until.ts";
-import { workerStarter } from "./package/workerd.ts";
+import { NO_KEEP_ALIVE, workerStarter } from "./package/workerd.ts";
 
 it("a full Durable Object has every acknowledged write after SIGKILL", async (context) => {
   const [port] = (await freePorts(1)) as [number];
@@ -14,6 +14,7 @@ it("a full Durable Object has every acknowledged write after SIGKILL", async (co
   const send: Send = async (commands) => {
     const answer = await fetch(`http://127.0.0.1:${port}/`, {
       method: "POST",
+      headers: NO_KEEP_ALIVE,
       body: JSON.stringify(commands),
     });
     return (await answer.json()) as string[];

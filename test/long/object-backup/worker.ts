@@ -21,7 +21,7 @@ import {
   startStandalone,
 } from "../../system/migration/servers.ts";
 import { until } from "../../system/until.ts";
-import { workerStarter } from "../package/workerd.ts";
+import { NO_KEEP_ALIVE, workerStarter } from "../package/workerd.ts";
 
 export const PASSWORD = "open/sesame+1=";
 export const LOGIN = { RINGLET_PASSWORD: PASSWORD };
@@ -90,7 +90,7 @@ export async function run(url: string, command: unknown[], headers = {}): Promis
   const response = await fetch(url, {
     method: "POST",
     body: JSON.stringify(command),
-    headers: { authorization: `Bearer ${PASSWORD}`, ...headers },
+    headers: { ...NO_KEEP_ALIVE, authorization: `Bearer ${PASSWORD}`, ...headers },
   });
   const { result, error } = (await response.json()) as { result: unknown; error?: string };
   if (error !== undefined) throw new Error(error);

@@ -9,7 +9,7 @@ import { freePorts } from "../../system/cluster-harness.ts";
 import type { RingletProcess } from "../../system/harness.ts";
 import { until } from "../../system/until.ts";
 import { type Release, releasedMain } from "./released.ts";
-import { workerStarter } from "./workerd.ts";
+import { NO_KEEP_ALIVE, workerStarter } from "./workerd.ts";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 
@@ -91,6 +91,7 @@ export class ProbedWorker {
     const run = async (steps: Steps) => {
       const answer = await fetch(`http://127.0.0.1:${this.port}/?object=${name}`, {
         method: "POST",
+        headers: NO_KEEP_ALIVE,
         body: JSON.stringify({ options: all, ...steps }),
       });
       if (!answer.ok) throw new Error(`${await answer.text()}\n${this.#running?.stderr}`);

@@ -5,6 +5,12 @@ import { type RingletProcess, startRinglet } from "../../system/harness.ts";
 import { requireRuntime } from "./runtimes.ts";
 
 /**
+ * The headers for requests to a Worker that does heavy work. workerd closes an idle connection after
+ * five seconds. If it was busy meanwhile, it does so even though the next request has arrived.
+ */
+export const NO_KEEP_ALIVE = { connection: "close" } as const;
+
+/**
  * Bundles a Worker and returns a function that starts it. Its storage persists across starts. `env`
  * holds its variables and secrets.
  */
