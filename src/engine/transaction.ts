@@ -60,8 +60,11 @@ export const encodedCommand = (words: readonly Uint8Array[]): EncodedCommand => 
   request: encodeRequest(words),
 });
 
-/** Runs a queued command on this node and writes its reply. */
-export type RunQueued = (command: EncodedCommand, reply: RespWriter) => void;
+/**
+ * Runs a queued command on this node and writes its reply. `result` is the reply of a command that
+ * has already run elsewhere, and is only counted and written.
+ */
+export type RunQueued = (command: EncodedCommand, reply: RespWriter, result?: Uint8Array) => void;
 
 /** A transaction whose commands on keys run elsewhere, and whose other commands run afterwards. */
 export interface SplitTransaction {
@@ -163,8 +166,7 @@ export class Transaction {
       if (replies === undefined) return reply.nullArray();
       reply.array(places.length);
       for (const [index, place] of places.entries()) {
-        if (place === undefined) runQueued(this.encoded(index), reply);
-        else reply.raw(replies[place]!);
+        runQueued(this.encoded(index), reply, place === undefined ? undefined : replies[place]);
       }
     };
     return { onKeys, merge };

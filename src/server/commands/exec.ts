@@ -38,8 +38,16 @@ export const exec: SessionCommand = {
       reply.nullArray();
       return undefined;
     }
-    const runQueued: RunQueued = (command, to) => host.runQueued(session, command, to);
     const keyspace = host.keyspaces.ofTransaction(session, ended);
+    const runQueued: RunQueued = (command, to, result) => {
+      if (result === undefined) return host.runQueued(session, command, to);
+      const row = host.table.get(command.name)!;
+      host.statistics.hostCommands.total++;
+      row.counters.calls.total++;
+      // A strict database has counted the failures when it applied the transaction.
+      if (keyspace === host.ring) host.statistics.countFailure(row, result);
+      to.raw(result);
+    };
     const run: RunTransaction = (runCommand, to) => {
       const later = keyspace.exec(session, ended, runCommand, to);
       const replies = host.ring?.ring.replies;

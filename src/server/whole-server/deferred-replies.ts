@@ -55,10 +55,10 @@ export class DeferredReplies {
     written.protocol = session.protocol;
     const gaps: Gap[] = [];
     let closes = false;
-    const running = run((command, to) => {
+    const running = run((command, to, result) => {
       this.defer = (later) => gaps.push({ at: written.length, later });
       try {
-        runQueued(command, to);
+        runQueued(command, to, result);
       } finally {
         this.defer = undefined;
       }

@@ -203,6 +203,17 @@ describe.each([
       expect(parts[8]).toBe(parts[2]);
   });
 
+  it("count the calls and failures of commands that are sent one by one", async () => {
+    for (const client of await connect()) {
+      await client.send(lines("CONFIG RESETSTAT"));
+      await oneByOne(client, lines("MULTI, SET s 1, BLPOP s 1, GET s, GET s, EXEC"));
+      const [info] = await client.send(lines("INFO commandstats"));
+      const rows = info!.matchAll(/cmdstat_(set|get|blpop):calls=(\d+).*failed_calls=(\d+)/g);
+      const counts = Array.from(rows, (row) => row.slice(1).join(" "));
+      expect(counts.sort()).toEqual(["blpop 1 1", "get 2 0", "set 1 0"]);
+    }
+  });
+
   // In a ring, pops may overtake a woken client.
   if (options === RING) return;
 
