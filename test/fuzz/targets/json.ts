@@ -55,7 +55,7 @@ function checkJson(input: Uint8Array): string {
 
 /**
  * Prefixes keep JSON.parse() from rounding numbers and from sorting names such as "2". Strings are
- * percent-encoded for the same reason as the names in parseCompact().
+ * percent-encoded for the same reason as the names in parseJson().
  */
 function compactByParsing(json: string): string {
   JSON.parse(json);
@@ -72,12 +72,12 @@ function compactByParsing(json: string): string {
 }
 
 /**
- * Parses JSON without white space. In Node.js 24.16, JSON.parse() can mistake a name that has an
- * escape for a name with a backslash from an earlier object, so it only sees percent-encoded names.
+ * Replaces JSON.parse(), which in Node.js 24.16 can mistake a name that has an escape for a name with
+ * a backslash from an earlier object. Here it only sees percent-encoded names.
  */
-function parseCompact(json: Uint8Array) {
-  const encoded = UTF8.decode(json).replace(STRING_OR_NUMBER, (token, at, text) =>
-    text[at + token.length] === ":" ? `"${encodeURIComponent(JSON.parse(token))}"` : token,
+export function parseJson(json: string) {
+  const encoded = json.replace(/("(?:\\.|[^"\\])*")(\s*:)?/g, (token, string, colon) =>
+    colon ? `"${encodeURIComponent(JSON.parse(string))}":` : token,
   );
   return JSON.parse(encoded, (_, value) => {
     if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
@@ -93,14 +93,13 @@ function parseCompact(json: Uint8Array) {
  */
 function checkPath(input: Uint8Array, random: Random): string {
   const text = compactJson(fromLatin1(randomJson(random)));
+  const parse = (json: Uint8Array) => parseJson(UTF8.decode(json));
   const select = (path: string) =>
-    selectValues(text, parsePath(path)).map(({ start, end }) =>
-      parseCompact(text.subarray(start, end)),
-    );
+    selectValues(text, parsePath(path)).map(({ start, end }) => parse(text.subarray(start, end)));
   const standard = randomPath(random);
   // In a nested filter, json-p3 takes $ for the current value of the outer filter.
   if (!/\?.*\?.*\$/s.test(standard)) {
-    const expected = jsonpath.query(UTF8.decode(fromLatin1(standard)), parseCompact(text));
+    const expected = jsonpath.query(UTF8.decode(fromLatin1(standard)), parse(text));
     expectSame(standard, select(standard), expected.values());
   }
   return outcome(() => select(latin1(input)).length > 0);

@@ -5,7 +5,7 @@ import { breadth } from "../../../breadth.ts";
 import { randomJson, randomPath } from "../../../fuzz/generate/json.ts";
 import { Random } from "../../../fuzz/random.ts";
 import { runFuzz } from "../../../fuzz/run-fuzz.ts";
-import { jsonTargets } from "../../../fuzz/targets/json.ts";
+import { jsonTargets, parseJson } from "../../../fuzz/targets/json.ts";
 import { SEED } from "../../../seed.ts";
 import { Harness } from "../harness.ts";
 
@@ -71,15 +71,15 @@ function firstDifference(command: string, change: Change): string | undefined {
   const random = new Random(SEED);
   for (let round = 0; round < breadth(300, 10_000); round++) {
     const [json, path, value] = [randomJson(random), randomPath(random, 1), randomJson(random, 2)];
-    const root = JSON.parse(utf8(json));
+    const root = parseJson(utf8(json));
     const locations = jsonpath.query(utf8(path), root).locations();
     if (locations.length === 0) continue;
     const [name, ...rest] = command.split(" ").map((word) => (word === "?" ? value : word));
     db.run("JSON.SET", "k", "$", json);
     db.run(`JSON.${name}`, "k", path, ...rest);
     const matches = new Set(locations.map((location) => JSON.stringify(location)));
-    const expected = changed(root, matches, (old) => change(old, JSON.parse(utf8(value))));
-    const actual = JSON.parse(utf8(db.run("JSON.GET", "k")));
+    const expected = changed(root, matches, (old) => change(old, parseJson(utf8(value))));
+    const actual = parseJson(utf8(db.run("JSON.GET", "k")));
     if (JSON.stringify(actual) !== JSON.stringify(expected)) return `${path} ${value} on ${json}`;
   }
   return undefined;
