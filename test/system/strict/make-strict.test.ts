@@ -324,6 +324,7 @@ it("a voter that fails while the Raft group forms can be replaced", async () => 
 it("a cluster with --peers keeps its strict database when it grows and restarts", async () => {
   const { start, startAll } = await peersCluster(4, true);
   const nodes = await startAll([0, 1, 2]);
+  await settled(nodes);
   await nodes[0]!.execute(["RINGLET", "MAKE-STRICT", "0"]);
   await nodes[1]!.execute(["SADD", "set", "a", "b"]);
   nodes.push(await start(3, [0, 1, 2, 3]));
