@@ -78,8 +78,8 @@ export class Slowness<Id> {
 
   /**
    * Records the delays of the other members during the last `passedMs`, in ms. `needed` of them
-   * form a majority with this node. A member without a delay stays as it is. `hasWork` returns true
-   * for a member with work that another would take over, such as a leader.
+   * form a majority with this node. The state of a member that is missing from `delays` does not
+   * change. `hasWork` returns true for a Raft leader or a ring executor.
    */
   observe(
     delays: ReadonlyMap<Id, number>,

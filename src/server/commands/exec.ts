@@ -44,7 +44,7 @@ export const exec: SessionCommand = {
       const row = host.table.get(command.name)!;
       host.statistics.hostCommands.total++;
       row.counters.calls.total++;
-      // A strict database has counted the failures when it applied the transaction.
+      // Strict databases count failed commands themselves, when they apply the Raft entry.
       if (keyspace === host.ring) host.statistics.countFailure(row, result);
       to.raw(result);
     };

@@ -278,9 +278,9 @@ export class RunBatches implements EntrySender {
   }
 
   /**
-   * Sends a batch. When all replicas of a range change at once, the former owners may refuse the
-   * batch before this node knows of the change, or the new owners before they know themselves. There
-   * is then no other replica to ask, so the batch is sent again.
+   * Sends a batch, and sends it again if every replica refuses it during a membership change. That
+   * happens when all replicas of a range are replaced at once: either this node still routes to the
+   * former owners, or the new owners have not yet learned that they own the range.
    */
   #sendToCurrent({ to, bytes }: Batch, deadline: number): Promise<Uint8Array> {
     const { port, runtime } = this.#context;
