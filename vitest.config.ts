@@ -107,6 +107,7 @@ export default defineConfig({
           name: "long-simulated",
           include: SIMULATED,
           exclude: [BREADTH],
+          setupFiles: ["test/long/lowest-priority.ts", ...COMMON.setupFiles],
           // At the lowest priority, a test may have to wait for the processor for over an hour.
           // This is the limit that .ci/run gives the whole project.
           testTimeout: 18_000_000,

@@ -59,6 +59,8 @@ function countStep({ name, code, files }) {
     if (file.status === "failed" && !hasFailedTest) fail(`${name}: ${file.name}: ${file.message}`);
   }
   // vitest can also fail without naming a test: at its time limit, or by an error outside all tests.
+  const errors = join(folder, `${name}.errors`);
+  if (existsSync(errors)) fail(`${name}: outside all tests`, [readFileSync(errors, "utf8")]);
   if (code !== 0 && count.failed === failedBefore) fail(`${name} exited with code ${code}`);
   if (code === 0 && files === undefined) count.passed++;
 }
