@@ -1,6 +1,7 @@
 // The logic of hibernation in workerd. Instead of waiting for the platform, the tests drop the
 // object's node as soon as it has no timer, and move the Worker's clock.
 import { createHmac } from "node:crypto";
+import { once } from "node:events";
 import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
@@ -438,7 +439,10 @@ describe("an object", () => {
     expect(await http("CONFIG", "GET", "offline-devices")).toEqual(["offline-devices", "1"]);
   });
 
-  it("refuses a large body while others use up the isolate's memory", async () => {
+  it("refuses a large body while others use up the isolate's memory", async (context) => {
+    // The objects of earlier tests would free their memory in the middle of this one.
+    await worker.stop();
+    worker = await startWorker(context);
     const [host, port] = worker.address.split(":") as [string, string];
     // The declared lengths exceed isolateMemoryBytes together.
     const uploads = Array.from({ length: 64 }, () => {
@@ -451,6 +455,9 @@ describe("an object", () => {
       for (const socket of uploads) socket.destroy();
     };
     onTestFinished(closeAll);
+    // A request sent before the memory is used up would take an upload's place, and then free it.
+    const refusal = await Promise.any(uploads.map((socket) => once(socket, "data")));
+    expect(String(refusal)).toMatch(/^HTTP\/1.1 503/);
     const headers = { authorization: "Bearer secret" };
     const send = async (body: BodyInit) => {
       const request = { method: "POST", headers, body, duplex: "half" };
@@ -459,7 +466,6 @@ describe("an object", () => {
       return response.status;
     };
     const large = new Blob([new Uint8Array(2 ** 24)]);
-    await expect.poll(() => send(large), POLL).toBe(503);
     expect(await send(large.stream())).toBe(503);
     expect(await send("small")).toBe(200);
     closeAll();
