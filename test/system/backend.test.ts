@@ -235,6 +235,10 @@ it("answers every request when the backend is killed under load, and resumes whe
   const ready = () => fetch(`${node.statsUrl}/readyz`).then(({ status }) => status);
   expect(await ready()).toBe(200);
   let isOver = false;
+  // After a failure, a loop on a closed connection would never yield.
+  onTestFinished(() => {
+    isOver = true;
+  });
   let isDown = false;
   let answered = 0;
   const failures: string[] = [];

@@ -53,6 +53,10 @@ it("counters never go back while a backend that has become a replica is replaced
   const { members, servers, proxy, other } = await startReplaceable(context);
   const counted = new Map(COUNTERS.map((counter) => [counter, 0]));
   let isOver = false;
+  // After a failure, a loop on a closed connection would never yield.
+  onTestFinished(() => {
+    isOver = true;
+  });
   const count = async (incr: (counter: string) => Promise<unknown>) => {
     const seen = new Map<string, number>();
     while (!isOver) {

@@ -37,6 +37,10 @@ it("BullMQ with eight queues on two shards loses no job when a rack is killed", 
     connection.disconnect();
   });
   let isAdding = true;
+  // After a failure, a loop on a closed connection would never yield.
+  onTestFinished(() => {
+    isAdding = false;
+  });
   const counts = names.map(() => 0);
   const adding = queues.map(async (queue, index) => {
     for (let number = 0; isAdding; number++) {
@@ -69,4 +73,4 @@ it("BullMQ with eight queues on two shards loses no job when a rack is killed", 
   isAdding = false;
   await Promise.all(adding);
   await expect.poll(() => [...added].filter((job) => !done.has(job))).toEqual([]);
-}, 120_000);
+});
