@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
+import { breadth } from "./test/breadth.ts";
 
 const BREADTH = "test/**/*.breadth.test.ts";
 
@@ -41,7 +42,8 @@ const QUICK_SERIAL = SYSTEM_SERIAL.filter((path) => QUICK_SYSTEM.includes(path))
 
 const COMMON = {
   setupFiles: ["test/setup.ts"],
-  testTimeout: 120_000,
+  // This only ends a test that hangs. The large counts are about ten times the small ones.
+  testTimeout: breadth(120_000, 600_000),
   hookTimeout: 120_000,
   // As long as until() waits.
   expect: { poll: { timeout: 30_000 } },
