@@ -52,7 +52,10 @@ it("BullMQ with eight queues on two shards loses no job when a rack is killed", 
   });
   const addMore = async () => {
     const before = [...counts];
-    await until(() => counts.every((count, index) => count >= before[index]! + breadth(10, 100)));
+    await until(
+      () => counts.every((count, index) => count >= before[index]! + breadth(10, 100)),
+      () => `too few jobs were added: the queues went from ${before} to ${counts}`,
+    );
   };
 
   // The first rack leads shard 0, and the second rack leads shard 1.
