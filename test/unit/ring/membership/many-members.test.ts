@@ -13,7 +13,8 @@ const HEIR = { host: "10.200.0.2", port: 8101 };
 const VERSIONS = 6;
 
 it(`completes a join, a leave and a replacement among ${MEMBERS} members`, {
-  timeout: 600_000,
+  // Every member sends to every other, so the work grows with the square of their number.
+  timeout: breadth(600_000, 2_400_000),
 }, async () => {
   const world = new Keepers(MEMBERS);
   // Each is in a different rack, so that one rack is rebalanced for the join and another for the
