@@ -437,7 +437,10 @@ export class Leadership {
 
   #handOver(): void {
     const transferTarget = this.#transferTarget!;
-    if (this.#progress.get(transferTarget)?.matches !== this.#member.log.last.index) return;
+    const { configuration, last } = this.#member.log;
+    // Another entry follows a joint configuration. Without it, the target would lose the election.
+    if (isJoint(configuration)) return;
+    if (this.#progress.get(transferTarget)?.matches !== last.index) return;
     this.#member.send(transferTarget, { type: "take-over" });
   }
 }

@@ -128,6 +128,27 @@ describe("elections", () => {
     expect(on.leaders.map(({ id }) => id)).toEqual(["c"]);
     expect(commandsOf(on.member("b"))).toEqual(["x"]);
   });
+
+  test("a transfer during a membership change needs no election timeout either", () => {
+    const on = new Group({
+      raft: Raft,
+      configuration: { ...founders("a", "b", "c"), learners: ["d"] },
+    });
+    on.elect("a");
+    const { raft } = on.member("a");
+    raft.change({ voters: ["a", "b", "d"], learners: ["c"] });
+    raft.transfer("d");
+    const settleWithDelay = (isLate: (message: Message) => boolean) => {
+      const late: Message[] = [];
+      on.settle((message) => isLate(message) && late.push(message) > 0);
+      on.network.push(...late);
+    };
+    // The target has the joint configuration first, and hears nothing more until that is committed.
+    settleWithDelay((message) => message.type === "take-over" || concerns("b", "c")(message));
+    settleWithDelay(({ to }) => to === "d");
+    on.settle();
+    expect(on.leaders.map(({ id }) => id)).toEqual(["d"]);
+  });
 });
 
 describe("the log", () => {
