@@ -125,7 +125,8 @@ export function withVotersThatStay(
 
 /**
  * Returns the voter to which a departing leader should transfer leadership, or undefined if there
- * is none now.
+ * is none now. Writes wait until that voter has the whole log, so the leader first replaces the
+ * other departing voters, and then chooses the voter with the longest log.
  */
 export function successorOf(
   configuration: Configuration,
@@ -135,7 +136,9 @@ export function successorOf(
 ): NodeId | undefined {
   const [leader] = present;
   if (!who.followsMembers || leader === undefined || !isGoing(leader.id, who)) return undefined;
-  return possibleLeaders(configuration, present, last, who)[0];
+  if (withVotersThatStay(configuration, present, last, who) !== undefined) return undefined;
+  const longestFirst = present.slice(1).sort((a, b) => (b.matches ?? 0) - (a.matches ?? 0));
+  return possibleLeaders(configuration, [leader, ...longestFirst], last, who)[0];
 }
 
 /** Returns the other voters that have caught up and stay in the cluster. */

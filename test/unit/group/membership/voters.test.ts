@@ -91,6 +91,20 @@ describe("a leader", () => {
     expect(next.voters.map(nodeOf).sort()).toEqual(["dc/a/1", "dc/b/0", "dc/c/0"]);
     expect(next.learners.map(nodeOf)).toEqual(["dc/a/0"]);
   });
+
+  it("that leaves with all other voters replaces them first, and transfers to the most current", () => {
+    const order = ["dc/a/0", "dc/b/0", "dc/c/0", "dc/a/1", "dc/b/1", "dc/c/1"];
+    const who = whoIn(order, order.slice(0, 3));
+    const ids = order.map(idOf);
+    const present = ids.map((id, i) => ({ id, matches: i === 4 ? 4500 : 5000 }));
+    const successorWith = (...indexes: number[]) => {
+      const voters = indexes.map((i) => ids[i]!);
+      const learners = ids.filter((id) => !voters.includes(id));
+      return successorOf({ voters, outgoing: [], learners }, present, 5000, who);
+    };
+    expect(successorWith(0, 2, 4)).toBeUndefined();
+    expect(successorWith(0, 4, 5)).toBe(ids[5]);
+  });
 });
 
 describe("a group", () => {
