@@ -42,6 +42,8 @@ export class SlowMembers implements SlowMembersView {
   readonly #slowness = new Slowness<number>();
   /** The process that each member was judged in, by member index. */
   readonly #runIds = new Map<number, string | undefined>();
+  /** The indexes of the members that had no tokens when they were last judged. */
+  readonly #joining = new Set<number>();
   readonly #listeners: (() => void)[] = [];
   readonly #commonRoundTrip = new CommonRoundTrip();
   /** The members whose votes were last counted. A membership change replaces the list. */
@@ -155,6 +157,9 @@ export class SlowMembers implements SlowMembersView {
     for (const { member, session, state, heardAt = now } of local) {
       if (this.#runIds.get(member.index) !== state?.runId) this.#slowness.forget(member.index);
       this.#runIds.set(member.index, state?.runId);
+      // The lag of a member that starts and copies its data says nothing about its later speed.
+      if (member.tokens.length === 0) this.#joining.add(member.index);
+      else if (this.#joining.delete(member.index)) this.#slowness.forget(member.index);
       const delayMs = session?.delayMs;
       if (delayMs === undefined || state?.isBusy || state?.fenced) continue;
       if (Math.min(now - heardAt, delayMs) <= MAX_SILENCE_MS) delays.set(member.index, delayMs);

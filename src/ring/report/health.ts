@@ -245,7 +245,8 @@ function absences(ring: RingDescription): string[] {
   const [members, noun] = [neededMembers(ring), nounOf(ring)];
   const down = members.filter(({ state }) => state === "down").length;
   const silent = members.filter((member) => member.state !== "down" && isSilent(member)).length;
-  const slow = members.filter((member) => member.slow && !isSilent(member)).length;
+  // An owner that is taking over may still have the verdict from the time of its copy.
+  const slow = members.filter((one) => one.slow && !one.handover && !isSilent(one)).length;
   return [
     ...(down > 0 ? [`${share(down, members.length, noun)} down`] : []),
     ...(silent > 0 ? [`${share(silent, members.length, noun)} not responding`] : []),

@@ -1,5 +1,5 @@
 // The health and the messages of instances on the simulated network.
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { statusText } from "../../../src/cli/status/status.ts";
 import { describeRing } from "../../../src/ring/report/view.ts";
 import { Deployment } from "../../../src/sim/autopilot/deployment.ts";
@@ -79,6 +79,32 @@ it.each([1, 3])("reports no failure while %i of 3 owners hand over", async (coun
   const owners = await settled();
   const isHealthy = () => owners.every((owner) => healthAt(owner).status === "healthy");
   expect(await deployment.until(isHealthy, 20_000)).toBe(true);
+});
+
+it("judges a new owner that was slow while it copied by its speed afterwards", async () => {
+  deployment.startMany(3);
+  const [stopping, ...staying] = await settled();
+  const joiner = deployment.start();
+  await settled();
+  const delayJoiner = (ms: number) => {
+    for (const { host } of [stopping!, ...staying]) deployment.network.delay(joiner.host, host, ms);
+  };
+  const isSlow = () => staying[0]!.pilot.owner!.served.ring!.members().some((one) => one.isSlow);
+  stopping!.stop(GRACE_MS);
+  expect(await deployment.world.until(() => joiner.ring !== undefined, 5000)).toBe(true);
+  const copied = vi.spyOn(joiner.ring!.keeper.copies, "hasNewRanges", "get").mockReturnValue(false);
+  delayJoiner(100);
+  expect(await deployment.until(isSlow, 10_000)).toBe(true);
+  delayJoiner(-100);
+  copied.mockRestore();
+  const statuses = new Set<string>();
+  const isHealthy = () => statuses.add(healthAt(staying[0]!).status).has("healthy");
+  expect(await deployment.until(isHealthy, 30_000)).toBe(true);
+  expect([...statuses]).toEqual(["catching-up", "healthy"]);
+
+  delayJoiner(100);
+  expect(await deployment.until(isSlow, 10_000)).toBe(true);
+  expect(healthAt(staying[0]!).summary).toContain("1 of 3 owners is slow");
 });
 
 it("reports owners that crash during a handover, and how to recover", async () => {
