@@ -14,15 +14,16 @@ import { SCRIPT_SETTINGS } from "../../src/base/settings/script-settings.ts";
 import { SEARCH_SETTINGS } from "../../src/base/settings/search-settings.ts";
 import type { Setting } from "../../src/base/settings/setting.ts";
 import {
-  ALL_SNAPSHOT_FLAGS,
+  ACCESS_FLAGS,
   DEV_FLAGS,
   FLAGS,
   GROUP_FLAGS,
   MIGRATE_FLAGS,
+  NODE_FLAG,
   RECOVER_FLAGS,
-  REPAIR_FLAGS,
   SERVE_FLAGS,
   SHARD_FLAGS,
+  SNAPSHOT_FLAGS,
   STATUS_FLAGS,
 } from "../../src/cli/arguments/flags.ts";
 import { SHELL_FLAGS } from "../../src/cli/shell/shell-flags.ts";
@@ -50,17 +51,20 @@ const OF_SERVE: Readonly<Record<string, readonly Flag[]>> = {
   groups: flagsOf(GROUP_SETTINGS),
 };
 
+/** The flags that all commands for operators share. They are listed once. */
+const CONNECTION_FLAGS: readonly Flag[] = [NODE_FLAG, ...ACCESS_FLAGS];
+
 /** The flags of the other commands, by command. */
 const OF_OTHERS: Readonly<Record<string, readonly Flag[]>> = {
-  "ringlet-cli": SHELL_FLAGS,
+  connection: CONNECTION_FLAGS,
+  "ringlet-cli": ownFlags(SHELL_FLAGS),
   "ringlet-dev": DEV_FLAGS,
-  "ringlet-status": STATUS_FLAGS,
-  "ringlet-group": GROUP_FLAGS,
-  "ringlet-recover": RECOVER_FLAGS,
-  "ringlet-migrate": MIGRATE_FLAGS,
-  "ringlet-repair": REPAIR_FLAGS,
-  "ringlet-shard": SHARD_FLAGS,
-  "ringlet-snapshot": ALL_SNAPSHOT_FLAGS,
+  "ringlet-status": ownFlags(STATUS_FLAGS),
+  "ringlet-group": ownFlags(GROUP_FLAGS),
+  "ringlet-recover": ownFlags(RECOVER_FLAGS),
+  "ringlet-migrate": ownFlags(MIGRATE_FLAGS),
+  "ringlet-shard": ownFlags(SHARD_FLAGS),
+  "ringlet-snapshot": ownFlags(SNAPSHOT_FLAGS),
 };
 
 /** The names of all tables. */
@@ -84,6 +88,10 @@ export function settingsTable(name: string): string {
 
 function usage(flag: Flag): string {
   return `\`${usageOf(flag)}\``;
+}
+
+function ownFlags(flags: readonly Flag[]): readonly Flag[] {
+  return flags.filter((flag) => !CONNECTION_FLAGS.some(({ name }) => name === flag.name));
 }
 
 function flagsOf(settings: Readonly<Record<string, Setting>>): readonly Flag[] {
