@@ -83,7 +83,7 @@ export function sectionOf(
   const measured = (mode: Mode) => rows.filter((row) => row.mode === mode && row.times);
   const goals: Goal[] = [];
   const means: BenchTable = {
-    title: "Geometric means of the ratios to Valkey, with their goals",
+    title: "Geometric means of the ratios to Valkey",
     columns: ["", ...modes],
     rows: GOALS.map(({ what, select, limits }) => [
       what,
@@ -92,7 +92,7 @@ export function sectionOf(
         if (Number.isNaN(mean)) return "-";
         const [value, limit, met] = [mean.toFixed(2), `≤ ${limits[mode]}`, mean <= limits[mode]];
         goals.push({ what: `${mode}, ${what}: over Valkey`, value, limit, met });
-        return `${value} (${limit}${met ? "" : ", missed"})`;
+        return value;
       }),
     ]),
   };
@@ -102,11 +102,7 @@ export function sectionOf(
     const cells = Array.from({ length: WORST }, (_, at) => lists.map((list) => cellOf(list[at])));
     return { title, columns: [...modes], rows: cells };
   };
-  const summaries = [
-    means,
-    worst("The highest ratios at pipeline 16", pipelined),
-    worst("The highest ratios at pipeline 1", unpipelined),
-  ];
+  const summaries = [means, worst("The highest ratios at pipeline 16", pipelined)];
   const count = new Set(rows.map(({ name }) => name)).size;
   const method = `${count} operations run from ${connections} connections, on collections of ten items and values of 100 bytes: every command on keys that Valkey has, alone and in \`MULTI\`, common options, and the sequences of libraries. \`${LEFT_OUT}\` is left out, because it needs an LFU policy. A ratio is Ringlet's processor time over Valkey's, each in the cheapest of several alternating rounds after a warm-up. Three strict members, and a ring of three at \`DC_QUORUM\`, are compared with a Valkey primary and two replicas. Operations run at pipeline 16, except \`WATCH\` and blocking commands in clusters, which need a round trip between members each and count at pipeline 1.`;
   const failures = new Set(
@@ -115,7 +111,11 @@ export function sectionOf(
   const failed = failures.size === 0 ? [] : [`Not measured: ${[...failures].join("; ")}.`];
   const blocks = summaries.flatMap((one) => [`${one.title}:`, plainTable(one.columns, one.rows)]);
   return {
-    tables: [...summaries, ...modes.map((mode) => everyRow(mode, measured(mode)))],
+    tables: [
+      ...summaries,
+      worst("The highest ratios at pipeline 1", unpipelined),
+      ...modes.map((mode) => everyRow(mode, measured(mode))),
+    ],
     notes: [method, ...failed],
     goals,
     published: {

@@ -130,7 +130,7 @@ export function rateCell(runs: readonly Run[]): string {
 }
 
 /** Formats the p50 and p99 latency in ms. */
-export function latencyCell(runs: readonly Run[]): string {
+function latencyCell(runs: readonly Run[]): string {
   return `${middle(runs, ({ p50Ms }) => p50Ms).toFixed(2)} / ${middle(runs, ({ p99Ms }) => p99Ms).toFixed(2)}`;
 }
 

@@ -59,6 +59,7 @@ import { strictPauseBench } from "./strict-pause.ts";
 import type { BenchTable } from "./table.ts";
 import { textSearchBench } from "./text-search.ts";
 import { typesBench } from "./types.ts";
+import { typesMemoryBench } from "./types-memory.ts";
 import { usersBench } from "./users.ts";
 import { vectorCommandsBench } from "./vector-commands.ts";
 import { vectorRecallBench } from "./vector-recall.ts";
@@ -72,6 +73,7 @@ const NEEDING_REDIS: ReadonlySet<SectionName> = new Set([
   "overview",
   "throughput",
   "types",
+  "types-memory",
   "programs",
   "memory",
   "pause",
@@ -145,6 +147,8 @@ async function run(
       return throughputBench(processes, options, say);
     case "types":
       return typesBench(processes, options, say);
+    case "types-memory":
+      return typesMemoryBench(processes, options, say);
     case "programs":
       return programsBench(processes, options, say);
     case "memory":

@@ -1,7 +1,6 @@
 // Turns the measurements of members.ts into tables and goals.
 
 import type { BenchOptions } from "./options.ts";
-import { measuredBy, plainTable } from "./published.ts";
 import type { BenchSection, Goal } from "./section.ts";
 import type { BenchTable } from "./table.ts";
 
@@ -50,24 +49,19 @@ const GOALS: readonly (readonly [what: string, of: Figure, to: Figure, most: num
 export function membersSection(
   costs: readonly Cost[],
   connections: number,
-  { repetitions, flags }: BenchOptions,
+  { repetitions }: BenchOptions,
 ): BenchSection {
   const tables = [
     tableOf("Two members on one machine", RING_CASES, costs),
     tableOf("Strict shards", STRICT_CASES, costs),
   ];
   const method = `Each cell has the processor time of all processes for one operation in µs, the share of the busiest process, and thousands of operations per second. The figures are medians of ${repetitions} alternating runs, without \`--data\`. There are ${connections} connections, or ${connections} for each shard with Cluster clients. A Cluster connection sends whole pipelines to the owner of their keys.`;
-  const [ring, strict] = tables.map(({ columns, rows }) => plainTable(columns, rows));
   const shards =
     "Each shard has three members. Plain clients connect to the leader of the first shard. In the last two columns, all their keys have one hash tag, of the first or of the second shard.";
   return {
     tables,
     notes: [method, shards],
     goals: GOAL_COMMANDS.flatMap((command) => goalsOf(command, costs)),
-    published: {
-      name: "members",
-      text: [measuredBy("members", flags) + method, ring, shards, strict].join("\n\n"),
-    },
   };
 }
 

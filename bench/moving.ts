@@ -6,7 +6,6 @@ import { CheckedLoad, type LoadFigures } from "./checked-load.ts";
 import type { BenchOptions } from "./options.ts";
 import { cpuMicroseconds } from "./process-figures.ts";
 import type { Processes } from "./processes.ts";
-import { measuredBy, plainTable } from "./published.ts";
 import { median } from "./quantile.ts";
 import { areEqual, withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
@@ -83,25 +82,8 @@ export async function movingBench(
   goalOf("errors and wrong values", String(errors), "0", errors === 0);
   goalOf("lost writes", String(lost), "0", lost === 0);
   goalOf("replicas", isEqual ? "equal" : "differ", "equal", isEqual);
-  const seconds = changes.map((change) => `${change.seconds.toFixed(0)} s`).join(" and ");
-  const lines = [rests[0]!, changes[0]!, rests[1]!, changes[1]!, rests[2]!];
-  const text = `${measuredBy("moving", options.flags)}A ring of three members in three racks grows to six and shrinks again, at
-\`DC_QUORUM\`. ${CONNECTIONS * RACKS.length} clients write and read ${(LOAD_KEYS * part).toLocaleString("en-US")} keys of ${VALUE_BYTES} B, one command at a time. The changes took ${seconds}.
-${errors} replies were errors or wrong, and ${lost} acknowledged writes were lost.
-
-${plainTable(
-  ["", "3 members", "3 become 6", "6 members", "6 become 3", "3 members"],
-  [
-    ["commands, k/s", ...lines.map((one) => (one.perSecond / 1000).toFixed(1))],
-    ["p50 / p99 ms", ...lines.map((one) => `${one.p50Ms.toFixed(1)} / ${one.p99Ms.toFixed(1)}`)],
-  ],
-)}
-
-Without load, a replacement member copies ${keys.toLocaleString("en-US")} keys of ${VALUE_BYTES} B at ${Math.round(speed / 1000)},000 keys per second,
-or ${Math.round(perCpuSecond / 1000)},000 keys per second of processor time of all members together.`;
   return {
     goals,
-    published: { name: "moving", text },
     tables: [
       {
         title: `Keys of ${VALUE_BYTES} B that move to a new member, without load`,

@@ -9,6 +9,7 @@ export const SECTIONS = [
   "overview",
   "throughput",
   "types",
+  "types-memory",
   "programs",
   "memory",
   "pause",

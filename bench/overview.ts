@@ -22,12 +22,6 @@ const LOADS = [
 const LONGEST_RUN_MS = 500;
 const VALUE_BYTES = 3;
 
-/** Returns true if the overview has a figure for this load, so that other tables leave it out. */
-export function isInOverview(command: string, pipeline: number, valueBytes = VALUE_BYTES): boolean {
-  const isListed = LOADS.some((load) => load.command === command && load.pipeline === pipeline);
-  return isListed && valueBytes === VALUE_BYTES;
-}
-
 export async function overviewBench(
   processes: Processes,
   given: BenchOptions,

@@ -4,7 +4,6 @@
 import { measureOnce } from "./in-turns.ts";
 import type { BenchOptions } from "./options.ts";
 import type { Processes } from "./processes.ts";
-import { measuredBy, plainTable } from "./published.ts";
 import { median } from "./quantile.ts";
 import { KEYS } from "./redis-benchmark.ts";
 import { areEqual, untilLatestFormat, withRing } from "./ring-servers.ts";
@@ -147,7 +146,7 @@ async function measure(
 function sectionOf(
   byPipeline: ReadonlyMap<number, ReadonlyMap<Row, Times>>,
   fieldBytes: number,
-  { repetitions, flags }: BenchOptions,
+  { repetitions }: BenchOptions,
 ): BenchSection {
   const goals = [
     atMost("ring: memory for a field of a large hash, bytes", fieldBytes, FIELD_BYTES),
@@ -181,10 +180,6 @@ function sectionOf(
     tables: [{ title: "Counters and collections in a ring", columns, rows }],
     goals,
     notes: [method, hashes],
-    published: {
-      name: "ring-commands",
-      text: `${measuredBy("ring-commands", flags)}${method}\n\n${plainTable(columns, rows)}\n\n${hashes}`,
-    },
   };
 }
 

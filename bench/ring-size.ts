@@ -6,7 +6,6 @@ import type { ByteStream } from "../dist/transport/stream.js";
 import type { Transport } from "../dist/transport/transport.js";
 import type { BenchOptions } from "./options.ts";
 import { slotOf } from "./pipelined-clients.ts";
-import { measuredBy, plainTable } from "./published.ts";
 import { evenRacks } from "./ring-servers.ts";
 import type { BenchSection } from "./section.ts";
 import { type Simulation, startSimulation } from "./simulation.ts";
@@ -63,15 +62,11 @@ export async function ringSizeBench(
   const columns = ["", ...sizes.map((members) => `${members} members`)];
   const text = (value: number) => value.toFixed(value < 1 ? 2 : value < 100 ? 1 : 0);
   const rows = ROWS.map((name, i) => [name, ...results.map((values) => text(values[i]!))]);
-  const method = `The [simulator](simulator.md) runs real members in three racks with \`--hash slot\` at \`DC_QUORUM\`. Its network has a latency of 0.1 to 0.2 ms, and computing takes no time, so the figures do not depend on the machine. A message is one socket write from a member to another. Pipelines have ${DEPTH} commands. Plain clients are ${PLAIN_CONNECTIONS} connections to one member, and Cluster clients have ${CLUSTER_CONNECTIONS_PER_MEMBER} connections for each member. The new member has few keys to copy.`;
+  const method = `The simulator runs real members in three racks with \`--hash slot\` at \`DC_QUORUM\`. Its network has a latency of 0.1 to 0.2 ms, and computing takes no time, so the figures do not depend on the machine. A message is one socket write from a member to another. Pipelines have ${DEPTH} commands. Plain clients are ${PLAIN_CONNECTIONS} connections to one member, and Cluster clients have ${CLUSTER_CONNECTIONS_PER_MEMBER} connections for each member. The new member has few keys to copy.`;
   return {
     tables: [{ title: "Large rings in the simulator", columns, rows }],
     notes: [method],
     goals: [],
-    published: {
-      name: "ring-size",
-      text: `${measuredBy("ring-size", options.flags)}${method}\n\n${plainTable(columns, rows)}`,
-    },
   };
 }
 

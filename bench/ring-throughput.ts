@@ -10,17 +10,11 @@ import {
   compare,
   cpuCell,
   goalOf,
-  latencyCell,
-  rangeCell,
-  rateCell,
   ratioCells,
-  ratioOf,
 } from "./comparison.ts";
 import { fill } from "./loader.ts";
 import type { BenchOptions } from "./options.ts";
-import { isInOverview } from "./overview.ts";
 import type { Processes } from "./processes.ts";
-import { measuredBy, type Published, plainTable } from "./published.ts";
 import { type Command, KEYS } from "./redis-benchmark.ts";
 import { areEqual, untilLatestFormat, valuesDigest, withRing } from "./ring-servers.ts";
 import type { BenchSection, Goal } from "./section.ts";
@@ -77,10 +71,6 @@ const COLUMNS = [
   ...["redis CPU µs", "coordinator CPU µs", "replicas CPU µs"],
   ...["redis busy", "coordinator busy", "replicas busy"],
 ];
-const PUBLISHED_COLUMNS = [
-  ...["command", "pipeline", "redis-server, k/s", "cluster, k/s", "ratio (range)"],
-  ...["redis-server, p50 / p99 ms", "cluster, p50 / p99 ms"],
-];
 const NO_NUMBER = "replicas differ";
 
 export async function ringBench(
@@ -95,7 +85,6 @@ export async function ringBench(
   // A quick run divides the time of one repetition among all of them.
   const { repetitions, quick } = options;
   const ringOptions = { ...options, runMs: Math.round(options.runMs / (quick ? repetitions : 1)) };
-  const publishedRows: string[][] = [];
   const tables: BenchTable[] = [];
   const goals: Goal[] = [];
   const commands = new CommandTally();
@@ -119,8 +108,6 @@ export async function ringBench(
             const goal = goalOf(what, limits[command][pipeline], comparison, NO_NUMBER);
             if (goal !== undefined) goals.push(goal);
             rows.push(row(`${command}, P ${pipeline}`, comparison, goal));
-            const isRepeated = level === "DC_QUORUM" && isInOverview(command, pipeline, valueBytes);
-            if (!isRepeated) publishedRows.push(publishedRow(level, load, comparison));
           }
         }
         commands.add(before, await commandsOf(nodes[0]!));
@@ -135,23 +122,7 @@ export async function ringBench(
     }
   }
   goals.push(commands.goal(`the coordinator's commands${over}`));
-  const section = { tables, goals, notes: notes(ringOptions, commands, framing) };
-  return framing === 1 ? section : { ...section, published: publishedOf(publishedRows, options) };
-}
-
-function publishedRow(level: string, load: CellLoad, comparison: Comparison | undefined): string[] {
-  const size = load.valueBytes === 1024 ? "1 KiB" : `${load.valueBytes} B`;
-  const label = [`${load.command}, ${size}, \`${level}\``, `${load.pipeline}`];
-  if (comparison === undefined) return [...label, "-", "-", NO_NUMBER, "-", "-"];
-  const sides = [comparison.redis, comparison.ringlet];
-  const ratio = `**${ratioOf(comparison).toFixed(2)}** (${rangeCell(comparison)})`;
-  return [...label, ...sides.map(rateCell), ratio, ...sides.map(latencyCell)];
-}
-
-function publishedOf(rows: readonly string[][], { flags, repetitions }: BenchOptions): Published {
-  const method = `The ring has three members in three racks, and all clients connect to one member. The redis-server has no replicas. The [overview](../reference/performance.md) has the other results for 3-byte values. After each row, the benchmark checks that the replicas are equal. Medians of ${repetitions} runs.`;
-  const table = plainTable(PUBLISHED_COLUMNS, rows);
-  return { name: "ring", text: `${measuredBy("ring", flags)}${method}\n\n${table}` };
+  return { tables, goals, notes: notes(ringOptions, commands, framing) };
 }
 
 /** A ring and the redis-server that it is compared with. */

@@ -1,8 +1,5 @@
-// Turns the measurements of scaling.ts into tables, goals and a chart.
+// Turns the measurements of scaling.ts into tables and goals.
 
-import { barChart } from "./bar-chart.ts";
-import type { BenchOptions } from "./options.ts";
-import { measuredBy, plainTable } from "./published.ts";
 import type { BenchSection, Goal } from "./section.ts";
 import type { BenchTable } from "./table.ts";
 
@@ -47,9 +44,8 @@ const LIMITS: readonly (readonly [ClientKind, number, Readonly<Record<string, nu
 ];
 /** The most that a Cluster client's command may cost on 12 members, relative to 3. */
 const GROWTH_LIMITS = { SET: 2.5, INCR: 1.5, EVALSHA: 1.5 };
-const CHARTED = ["SET", "INCR", "MGET of 4 keys", "EVALSHA"];
 
-export function scalingSection(results: ScalingResults, options: BenchOptions): BenchSection {
+export function scalingSection(results: ScalingResults): BenchSection {
   const { cells, units, hasValkey } = results;
   const table = tableOf(cells);
   const method = [
@@ -74,22 +70,10 @@ export function scalingSection(results: ScalingResults, options: BenchOptions): 
     value,
     met ? limit : `${limit} missed`,
   ]);
-  const chart = chartOf(cells);
-  const image =
-    "![Bar chart of the processor time per command by ring size](performance-scaling.svg)";
   return {
     tables: [table, { title: "Goals for rings", columns: GOAL_COLUMNS, rows: goalRows }],
     goals,
     notes: [method, goalsIntroduction],
-    published: {
-      name: "scaling",
-      text: [
-        ...(chart === undefined ? [] : [image]),
-        `${measuredBy("scaling", options.flags)}${method}`,
-        plainTable(table.columns, table.rows),
-      ].join("\n\n"),
-      ...(chart === undefined ? {} : { chart }),
-    },
   };
 }
 
@@ -150,27 +134,4 @@ function goalsOf({ cells, units }: ScalingResults): Goal[] {
     add(what, timeOf(command, "cluster", 12), timeOf(command, "cluster", 3), limit);
   }
   return goals;
-}
-
-/** Returns undefined if none of the charted commands was measured. */
-function chartOf(all: readonly Cell[]): string | undefined {
-  const cells = all.filter(({ depth }) => depth === GOAL_DEPTH);
-  const commands = CHARTED.filter((name) => cells.some(({ command }) => command === name));
-  if (commands.length === 0) return undefined;
-  // Plain clients with the default order are in the table only, because they would set the scale.
-  const kinds = distinct(cells, "kind").filter((kind) => kind !== "plain");
-  const groups = commands.map((command) => ({
-    title: command,
-    bars: kinds.flatMap((kind) =>
-      distinct(cells, "members").map((members) => {
-        const value = find(cells, [command, kind, members, GOAL_DEPTH])!.cpuUs;
-        const name = `${CLIENT_NAMES[kind]}: ${members}`;
-        return { name, value, label: microseconds(value), isOurs: kind !== "valkey" };
-      }),
-    ),
-  }));
-  return barChart(
-    "µs of processor time per command, by number of members (lower is better)",
-    groups,
-  );
 }

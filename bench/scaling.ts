@@ -89,7 +89,7 @@ export async function scalingBench(
       measure({ servers, kinds: ["valkey"] }),
     );
   }
-  return scalingSection({ cells, units, hasValkey: !!valkey }, options);
+  return scalingSection({ cells, units, hasValkey: !!valkey });
 }
 
 /** Pipeline 1 has no goals and runs last, so it gets fewer passes. */

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import { fill } from "./loader.ts";
 import type { BenchOptions } from "./options.ts";
 import type { Processes } from "./processes.ts";
-import { measuredBy, plainTable } from "./published.ts";
 import { areEqual, valuesDigest, withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { ask, type Server } from "./servers.ts";
@@ -49,7 +48,6 @@ export async function strictAwayBench(
 ): Promise<BenchSection> {
   const goals: Goal[] = [];
   const rows: string[][] = [];
-  const publishedRows: string[][] = [];
   const missed = options.quick ? MISSED / 4 : MISSED;
   for (const one of CASES) {
     say(`strict-away: ${one.name}`);
@@ -96,24 +94,12 @@ export async function strictAwayBench(
         ...[rate.value, goalCell(rate)],
       ]);
       say(`strict-away: caught up after ${equal.value}, clients had ${rates.join(" and ")} k/s`);
-      const counters = [equal.value, rates.join(" / "), `**${rate.value}**`];
-      publishedRows.push([one.name, `${one.valueBytes} B`, copied, ...counters]);
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }
   }
-  const text = [
-    `${measuredBy("strict-away", options.flags)}Three members have ${KEYS.toLocaleString("en")} keys. One member misses`,
-    `${missed.toLocaleString("en")} writes and returns while clients continue to write. The two rates are those before it returns and while it catches up.`,
-    "",
-    plainTable(
-      ["the member was", "values", "it copies", "caught up after", "client k/s", "ratio"],
-      publishedRows,
-    ),
-  ].join("\n");
   return {
     goals,
-    published: { name: "strict-away", text },
     tables: [
       {
         title: `A strict member catches up after missing ${missed} writes`,

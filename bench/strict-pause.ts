@@ -8,7 +8,6 @@ import { fill } from "./loader.ts";
 import type { BenchOptions } from "./options.ts";
 import { probed } from "./probed.ts";
 import type { Processes } from "./processes.ts";
-import { measuredBy, plainTable } from "./published.ts";
 import { withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { type Server, startRinglet } from "./servers.ts";
@@ -31,7 +30,7 @@ type How = "in memory" | "with --data" | "one member, with --data";
 
 export async function strictPauseBench(
   processes: Processes,
-  { pauseKeys, flags }: BenchOptions,
+  { pauseKeys }: BenchOptions,
   say: (line: string) => void,
 ): Promise<BenchSection> {
   const keys = Math.max(pauseKeys, LEAST_KEYS);
@@ -58,18 +57,8 @@ export async function strictPauseBench(
       rmSync(folder, { recursive: true, force: true });
     }
   }
-  const text = [
-    `${measuredBy("strict-pause", flags)}The longest pause of a member under write load, while a snapshot of`,
-    `${keys.toLocaleString("en")} keys is copied by another member (in memory) or written to disk.`,
-    "",
-    plainTable(
-      ["three members", "longest pause, ms", "snapshot time, s"],
-      rows.map((row) => [row[0]!, row[1]!, row.at(-1)!]),
-    ),
-  ].join("\n");
   return {
     goals,
-    published: { name: "strict-pause", text },
     tables: [
       {
         title: `Pauses of strict databases while a snapshot of ${keys} keys is taken`,

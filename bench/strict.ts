@@ -6,9 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inTurns, type Result, type Side, warmUp } from "./in-turns.ts";
 import type { BenchOptions } from "./options.ts";
-import { isInOverview } from "./overview.ts";
 import { isInstalled, type Processes } from "./processes.ts";
-import { measuredBy, type Published, plainTable } from "./published.ts";
 import { KEYS, type Load } from "./redis-benchmark.ts";
 import { withRing } from "./ring-servers.ts";
 import { type BenchSection, type Goal, goalCell } from "./section.ts";
@@ -66,40 +64,10 @@ export async function strictBench(
         rows: [{ ...first!, limits: SYNCED, isForRings: false }],
       }),
     );
-    const published = publishedOf(options, inMemory, synced);
-    return { tables: [inMemory, synced], goals, notes: notes(options), published };
+    return { tables: [inMemory, synced], goals, notes: notes(options) };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
-}
-
-/** Builds the section of docs/internals/benchmarks.md, with one row per command. */
-function publishedOf(
-  { pipelines, repetitions, flags }: BenchOptions,
-  inMemory: BenchTable,
-  synced: BenchTable,
-): Published {
-  const lines = new Map<string, string[]>();
-  for (const table of [inMemory, synced]) {
-    for (const [label, ofRedis, , , strict, ratio, , , , overReplicated] of table.rows) {
-      const name = label!.split(",")[0] + (table === synced ? ", synced" : "");
-      const ratios = `**${ratio}**${overReplicated === "-" ? "" : ` (${overReplicated})`}`;
-      const line = lines.get(name) ?? [name];
-      const isRepeated = isInOverview(name, pipelines[(line.length - 1) / 2]!);
-      const cells = isRepeated
-        ? ["[overview](../reference/performance.md)", ""]
-        : [`${ofRedis} / ${strict}`, ratios];
-      lines.set(name, [...line, ...cells]);
-    }
-  }
-  const columns = pipelines.flatMap((pipeline) => [`k/s at pipeline ${pipeline}`, "ratio"]);
-  const text = `${measuredBy("strict", flags)}${repetitions} runs. Three members in three racks run with \`--strict all\`, and clients
-connect to the leader. Each pair of rates shows one redis-server first, then Ringlet. The bold ratio compares with that
-redis-server, which has no replicas. The ratio in parentheses compares with a redis-server that has two asynchronous
-replicas. The synced row compares \`appendfsync always\` with members that have \`--data\`.
-
-${plainTable(["command", ...columns], [...lines.values()])}`;
-  return { name: "strict", text };
 }
 
 /**

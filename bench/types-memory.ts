@@ -2,12 +2,12 @@
 // small collections.
 
 import { once } from "node:events";
-import type { Processes } from "./processes.ts";
+import type { BenchOptions } from "./options.ts";
+import { isInstalled, type Processes } from "./processes.ts";
 import { median } from "./quantile.ts";
-import { type Goal, goalCell } from "./section.ts";
+import { type BenchSection, type Goal, goalCell } from "./section.ts";
 import { settled } from "./server-memory.ts";
 import { open, type Server, startRedis, startRinglet } from "./servers.ts";
-import type { BenchTable } from "./table.ts";
 
 /** The number of keys, or the total number of elements, in each measurement. */
 const COUNT = 1_000_000;
@@ -55,16 +55,16 @@ const ROWS: readonly Row[] = [
   ]),
 ];
 
-export async function typesMemory(
+export async function typesMemoryBench(
   processes: Processes,
-  peer: string,
-  fills: number,
+  { fills }: BenchOptions,
   say: (line: string) => void,
-): Promise<{ readonly table: BenchTable; readonly goals: readonly Goal[] }> {
+): Promise<BenchSection> {
+  const peer = isInstalled("valkey-server") ? "valkey-server" : "redis-server";
   const rows: string[][] = [];
   const goals: Goal[] = [];
   for (const row of ROWS) {
-    say(`types: memory for ${row.name}`);
+    say(`types-memory: ${row.name}`);
     const theirs = await medianOf(fills, () => startRedis(processes, peer), row);
     const ours = await medianOf(fills, () => startRinglet(processes), row);
     // The goal for keys is in bytes, and the goal for elements is a ratio.
@@ -82,8 +82,13 @@ export async function typesMemory(
     const cells = [theirs.toFixed(1), ours.toFixed(1), (ours / theirs).toFixed(2)];
     rows.push([row.name, ...cells, goalCell(isPromised ? goal : undefined)]);
   }
-  const columns = ["", `${peer} B`, "Ringlet B", "ratio", "goal"];
-  return { table: { title: `Memory, of ${COUNT} each`, columns, rows }, goals };
+  const title =
+    "Growth of the resident memory in bytes per key or element, with one million stored";
+  return {
+    tables: [{ title, columns: ["", peer, "Ringlet", "ratio", "goal"], rows }],
+    goals,
+    notes: [`Each fill uses a server that has just started. Medians of ${fills} fills.`],
+  };
 }
 
 /**

@@ -1,25 +1,20 @@
 // Compares a standalone node with Valkey on hashes, lists, sets, sorted sets, streams and bitmaps,
 // using alternating runs of redis-benchmark.
 
-import { execFileSync } from "node:child_process";
 import {
   type Comparison,
   compare,
   cpuCell,
   goalOf,
   isClientTheLimit,
-  rangeCell,
-  rateCell,
   ratioCells,
   ratioOf,
 } from "./comparison.ts";
 import type { BenchOptions } from "./options.ts";
 import { isInstalled, type Processes } from "./processes.ts";
-import { measuredBy, type Published, plainTable } from "./published.ts";
 import { KEYS, redisBenchmark } from "./redis-benchmark.ts";
 import type { BenchSection, Goal } from "./section.ts";
 import { startRedis, startRinglet } from "./servers.ts";
-import { typesMemory } from "./types-memory.ts";
 
 interface Row {
   readonly name: string;
@@ -108,13 +103,10 @@ export async function typesBench(
 ): Promise<BenchSection> {
   const peer = isInstalled("valkey-server") ? "valkey-server" : "redis-server";
   const rows: string[][] = [];
-  const published: string[][] = [];
   const goals: Goal[] = [];
   const runMs = Math.min(options.runMs, MOST_RUN_MS);
   let ofStrings = Number.POSITIVE_INFINITY;
   for (const { name, fill, commands, deep } of ROWS) {
-    const cells = [name];
-    published.push(cells);
     const [redis, ringlet] = [await startRedis(processes, peer), await startRinglet(processes)];
     try {
       if (fill !== undefined) {
@@ -151,13 +143,6 @@ export async function typesBench(
         );
         if (goal !== undefined) goals.push(goal);
         rows.push(row(`${name}, P ${pipeline}`, comparison, goal));
-        cells.push(
-          `${rateCell(comparison.redis)} / ${rateCell(comparison.ringlet)}`,
-          `**${ratioOf(comparison).toFixed(2)}** (${rangeCell(comparison)})${markOf(comparison)}`,
-        );
-        if (pipeline === options.pipelines.at(-1)) {
-          cells.push(`${cpuCell(comparison.redis)} / ${cpuCell(comparison.ringlet)}`);
-        }
       }
     } finally {
       await redis.stop();
@@ -169,44 +154,16 @@ export async function typesBench(
     ...[`${peer} k/s`, "Ringlet k/s", "ratio", "goal", "range of ratios"],
     ...[`${peer} p50 / p99 ms`, "Ringlet p50 / p99 ms", `${peer} CPU µs`, "Ringlet CPU µs"],
   ];
-  const memory = await typesMemory(processes, peer, options.fills, say);
   return {
-    tables: [{ title: "Types of values", columns, rows }, memory.table],
-    goals: [...goals, ...memory.goals],
+    tables: [{ title: "Types of values", columns, rows }],
+    goals,
     notes: [
       `redis-benchmark with 50 clients and ${KEYS} random numbers, ${options.repetitions} alternating repetitions, each of about ${runMs / 1000} s. Each row uses its own servers. Rows with two commands send both equally often, one after the other.`,
       "CPU: processor time of the server for each command, which other programs on the machine disturb least.",
       AT_LIMIT,
-      `Memory: growth of resident memory (VmRSS) of servers that have just started, when they are filled with the keys or elements; the median of ${options.fills} fills.`,
       "valkey-server is the peer where it is installed, redis-server elsewhere.",
     ],
-    published: publishedOf(peer, options, published, memory.table.rows),
   };
-}
-
-/** Builds the section of docs/internals/benchmarks.md. */
-function publishedOf(
-  peer: string,
-  { flags, pipelines, repetitions }: BenchOptions,
-  rows: readonly (readonly string[])[],
-  memory: readonly (readonly string[])[],
-): Published {
-  const version = /v=(\S+)/.exec(execFileSync(peer, ["--version"], { encoding: "utf8" }))?.[1];
-  const columns = pipelines.flatMap((pipeline) => [`k/s at pipeline ${pipeline}`, "ratio (range)"]);
-  const text = `${measuredBy("types", flags)}${repetitions} runs with ${peer} ${version}. Each pair of rates shows
-${peer} first, then Ringlet. A row with two commands sends both equally often.
-
-${plainTable(["command", ...columns, `µs of processor time at ${pipelines.at(-1)}`], rows)}
-
-${AT_LIMIT}
-
-Growth of the resident memory in bytes per key or element, with one million stored:
-
-${plainTable(
-  ["", peer, "Ringlet", "ratio"],
-  memory.map((row) => row.slice(0, 4)),
-)}`;
-  return { name: "types", text };
 }
 
 const AT_LIMIT =

@@ -6,11 +6,24 @@ import { until } from "./until.ts";
 
 const commandsOf = (heading: string) => blocksOf("docs/operations/backup.md", heading)[0]!.text;
 
-/**
- * Starts the nodes of a section and waits until they are ready. Returns a function that stops them.
- */
-async function start(shell: PageShell, heading: string, size: number) {
-  const output = await shell.start(`${commandsOf(heading)}jobs -p > pids; wait; echo all exited`);
+const cluster = (flags: string) => `
+SEEDS=127.0.0.1:7101:rack1:dc1:0,127.0.0.1:7102:rack2:dc1:0,127.0.0.1:7103:rack3:dc1:0
+for n in 1 2 3; do
+  npx ringlet serve --listen 127.0.0.1:700$n --stats-listen 127.0.0.1:720$n --data data/$n \\
+    --datacenter dc1 --rack rack$n --tokens 0 --dyn-listen 127.0.0.1:710$n --dyn-seeds $SEEDS \\
+    ${flags} &
+done
+`;
+
+const START_COMMANDS = {
+  "Standalone node": commandsOf("Testing a backup"),
+  "Strict databases": cluster("--strict all"),
+  Ring: cluster("--read-consistency dc_quorum --write-consistency dc_quorum"),
+};
+
+/** Starts the nodes of a mode and waits until they are ready. Returns a function that stops them. */
+async function start(shell: PageShell, mode: keyof typeof START_COMMANDS, size: number) {
+  const output = await shell.start(`${START_COMMANDS[mode]}jobs -p > pids; wait; echo all exited`);
   for (let n = 1; n <= size; n++) {
     const url = `http://127.0.0.1:${await shell.port(7200 + n)}/readyz`;
     const isReady = async () => (await fetch(url, { method: "HEAD" }).catch(() => {}))?.ok === true;

@@ -49,13 +49,12 @@ it("the scaling report compares rings with the baseline and with each other", ()
     { ...common, members, kind: "cluster", cpuUs: members + 6 },
   ]);
   const results = { cells, units: new Map([[12, 4]]), hasValkey: false };
-  const { goals, published } = scalingSection(results, optionsOf());
+  const { goals, tables } = scalingSection(results);
   expect(goals.map(({ value, met }) => [value, met])).toEqual([
     ["6.00", true],
     ["2.00", false],
   ]);
-  expect(published?.text).toContain("| INCR | Cluster | 9.0 (25%) | 18 (25%) |");
-  expect(published?.chart).toContain(">Cluster: 12</text>");
+  expect(tables[0]!.rows).toContainEqual(["INCR", "Cluster", "9.0 (25%)", "18 (25%)"]);
 });
 
 it("publishing replaces a section on the page that has its markers, and omits the goals", () => {
