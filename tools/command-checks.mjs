@@ -15,6 +15,8 @@ export function checkRows({ commands, sessionCommands, serverOnlyCommands }) {
   for (const row of own) {
     checkRow(row, own, "");
     checkKernel(row);
+    if (row.withoutStore !== undefined && !names.has(row.withoutStore))
+      wrong(row, `withoutStore names ${row.withoutStore}, which is no command`);
     checkOtherEngines(row, names);
   }
   for (const row of commands) {
@@ -107,12 +109,12 @@ function checkKernel(row) {
 
 function checkOtherEngines(row, names) {
   const { name, redisServer = {}, dynomite = {} } = row;
-  const { way, isLocalInRing, tries, withoutKeys, withoutStore } = redisServer;
+  const { way, isLocalInRing, tries, withoutKeys } = redisServer;
   if ((way !== undefined || isLocalInRing) && name.length > MAX_NAMED_BYTES)
     wrong(row, `a name that the proxy looks up must have at most ${MAX_NAMED_BYTES} characters`);
   if (way === "blocking" && tries === undefined)
     wrong(row, "redisServer.tries is missing: a ring needs a non-blocking command to poll with");
-  for (const other of [tries?.name, withoutKeys, withoutStore]) {
+  for (const other of [tries?.name, withoutKeys]) {
     if (other !== undefined && !names.has(other))
       wrong(row, `redisServer names ${other}, which is no command`);
   }

@@ -237,7 +237,7 @@ export class NestedCommands {
     if (command.denyOom && !this.#mayGrow()) return this.#refuse(OOM);
     const refusal = this.#host.refusal(rights.client, command, args, rights.database);
     if (refusal !== undefined) return this.#refuse(refusal);
-    if (command.write || command.facts.redisServer?.changesValue === true) {
+    if (command.write || command.facts.changesValue === true) {
       this.#lua.scripts.noteWrite(count, request);
     }
     if (command.write) {
@@ -420,7 +420,7 @@ export class NestedCommands {
       // Blocking commands are allowed, and return immediately as they do in a transaction.
       isRefused: facts.flags.includes("noscript") && !facts.flags.includes("blocking"),
       isInKernel: facts.kernel !== undefined,
-      reachesOthers: facts.group === "pubsub" || facts.redisServer?.changesValue === true,
+      reachesOthers: facts.group === "pubsub" || facts.changesValue === true,
     };
     const isWhole = command.subcommands === undefined && !fullName.includes("|");
     if (isWhole && this.#known.size < MAX_KNOWN) this.#known.set(hash, known);

@@ -222,6 +222,17 @@ export interface CommandFacts {
    * remaining keys. By default, a write updates its keys, and any other command reads them.
    */
   readonly keyFlags?: readonly (readonly KeyFlag[])[];
+  /**
+   * The command is a read that may cache its result in the value, as PFCOUNT does. Strict databases
+   * and rings of Redis backends replicate it as a write, so that all copies stay equal.
+   */
+  readonly changesValue?: true;
+  /**
+   * The read-only variant of a command that writes only if its arguments name a destination.
+   * Without a destination, strict databases run the command as a read, and a ring of Redis backends
+   * sends the variant.
+   */
+  readonly withoutStore?: string;
   /** Special handling in proxy mode with Redis backends. */
   readonly redisServer?: RedisServerFacts;
   readonly dynomite?: DynomiteFacts;

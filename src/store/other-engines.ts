@@ -66,15 +66,6 @@ export interface RedisServerFacts {
   };
   /** The read-only variant of the command. A ring sends it if the arguments name no keys. */
   readonly withoutKeys?: string;
-  /**
-   * The non-storing variant of the command. A ring sends it if the arguments name no destination.
-   */
-  readonly withoutStore?: string;
-  /**
-   * The command is a read, but the backend may change the value's representation, so a ring sends
-   * it as a write.
-   */
-  readonly changesValue?: true;
   /** In a ring, every server runs the command, and the client gets the sum of the replies. */
   readonly runsOnAll?: true;
 }

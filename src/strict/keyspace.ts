@@ -33,7 +33,7 @@ import { BlockedClient } from "./clients/blocked-client.ts";
 import { ClientTransactions, MIXED_KINDS } from "./clients/client-transactions.ts";
 import { FramedRuns } from "./clients/framed-runs.ts";
 import type { Freshness } from "./clients/freshness.ts";
-import { keepsResults, plainCommandOf } from "./clients/plain-commands.ts";
+import { plainCommandOf } from "./clients/plain-commands.ts";
 import { type Done, Proposals } from "./clients/proposals.ts";
 import { RequestScanner, type SlotFilter } from "./clients/request-scanner.ts";
 import { type ProposalClient, proposalOf, StrictDriver } from "./clients/strict-driver.ts";
@@ -356,7 +356,7 @@ export class StrictKeyspace implements Keyspace {
       const attempt = this.#attempt.bind(this, session, this.#router?.slotFor(session, words));
       return new BlockedClient({ ...parts, attempt }, session.id, words).reply;
     }
-    const isRead = !row.write && !keepsResults(row.facts);
+    const isRead = !row.write && row.facts.changesValue !== true;
     const { numbered } = session;
     session.numbered = undefined;
     if (isRead && row.facts.group === "search") {

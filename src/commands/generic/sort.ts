@@ -18,7 +18,7 @@ export const sort: Command = {
     ["RO", "access"],
     ["OW", "update"],
   ],
-  redisServer: { withoutStore: "sort_ro" },
+  withoutStore: "sort_ro",
   dynomite: { takes: true, isPassedOn: true },
   group: "generic",
   since: "1.0.0",

@@ -16,7 +16,7 @@ export const georadius: Command = {
     ["RO", "access"],
     ["OW", "update"],
   ],
-  redisServer: { withoutStore: "georadius_ro" },
+  withoutStore: "georadius_ro",
   dynomite: {
     takes: true,
     unreadableWith: ["withcoord", "withdist", "withhash"],

@@ -16,7 +16,7 @@ export const georadiusbymember: Command = {
     ["RO", "access"],
     ["OW", "update"],
   ],
-  redisServer: { withoutStore: "georadiusbymember_ro" },
+  withoutStore: "georadiusbymember_ro",
   dynomite: {
     takes: true,
     unreadableWith: ["withcoord", "withdist", "withhash"],

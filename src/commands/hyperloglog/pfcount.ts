@@ -13,7 +13,7 @@ export const pfcount: Command<"integer"> = {
   syntax: "key [key ...]",
   flags: ["readonly"],
   keys: ALL_KEYS,
-  redisServer: { changesValue: true },
+  changesValue: true,
   dynomite: { takes: [2, 2] },
   group: "hyperloglog",
   since: "2.8.9",

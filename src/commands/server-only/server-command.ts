@@ -10,5 +10,13 @@ import type { Command } from "../../store/command.ts";
  */
 export type ServerCommand = Pick<
   Command,
-  "name" | "arity" | "flags" | "keys" | "findKeys" | "cursor" | "redisServer" | "dynomite"
+  | "name"
+  | "arity"
+  | "flags"
+  | "keys"
+  | "findKeys"
+  | "cursor"
+  | "changesValue"
+  | "redisServer"
+  | "dynomite"
 >;

@@ -34,6 +34,7 @@ export interface KeyspaceCommand {
     | "elements"
     | "cursor"
     | "ring"
+    | "withoutStore"
     | "redisServer"
     | "dynomite"
   >;

@@ -16,7 +16,6 @@ import type { Arguments } from "../../store/arguments.ts";
 import { CommandError } from "../../store/command.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import { MIXED_KINDS } from "../../strict/clients/client-transactions.ts";
-import { keepsResults } from "../../strict/clients/plain-commands.ts";
 import { StrictError } from "../../strict/error.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import { SCRIPT_READS, SCRIPTS_IN_LOG } from "../../strict/scripts/scripts.ts";
@@ -143,7 +142,7 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     const scriptPermissions =
       row.facts.group === "scripting" ? session.scriptPermissions : undefined;
     const caller = { ...callerOf(session), numbered, scriptPermissions };
-    const call = commandCall(caller, words, row.write || keepsResults(row.facts));
+    const call = commandCall(caller, words, row.write || row.facts.changesValue === true);
     if (spansShards) return laterBytes(this.#runOnAll(row, words, call));
     if (isSplittable(row) && slotsDiffer(row, words)) {
       return laterBytes(this.#runSplit(row, words, call));

@@ -1,6 +1,6 @@
 /** Describes the commands that can skip dispatch, for the RequestScanner. */
 
-import type { Command, CommandFacts, KeyRange } from "../../store/command.ts";
+import type { Command, KeyRange } from "../../store/command.ts";
 import { LUA_COMMANDS } from "../scripts/lua-commands.ts";
 
 export interface PlainCommand {
@@ -43,8 +43,8 @@ export function plainCommandOf(
   const { flags, logVersion } = facts;
   return {
     name,
-    writes: flags.includes("write") || keepsResults(facts),
-    needsStoreOption: facts.redisServer?.withoutStore !== undefined,
+    writes: flags.includes("write") || facts.changesValue === true,
+    needsStoreOption: facts.withoutStore !== undefined,
     readsClock: facts.readsClock === true,
     runsLua: LUA_COMMANDS.has(name),
     isEnabled: logVersion === undefined ? undefined : () => parts.machine.logVersion >= logVersion,
@@ -59,13 +59,6 @@ export function plainCommandOf(
     facts,
   };
 }
-
-/**
- * Returns true for a read that caches its result in the value, such as PFCOUNT. Such a read must
- * run on all members or on none.
- */
-export const keepsResults = ({ redisServer }: CommandFacts): boolean =>
-  redisServer?.changesValue === true;
 
 /** See PlainCommand.keys. SORT_RO is left out, because its patterns may name further keys. */
 function scannedKeysOf({ name, keys, findKeys }: Command): PlainCommand["keys"] {

@@ -46,7 +46,8 @@ it.each<[object, string]>([
   [{ kernel: { file: "got" } }, "there is no assembly/kernel/commands/got.ts"],
   [{ kernel: { file: "set" } }, 'set.ts needs "export function commandStrlen('],
   [{ redisServer: { way: "blocking" } }, "redisServer.tries is missing"],
-  [{ redisServer: { withoutStore: "strlen_ro" } }, "strlen_ro, which is no command"],
+  [{ redisServer: { withoutKeys: "strlen_ro" } }, "strlen_ro, which is no command"],
+  [{ withoutStore: "strlen_ro" }, "strlen_ro, which is no command"],
 ])("rejects a command definition with %j", (facts, reason) => {
   expect(checkWith(facts)).toThrow(reason);
 });

@@ -25,7 +25,7 @@ export class ServerCommands implements CommandTable {
     if (name === undefined) return undefined;
     const found = this.#byName.get(keywordOf(name));
     if (found === undefined) return undefined;
-    const { notInRing, withoutStore } = found.command.redisServer ?? {};
+    const { withoutStore, redisServer: { notInRing } = {} } = found.command;
     const options = args.slice(found.command.keys.last + 1);
     if (notInRing !== undefined && options.some((one) => keywordOf(one) === notInRing.option))
       return undefined;
@@ -38,7 +38,7 @@ export class ServerCommands implements CommandTable {
   }
 
   #add(command: ServerCommand): void {
-    const { name, flags, redisServer: { changesValue, notInRing, way } = {} } = command;
+    const { name, flags, changesValue, redisServer: { notInRing, way } = {} } = command;
     if (way === "stream" || (notInRing !== undefined && notInRing.option === undefined)) return;
     const writes = changesValue === true || flags.includes("write");
     this.#byName.set(name, { command, name, writes, reads: !writes });

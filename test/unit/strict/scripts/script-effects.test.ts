@@ -78,7 +78,7 @@ it("all members store the same, and repeatable reads give all members the same r
     expect(distinct(cluster.seats.map(contentsOf)), `round ${round}`).toBe(1);
     for (const words of batch) {
       const row = rows.get(String(words[0]).toLowerCase());
-      const isPureRead = row?.flags.includes("readonly") && !row.redisServer?.changesValue;
+      const isPureRead = row?.flags.includes("readonly") && !row.changesValue;
       if (!isPureRead || !isRepeatable(row!.name, row!)) continue;
       expect(distinct(cluster.seats.map((seat) => seat.holds(...words))), words.join(" ")).toBe(1);
     }
