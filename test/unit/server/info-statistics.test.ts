@@ -1,5 +1,6 @@
 // Causes the events that INFO counts, and checks the counters and CONFIG RESETSTAT.
 import { describe, expect, it } from "vitest";
+import { fragmentationLines } from "../../../src/server/commands/info/memory.ts";
 import { expectRedisFields, fieldsOf } from "../../redis-info.ts";
 import { settle, type TestClient, TestNode } from "./node-under-test.ts";
 
@@ -166,6 +167,30 @@ describe("INFO", () => {
     expect(after.allocator_active! + after.allocator_rss_bytes!).toBe(after.allocator_resident);
     expect(after.allocator_resident! + after.rss_overhead_bytes!).toBe(after.used_memory_rss);
     expect(Math.min(after.allocator_frag_ratio!, after.allocator_rss_ratio!)).toBeGreaterThan(0.99);
+  });
+
+  it("counts the kernel's free memory as fragmentation, but not the runtime's memory", () => {
+    const withData = (used: number, active: number, resident: number) => {
+      const sizes = {
+        used_memory: used,
+        allocator_allocated: used,
+        allocator_active: active,
+        allocator_resident: resident,
+        used_memory_rss: resident + 80e6,
+      };
+      return Object.fromEntries(fragmentationLines((name) => sizes[name]));
+    };
+    expect(withData(32, 1e6, 8e6)).toMatchObject({
+      allocator_frag_ratio: "1.01",
+      mem_fragmentation_ratio: "1.10",
+      rss_overhead_bytes: 80e6,
+    });
+    // Most of a gigabyte has been deleted.
+    expect(withData(20e6, 120e6, 920e6)).toMatchObject({
+      allocator_frag_ratio: "2.00",
+      mem_fragmentation_ratio: "10.00",
+      mem_fragmentation_bytes: 900e6,
+    });
   });
 
   it("counts the error of a blocked command once", async () => {

@@ -87,14 +87,26 @@ const FRAGMENTATION = [
   ["mem_fragmentation", "used_memory_rss", "used_memory"],
 ] as const;
 
-/** Returns the ratios and the differences between the sizes that `sizeOf` returns. */
-export const fragmentationLines = (
-  sizeOf: (name: (typeof FRAGMENTATION)[number][1 | 2]) => number,
-): Line[] =>
-  FRAGMENTATION.flatMap(([kind, outer, inner]): Line[] => [
-    [`${kind}_ratio`, (sizeOf(outer) / Math.max(1, sizeOf(inner))).toFixed(2)],
-    [`${kind}_bytes`, sizeOf(outer) - sizeOf(inner)],
-  ]);
+type Size = (typeof FRAGMENTATION)[number][1 | 2];
+
+/**
+ * Returns the ratios and the differences between the sizes that `sizeOf` returns. Redis's sizes
+ * include the heap of the server itself. The memory of the JavaScript runtime therefore counts as
+ * allocated here. Otherwise a node with little data would appear to be all fragmentation.
+ */
+export function fragmentationLines(sizeOf: (name: Size) => number): Line[] {
+  const runtime = Math.max(0, sizeOf("used_memory_rss") - sizeOf("allocator_resident"));
+  return FRAGMENTATION.flatMap(([kind, outer, inner]): Line[] => {
+    // rss_overhead reports the runtime's memory, and the resident size already includes it.
+    const added = kind === "rss_overhead" ? 0 : runtime;
+    const whole = sizeOf(outer) + (outer === "used_memory_rss" ? 0 : added);
+    const used = sizeOf(inner) + added;
+    return [
+      [`${kind}_ratio`, (whole / Math.max(1, used)).toFixed(2)],
+      [`${kind}_bytes`, whole - used],
+    ];
+  });
+}
 
 function both(name: string, bytes: number): Line[] {
   return [
