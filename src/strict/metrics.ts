@@ -43,16 +43,16 @@ interface Metric<T, V> {
 
 const OF_GROUP: Readonly<Record<string, Metric<DescribedGroup, number | boolean>>> = {
   leads: {
-    help: "Whether this member is the Raft leader.",
+    help: "1 if this member is the Raft leader.",
     of: ({ leader, self }) => leader === self,
   },
   has_leader: {
-    help: "Whether this member knows of a leader.",
+    help: "1 if this member knows of a leader.",
     of: ({ leader }) => leader !== null,
   },
   term: { help: "The current Raft term.", of: ({ term }) => term },
   voters_missing: {
-    help: "Number of voters that this member cannot reach.",
+    help: "Voters that this member cannot reach.",
     of: ({ voters, votersPresent }) => voters - votersPresent,
   },
   committed_index: {
@@ -64,26 +64,26 @@ const OF_GROUP: Readonly<Record<string, Metric<DescribedGroup, number | boolean>
     of: ({ applied }) => applied,
   },
   log_entries: {
-    help: "Number of entries in this member's Raft log.",
+    help: "Entries in this member's Raft log.",
     of: ({ logEntries }) => logEntries,
   },
-  log_bytes: { help: "Size of this member's Raft log in bytes.", of: ({ logBytes }) => logBytes },
+  log_bytes: { help: "Size of this member's Raft log.", of: ({ logBytes }) => logBytes },
   snapshot_timestamp_seconds: {
     help: "Unix time of this member's last snapshot and log compaction, or 0 if there was none.",
     of: ({ snapshotAt }) => (snapshotAt ?? 0) / 1000,
   },
   copied_states: {
-    help: "Number of snapshots that this member has copied from other members.",
+    help: "Snapshots that this member has copied from other members.",
     of: ({ copiedStates }) => copiedStates,
   },
   differences: {
     type: "counter",
-    help: "Number of times that this member's data was found to differ from the other members' data.",
+    help: "Times that this member's data differed from that of the other members.",
     of: ({ differences }) => differences,
   },
   matched_slices: {
     type: "counter",
-    help: "Number of slices of this member's data that matched the majority's.",
+    help: "Parts of this member's data that a background check found equal to the majority's.",
     of: ({ matchedSlices }) => matchedSlices,
   },
   full_scan_seconds: {
@@ -98,7 +98,7 @@ const OF_GROUP: Readonly<Record<string, Metric<DescribedGroup, number | boolean>
 
 const OF_MEMBERS: Readonly<Record<string, Metric<DescribedGroupMember, number | null>>> = {
   member_lag_entries: {
-    help: "Number of committed entries by which a member lags, as seen by the leader.",
+    help: "Committed entries by which a member lags, as seen by the leader.",
     of: ({ lacks }) => lacks,
   },
   member_lag_seconds: {

@@ -16,13 +16,13 @@ export function addGossipJsonMetrics(metrics: MetricRegistry, door: GossipJsonDo
   metrics.add({
     name: "ringlet_gossip_json_accepted",
     type: "counter",
-    help: "Gossip JSON connections that were accepted.",
+    help: "Accepted gossip JSON connections.",
     read: () => door.accepted,
   });
   metrics.add({
     name: "ringlet_gossip_json_rejected",
     type: "counter",
-    help: "Gossip JSON connections that were refused: too many, protected mode, TLS, shutting down.",
+    help: "Connections refused because of their number, protected mode, TLS or a shutdown.",
     read: () => door.rejected,
   });
   metrics.add({
@@ -34,7 +34,7 @@ export function addGossipJsonMetrics(metrics: MetricRegistry, door: GossipJsonDo
   metrics.add({
     name: "ringlet_gossip_json_entries_refused",
     type: "counter",
-    help: "Gossip JSON entries that this node rejected, by reason. superseded: the node has a newer entry.",
+    help: "Rejected map entries. The reason superseded means that a newer entry exists.",
     read: () => samples("reason", GOSSIP_REFUSALS, door.refusals),
   });
   metrics.add({

@@ -4,7 +4,7 @@ import { RingletError } from "../../base/errors.ts";
 import type { Listener } from "../../transport/stream.ts";
 import type { Listen, ServedNode } from "../served-node.ts";
 import { MemcachedDoor, type MemcachedDoorParts } from "./door.ts";
-import { addMemcachedMetrics } from "./metrics.ts";
+import { addMemcachedCommandMetrics, addMemcachedMetrics } from "./metrics.ts";
 import { enforcePasswordRule } from "./password-rule.ts";
 
 /**
@@ -31,7 +31,8 @@ export async function listenMemcached(
   const door = new MemcachedDoor({ node, dispatcher, codec, limits, port: () => port });
   served.addDoor(door);
   dispatcher.access.onUsers.push(() => door.disconnectAll());
-  addMemcachedMetrics(metrics, door, isRelayed);
+  addMemcachedMetrics(metrics, door);
+  if (!isRelayed) addMemcachedCommandMetrics(metrics, door);
   const listener = await listen(
     (stream) => door.accept(served.held(stream)),
     (connection) => served.refused(connection, door),

@@ -5,39 +5,38 @@ import type { MemcachedDoor } from "./door.ts";
 
 const COMMANDS = ["get", "set", "touch", "flush", "meta"] as const;
 
-/**
- * Registers the metrics. If `isRelayed`, the backend runs and counts the commands, so only
- * connections are counted here.
- */
-export function addMemcachedMetrics(
-  metrics: MetricRegistry,
-  door: MemcachedDoor,
-  isRelayed: boolean,
-): void {
+/** Registers the metrics of the connections. */
+export function addMemcachedMetrics(metrics: MetricRegistry, door: MemcachedDoor): void {
   const { statistics } = door;
   metrics.add({
     name: "ringlet_memcached_clients",
     type: "gauge",
-    help: "Memcached clients that are connected.",
+    help: "Connected memcached clients.",
     read: () => door.connections.size,
   });
   metrics.add({
     name: "ringlet_memcached_clients_accepted",
     type: "counter",
-    help: "Memcached clients that were accepted.",
+    help: "Accepted memcached connections.",
     read: () => statistics.total("total_connections"),
   });
   metrics.add({
     name: "ringlet_memcached_clients_rejected",
     type: "counter",
-    help: "Connections of memcached clients that were refused: over maxclients, protected mode, shutting down.",
+    help: "Memcached connections refused because of maxclients, protected mode or a shutdown.",
     read: () => statistics.total("rejected_connections"),
   });
-  if (isRelayed) return;
+}
+
+/** Registers the metrics of the commands. In proxy mode, the backend counts them instead. */
+export function addMemcachedCommandMetrics(
+  metrics: MetricRegistry,
+  { statistics }: MemcachedDoor,
+): void {
   metrics.add({
     name: "ringlet_memcached_commands",
     type: "counter",
-    help: "Commands of memcached clients: keys asked for, items stored, items touched, flush_all, meta commands.",
+    help: "Memcached commands. A get counts once for each key.",
     read: () =>
       COMMANDS.map((command) => ({
         labels: { command },
@@ -47,7 +46,7 @@ export function addMemcachedMetrics(
   metrics.add({
     name: "ringlet_memcached_gets",
     type: "counter",
-    help: "Keys that memcached clients asked for, by what was found.",
+    help: "Hits and misses of memcached clients.",
     read: () => [
       { labels: { found: "yes" }, value: statistics.total("get_hits") },
       { labels: { found: "no" }, value: statistics.total("get_misses") },

@@ -11,7 +11,7 @@ export function addRingServerMetrics(metrics: MetricRegistry, server: RingServer
   metrics.add({
     name: "ringlet_backend_refusing",
     type: "gauge",
-    help: "Whether the backend refuses commands, by error code: 1 or 0.",
+    help: "1 if the backend refuses commands with this error code.",
     read: () => {
       const code = codeWordOf(server.trouble?.says ?? "");
       return TROUBLES.map((reason) => ({ labels: { reason }, value: reason === code ? 1 : 0 }));
@@ -20,13 +20,13 @@ export function addRingServerMetrics(metrics: MetricRegistry, server: RingServer
   metrics.add({
     name: "ringlet_backend_unstamped_values",
     type: "counter",
-    help: "Values in the backend that were not written through the ring, and got a stamp when they were found.",
+    help: "Values found in the backend that were not written through the ring.",
     read: () => store.counters.foundUnstamped,
   });
   metrics.add({
     name: "ringlet_backend_adopted_values",
     type: "counter",
-    help: "Values that this node had missed, and took over because a majority of the replicas agreed on them. Only in rings with Dynomite nodes.",
+    help: "Missed values copied from a majority of the replicas, in rings with Dynomite nodes.",
     read: () => store.counters.adopted,
   });
   metrics.add({
@@ -42,7 +42,7 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
   metrics.add({
     name: "ringlet_backend_up",
     type: "gauge",
-    help: "Whether the backend is responding: 1 or 0.",
+    help: "1 if the backend is responding.",
     read: () => (backend.isUp ? 1 : 0),
   });
   metrics.add({
@@ -61,13 +61,13 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
   metrics.add({
     name: "ringlet_backend_connects",
     type: "counter",
-    help: "Connections to the backend that were opened.",
+    help: "Connections opened to the backend.",
     read: () => counters.connects,
   });
   metrics.add({
     name: "ringlet_backend_lost_connections",
     type: "counter",
-    help: "Connections that ended or could not be made: eof (the server closed), err, timedout (a reply was too late).",
+    help: "Connections that the backend closed (eof), that failed (err), or that timed out.",
     read: () => [
       { labels: { reason: "eof" }, value: counters.eof },
       { labels: { reason: "err" }, value: counters.err },
@@ -77,13 +77,13 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
   metrics.add({
     name: "ringlet_backend_ejects",
     type: "counter",
-    help: "Number of times the backend went down.",
+    help: "Times that the backend went down.",
     read: () => counters.ejects,
   });
   metrics.add({
     name: "ringlet_backend_requests",
     type: "counter",
-    help: "Commands that were sent to the backend.",
+    help: "Commands sent to the backend.",
     read: () => counters.requests,
   });
   metrics.add({
@@ -105,7 +105,7 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
   metrics.add({
     name: "ringlet_backend_failed_requests",
     type: "counter",
-    help: "Commands that ended with an error of the node: not sent, connection lost, or timed out.",
+    help: "Commands that were not sent, lost their connection, or timed out.",
     read: () => counters.droppedRequests,
   });
   metrics.add({

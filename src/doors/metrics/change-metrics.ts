@@ -19,7 +19,7 @@ export function addChangeMetrics(
     name: "ringlet_changes_held_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Bytes of the latest changes that the node buffers for subscribers, at most --changes-buffer.",
+    help: "Recent changes buffered for subscribers, at most --changes-buffer.",
     read: () => streams.bytes,
   });
   metrics.add({
@@ -31,7 +31,7 @@ export function addChangeMetrics(
   metrics.add({
     name: "ringlet_changes_resyncs",
     type: "counter",
-    help: "Number of times a subscriber had to read its keys again, because the node had dropped changes that it needed.",
+    help: "Times that a subscriber fell too far behind, and had to read its keys again.",
     read: () => counters.resyncs,
   });
 }

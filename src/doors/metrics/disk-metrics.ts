@@ -13,40 +13,40 @@ export function addDiskMetrics(
   metrics.add({
     name: "ringlet_disk_refusing",
     type: "gauge",
-    help: "Whether the node refuses writes because the disk is not writable: 1 or 0.",
+    help: "1 if the node refuses writes because the disk is not writable.",
     read: () => (store.refusal === undefined ? 0 : 1),
   });
   metrics.add({
     name: "ringlet_disk_kept_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Bytes of the data files. The node reads all of them when it starts.",
+    help: "Size of the data files, which a restart must read.",
     read: () => persisted.persistedBytes,
   });
   metrics.add({
     name: "ringlet_disk_unsynced_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Bytes of changes that are not synced yet. A loss of power would lose them.",
+    help: "Unsynced changes, which a power failure would lose.",
     read: () => persisted.unsyncedBytes,
   });
   metrics.add({
     name: "ringlet_disk_written_bytes",
     type: "counter",
     unit: "bytes",
-    help: "Bytes of changes that were written.",
+    help: "Bytes of changes written to disk.",
     read: () => counters.writtenBytes,
   });
   metrics.add({
     name: "ringlet_disk_syncs",
     type: "counter",
-    help: "Number of disk syncs.",
+    help: "Disk syncs (fsync).",
     read: () => counters.syncs,
   });
   metrics.add({
     name: "ringlet_disk_failures",
     type: "counter",
-    help: "Number of failed disk writes and syncs.",
+    help: "Failed disk writes and syncs.",
     read: () => counters.failures,
   });
 }

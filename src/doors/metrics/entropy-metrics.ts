@@ -20,7 +20,7 @@ export function addEntropyMetrics(metrics: MetricRegistry, channel: EntropyChann
   metrics.add({
     name: "ringlet_entropy_streams",
     type: "counter",
-    help: "Streams of snapshots, by outcome.",
+    help: "Snapshot streams that were received (taken), refused or sent.",
     read: () => [
       { labels: { outcome: "taken" }, value: channel.streamsTaken },
       { labels: { outcome: "refused" }, value: channel.streamsRefused },
@@ -31,19 +31,19 @@ export function addEntropyMetrics(metrics: MetricRegistry, channel: EntropyChann
     name: "ringlet_entropy_sent_bytes",
     type: "counter",
     unit: "bytes",
-    help: "Bytes of snapshots that were sent, before encryption.",
+    help: "Bytes of snapshots sent, before encryption.",
     read: () => channel.bytesSent,
   });
   metrics.add({
     name: "ringlet_entropy_applied_records",
     type: "counter",
-    help: "Snapshot records that were new to this node and were applied.",
+    help: "New records applied from snapshots.",
     read: () => channel.recordsApplied,
   });
   metrics.add({
     name: "ringlet_entropy_cycles",
     type: "counter",
-    help: "Rounds in which snapshots were sent to all of --entropy-peers.",
+    help: "Cycles of sending a snapshot to all --entropy-peers.",
     read: () => channel.cycles,
   });
   for (const [count, help] of Object.entries(CYCLE_HELP) as [keyof CycleCounts, string][]) {
@@ -64,8 +64,8 @@ export function addEntropyMetrics(metrics: MetricRegistry, channel: EntropyChann
 }
 
 const CYCLE_HELP = {
-  peersAttempted: "Peers to which the node tried to send a snapshot",
-  peersExchanged: "Peers to which a complete snapshot was sent",
-  rangesDiverged: "Streams that were sent",
-  rangesRepaired: "Streams that were sent and accepted with all their records",
+  peersAttempted: "Attempts to send a snapshot",
+  peersExchanged: "Complete snapshots sent",
+  rangesDiverged: "Snapshot streams sent",
+  rangesRepaired: "Sent streams that were fully accepted",
 } as const satisfies Readonly<Record<keyof CycleCounts, string>>;

@@ -36,7 +36,7 @@ export function addGroupMetrics(metrics: MetricRegistry, groups: GroupsByName): 
   metrics.add({
     name: "ringlet_collection_commands",
     type: "counter",
-    help: "Operations on a collection on this node, and whether they changed something.",
+    help: "Operations on a collection, by whether they changed it.",
     read: () => inAll(groups, commandsOf),
   });
 }
@@ -50,11 +50,11 @@ interface Gauge<T> {
 
 const GROUP_GAUGES: Readonly<Record<string, Gauge<Group>>> = {
   online: {
-    help: "Whether the group has a leader and this node has its state: 1 or 0.",
+    help: "1 if the group has a leader and this node has its state.",
     of: ({ isOnline }) => isOnline,
   },
   leads: {
-    help: "Whether this node is the leader of the group: 1 or 0.",
+    help: "1 if this node is the group's leader.",
     of: ({ status }) => status !== undefined && status.leader === status.self,
   },
   term: { help: "Current Raft term.", of: ({ status }) => status?.term ?? 0 },
@@ -67,7 +67,7 @@ const GROUP_GAUGES: Readonly<Record<string, Gauge<Group>>> = {
     of: ({ version }) => version,
   },
   lag_entries: {
-    help: "Log entries that this node knows are committed but has not applied yet.",
+    help: "Committed log entries that this node has not applied yet.",
     of: ({ status, version }) => Math.max(0, (status?.committed ?? 0) - version),
   },
 };
@@ -79,7 +79,7 @@ interface SnapshotCounter extends Pick<CounterFamily, "name" | "help" | "unit"> 
 const SNAPSHOT_COUNTERS: readonly SnapshotCounter[] = [
   {
     name: "ringlet_group_snapshot_offers",
-    help: "Snapshots that this node, as the leader, offered to members that were too far behind the log.",
+    help: "Snapshots that this leader offered to lagging members.",
     of: ({ offers }) => [{ value: offers }],
   },
   {
@@ -104,7 +104,7 @@ const SNAPSHOT_COUNTERS: readonly SnapshotCounter[] = [
   },
   {
     name: "ringlet_group_snapshot_damaged_parts",
-    help: "Snapshot parts that were damaged, and were requested from another node.",
+    help: "Damaged snapshot parts. Above 0, a member has faulty memory or a faulty disk.",
     of: ({ damagedParts }) => [{ value: damagedParts }],
   },
 ];

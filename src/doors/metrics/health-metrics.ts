@@ -7,7 +7,7 @@ export function addHealthMetrics(metrics: MetricRegistry, health: () => ClusterH
   metrics.add({
     name: "ringlet_cluster_health",
     type: "gauge",
-    help: "Health of the cluster as this member sees it: 1 for the current status, and 0 for the others.",
+    help: "1 for the cluster's current status, as this member sees it.",
     read: () => {
       const current = health().status;
       return Object.values(VERDICTS).map((status) => ({

@@ -8,24 +8,24 @@ import { samplesOf } from "./samples.ts";
 export function addLinkMetrics(metrics: MetricRegistry, ring: RingView): void {
   const add = (name: string, help: string, read: () => number | readonly Sample[]) =>
     metrics.add({ name: `ringlet_link_${name}`, type: "counter", help, read });
-  add("dials", "Connections that this node tried to open to peers.", () => ring.linkCounters.dials);
+  add("dials", "Attempts to connect to peers.", () => ring.linkCounters.dials);
   add(
     "dial_failures",
-    "Connections to peers that could not be opened.",
+    "Failed attempts to connect to peers.",
     () => ring.linkCounters.dialFailures,
   );
-  add(
-    "accepts",
-    "Connections that this node accepted from peers.",
-    () => ring.linkCounters.accepts,
-  );
+  add("accepts", "Connections accepted from peers.", () => ring.linkCounters.accepts);
   add(
     "accepts_refused",
-    "Connections from peers that this node closed because too many were waiting.",
+    "Peer connections refused because too many handshakes were pending.",
     () => ring.linkCounters.acceptsRefused,
   );
-  add("sessions_opened", "Peer sessions opened.", () => ring.linkCounters.sessionsOpened);
-  add("sessions_closed", "Peer sessions closed, by reason.", () =>
+  add(
+    "sessions_opened",
+    "Peer connections that completed the handshake.",
+    () => ring.linkCounters.sessionsOpened,
+  );
+  add("sessions_closed", "Established peer connections that closed.", () =>
     samplesOf("reason", ring.linkCounters.sessionsClosed),
   );
   add("refusals", "Peers that this node refused, by reason.", () =>
@@ -72,11 +72,11 @@ function addDnode(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_version1_connections",
     type: "gauge",
-    help: "Open connections of Dynomite peers; those that were silent for 2 s count, too.",
+    help: "Open connections of Dynomite nodes, and peer connections that were silent for 2 s.",
     read: () => ring.linkCounters.dnode.open,
   });
-  add("requests", "Requests received from version 1 peers.", ({ requestsIn }) => requestsIn);
-  add("answers", "Answers sent to version 1 peers.", ({ answersOut }) => answersOut);
+  add("requests", "Requests received from Dynomite nodes.", ({ requestsIn }) => requestsIn);
+  add("answers", "Answers sent to Dynomite nodes.", ({ answersOut }) => answersOut);
   add("requests_out", "Requests sent to Dynomite nodes.", ({ requestsOut }) => requestsOut);
   add("answers_in", "Answers received from Dynomite nodes.", ({ answersIn }) => answersIn);
   add(
@@ -84,26 +84,24 @@ function addDnode(metrics: MetricRegistry, ring: RingView): void {
     "Requests that a Dynomite node did not answer, though it answered later ones.",
     ({ unanswered }) => unanswered,
   );
-  add("gossip", "Gossip frames received from version 1 peers.", ({ gossipIn }) => gossipIn);
+  add("gossip", "Gossip frames received from Dynomite nodes.", ({ gossipIn }) => gossipIn);
   add(
     "gossip_refused",
-    "Gossip frames that this node ignored because they were invalid.",
+    "Invalid gossip frames, which were ignored.",
     ({ gossipRefused }) => gossipRefused,
   );
   add("gossip_out", "Gossip frames sent to Dynomite nodes.", ({ gossipOut }) => gossipOut);
   add(
     "skipped_bytes",
-    "Bytes from version 1 peers that belonged to no frame, and were skipped.",
+    "Skipped bytes that belonged to no frame.",
     ({ skippedBytes }) => skippedBytes,
   );
   add(
     "ignored_frames",
-    "Frames from version 1 peers whose type this node ignores.",
+    "Dynomite frames of a type that this node ignores.",
     ({ ignoredFrames }) => ignoredFrames,
   );
-  add(
-    "closed",
-    "Connections that this node closed because of what a version 1 peer sent, by reason.",
-    ({ closed }) => samplesOf("reason", closed),
+  add("closed", "Connections closed because of what a Dynomite node sent.", ({ closed }) =>
+    samplesOf("reason", closed),
   );
 }

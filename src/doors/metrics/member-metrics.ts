@@ -9,7 +9,7 @@ export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_members",
     type: "gauge",
-    help: "Other members, by whether any member reaches them. Dynomite nodes do not count.",
+    help: "Other members, by the failure detector's verdict. Excludes Dynomite nodes.",
     read: () => {
       const views = ring.members();
       return HEALTH_STATES.map((health) => ({
@@ -27,7 +27,7 @@ export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_members_found",
     type: "counter",
-    help: "Number of times this node marked a member as suspect or dead.",
+    help: "Times that this node marked a member as suspect or dead.",
     read: () => [
       { labels: { health: "suspect" }, value: ring.memberCounts.foundSuspect },
       { labels: { health: "dead" }, value: ring.memberCounts.foundDead },
@@ -36,7 +36,7 @@ export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_members_messages",
     type: "counter",
-    help: "Membership messages, received (in) and sent (out).",
+    help: "Gossip messages received (in) and sent (out).",
     read: () => [
       { labels: { direction: "in" }, value: ring.memberCounts.messagesIn },
       { labels: { direction: "out" }, value: ring.memberCounts.messagesOut },
@@ -46,7 +46,7 @@ export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void 
     name: "ringlet_members_message_bytes",
     type: "counter",
     unit: "bytes",
-    help: "Bytes of membership messages, received (in) and sent (out).",
+    help: "Bytes of gossip received (in) and sent (out).",
     read: () => [
       { labels: { direction: "in" }, value: ring.memberCounts.bytesIn },
       { labels: { direction: "out" }, value: ring.memberCounts.bytesOut },
@@ -55,7 +55,7 @@ export function addMemberMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_members_refused",
     type: "counter",
-    help: "Membership messages and records that were refused, by reason.",
+    help: "Refused gossip messages and member records.",
     read: () => [
       { labels: { reason: "unreadable" }, value: ring.memberCounts.unreadable },
       ...Object.entries(ring.memberCounts.refused).map(([reason, value]) => ({

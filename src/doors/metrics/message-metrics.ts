@@ -12,26 +12,26 @@ export function addMessageMetrics(
   metrics.add({
     name: "ringlet_subscribers",
     type: "gauge",
-    help: "Clients that have subscribed to channels or patterns.",
+    help: "Clients subscribed to channels or patterns.",
     read: () => counters.subscribers,
   });
   metrics.add({
     name: "ringlet_messages_published",
     type: "counter",
-    help: "Messages that clients of this node have published.",
+    help: "Pub/Sub messages published on this node.",
     read: () => counters.published,
   });
   metrics.add({
     name: "ringlet_messages_delivered",
     type: "counter",
-    help: "Messages sent to clients of this node. Each counts once for each client.",
+    help: "Pub/Sub messages delivered, counted once per subscriber.",
     read: () => counters.delivered,
   });
   if (links === undefined) return;
   metrics.add({
     name: "ringlet_messages_dropped",
     type: "counter",
-    help: "Batches of messages that this node did not send to another member, because its send queue was full.",
+    help: "Batches of Pub/Sub messages dropped because a member's send queue was full.",
     read: () => links.dropped,
   });
 }

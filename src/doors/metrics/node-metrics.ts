@@ -24,21 +24,21 @@ export function addNodeMetrics(
   metrics.add({
     name: "ringlet_build",
     type: "info",
-    help: "The version of this package.",
+    help: "The version of Ringlet.",
     read: () => [{ labels: { version: facts.version }, value: 1 }],
   });
   metrics.add({
     name: "ringlet_start_time_seconds",
     type: "gauge",
     unit: "seconds",
-    help: "When the node started, in seconds since the Unix epoch.",
+    help: "Unix time at which the node started.",
     read: () => startedAt / 1000,
   });
 
   metrics.add({
     name: "ringlet_clients",
     type: "gauge",
-    help: "Clients that are connected.",
+    help: "Connected Redis clients.",
     read: () => clients.size,
   });
   metrics.add({
@@ -50,25 +50,25 @@ export function addNodeMetrics(
   metrics.add({
     name: "ringlet_clients_accepted",
     type: "counter",
-    help: "Clients that were accepted.",
+    help: "Accepted client connections.",
     read: () => clients.accepted,
   });
   metrics.add({
     name: "ringlet_clients_rejected",
     type: "counter",
-    help: "Connections that were refused: over maxclients, protected mode, shutting down.",
+    help: "Connections refused because of maxclients, protected mode or a shutdown.",
     read: () => clients.rejected,
   });
   metrics.add({
     name: "ringlet_clients_slowed",
     type: "counter",
-    help: "Number of times the node throttled a client that exceeded its rate limits.",
+    help: "Times that a client was throttled by its rate limits.",
     read: () => door.pace.slowed,
   });
   metrics.add({
     name: "ringlet_tickets",
     type: "counter",
-    help: "Client tickets, by outcome. Tickets can expire, or lose their key, while the client is connected.",
+    help: "Client tickets (JWTs), by outcome, including expiry and revocation while connected.",
     read: () =>
       TICKET_OUTCOMES.map((outcome) => ({ labels: { outcome }, value: access.tickets[outcome] })),
   });
@@ -90,7 +90,7 @@ export function addNodeMetrics(
     name: "ringlet_client_pending_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Bytes held for clients: incomplete commands (input), and replies that the client has not read (output).",
+    help: "Buffered incomplete commands (input) and unsent replies (output).",
     read: () => {
       let input = 0;
       let output = 0;
@@ -108,7 +108,7 @@ export function addNodeMetrics(
   metrics.add({
     name: "ringlet_commands",
     type: "counter",
-    help: "Commands, by the part of the node that ran them.",
+    help: "Commands run in WebAssembly (kernel), in JavaScript (host) or by strict databases.",
     read: () => [
       { labels: { by: "kernel" }, value: statistics.kernelCommands },
       { labels: { by: "host" }, value: statistics.hostCommands.total },
@@ -120,7 +120,7 @@ export function addNodeMetrics(
   metrics.add({
     name: "ringlet_kernel_commands",
     type: "counter",
-    help: "Commands that the kernel ran, by name.",
+    help: "Commands run on the fast path, by name.",
     read: () =>
       statistics.kernelNames.flatMap((command, number) => {
         const value = statistics.kernelCallsOf(number);
@@ -140,25 +140,21 @@ export function addNodeMetrics(
   metrics.add({
     name: "ringlet_keys",
     type: "gauge",
-    help: "Keys by database, including expired ones that are not removed yet.",
+    help: "Keys, including expired keys that are not removed yet.",
     read: () => perDatabase((database) => tableOf(database).size),
   });
   metrics.add({
     name: "ringlet_keys_with_expiry",
     type: "gauge",
-    help: "Keys that expire, by database.",
+    help: "Keys that have an expiry.",
     read: () => perDatabase((database) => tableOf(database).volatileSize),
   });
   for (const [name, counter, help] of [
-    ["ringlet_keyspace_hits", "hits", "Key lookups by read commands that found the key."],
-    [
-      "ringlet_keyspace_misses",
-      "misses",
-      "Key lookups by read commands that did not find the key.",
-    ],
+    ["ringlet_keyspace_hits", "hits", "Reads that found their key."],
+    ["ringlet_keyspace_misses", "misses", "Reads that did not find their key."],
     ["ringlet_expired_keys", "expired", "Keys that expired."],
-    ["ringlet_evicted_keys", "evicted", "Keys that the node evicted at the memory limit."],
-    ["ringlet_moved_records", "moved", "Records that compaction has moved."],
+    ["ringlet_evicted_keys", "evicted", "Keys evicted at the memory limit."],
+    ["ringlet_moved_records", "moved", "Records moved to defragment memory."],
   ] as const) {
     metrics.add({ name, type: "counter", help, read: () => statistics.counter(counter) });
   }
@@ -181,7 +177,11 @@ export function addNodeMetrics(
     ["ringlet_search_indexes", "indexes", "Search indexes in all databases."],
     ["ringlet_search_documents", "documents", "Documents in the search indexes of this node."],
     ["ringlet_search_pending_keys", "pendingKeys", "Changed keys that are not indexed yet."],
-    ["ringlet_search_unlinked_vectors", "unlinkedVectors", "Vectors not in their HNSW graph yet."],
+    [
+      "ringlet_search_unlinked_vectors",
+      "unlinkedVectors",
+      "Vectors that await insertion into an HNSW index.",
+    ],
   ] as const) {
     metrics.add({ name, type: "gauge", help, read: () => searchCounter(dispatcher, counter) });
   }
@@ -196,7 +196,7 @@ export function addNodeMetrics(
     name: "ringlet_memory_arena_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Size of the arena's segments, including dead records and unused space.",
+    help: "Memory reserved for small records, including deleted records and free space.",
     read: () => statistics.counter("segments") * SEGMENT_BYTES,
   });
   metrics.add({

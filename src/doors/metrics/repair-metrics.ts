@@ -6,11 +6,7 @@ import type { RepairView, RingView } from "../../ring/report/view.ts";
 type Count = Exclude<keyof RepairView, "ranges" | "pausedWith" | "repairedHere" | "repairedThere">;
 
 const COUNTERS: readonly [name: string, count: Count, help: string][] = [
-  [
-    "rounds",
-    "rounds",
-    "Repair rounds started by this node. A round compares all ranges shared with one other replica.",
-  ],
+  ["rounds", "rounds", "Anti-entropy comparisons that this node started with another replica."],
   ["failed_rounds", "failedRounds", "Comparisons with another replica that were interrupted."],
   [
     "visited_entries",
@@ -21,7 +17,7 @@ const COUNTERS: readonly [name: string, count: Count, help: string][] = [
   [
     "collected_tombstones",
     "collectedTombstones",
-    "Tombstones of keys and elements that were removed because all replicas held them.",
+    "Tombstones freed after all replicas had received them.",
   ],
 ];
 
@@ -47,7 +43,7 @@ export function addRepairMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_repair_element_tombstones",
     type: "gauge",
-    help: "Tombstones of removed hash fields, set members, list elements and stream entries. They accumulate while a replica is away.",
+    help: "Tombstones of removed elements, such as hash fields.",
     read: () => ring.tombstones?.elements ?? 0,
   });
   metrics.add({
@@ -78,7 +74,7 @@ export function addRepairMetrics(metrics: MetricRegistry, ring: RingView): void 
   metrics.add({
     name: "ringlet_repair_ranges",
     type: "gauge",
-    help: "Token ranges that this node replicates, by whether all replicas have been verified as equal since the node started.",
+    help: "This node's token ranges, by whether their replicas were verified as equal since it started.",
     read: () =>
       read(({ ranges }) => {
         const equal = ranges.filter(({ equalAt }) => equalAt !== undefined).length;

@@ -24,7 +24,7 @@ export function addRingMetrics(metrics: MetricRegistry, ring: RingView): void {
     name: "ringlet_ring_latency_seconds",
     type: "histogram",
     unit: "seconds",
-    help: "How long requests of clients waited for other members, by level and operation.",
+    help: "Time that client requests waited for other members, by consistency level.",
     read: () =>
       ring.latencies().map(({ level, operation, counts }) => ({
         labels: { level: level.toLowerCase(), operation },
@@ -37,7 +37,7 @@ export function addCrossTagMetrics(metrics: MetricRegistry, crossTag: CrossTagCo
   metrics.add({
     name: "ringlet_ring_cross_tag_commands",
     type: "counter",
-    help: "Atomic commands whose keys span hash tags, by command. They fail if the keys have different owners.",
+    help: "Atomic commands whose keys span hash tags. They fail if the keys have different owners.",
     read: () =>
       [...crossTag.counters].map(([command, { total }]) => ({ labels: { command }, value: total })),
   });
@@ -47,7 +47,7 @@ function addState(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring",
     type: "info",
-    help: "The cluster that this node is a member of, and its configuration's digest.",
+    help: "This member's cluster and location, and a digest of its configuration.",
     read: () => {
       const { cluster, digest, self } = ring.placement.topology;
       const { datacenter, rack } = self;
@@ -57,25 +57,25 @@ function addState(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_coordinating",
     type: "gauge",
-    help: "Whether this node accepts client requests: 1 or 0.",
+    help: "1 if this node accepts client requests.",
     read: () => (ring.refusal === undefined ? 1 : 0),
   });
   metrics.add({
     name: "ringlet_ring_fenced",
     type: "gauge",
-    help: "Whether this node has lost its latest store epoch and serves no reads: 1 or 0.",
+    help: "1 if this node has lost data, and serves no reads until it has copied it.",
     read: () => (ring.isFenced ? 1 : 0),
   });
   metrics.add({
     name: "ringlet_ring_copied_records",
     type: "counter",
-    help: "Records that this node has copied from others to catch up.",
+    help: "Records copied from other members to catch up.",
     read: () => ring.copiedRecords,
   });
   metrics.add({
     name: "ringlet_ring_served_pages",
     type: "counter",
-    help: "Pages of records that others have copied from this node.",
+    help: "Pages of records that other members copied to catch up.",
     read: () => ring.servedPages,
   });
 }
@@ -85,7 +85,7 @@ function addFormat(metrics: MetricRegistry, { format }: RingView): void {
   metrics.add({
     name: "ringlet_ring_format",
     type: "gauge",
-    help: "The ring format in use. 1: strings and hashes. 2: the core data types. 3: also JSON and search. A switch is permanent.",
+    help: "Version of the replication and storage format in use.",
     read: () => format.current,
   });
   metrics.add({
@@ -112,7 +112,7 @@ function addDatacenters(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_datacenter_link_too_slow",
     type: "gauge",
-    help: "Whether the link to another datacenter is slower than the write rate: 1 or 0.",
+    help: "1 if the link to another datacenter is slower than the write rate.",
     read: () => perDatacenter(({ state }) => (state === "too-slow" ? 1 : 0)),
   });
 }
@@ -135,7 +135,7 @@ function addHints(metrics: MetricRegistry, ring: RingView): void {
     name: "ringlet_ring_hints_since_seconds",
     type: "gauge",
     unit: "seconds",
-    help: "Time of the oldest hint queued for a member, in seconds since the Unix epoch.",
+    help: "Unix time of the oldest hint queued for a member.",
     read: () => perPeer(ring, ({ hints }) => seconds(hints?.since)),
   });
   metrics.add({
@@ -153,7 +153,7 @@ function addHints(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_hints_dropped",
     type: "counter",
-    help: "Hints that this node did not store, or dropped, by reason. The member copies the data instead.",
+    help: "Discarded hints. The member copies the data instead.",
     read: () => samplesOf("reason", ring.hintCounts.dropped),
   });
 }
@@ -162,7 +162,7 @@ function addMembers(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_members",
     type: "gauge",
-    help: "Members by state, as this node sees them. Includes this node.",
+    help: "Members, including this node, by the state of their link.",
     read: () => {
       const views = ring.members();
       return MEMBER_STATES.map((state) => ({
@@ -174,19 +174,19 @@ function addMembers(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_peer_up",
     type: "gauge",
-    help: "Whether there is a session with a peer, or a connection to a Dynomite node: 1 or 0.",
+    help: "1 if this node is connected to the peer.",
     read: () => perPeer(ring, ({ state }) => (state === "down" ? 0 : 1)),
   });
   metrics.add({
     name: "ringlet_ring_slow_members",
     type: "gauge",
-    help: "Members that answer much later than the others of their datacenter. Includes this node.",
+    help: "Members, including this node, that answer much later than the rest of their datacenter.",
     read: () => ring.members().filter(({ isSlow }) => isSlow).length,
   });
   metrics.add({
     name: "ringlet_ring_executor_handovers",
     type: "counter",
-    help: "Times that executors of this datacenter have moved away from a slow member or back to it.",
+    help: "Times that the executor role moved away from a slow member, or back.",
     read: () => ring.handovers ?? 0,
   });
   for (const [name, unit, help, of] of [
@@ -230,7 +230,7 @@ type LinkValue = (link: NonNullable<MemberView["link"]>) => number | undefined;
 /** Kernel counters that each map to one metric without labels. */
 const REQUEST_COUNTERS: readonly [name: string, counter: RingCounter, help: string][] = [
   ["requests", "slotsOpened", "Requests that waited for other members."],
-  ["requests_failed", "slotsFailed", "Requests that could not get the answers they needed."],
+  ["requests_failed", "slotsFailed", "Requests that did not reach their consistency level."],
   ["requests_expired", "slotsExpired", "Requests that timed out."],
   [
     "quorums_refused",
@@ -255,25 +255,29 @@ const REQUEST_COUNTERS: readonly [name: string, counter: RingCounter, help: stri
   [
     "requests_retried",
     "requestsRetried",
-    "Commands that were run again because a replica had a newer version.",
+    "Commands run again because a replica had a newer version.",
   ],
-  ["repairs", "repairsSent", "Records sent to repair a replica that had an older version."],
-  ["spread_records", "spreadRecords", "Records passed on to other racks of this datacenter."],
+  ["repairs", "repairsSent", "Read repairs: records sent to a replica that had an older version."],
+  [
+    "spread_records",
+    "spreadRecords",
+    "Records from another datacenter that were forwarded to the other racks.",
+  ],
   ["requests_lost", "lostRequests", "Requests to a peer that failed because its link was lost."],
   [
     "link_overflows",
     "linkOverflows",
-    "Number of times a peer's send queue overflowed, so that this node sent it only what quorums needed.",
+    "Overflows of a peer's send queue. The peer then gets only what quorums need.",
   ],
   [
     "unsent_records",
     "unsentRecords",
-    "Records that this node did not send to a member, because the member was down or its send queue was full. The node stores them as hints, or the member copies them.",
+    "Records not sent to a member that was down or had a full send queue. It catches up later.",
   ],
   [
     "refused_late",
     "refusedBehind",
-    "Requests of peers that this node refused because its answers would have come too late.",
+    "Peer requests refused because the answer would have been too late.",
   ],
 ];
 
@@ -285,7 +289,7 @@ function addRequests(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_commands",
     type: "counter",
-    help: "Commands that the kernel can coordinate, by the part of the node that did.",
+    help: "Fast-path commands routed in WebAssembly (kernel), or left to JavaScript (host).",
     read: () => [
       { labels: { by: "kernel" }, value: ring.counter("commandsCoordinated") },
       { labels: { by: "host" }, value: ring.counter("commandsLeft") },
@@ -307,7 +311,7 @@ function addRequests(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_peer_records",
     type: "counter",
-    help: "Records from peers: applied, equal to the one here, or older (stale).",
+    help: "Records from peers: applied, already stored (equal), or outdated (stale).",
     read: () => [
       { labels: { outcome: "applied" }, value: ring.counter("appliedRecords") },
       { labels: { outcome: "equal" }, value: ring.counter("equalRecords") },
@@ -317,7 +321,7 @@ function addRequests(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_refused_records",
     type: "counter",
-    help: "Requests of peers that were refused: stamp too far ahead, no memory, not a replica, fenced.",
+    help: "Refused peer requests. The reason ahead indicates clock drift.",
     read: () => [
       { labels: { reason: "ahead" }, value: ring.counter("refusedAhead") },
       { labels: { reason: "memory" }, value: ring.counter("refusedMemory") },
@@ -339,7 +343,7 @@ function addFrames(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_frames",
     type: "counter",
-    help: "Frames of requests and answers, received (in) and sent (out), by type.",
+    help: "Replication messages received (in) and sent (out), by type.",
     read: () => [...frames("in", "framesIn"), ...frames("out", "framesOut")],
   });
   metrics.add({
@@ -354,7 +358,7 @@ function addFrames(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_host_frames",
     type: "counter",
-    help: "Frames of peers that the kernel left to the host.",
+    help: "Peer messages handled in JavaScript, outside the fast path.",
     read: () => ring.counter("hostFrames"),
   });
 }

@@ -7,20 +7,20 @@ export function addWebMetrics(metrics: MetricRegistry, door: WebDoor): void {
   metrics.add({
     name: "ringlet_web_requests",
     type: "counter",
-    help: "HTTP requests with commands, by outcome. error: the command failed. origin, password, request: the reason why the node refused the request.",
+    help: "HTTP requests with commands. The outcomes origin, password and request are reasons for refusal.",
     read: () =>
       WEB_OUTCOMES.map((outcome) => ({ labels: { outcome }, value: door.requests[outcome] })),
   });
   metrics.add({
     name: "ringlet_web_sockets_accepted",
     type: "counter",
-    help: "WebSockets that were accepted.",
+    help: "Accepted WebSockets.",
     read: () => door.socketsAccepted,
   });
   metrics.add({
     name: "ringlet_web_sockets_refused",
     type: "counter",
-    help: "WebSockets that this node refused because of the origin of their page.",
+    help: "WebSockets refused because of their page's origin.",
     read: () => door.socketsRefused,
   });
   metrics.add({
