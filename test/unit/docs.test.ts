@@ -1,6 +1,6 @@
 // Checks the docs against the code and against each other. `npm run docs` writes their generated
 // parts.
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import {
   ALL_SNAPSHOT_FLAGS,
@@ -23,6 +23,7 @@ import { statsHandler } from "../../src/doors/http/stats.ts";
 import { allCommands, commandGroups } from "../../tools/docs/command-tables.ts";
 import { generatedParts, withGeneratedParts } from "../../tools/docs/generated.ts";
 import { anchorsOf, linksOf } from "../../tools/docs/links.ts";
+import { allMetrics } from "../../tools/docs/metric-definitions.ts";
 import { pageNames, pathOf } from "../../tools/docs/pages.ts";
 import { settingTables } from "../../tools/docs/setting-tables.ts";
 
@@ -45,18 +46,8 @@ const FLAGS_OF_ALL = [
 const isKnown = (flag: string) =>
   OF_OTHERS.test(flag) || FLAGS_OF_ALL.flat().some(({ name }) => `--${name}` === flag);
 
-/** The metric names in the sources, without their family's common prefix. */
-const METRICS = readdirSync(new URL("src/doors/", pathOf("")), {
-  recursive: true,
-  encoding: "utf8",
-})
-  .filter((file) => file.endsWith(".ts"))
-  .map((file) => `src/doors/${file}`)
-  .concat("src/strict/metrics.ts", "src/cli/members/merge-metrics.ts")
-  .map((file) => readFileSync(pathOf(file), "utf8"))
-  .flatMap((source) => [...source.matchAll(/\b([a-z][a-z0-9]*(?:_[a-z0-9]+)*)(?=[":])/g)])
-  .map(([, name]) => name!)
-  .filter((name) => name.length > 3);
+/** The names of the metrics, with and without the suffix of their samples. */
+const METRICS = allMetrics.flatMap(({ family, name }) => [family, name]);
 
 const read = (name: string) => readFileSync(pathOf(name), "utf8");
 const names = pageNames();
@@ -104,11 +95,12 @@ it.each(guides)("%s names only flags that exist", (name) => {
 });
 
 it.each(guides)("%s names only metrics that exist", (name) => {
-  const named = [...read(name).matchAll(/\bringlet_[a-z0-9_]+[a-z0-9]/g)].map(([metric]) => metric);
-  const unknown = named.filter((metric) => {
-    const name = metric.replace(/_total$/, "");
-    return !METRICS.some((known) => name === known || name.endsWith(`_${known}`));
-  });
+  const named = read(name).match(/(?<![\w.])ringlet_[a-z0-9_]+…?/g) ?? [];
+  const unknown = named.filter((metric) =>
+    metric.endsWith("…")
+      ? !METRICS.some((known) => known.startsWith(metric.slice(0, -1)))
+      : !METRICS.includes(metric.replace(/_(bucket|count|sum)$/, "")),
+  );
   expect(unknown).toEqual([]);
 });
 

@@ -5,6 +5,7 @@
 //     <!-- end -->
 import { existsSync, readFileSync } from "node:fs";
 import { commandsTable, subcommandsTable } from "./command-tables.ts";
+import { metricTables } from "./metric-tables.ts";
 import { settingsTable } from "./setting-tables.ts";
 
 const PART = /(<!-- made by `npm run docs`: (\w+) (\S+) -->\n)[\s\S]*?(<!-- end -->)/g;
@@ -16,6 +17,7 @@ const MAKERS: Readonly<Record<string, (wanted: string) => string>> = {
   settings: settingsTable,
   commands: commandsTable,
   subcommands: subcommandsTable,
+  metrics: metricTables,
   example,
 };
 
