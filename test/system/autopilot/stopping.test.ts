@@ -1,6 +1,7 @@
 // How an instance stops: handleSignals(), its exit codes, and the results of close().
 import { fork } from "node:child_process";
 import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import {
   APP,
@@ -119,6 +120,43 @@ describe("close() in processes that share a data directory", () => {
     const closing = follower.close({ timeoutMs: 0 });
     await expect(closing).rejects.toMatchObject({ code: "HANDOVER_TIMEOUT" });
     expect(printed).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("crash"));
+  });
+
+  it.for(["hangs", "fails"])("hands over from the last one while discovery %s", async (how) => {
+    const [first, second] = await pairOptions();
+    let isBroken = false;
+    const broken = () =>
+      how === "hangs" ? new Promise<never>(() => {}) : Promise.reject("no DNS");
+    const options = {
+      ...first,
+      // With a wildcard, the instance needs discovery to find its own address.
+      dynListen: String(first.dynListen).replace("127.0.0.1", "0.0.0.0"),
+      discover: () => (isBroken ? broken() : String(first.dynListen)),
+      data: newFolder(),
+    };
+    const [holder, follower] = [await startReady(options), await startReady(options)];
+    await holder.set("key", "value");
+    const standby = await startReady(second);
+    isBroken = true;
+    await holder.close();
+    await follower.close();
+    await expectTakenOver(standby);
+  });
+
+  it.for(["during", "before"])("rejects if the node fails to start %s close()", async (when) => {
+    const [first] = await pairOptions();
+    const options = { ...first, data: newFolder(), logLevel: "silent" } as const;
+    const taken = createServer().listen(0, "127.0.0.1");
+    onTestFinished(() => void taken.close());
+    await once(taken, "listening");
+    const dynListen = `127.0.0.1:${(taken.address() as AddressInfo).port}`;
+    const holder = await startReady(options);
+    const follower = await startReady({ ...options, dynListen });
+    vi.spyOn(console, "error").mockImplementation(() => {});
+    await holder.close();
+    if (when === "before") await follower.closed;
+    const message = expect.stringContaining(dynListen);
+    await expect(follower.close()).rejects.toMatchObject({ code: "HANDOVER_FAILED", message });
   });
 
   it("resolves without a handover in a reload, and hands over when all stop at once", async () => {

@@ -1,4 +1,5 @@
 /** Runs the autopilot on Node.js, and routes clients to this instance's node or to another owner. */
+import { isIP } from "node:net";
 import { Autopilot, type Departure } from "../../../autopilot/autopilot.ts";
 import { discoveryTimeout, PartialDiscoveryError } from "../../../autopilot/discovery.ts";
 import { SessionStream } from "../../../autopilot/forwarding/session-stream.ts";
@@ -7,6 +8,7 @@ import { messageOf } from "../../../base/errors.ts";
 import { addressKey, type HostPort, isAnywhere, isLoopback } from "../../../base/host-port.ts";
 import type { Timer } from "../../../base/runtime.ts";
 import { Settings } from "../../../base/settings/settings.ts";
+import type { PersistedTopology } from "../../../ring/membership/persisted.ts";
 import type { ByteStream } from "../../../transport/stream.ts";
 import { nodeLinkCrypto } from "../cluster/link-crypto.ts";
 import { transportOf } from "../cluster/member.ts";
@@ -21,7 +23,7 @@ import { type HostingNode, startHostingNode } from "./hosting-node.ts";
 import type { InstanceHealth, InstanceStatus } from "./instance-api.ts";
 import type { AutopilotOptions } from "./instance-options.ts";
 import { discardMember, readMembership } from "./member-folder.ts";
-import { notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";
+import { notHandedOver, notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";
 
 /** The kind of the sessions that carry a client's channel. */
 const CLIENT = "client";
@@ -35,6 +37,8 @@ export class ClusterSource implements Source {
   readonly #autopilot: AutopilotOptions;
   readonly #events: SourceEvents;
   #pilot: Autopilot<HostingNode> | undefined;
+  /** The membership that was in the data directory at the start. */
+  #stored: PersistedTopology | undefined;
   /** Why the autopilot has not started yet. */
   #reason = "";
   #retry: Timer | undefined;
@@ -49,6 +53,15 @@ export class ClusterSource implements Source {
 
   /** Starts the autopilot. If the own address is still unknown, continues in the background. */
   async start(): Promise<this> {
+    const settings = new Settings(this.#options.settings);
+    const folder = settings.get("dataFolder");
+    if (folder !== "") {
+      this.#stored = await readMembership(
+        folder,
+        this.#options.log,
+        settings.get("acceptDataLoss"),
+      );
+    }
     const finding = this.#ownAddress();
     const isInTime = await new Promise<boolean>((resolve) => {
       const timer = nodeRuntime.after(START_MS, () => resolve(false));
@@ -76,7 +89,7 @@ export class ClusterSource implements Source {
   }
 
   get holdsData(): boolean {
-    return this.#pilot?.holdsData === true;
+    return this.#pilot?.holdsData ?? this.#stored !== undefined;
   }
 
   async health(): Promise<InstanceHealth> {
@@ -97,12 +110,18 @@ export class ClusterSource implements Source {
   }
 
   async close(handoverMs: number | undefined): Promise<Departure> {
+    const startedAt = performance.now();
     this.#isClosed = true;
     this.#retry?.cancel();
-    await this.#starting?.catch(() => {});
+    if (handoverMs !== undefined && this.holdsData) this.#starting ??= this.#startForHandover();
+    await this.#starting?.catch((error: unknown) => {
+      if (!this.holdsData) return;
+      throw notHandedOver("HANDOVER_FAILED", `the node could not start: ${messageOf(error)}`);
+    });
     try {
       if (handoverMs === undefined || this.#pilot === undefined) return "released";
-      return await this.#pilot.handOver(handoverMs);
+      const leftMs = Math.max(0, Math.round(startedAt + handoverMs - performance.now()));
+      return await this.#pilot.handOver(leftMs);
     } finally {
       await this.#pilot?.close();
     }
@@ -118,6 +137,14 @@ export class ClusterSource implements Source {
     await this.#starting;
   }
 
+  /** Starts the autopilot without discovery, because the stored member must run to hand over. */
+  async #startForHandover(): Promise<void> {
+    const members = this.#stored!.document.members.map(({ address }) => address);
+    const advertise = await this.#addressTowards(members.filter(({ host }) => isIP(host) !== 0));
+    if (advertise === undefined) throw new Error(this.#reason);
+    await this.#startPilot(advertise);
+  }
+
   /** Returns the address at which other instances reach this one, or undefined if it is unknown. */
   async #ownAddress(): Promise<HostPort | undefined> {
     const { cluster, discover } = this.#autopilot;
@@ -129,15 +156,23 @@ export class ClusterSource implements Source {
         if (error instanceof PartialDiscoveryError) return error.addresses;
         throw error;
       });
-      // The machine's own name may resolve to a loopback address.
-      const remote = found.filter((one) => !isLoopback(one.host));
-      const host = await localHostTowards(remote.length > 0 ? remote : found, address.host);
-      if (host !== undefined) return { host, port: address.port };
+      const own = await this.#addressTowards(found);
+      if (own !== undefined) return own;
     } catch (error) {
       reason = messageOf(error);
     }
     this.#noteWait(reason);
     return undefined;
+  }
+
+  /** Returns this instance's address on the route to `others`, or undefined if there is no route. */
+  async #addressTowards(others: readonly HostPort[]): Promise<HostPort | undefined> {
+    const { advertise, listen } = this.#autopilot.cluster;
+    const { host: wildcard, port } = advertise ?? listen;
+    // The machine's own name may resolve to a loopback address.
+    const remote = others.filter((one) => !isLoopback(one.host));
+    const host = await localHostTowards(remote.length > 0 ? remote : others, wildcard);
+    return host === undefined ? undefined : { host, port };
   }
 
   #noteWait(reason: string): void {
@@ -151,7 +186,6 @@ export class ClusterSource implements Source {
     const { replicas, ...member } = cluster;
     const settings = new Settings(given);
     const folder = settings.get("dataFolder");
-    let storedMembers = 0;
     const pilot = new Autopilot<HostingNode>({
       ...options,
       runtime: nodeRuntime,
@@ -166,14 +200,9 @@ export class ClusterSource implements Source {
       replicas,
       given,
       host: {
-        stored: async () => {
-          if (folder === "") return undefined;
-          const stored = await readMembership(folder, log, settings.get("acceptDataLoss"));
-          storedMembers = stored?.document.members.length ?? 0;
-          return stored;
-        },
+        stored: async () => this.#stored,
         start: ({ transport, address, joined }) => {
-          const hasOthers = (joined?.topology.document.members.length ?? storedMembers) > 1;
+          const hasOthers = ((joined?.topology ?? this.#stored)?.document.members.length ?? 0) > 1;
           const piloted = {
             options: { ...member, listen: address, advertise: address },
             secretFile: undefined,

@@ -11,7 +11,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Departure } from "../../../autopilot/autopilot.ts";
 import { Channel, MESSAGE, unpack } from "../../../autopilot/forwarding/channel.ts";
 import { pollUntil } from "../../../autopilot/forwarding/poll-until.ts";
-import { RingletError } from "../../../base/errors.ts";
+import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { ByteStream, Listener } from "../../../transport/stream.ts";
 import type { Node } from "../create-node.ts";
 import { makeFolder, unusable } from "../disk/data-folder.ts";
@@ -23,7 +23,7 @@ import { listenUnix } from "../net/unix-socket.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import type { InstanceHealth, InstanceStatus } from "./instance-api.ts";
 import { ProcessServer } from "./process-server.ts";
-import { notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";
+import { notHandedOver, notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";
 
 /** The subdirectory with the lock and the socket. Only its user can enter it. */
 const FOLDER = ".instance";
@@ -54,7 +54,8 @@ export class SharedSource implements Source {
   #following: Channel | undefined;
   /** False while a holder may leave the node to this process, or has done so. */
   #isReleased = true;
-  #hasFailed = false;
+  /** Why this process could not take the node over. */
+  #failure: string | undefined;
   #status = waitingFor("another process is opening or closing the data directory");
   #finding: Promise<void> | undefined;
   #isClosed = false;
@@ -126,7 +127,8 @@ export class SharedSource implements Source {
     if (mayInherit) await this.#leaveOrHold(leftMs);
     this.#isClosed = true;
     await this.#finding;
-    const isAbandoned = mayInherit && this.#isSuccessor && this.#own === undefined;
+    const wasDue = mayInherit || (this.#isInCluster && this.#failure !== undefined);
+    const isAbandoned = wasDue && this.#isSuccessor && this.#own === undefined;
     this.#following?.close();
     if (this.node?.peerAddress !== undefined) {
       await pollUntil(nodeRuntime, ALL_STOP_MS, () => !this.#server!.hasFollowers);
@@ -135,7 +137,7 @@ export class SharedSource implements Source {
     const unlistened = this.#listener?.close();
     try {
       await this.#server?.moveAway();
-      if (isAbandoned) throw this.#notOpened(handoverMs);
+      if (isAbandoned) throw this.#notOpened(handoverMs ?? 0);
       return (await this.#own?.close(handsOver ? leftMs() : undefined)) ?? "released";
     } finally {
       this.#server?.close();
@@ -151,7 +153,7 @@ export class SharedSource implements Source {
 
   /** Waits until another process keeps the node, this process has the lock, or the time is up. */
   async #leaveOrHold(leftMs: () => number): Promise<void> {
-    while (!this.#isReleased && !this.#hasFailed && this.#lock === undefined && leftMs() > 0) {
+    while (!this.#isReleased && !this.#failure && this.#lock === undefined && leftMs() > 0) {
       const asked = this.#following;
       asked?.send(MESSAGE.end);
       const hasChanged = () => this.#isReleased || this.#following !== asked;
@@ -162,13 +164,11 @@ export class SharedSource implements Source {
   }
 
   #notOpened(timeoutMs: number): RingletError {
-    const [code, why] = this.#hasFailed
-      ? ["HANDOVER_FAILED", "this process could not open the data directory"]
-      : ["HANDOVER_TIMEOUT", `another process kept the data directory locked for ${timeoutMs} ms`];
-    return new RingletError(
-      code,
-      `the data was not handed over, because ${why}. It is still in that directory. If the machine was an owner, the cluster treats this stop as a crash: start the instance again, or wait until it has been replaced before you stop another`,
-    );
+    if (this.#failure !== undefined) {
+      return notHandedOver("HANDOVER_FAILED", `the node could not start: ${this.#failure}`);
+    }
+    const why = `another process kept the data directory locked for ${timeoutMs} ms`;
+    return notHandedOver("HANDOVER_TIMEOUT", why);
   }
 
   #dialHolder(): Promise<ByteStream> {
@@ -192,7 +192,7 @@ export class SharedSource implements Source {
     };
     this.#following = undefined;
     this.#finding = find().catch((error) => {
-      this.#hasFailed = true;
+      this.#failure = messageOf(error);
       this.#events.failed(error);
     });
   }

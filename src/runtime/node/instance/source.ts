@@ -31,3 +31,13 @@ export const waitingFor = (reason: string): InstanceStatus => ({
 
 export const notReady = ({ reason = "no owner accepts clients" }: InstanceStatus): RingletError =>
   new RingletError("NOT_READY", `the instance is not ready: ${reason}`);
+
+/** Returns the error of close() for data that is in a directory, and whose node never ran. */
+export const notHandedOver = (
+  code: "HANDOVER_FAILED" | "HANDOVER_TIMEOUT",
+  why: string,
+): RingletError =>
+  new RingletError(
+    code,
+    `the data was not handed over, because ${why.replace(/\.$/, "")}. The data is still in the data directory. If the machine was an owner, the cluster treats this stop as a crash: start the instance again, or wait until it has been replaced before you stop another`,
+  );
