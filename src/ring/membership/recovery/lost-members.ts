@@ -41,11 +41,6 @@ export function replacementsOf(
   lost: readonly string[],
   by: readonly string[],
 ): WantedChange["adds"] {
-  if (by.length > 0 && isPiloted(document)) {
-    throw refused(
-      "standbys replace lost owners by themselves; nothing was changed. Leave out --by",
-    );
-  }
   const wrongCount = () =>
     refused(
       "--by needs one new host for each host in --lost, in the same order; nothing was changed. Give a port only to replace a single member",

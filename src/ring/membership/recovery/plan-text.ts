@@ -104,7 +104,7 @@ function shardLoss({ slots, heirs }: LostShard): string {
 }
 
 function joinLines({ document, lost, replacements, survivors }: RecoveryPlan): string[] {
-  if (isPiloted(document)) {
+  if (isPiloted(document) && replacements.length === 0) {
     return [
       "Afterwards, standbys become owners by themselves and restore the copies. If there are too few, start more instances, with bootstrap set to false.",
     ];
