@@ -18,6 +18,8 @@ export interface RingCommandsParts {
   readonly waitMs: () => number;
   /** The maximum size of a frame between members, in bytes. */
   readonly maxFrameBytes: () => number;
+  /** The maximum size of all writes of a transaction, in bytes. */
+  readonly maxChangeBytes: () => number;
   /** The number of writes from other nodes that are remembered, so that no write runs twice. */
   readonly rememberedWrites: () => number;
   /**

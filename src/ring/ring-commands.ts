@@ -37,12 +37,7 @@ import { bytesOf, type KeyspaceCommand, LocalCommands } from "./commands/local-c
 import { AcrossOwners, IN_ONE_STEP, type Unplaced } from "./commands/multi-key/across-owners.ts";
 import { GatheredReads } from "./commands/multi-key/gathered-reads.ts";
 import { runSplit } from "./commands/multi-key/split-transaction.ts";
-import {
-  isReplicated,
-  maxChangeBytes,
-  maxRecordBytes,
-  refusalOfRecord,
-} from "./commands/record-size.ts";
+import { isReplicated, maxRecordBytes, refusalOfRecord } from "./commands/record-size.ts";
 import { aborted, ifNotHere, isOutdone } from "./commands/requests/elsewhere.ts";
 import { EmbeddedCopy } from "./commands/requests/embedded-copy.ts";
 import type { RequestOptions } from "./commands/requests/execute-request.ts";
@@ -581,7 +576,7 @@ export class RingCommands {
 
   /** Refuses a transaction whose writes are too large to be replicated, wherever it would run. */
   #requireSize(commands: readonly QueuedCommand[]): void {
-    const limitBytes = maxChangeBytes(this.#context.maxFrameBytes());
+    const limitBytes = this.#context.maxChangeBytes();
     const bytes = commands.reduce((sum, { args }) => sum + bytesOf(args), 0);
     if (bytes <= limitBytes) return;
     const text = writesTooLongForLink(bytes, limitBytes, "nothing was run");

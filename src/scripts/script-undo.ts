@@ -18,14 +18,14 @@ export class ScriptUndo {
   /** True while the running script can still be undone. */
   isOn = false;
   readonly #store: EmbeddedStore;
-  readonly #maxChangeBytes: number;
+  readonly #maxChangeBytes: () => number;
   /** The errors with which the ring has refused commands of the running script. */
   readonly #refusals = new Set<string>();
   #held: (() => void)[] = [];
   #heldBytes = 0;
 
   /** A script whose writes must be replicated is refused if they exceed `maxChangeBytes`. */
-  constructor(store: EmbeddedStore, maxChangeBytes: number) {
+  constructor(store: EmbeddedStore, maxChangeBytes: () => number) {
     this.#store = store;
     this.#maxChangeBytes = maxChangeBytes;
   }
@@ -71,9 +71,10 @@ export class ScriptUndo {
     if (error !== undefined && this.#refusals.has(error)) {
       return this.#end(true) ? errorOfUndoneScript(error) : undefined;
     }
-    const bytes = this.#store.kernel.effectsAbove(this.#maxChangeBytes);
+    const limitBytes = this.#maxChangeBytes();
+    const bytes = this.#store.kernel.effectsAbove(limitBytes);
     if (!this.#end(bytes !== 0)) return undefined;
-    return `ERR ${writesTooLongForLink(bytes, this.#maxChangeBytes, UNDONE)}`;
+    return `ERR ${writesTooLongForLink(bytes, limitBytes, UNDONE)}`;
   }
 
   /** Makes the writes so far final, and sends the held messages. */

@@ -31,6 +31,7 @@ import { runKernelOf } from "../ring/commands/batches/run-kernel.ts";
 import { keysOfRun } from "../ring/commands/claims/key-lists.ts";
 import type { ClientCommand, ClientOptions } from "../ring/commands/client-command.ts";
 import { isSameSet } from "../ring/commands/command-keys.ts";
+import { maxChangeBytes } from "../ring/commands/record-size.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/requests/own-copy.ts";
 import { crossOwnerTransaction, ringErrorText } from "../ring/commands/ring-error.ts";
 import { FIRST_KEY_OF_SCRIPT } from "../ring/commands/sole-replica.ts";
@@ -174,6 +175,7 @@ export class RingKeyspace extends LocalKeyspace {
       waitMs: () => waitMs(settings),
       rememberedWrites: () => settings.get("rememberedWrites"),
       maxFrameBytes: () => settings.get("maxFrameBytes"),
+      maxChangeBytes: () => maxChangeBytes(settings),
       server: parts.server,
       items: parts.items,
     });

@@ -119,10 +119,9 @@ class ServerScriptHost implements ScriptHost {
 
   constructor(host: ScriptDispatcher) {
     this.#host = host;
-    const maxFrameBytes = host.settings.get("maxFrameBytes");
-    this.#maxRecordBytes = maxRecordBytes(maxFrameBytes);
+    this.#maxRecordBytes = maxRecordBytes(host.settings.get("maxFrameBytes"));
     this.undo = host.store.replicated
-      ? new ScriptUndo(host.store, maxChangeBytes(maxFrameBytes))
+      ? new ScriptUndo(host.store, () => maxChangeBytes(host.settings))
       : undefined;
   }
 

@@ -2,6 +2,7 @@
 // and each element must fit into a frame, and other writes wait until all parts have been sent.
 
 import { latin1 } from "../../base/latin1.ts";
+import type { Settings } from "../../base/settings/settings.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 
 /** More than the headers of a frame, a record and an element need together. */
@@ -16,12 +17,19 @@ export const isReplicated = (set: ReplicaSet | undefined): boolean =>
 
 export const maxRecordBytes = (maxFrameBytes: number): number => maxFrameBytes - HEADERS_BYTES;
 
-/** A link with the default --max-link-queue takes this much at once: a BATCH and a full queue. */
+/** Small frames and queues do not lower the limit below this. */
 const MIN_CHANGE_LIMIT_BYTES = 96 * 1024 * 1024;
+/** The kernel takes the limit as a 32-bit number. */
+const MAX_CHANGE_LIMIT_BYTES = 2 ** 32 - 1;
 
-/** Returns the limit for all writes of a transaction or a script. */
-export const maxChangeBytes = (maxFrameBytes: number): number =>
-  Math.max(maxFrameBytes, MIN_CHANGE_LIMIT_BYTES);
+/**
+ * Returns the limit for all writes of a transaction or a script. A link takes that much at once: a
+ * full queue, its allowance of one frame, and the frame that is being added.
+ */
+export function maxChangeBytes(settings: Pick<Settings, "get">): number {
+  const bytes = settings.get("maxLinkQueueBytes") + 2 * settings.get("maxFrameBytes");
+  return Math.min(Math.max(bytes, MIN_CHANGE_LIMIT_BYTES), MAX_CHANGE_LIMIT_BYTES);
+}
 
 /** Returns the error reply if a write is too long. `length` is that of the key's string, if known. */
 export function refusalOfRecord(

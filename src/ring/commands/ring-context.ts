@@ -23,5 +23,6 @@ export interface RingContext {
   /** Returns the request timeout in ms. */
   readonly requestTimeoutMs: () => number;
   readonly maxFrameBytes: () => number;
+  readonly maxChangeBytes: () => number;
   readonly waitMs: () => number;
 }

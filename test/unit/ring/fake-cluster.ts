@@ -167,6 +167,7 @@ export class FakeNode implements RingPort {
       requestTimeoutMs: () => cluster.requestTimeoutMs,
       waitMs: () => cluster.requestTimeoutMs / 16,
       maxFrameBytes: () => 72 * 1024 * 1024,
+      maxChangeBytes: () => 208 * 1024 * 1024,
       rememberedWrites: () => this.remembered,
     });
   }

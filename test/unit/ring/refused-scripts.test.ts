@@ -236,12 +236,15 @@ describe("a script in a ring", () => {
   });
 
   it("is undone if its writes are too large to replicate, and not if they replace each other", async () => {
-    const ring = await SimulatedRing.start(THREE, QUORUM);
+    const ring = await SimulatedRing.start(THREE, { ...QUORUM, maxFrameBytes: 16 * 2 ** 20 });
     const client = await ring.connect(ring.nodes[0]!);
     const repeated = (call: string) =>
       `local v = ('x'):rep(1e6) for i = 1, 110 do redis.call(${call}) end`;
     const error = await errorOf(client, repeated("'RPUSH', KEYS[2], v"));
-    expect(error).toMatch(new RegExp(`at most 100663296 .*${UNDONE}.*--max-frame`));
+    expect(error).toMatch(new RegExp(`at most 100663296 .*${UNDONE}.*--max-link-queue`));
+    for (const { served } of ring.nodes)
+      served!.node.settings.set("maxLinkQueueBytes", 70 * 2 ** 20);
+    expect(await errorOf(client, repeated("'RPUSH', KEYS[2], v"))).toContain("at most 106954752 ");
     expect(await client.run(`EXISTS ${KEYS.join(" ")}`)).toBe(0);
     expect(await errorOf(client, repeated("'HSET', KEYS[2], 'f', v"))).toBe("");
     await ring.settle(1000);
