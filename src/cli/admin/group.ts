@@ -1,8 +1,11 @@
 // Implements `ringlet group`, which shows or changes the voters and leader of a Raft group through
 // any member.
 
+import { RingletError } from "../../base/errors.ts";
 import type { Reply } from "../../client/plain-reply.ts";
 import { DEFAULT_GROUP, STRICT_GROUP } from "../../group/default-group.ts";
+import type { DescribedGroupMember } from "../../group/status/described-group.ts";
+import type { RingDescription } from "../../ring/report/view.ts";
 import { GROUP_FLAGS } from "../arguments/flags.ts";
 import { type GivenFlags, UsageError } from "../arguments/given.ts";
 import { type NodeAccess, readNodeAccess } from "../connect/node-access.ts";
@@ -48,20 +51,35 @@ export function readGroup(action: string, given: GivenFlags): GroupOptions {
  */
 export async function group(options: GroupOptions, note: (text: string) => void): Promise<string> {
   const { action, member, acceptsLoss } = options;
-  const reply = await withSession(options, async (session) =>
-    askGroup(session, [
+  return withSession(options, async (session) => {
+    const name = options.group ?? (await findGroup(session, options, note));
+    const owners = name === STRICT_GROUP ? await ownersOf(session) : [];
+    const named = owners.find(({ address }) => address === member?.trim())?.place ?? member;
+    const reply = await askGroup(session, [
       action,
-      ...(member === undefined ? [] : [member]),
-      options.group ?? (await findGroup(session, options, note)),
+      ...(named === undefined ? [] : [named]),
+      name,
       ...(acceptsLoss ? [ACCEPTS_LOSS] : []),
-    ]),
-  ).catch((error: unknown) => {
+    ]);
+    const lines = Array.isArray(reply) ? reply : [reply];
+    return lines.map((line) => `${withAddresses(replyText(line), owners)}\n`).join("");
+  }).catch((error: unknown) => {
     if (!(error instanceof LoginRefusedError)) throw error;
     throw new CannotManageError(error.reply.message, { cause: error.reply });
   });
-  const lines = Array.isArray(reply) ? reply : [reply];
-  return lines.map((line) => `${replyText(line)}\n`).join("");
 }
+
+/** Returns the members of the strict group under the autopilot, which operators know by address. */
+async function ownersOf(session: NodeSession): Promise<readonly DescribedGroupMember[]> {
+  const reply = await session.ask(["RINGLET", "DESCRIBE"]);
+  // An ACL user may be allowed only RINGLET GROUP.
+  if (reply instanceof RingletError) return [];
+  const { autopilot, strict }: RingDescription = JSON.parse(replyText(reply));
+  return (autopilot && strict?.members) ?? [];
+}
+
+const withAddresses = (line: string, owners: readonly DescribedGroupMember[]): string =>
+  line.replace(/[^\s:,]+/g, (word) => owners.find(({ place }) => place === word)?.address ?? word);
 
 /**
  * Returns the group of a command without --group: the default group of collections if the node has

@@ -45,7 +45,7 @@ export function statusText(
   isVerbose = false,
 ): string {
   const head = `${ring.cluster}, as seen by ${addressOf(ring, ring.self)}: ${coordination(ring)}\n`;
-  const table = (ring.autopilot ? ownersText : membersText)(ring, now, paint);
+  const table = (ring.autopilot ? ownersTable : membersText)(ring, now, paint);
   const notes = ring.members.map((member) => noteOn(member, now)).join("");
   const tolerances = toleranceTexts(ring)
     .map((text) => `${wrap(text, "  ")}\n`)
@@ -69,7 +69,7 @@ export function statusText(
     legend(ring),
     growthText(ring),
     ring.autopilot && !isVerbose && !ring.format?.pending ? "" : formatText(ring),
-    rangesText(ring, now, paint),
+    ring.autopilot && !hasRingDatabases(ring) ? "" : rangesText(ring, now, paint),
     pausedRepairText(ring),
     tombstonesText(ring),
     shardsText(ring, now, paint),
@@ -91,7 +91,7 @@ function membersText(ring: RingDescription, now: number, paint: Paint): string {
 }
 
 /** Like membersText(), under the autopilot. */
-function ownersText(ring: RingDescription, now: number, paint: Paint): string {
+export function ownersTable(ring: RingDescription, now: number, paint: Paint): string {
   const needed = neededMembers(ring);
   const rows = ring.members.map((member) => [
     nameOf(member, ring),
@@ -219,7 +219,9 @@ function remedyFor(down: readonly MemberDescription[], ring: RingDescription): s
     return "A member that is down catches up automatically when it is restarted.";
   const voters = ring.members.filter(({ tokens }) => tokens.length > 0);
   if (voters.filter((one) => down.includes(one)).length * 2 < voters.length) {
-    return "A standby replaces an owner that stays down.";
+    return ring.autopilot.standbys.length === 0 && ring.change === undefined
+      ? "Start another instance to replace an owner that stays down."
+      : "A standby replaces an owner that stays down.";
   }
   const lost = down.map(({ address }) => address).join();
   return `Without a majority, standbys cannot replace the owners that are down. An owner can return only if it is cut off, or has a data directory. If they are lost for good, run: ringlet recover --lost ${lost} --instance ${addressOf(ring, ring.self)}`;

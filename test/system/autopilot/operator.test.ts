@@ -60,6 +60,18 @@ it("runs commands through a standby, with the secret from a file, and logs the a
   await expect.poll(() => standby.log).toMatch(/An operator at \S+ has connected .* full access/);
 });
 
+it("names owners by their addresses in `ring` and `group`", async () => {
+  const ring = await run("ring", ...at(standby));
+  const group = await run("group", "status", ...at(standby));
+  for (const { stdout } of [ring, group]) {
+    expect(stdout).not.toMatch(OF_SERVERS);
+    for (const { host } of owners) expect(stdout).toContain(`${host}:${port}`);
+  }
+  const leader = /^leader: (.*)/.exec(group.stdout)![1]!;
+  const led = await run("group", "lead", "--member", leader, ...at(standby));
+  expect(led).toMatchObject({ code: 0, stdout: "OK\n" });
+});
+
 it("does not count a connected operator as an instance", async () => {
   const shell = startRinglet(["cli", ...at(owners[0]!), "SUBSCRIBE", "news"], { env });
   try {
