@@ -293,7 +293,7 @@ export class ServedNode {
 
   /**
    * Accepts a Redis client on any byte stream, and returns its connection unless it is refused. For
-   * `isTrusted`, `known` and `role`, see RespDoor.accept().
+   * `isTrusted` and `role`, see Trust. For `known`, see RespDoor.accept().
    */
   accept(
     stream: ByteStream,
@@ -302,7 +302,7 @@ export class ServedNode {
     role?: OwnRole,
   ): RespConnection | undefined {
     try {
-      return this.#door.accept(this.held(stream), isTrusted, known, role);
+      return this.#door.accept(this.held(stream), role ?? isTrusted, known);
     } catch (error) {
       stream.destroy();
       this.node.traps.absorb(error);
@@ -403,7 +403,7 @@ export class ServedNode {
       ? { code: "MEMCACHED_BEHIND", message: `${MEMCACHED_BEHIND}; nothing was sent` }
       : undefined;
     const accept = (client: EmbeddedClient, role: OwnRole) =>
-      this.#door.accept(this.held(client), true, undefined, role);
+      this.#door.accept(this.held(client), role);
     return {
       runtime,
       name: "embedded",

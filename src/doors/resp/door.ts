@@ -61,6 +61,12 @@ export interface RespDoorLimits extends PaceLimits {
 /** The identity of a client that an earlier run of the node has accepted. */
 export type KnownClient = Pick<ConnectionInfo, "id" | "connectedAt">;
 
+/**
+ * A trusted client is the embedding application, which needs no authentication and has no rate
+ * limit. A connection that the node opens itself has a role, and is always trusted.
+ */
+type Trust = boolean | OwnRole;
+
 export class RespDoor implements ConnectionOwner<RespConnection> {
   readonly dispatcher: Dispatcher;
   driver: RequestDriver;
@@ -135,17 +141,16 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
   }
 
   /**
-   * Accepts a client, or refuses it with an error reply and returns undefined. `isTrusted` marks
-   * the embedding application, which needs no authentication and has no rate limit. `known` clients
-   * have passed the checks before, and must be accepted first and in the order of their IDs.
-   * `role` is given, together with `isTrusted`, if the node opens the connection itself.
+   * Accepts a client, or refuses it with an error reply and returns undefined. `known` clients have
+   * passed the checks before, and must be accepted first and in the order of their IDs.
    */
   accept(
     stream: ByteStream,
-    isTrusted = false,
+    trust: Trust = false,
     known?: KnownClient,
-    role?: OwnRole,
   ): RespConnection | undefined {
+    const isTrusted = trust !== false;
+    const role = typeof trust === "string" ? trust : undefined;
     const refusal = known === undefined ? this.#refusal(stream, role) : undefined;
     if (refusal !== undefined) {
       this.#reject(stream, refusal);
