@@ -7,6 +7,6 @@ COPY package.json ringlet-*.tgz ./
 RUN npm install --ignore-scripts ./ringlet-*.tgz
 COPY app.mjs ./
 USER 1000:1000
-EXPOSE 3000 8101
+EXPOSE 3000 8101 22222
 # Run node directly, because a shell or npm may not pass on SIGTERM.
 CMD ["node", "app.mjs"]

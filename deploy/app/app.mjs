@@ -16,6 +16,7 @@ const node = await joinCluster({
   strict: "all",
   listen: "127.0.0.1:0", // a local port for node-redis
   dynListen: env.PEER_LISTEN, // default: 0.0.0.0:8101
+  statsListen: env.STATS_LISTEN, // serves /metrics
   machine: env.MACHINE,
   logLevel: "info",
 });

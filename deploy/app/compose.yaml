@@ -14,6 +14,7 @@ services:
     networks: { default: { aliases: [app-peers] } }
     environment:
       DISCOVER: app-peers
+      STATS_LISTEN: 0.0.0.0:22222
       BOOTSTRAP: ${BOOTSTRAP:-}
       CLUSTER_SECRET: ${CLUSTER_SECRET:?set it to at least 16 random characters}
       SESSION_SECRET: ${SESSION_SECRET:?set it to a long random string}

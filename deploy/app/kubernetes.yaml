@@ -58,6 +58,7 @@ spec:
           resources: { requests: { memory: 512Mi } }
           env:
             - { name: DISCOVER, value: app-peers }
+            - { name: STATS_LISTEN, value: "0.0.0.0:22222" }
             # Delete the ConfigMap after the first deployment, so that no pod creates a cluster.
             - name: BOOTSTRAP
               valueFrom: { configMapKeyRef: { name: app-bootstrap, key: expect, optional: true } }
@@ -70,6 +71,8 @@ spec:
           ports:
             - { name: http, containerPort: 3000 }
             - { name: peers, containerPort: 8101 }
+            # Scrape /metrics here, also while the pod is not ready.
+            - { name: stats, containerPort: 22222 }
           # Never use /readyz for liveness: restarting all pods during an outage would lose the data.
           readinessProbe:
             httpGet: { path: /readyz, port: 3000 }

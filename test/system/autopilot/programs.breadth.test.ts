@@ -53,13 +53,14 @@ it("the example keeps sessions and jobs through handovers and a crash", {
   timeout: 600_000,
 }, async (context) => {
   const app = installApp(context);
-  const [peerPort, PORT] = await freePorts(2);
+  const [peerPort, PORT, statsPort] = await freePorts(3);
   const startApp = (number: number) => {
     const HOST = `127.0.2.${number}`;
     const env = {
       HOST,
       PORT,
       PEER_LISTEN: `${HOST}:${peerPort}`,
+      STATS_LISTEN: `${HOST}:${statsPort}`,
       DISCOVER: Array.from({ length: Math.max(3, number) }, (_, i) => `127.0.2.${i + 1}`).join(),
       BOOTSTRAP: number <= 3 ? "3" : "",
       CLUSTER_SECRET: SECRET,
@@ -69,6 +70,8 @@ it("the example keeps sessions and jobs through handovers and a crash", {
   };
   const first = await Promise.all([1, 2, 3].map(startApp));
   const standby = await startApp(4);
+  const metrics = await (await fetch(`http://127.0.2.4:${statsPort}/metrics`)).text();
+  expect(metrics).toContain("ringlet_instance_ready 1");
   const cookie = (await fetch(first[0]!.url)).headers.getSetCookie()[0]!.split(";")[0]!;
   const call = async (path: string, method = "GET") =>
     (await fetch(standby.url + path, { method, headers: { cookie } })).json();
