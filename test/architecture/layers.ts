@@ -15,6 +15,7 @@ export const LAYERS = [
   "rdb",
   "backend",
   "snapshot",
+  "bucket",
   "raft",
   "group",
   "engine",
