@@ -11,7 +11,10 @@ import {
   recordKeyLength,
   recordNode,
   recordStamp,
+  recordValue,
 } from "../../records/record";
+import { TREE_COUNT } from "../../collections/nodes";
+import { isLargeAt, TREE_AT } from "../../collections/shape";
 import { putWhole, wholeBytes } from "../../disk/elements";
 import { RING } from "../../features";
 import { elementOf, hasWord } from "../../table/digests";
@@ -87,6 +90,8 @@ export function copyCollections(whole: u32): void {
 
 function bytesOf(record: u32, room: u32): u32 {
   if (RING || !isWhole || !(recordFlags(record) & FLAG_OBJECT)) return frameBytes(record, room);
+  // Measuring visits every element, so skip it if they cannot fit even with four bytes each.
+  if (isLargeAt(record) && load<u32>(recordValue(record) + TREE_AT, TREE_COUNT) > room >> 2) return frameBytes(record, room);
   const bytes = wholeBytes(record);
   return bytes > room ? frameBytes(record, room) : bytes;
 }
