@@ -7,7 +7,7 @@ import { placeName } from "../ring/placement/member.ts";
 import type { Topology } from "../ring/placement/topology.ts";
 import type { RingMemory } from "../ring/ring-parts.ts";
 import type { Disk } from "../store/disk/disk.ts";
-import type { LoadLimits } from "../store/disk/entry-taker.ts";
+import { loadLimits } from "../store/disk/entry-taker.ts";
 import { FOUNDING_NODE, type Owner } from "../store/disk/files.ts";
 import { storedRingFormat } from "../store/disk/manifest.ts";
 import { PersistedTable, type PersistedTableParts } from "../store/disk/persisted-table.ts";
@@ -62,7 +62,7 @@ export interface TableOptions extends Pick<PersistedTableParts, "singleFile"> {
 
 /** Loads the table, and persists it from then on. Throws as the factory of persistOn() does. */
 export function openTable(disk: Disk, parts: Keeping, options: TableOptions = {}): PersistedStore {
-  const { runtime, log, settings, makeStore } = parts;
+  const { runtime, log, settings, makeStore, share } = parts;
   const { topology, isBackedUp = false, isFounding = false } = parts.member ?? {};
   const owner = ownerOf(topology, isFounding);
   const startedAt = runtime.monotonic();
@@ -73,7 +73,7 @@ export function openTable(disk: Disk, parts: Keeping, options: TableOptions = {}
     log,
     makeStore,
     isBackedUp,
-    limits: loadLimits(parts, options.maxLoadBytes),
+    limits: loadLimits(settings.get("ceilingBytes"), share?.linearBudget(0), options.maxLoadBytes),
     loadAt: options.loadAt,
     acceptsLoss: settings.get("acceptDataLoss"),
   });
@@ -100,20 +100,6 @@ export function openTable(disk: Disk, parts: Keeping, options: TableOptions = {}
     member,
   );
   return { store, keeper: { table, memory: memoryIn(table, member, ranges, format) } };
-}
-
-/**
- * Returns the memory limits for loading. Data that fit below the ceiling can need more memory while
- * it is loaded, because the table file and the later changes overlap in time, and the memory layout
- * differs. Only data that cannot have been written under the configured limits is rejected.
- */
-function loadLimits({ settings, share }: Keeping, maxBytes: number | undefined): LoadLimits {
-  const ceilingBytes = settings.get("ceilingBytes");
-  const sharedBytes = share?.linearBudget(0) ?? Number.POSITIVE_INFINITY;
-  return {
-    usualBytes: 0.875 * Math.min(ceilingBytes, sharedBytes),
-    maxBytes: maxBytes ?? Math.min(3 * ceilingBytes, 1.25 * sharedBytes),
-  };
 }
 
 /**

@@ -57,6 +57,8 @@ export class Libraries {
   #mirrored: (() => readonly Uint8Array[]) | undefined;
   /** Resolves when the last change has been persisted. Undefined if nothing was persisted yet. */
   persisted: Promise<void> | undefined;
+  /** Called when a command changes the libraries. */
+  onChange: (() => void) | undefined;
 
   constructor(lua: LuaRunner, maxBytes = MAX_BYTES) {
     this.#lua = lua;
@@ -220,6 +222,7 @@ export class Libraries {
   #replaceAll(libraries: readonly Library[], isFlush = false): void {
     const before = this.#libraries;
     this.#setAll(libraries);
+    this.onChange?.();
     this.persisted = this.#keep?.({
       added: libraries.filter((library) => before.get(library.name) !== library),
       removed: [...before.keys()].filter((name) => !this.#libraries.has(name)),

@@ -88,6 +88,7 @@ export class LocalKeyspace implements Keyspace<ClientState> {
   ): LaterReply | undefined {
     const { store, slicer } = this.#parts;
     const { database, noTouch } = client;
+    if (!inTransaction && row.facts.group === "scripting") store.changes.beforeScript();
     // No other client may run during a transaction, so its commands neither yield nor block.
     return runCommand(store, row, args, reply, {
       database,

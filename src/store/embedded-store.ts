@@ -591,6 +591,7 @@ export class EmbeddedStore implements Table {
    */
   free(): boolean {
     const { kernel } = this;
+    this.changes.expect();
     return kernel.hostFree() !== 0 || (!this.#isHeld && kernel.evictSome(FREE_KEYS) !== 0);
   }
 

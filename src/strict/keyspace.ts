@@ -204,6 +204,10 @@ export class StrictKeyspace implements Keyspace {
     return this.#parts.databases.has(database);
   }
 
+  get machine(): DatabasesParts["machine"] {
+    return this.#parts.machine;
+  }
+
   get store(): EmbeddedStore | undefined {
     return this.#parts.machine.store;
   }

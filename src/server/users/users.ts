@@ -37,6 +37,8 @@ export const usersOf = ({ access }: Pick<CommandHost, "access">): Users => acces
 
 export class Users implements UserDirectory {
   source: AclSource | undefined;
+  /** Called after `table` has changed. */
+  onChange: (() => void) | undefined;
   #veto: string | undefined;
   readonly #host: CommandHost;
   readonly #record: VotedRecord<UserTable> | undefined;
@@ -229,13 +231,14 @@ export class Users implements UserDirectory {
       });
   }
 
-  get #table(): UserTable {
+  /** The users that are in effect. */
+  get table(): UserTable {
     return this.#record?.value ?? this.#own;
   }
 
   #apply(): void {
     const { access, log } = this.#host;
-    const table = this.#table;
+    const table = this.table;
     if (this.isUninformed && this.#record!.isBehind && !access.isPending) this.#dropUnchecked();
     if (table !== this.#applied) {
       const isFirstOfCluster = this.#record?.value !== undefined && this.#applied === this.#own;
@@ -254,6 +257,7 @@ export class Users implements UserDirectory {
       };
       this.#byName = new Map(table.users.map((user) => [user.name, reuse(user)]));
       access.usersChanged(this.#record?.isConfirmed === false);
+      this.onChange?.();
     }
     access.setPending(this.isPending);
   }
@@ -271,19 +275,31 @@ export class Users implements UserDirectory {
   }
 
   #saveOwn(): Promise<void> {
-    return this.#save({ version: 0, promised: 0, changes: [], value: this.#own });
+    return this.#save(withoutVotes(this.#own));
   }
 
   async #save(state: StoredVote<UserTable>): Promise<void> {
-    const value = TEXT.encode(JSON.stringify(state));
     try {
-      await this.#persistence?.write([{ kind: "put", key: DISK_KEY, value }], true);
+      await (this.#persistence && writeVote(this.#persistence, state));
     } catch (cause) {
       this.#host.log.warn("Could not write the ACL users to disk.", { error: String(cause) });
       const text = "the change is in effect, but could not be written to disk";
       throw new RingletError("OUTCOME_UNKNOWN", text, { cause });
     }
   }
+}
+
+/** Stores the users of a standalone node where Users.open() finds them. */
+export const storeUsers = (persistence: Persistence, table: UserTable): Promise<void> =>
+  writeVote(persistence, withoutVotes(table));
+
+function withoutVotes(value: UserTable): StoredVote<UserTable> {
+  return { version: 0, promised: 0, changes: [], value };
+}
+
+function writeVote(persistence: Persistence, state: StoredVote<UserTable>): Promise<void> {
+  const value = TEXT.encode(JSON.stringify(state));
+  return persistence.write([{ kind: "put", key: DISK_KEY, value }], true);
 }
 
 export const withUser = (table: UserTable, user: UserRules): UserTable => ({

@@ -1,6 +1,6 @@
 /**
- * The feed of a table's changes, shared by the disk, change streams and RDB saves. The kernel
- * collects the changes as frames (assembly/kernel/disk/changes.ts).
+ * The feed of a table's changes, shared by the disk, change streams, RDB saves and the bucket. The
+ * kernel collects the changes as frames (assembly/kernel/disk/changes.ts).
  */
 import type { Table } from "../table.ts";
 
@@ -12,6 +12,10 @@ export interface FeedListener {
   readonly changed: (frames: Uint8Array) => void;
   /** Reports that some changes were dropped for lack of memory. */
   readonly missed: () => void;
+  /** Receives the frames that change device records or search definitions. */
+  readonly recorded?: (frame: Uint8Array) => void;
+  /** Called between two commands, if the second is a script, which may hold the changes. */
+  readonly beforeScript?: () => void;
 }
 
 export class ChangeFeed {
@@ -102,6 +106,21 @@ export class ChangeFeed {
     this.#onRelease.push(listener);
   }
 
+  /** See FeedListener.beforeScript. */
+  beforeScript(): void {
+    for (const listener of this.#listeners) listener.beforeScript?.();
+  }
+
+  /**
+   * False if the listeners have received all changes. Without a disk, the check never grows the
+   * kernel's memory, so the caller may hold a view of it.
+   */
+  get hasUnreported(): boolean {
+    const { kernel } = this.#store;
+    if (kernel.changesWait() === 0) return false;
+    return !this.#isKept || kernel.changesGather() >>> 0 > this.#told;
+  }
+
   /** Announces that a command is about to run. Its changes are reported when it has finished. */
   expect(): void {
     if (this.#listeners.length === 0 || this.#isExpected) return;
@@ -151,6 +170,8 @@ export class ChangeFeed {
     this.gather();
     const room = kernel.changesRoom(frame.length) >>> 0;
     if (room === 0) {
+      // The listeners have missed nothing.
+      kernel.changesLost();
       this.#isShort = true;
       return;
     }
@@ -159,16 +180,22 @@ export class ChangeFeed {
   }
 
   /**
-   * Appends a host frame to the disk entry that has the changes of the running command. Does
-   * nothing without a disk. Unlike put(), it does not call the listener, which skips the frame later.
+   * Like record(), and appends the frame to the disk entry that has the changes of the running
+   * command. Unlike put(), it does not call FeedListener.changed(), which must skip the frame later.
    */
   putWithChanges(frame: Uint8Array): void {
+    this.record(frame);
     if (!this.#isKept) return;
     const { kernel, memory } = this.#store;
     kernel.changesGather();
     const room = kernel.changesRoom(frame.length) >>> 0;
     if (room === 0) this.#isShort = true;
     else memory.bytes.set(frame, room);
+  }
+
+  /** Passes a host frame to FeedListener.recorded. */
+  record(frame: Uint8Array): void {
+    for (const listener of this.#listeners) listener.recorded?.(frame);
   }
 
   /** False if a change is missing from the collected frames for lack of memory. */

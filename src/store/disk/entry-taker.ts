@@ -24,6 +24,19 @@ export const NO_LOAD_LIMITS: LoadLimits = {
   maxBytes: Number.POSITIVE_INFINITY,
 };
 
+/**
+ * Returns the memory limits for loading. Data that fit below the ceiling can need more memory while
+ * it is loaded, because the table file and the later changes overlap in time, and the memory layout
+ * differs. Only data that cannot have been written under the configured limits is rejected.
+ */
+export function loadLimits(
+  ceilingBytes: number,
+  sharedBytes = Number.POSITIVE_INFINITY,
+  maxBytes = Math.min(3 * ceilingBytes, 1.25 * sharedBytes),
+): LoadLimits {
+  return { usualBytes: 0.875 * Math.min(ceilingBytes, sharedBytes), maxBytes };
+}
+
 /** The kernel trapped while it loaded an entry. The store must not be used any more. */
 export class EntryTrap extends Error {
   /** The offset of the entry in its file. */
@@ -73,7 +86,7 @@ export class EntryTaker {
     for (let entry = reader.next(); entry !== undefined; entry = reader.next()) {
       try {
         if (skipped.includes(entry.from) || !this.take(entry)) return entry.from;
-        this.#checkLimits(entry.length);
+        this.checkLimits(entry.length);
       } catch (error) {
         throw error instanceof WebAssembly.RuntimeError ? new EntryTrap(entry.from, error) : error;
       }
@@ -81,7 +94,8 @@ export class EntryTaker {
     return undefined;
   }
 
-  #checkLimits(entryBytes: number): void {
+  /** Call after take(). Throws OutOfMemory if the data exceeds the limits. */
+  checkLimits(entryBytes: number): void {
     this.#uncheckedBytes += entryBytes;
     if (this.#uncheckedBytes < CHECK_BYTES) return;
     this.#uncheckedBytes = 0;

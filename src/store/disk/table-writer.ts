@@ -82,12 +82,13 @@ async function writePages(
 
 /**
  * Reads the whole table, and yields the parts of one page at a time. Each part consists of complete
- * frames. If large `collections` are read "in slices", they take little memory, but the table must
- * not change between two pages. Throws OutOfMemory.
+ * frames. If large `collections` are read "in slices", they take little memory, but with the default
+ * `slicesOf` the table must not change between two pages. Throws OutOfMemory.
  */
 export function* tablePages(
   store: EmbeddedStore,
   collections: "whole" | "in slices",
+  slicesOf = (database: number, key: Uint8Array) => recordSlices(store, database, key, PAGE_BYTES),
 ): Generator<readonly Uint8Array[]> {
   // The records of offline devices are read in one step, and carry the revision that they include.
   if (store.devices !== undefined) yield store.devices.snapshot();
@@ -111,7 +112,7 @@ export function* tablePages(
       place = page.next;
       yield page.parts;
       for (const { database, key } of large.splice(0)) {
-        for (const slice of recordSlices(store, database, key, PAGE_BYTES)) yield [slice];
+        for (const slice of slicesOf(database, key)) yield [slice];
       }
     }
   } finally {

@@ -88,12 +88,19 @@ export function* recordSlices(
   key: Uint8Array,
   sliceBytes: number,
 ): Generator<Uint8Array> {
-  const { types } = store;
   const find = () => peekRecord(store, database, store.place(key));
   if (find() === 0 || !store.databases[database]!.isObject(find())) {
     yield* recordFrames(store, database, key);
-    return;
-  }
+  } else yield* collectionSlices(store, find, sliceBytes);
+}
+
+/** Like recordSlices(), for the collection in the record whose current address `find` returns. */
+export function* collectionSlices(
+  store: EmbeddedStore,
+  find: () => Entry,
+  sliceBytes: number,
+): Generator<Uint8Array> {
+  const { types } = store;
   for (let leaf = 0; ; ) {
     const bytes = types.collectionSliceBytes(find(), leaf, sliceBytes) >>> 0;
     if (bytes === 0) return;

@@ -58,6 +58,11 @@ export class HeldElements {
     return this.#table.types.collectionReopen(pointer, length, this.#losses) !== 0;
   }
 
+  /** True if the kernel has dropped the snapshot to free memory. */
+  get isLost(): boolean {
+    return this.#table.types.collectionLosses() !== this.#losses;
+  }
+
   release(): void {
     this.#table.types.collectionRelease(this.#losses);
   }

@@ -110,7 +110,7 @@ interface Live {
 export class StrictMachine {
   readonly #parts: MachineParts;
   #live: Live | undefined;
-  #onStore: (store: EmbeddedStore) => void = () => {};
+  readonly #onStore: ((store: EmbeddedStore) => void)[] = [];
   /** Receives the attempts of blocked clients on all members. */
   waiting: Waiting | undefined;
   /** Set in a shard, before any state is loaded. */
@@ -140,7 +140,16 @@ export class StrictMachine {
 
   /** Calls `listener` whenever the table is created or replaced. */
   onStore(listener: (store: EmbeddedStore) => void): void {
-    this.#onStore = listener;
+    this.#onStore.push(listener);
+  }
+
+  #announce(store: EmbeddedStore): void {
+    for (const listener of this.#onStore) listener(store);
+  }
+
+  /** The key of the table's hash function, which all members share. It must not be published. */
+  get secret(): Uint8Array | undefined {
+    return this.#live?.secret;
   }
 
   /** The slots of the shard. They are part of the state. Undefined without shards or state. */
@@ -236,11 +245,11 @@ export class StrictMachine {
     this.#noteIndex(index);
   }
 
-  /** Discards the state, and gives the listener of onStore() an empty table so that it is freed. */
+  /** Discards the state, and gives the listeners of onStore() an empty table so that it is freed. */
   drop(): void {
     const secret = this.#live?.secret;
     this.beginAt(0);
-    if (secret !== undefined) this.#onStore(this.#begin(secret).store);
+    if (secret !== undefined) this.#announce(this.#begin(secret).store);
   }
 
   /** Advances past an entry that does not change the state, such as a membership change. */
@@ -290,7 +299,7 @@ export class StrictMachine {
       live.store.logVersion = entry.shard?.logVersion ?? LOG_VERSION.initial;
       this.#replace(live);
       this.slots = entry.shard?.slots;
-      this.#onStore(live.store);
+      this.#announce(live.store);
     }
     this.#live?.store.setNow(this.#time);
     if (entry.kind === "version") this.#switchTo(entry.version);
@@ -518,7 +527,7 @@ export class StrictMachine {
         this.#digests.fill(0);
         this.unlogged.restore(unlogged);
         this.#noteIndex(index);
-        if (live !== undefined) this.#onStore(live.store);
+        if (live !== undefined) this.#announce(live.store);
       },
     };
   }
@@ -533,9 +542,10 @@ export class StrictMachine {
     const { makeKernel, table, log, ceilingBytes, maxBulkBytes, addScripts } = this.#parts;
     const store = new EmbeddedStore(makeKernel(), secret, { ceilingBytes, maxBulkBytes });
     store.logVersion = LOG_VERSION.initial;
-    // Devices and index definitions need no journal: they are in the header of every snapshot.
-    store.devices = new DeviceTable();
-    store.indexCatalog = new IndexCatalog();
+    // Only a bucket needs these frames. A MovingState has devices and definitions in its header.
+    const journal = (frame: Uint8Array) => store.changes.record(frame);
+    store.devices = new DeviceTable(journal);
+    store.indexCatalog = new IndexCatalog(journal);
     // The proposing member has already checked argument lengths against its own limit.
     store.types.readAnyLength();
     // A fixed seed makes SCAN cursors valid on every member.
