@@ -21,7 +21,8 @@ export interface ArchivedTable {
   onChange(listener: () => void): void;
   /**
    * Returns the pending changes and forgets them. The changes of a transaction or script that is
-   * still running stay pending. After a gap, it returns no frames.
+   * still running stay pending, and the listener is called when it has ended. In a strict database,
+   * so may the changes just before it. After a gap, it returns no frames.
    */
   cut(): Cut;
   /** Discards the pending changes, and collects changes from now on. */
@@ -30,7 +31,8 @@ export interface ArchivedTable {
    * Reads the whole table while it keeps changing, with pauses for clients. Each item consists of
    * whole frames. The pages are valid together with all changes from before the first page was read
    * until the first cut after the last page. With `atOnce`, all pages show the table at the time of
-   * the call, and are valid without any change.
+   * the call, and are valid without any change. Without it, a gap, restart() or close() makes the
+   * iteration reject with RingletError ABORTED.
    */
   pages(atOnce?: boolean): AsyncIterable<Uint8Array>;
   /** Stops collecting changes. */

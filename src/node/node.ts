@@ -69,6 +69,11 @@ export interface NodeParts {
    * when the process exits.
    */
   readonly table?: ((node: Keeping) => PersistedStore) | undefined;
+  /**
+   * The table of a standalone node without `table`, if it has been loaded in advance from a bucket.
+   * `kernel` must be the instance that holds it.
+   */
+  readonly loaded?: { readonly store: EmbeddedStore; readonly traps: TrapGuard } | undefined;
 }
 
 /**
@@ -124,7 +129,7 @@ export class RingletNode {
    * ENTROPY_BEHIND), or unusable data on disk (see restoreTable()).
    */
   constructor(parts: NodeParts) {
-    const { log, persistence } = parts;
+    const { log, persistence, loaded } = parts;
     const settings = new Settings(parts.settings, parts.defaults);
     this.settings = settings;
     this.log = log;
@@ -133,7 +138,7 @@ export class RingletNode {
       isMember: parts.cluster !== undefined,
       hasBackend: parts.backend !== undefined,
     });
-    const traps = new TrapGuard(log);
+    const traps = loaded?.traps ?? new TrapGuard(log);
     this.traps = traps;
     const kernel = traps.watch(parts.kernel);
     const contained = traps.contain(parts.runtime);
@@ -159,7 +164,10 @@ export class RingletNode {
       makeStore,
       share: parts.share,
     });
-    const { store, keeper } = persisted ?? { store: makeStore(), keeper: undefined };
+    const { store, keeper } = persisted ?? {
+      store: loaded?.store ?? makeStore(),
+      keeper: undefined,
+    };
     this.store = store;
     traps.arm();
     this.updateClock();

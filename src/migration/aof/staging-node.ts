@@ -1,8 +1,11 @@
-// A private standalone node inside the importing process, in which an append-only file is replayed.
-// It has no listener, no disk and no administrative commands, and nothing expires in it.
+// A private standalone node inside the importing process, in which an append-only file is replayed
+// or the data of a bucket is staged. It has no listener, no disk and no administrative commands, and
+// nothing expires in it.
 
 import { SILENT } from "../../base/logger.ts";
 import { SETTINGS } from "../../base/settings/setting-table.ts";
+import { functionsIn } from "../../bucket/table/server-values.ts";
+import type { LoadedData } from "../../bucket/table/table-loader.ts";
 import { ClientConnections } from "../../client/client-connections.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { ServedNode } from "../../doors/served-node.ts";
@@ -28,14 +31,18 @@ export class StagingNode {
   readonly #served: ServedNode;
   readonly #keyspace = new Map<string, Command>();
 
-  /** `streamType` is the RDB encoding in which DUMP returns streams. */
-  constructor(codec: Codec, streamType: number, progress: Progress) {
+  /**
+   * `streamType` is the RDB encoding in which DUMP returns streams. The node starts with the keys,
+   * search indexes and functions in `loaded`.
+   */
+  constructor(codec: Codec, streamType: number, progress: Progress, loaded?: LoadedData) {
     for (const command of [...nodeCommands.keyspace, ...newerStreamCommands]) {
       this.#keyspace.set(command.name, command);
     }
     const node = new RingletNode({
       runtime: nodeRuntime,
-      kernel: loadTypes(),
+      kernel: loaded?.kernel ?? loadTypes(),
+      loaded,
       log: SILENT,
       settings: {
         maxBulkBytes: SETTINGS.maxBulkBytes.max,
@@ -55,6 +62,7 @@ export class StagingNode {
     );
     const commands = { ...nodeCommands, keyspace: [...this.#keyspace.values()], session };
     this.#served = new ServedNode({ node, facts: PROCESS_FACTS, commands });
+    if (loaded) this.#served.dispatcher.scripts!.libraries.remember(functionsIn(loaded.values));
     const client = new ClientConnections(this.#served.clientParts(codec)).open({});
     this.connection = new NodeConnection(client, "the staging node", progress);
   }
