@@ -90,7 +90,6 @@ export class TableArchive implements ArchivedTable {
       const [value, loaded] = [values.read(kind), loadedValues[kind]];
       if (value === undefined || (loaded !== undefined && sameBytes(value, loaded))) continue;
       this.#changedValues.add(kind);
-      this.#noteChange();
     }
   }
 
@@ -119,9 +118,11 @@ export class TableArchive implements ArchivedTable {
     return this.#state === "gap" || this.#isReplaced;
   }
 
-  /** `listener` is called at the end of the turn, so it may call cut(). */
+  /** `listener` is called at the end of the turn, so it may call cut(), also for earlier changes. */
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
+    if (this.hasChanges) this.#notifyLater();
+    this.#hasNotified = false;
   }
 
   cut(): Cut {
@@ -133,7 +134,10 @@ export class TableArchive implements ArchivedTable {
     return { frames, raftIndex: this.#sealedIndex };
   }
 
-  /** Also resumes after close(). Changed values stay pending, because a frame has a whole value. */
+  /**
+   * Also resumes after close(). Changed values stay pending, because a home restarts without a
+   * snapshot. They cause no notification, to which a listener might react with another restart.
+   */
   restart(): void {
     this.#cancelSnapshots();
     this.#checkStore();
@@ -146,7 +150,6 @@ export class TableArchive implements ArchivedTable {
     this.#hasNotified = false;
     this.#sealedIndex = this.#parts.source.raftIndex;
     this.#sealSoon();
-    if (this.hasChanges) this.#noteChange();
   }
 
   /**

@@ -80,6 +80,20 @@ describe("changes", () => {
     }
   });
 
+  it("keeps values that differ from the loaded ones across restart(), and notifies once", async () => {
+    const client = await standalone();
+    await client.run("ACL", "SETUSER", "configured");
+    const archive = archiveOf(client.served.dispatcher, {});
+    await client.world.advance(10);
+    let calls = 0;
+    archive.onChange(() => {
+      if (++calls < 5) archive.restart();
+    });
+    await client.world.advance(10);
+    expect(calls).toBe(1);
+    expect(textOf(archive.cut().frames)).toContain("configured");
+  });
+
   it("reports expiry and eviction that no command causes", async () => {
     const client = await standalone();
     const { archive, heard } = archived(client);
