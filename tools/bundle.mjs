@@ -79,10 +79,10 @@ export async function joinModules() {
   const help = await joined({ help: HELP }, [], []);
   const chunks = [...(await withoutHelp(bundleLibrary)), ...help];
   const codes = chunks.map((chunk) => chunk.code);
-  for (const pattern of [LMDB_IMPORT, BARE_IMPORT]) requireMatch(codes, pattern);
+  for (const pattern of [importOf(OPTIONAL.importLmdb), BARE_IMPORT]) requireMatch(codes, pattern);
   // Write shared chunks before entry points, so that an entry point never imports a missing file.
   for (const chunk of [...chunks].sort((a, b) => a.isEntry - b.isEntry)) {
-    writeWhole(chunk.fileName, inLatin(importLmdbIndirectly(dropBareImports(chunk.code))));
+    writeWhole(chunk.fileName, inLatin(importIndirectly(dropBareImports(chunk.code))));
   }
   const made = new Set(chunks.map(({ fileName }) => fileName));
   for (const name of readdirSync(join(dist, "lib"))) {
@@ -100,7 +100,7 @@ async function bundleLibrary() {
     { name: "small", modules: new Set(SMALL.map((module) => join(dist, `${module}.js`))) },
   ];
   const code = await joined({ ...EXPORTS, ...APART, main: "cli/main" }, files, plugins);
-  const chunks = [...code, await offlinePage(), await wsAsModule(), ...lmdbImporters()];
+  const chunks = [...code, await offlinePage(), await wsAsModule(), ...optionalImporters()];
   chunks.push(...(await testClient("ioredis")), ...(await testClient("redis")));
   chunks.push(await reactHook(), ...(await localDatabase()), await playgroundPage());
   return chunks;
@@ -441,29 +441,44 @@ async function wsAsModule() {
   return output[0];
 }
 
-const LMDB_IMPORT = 'import("lmdb")';
+/**
+ * The packages that bundlers must not follow, by the name of the function that imports them. lmdb is
+ * native and does not work inside a bundle, and the AWS provider is usually not installed.
+ */
+const OPTIONAL = { importLmdb: "lmdb", importAwsProvider: "@aws-sdk/credential-provider-node" };
 
-/** Imports lmdb through "#lmdb", which package.json maps to one of lmdbImporters(). */
-function importLmdbIndirectly(code) {
-  return code.replaceAll(LMDB_IMPORT, 'import("#lmdb").then(({ importLmdb }) => importLmdb())');
+const importOf = (name) => `import("${name}")`;
+
+/** Imports those packages through "#optional", which package.json maps to optionalImporters(). */
+function importIndirectly(code) {
+  return Object.entries(OPTIONAL).reduce(
+    (text, [call, name]) =>
+      text.replaceAll(importOf(name), `import("#optional").then(({ ${call} }) => ${call}())`),
+    code,
+  );
 }
 
 /**
- * Modules that import the native package lmdb, which does not work inside a bundle. esbuild and
- * rolldown do not follow a name in a variable. webpack and Turbopack need comments, but those also
- * hide lmdb from file tracing when Ringlet is external, so only bundlers get the file with them.
+ * Modules that import the optional packages. esbuild and rolldown do not follow a name in a
+ * variable. webpack and Turbopack need comments, but those also hide the packages from file tracing
+ * when Ringlet is external, so only bundlers get the file with them.
  */
-function lmdbImporters() {
+function optionalImporters() {
   const importer = (fileName, comments) => ({
     fileName,
-    code: `var name = "lmdb";\nexport const importLmdb = () => import(${comments} name);\n`,
+    code: Object.entries(OPTIONAL)
+      .map(
+        ([call, name], at) =>
+          `var name${at} = "${name}";\nexport const ${call} = () => import(${comments} name${at});\n`,
+      )
+      .join(""),
     isEntry: false,
   });
   const vite = "/* @vite-ignore */";
   return [
-    importer("lib/lmdb.js", vite),
+    importer("lib/optional.js", vite),
     importer(
-      "lib/lmdb-bundled.js",
+      "lib/optional-bundled.js",
       `/* webpackIgnore: true */ /* turbopackIgnore: true */ ${vite}`,
     ),
   ];
