@@ -22,6 +22,10 @@ export const rename = (from: string, to: string): Promise<void> =>
 export const remove = (path: string, options?: RmOptions): Promise<void> =>
   whileBusyAsync(path, () => fs.promises.rm(path, options), options?.recursive);
 
+/** Deletes a directory, and rejects unless it is empty. */
+export const removeEmpty = (path: string): Promise<void> =>
+  whileBusyAsync(path, () => fs.promises.rmdir(path));
+
 /**
  * Repeats an operation on `path` while the file is busy, and blocks the thread between attempts.
  * Throws the last error. `isTree` is true if the operation deletes a directory with its contents.

@@ -1,0 +1,141 @@
+// Sends single HTTP requests over persistent connections, with timeouts and bounded replies. It
+// never retries or follows a redirect. It uses node:http, because fetch() takes about four times
+// the processor time per request.
+import * as http from "node:http";
+import * as https from "node:https";
+import { joined } from "./objects.ts";
+
+export interface HttpRequest {
+  readonly method: string;
+  readonly url: URL;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array | undefined;
+  /** The limit for the body of a reply with status 200. */
+  readonly maxBytes: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+export interface HttpReply {
+  readonly status: number;
+  readonly headers: http.IncomingHttpHeaders;
+  /** Undefined if the body exceeds its limit. */
+  readonly body: Uint8Array | undefined;
+}
+
+export class HttpClient {
+  readonly #protocol: typeof http | typeof https;
+  readonly #agent: http.Agent;
+
+  constructor(isSecure: boolean) {
+    this.#protocol = isSecure ? https : http;
+    this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: MAX_IDLE_MS });
+  }
+
+  /** Rejects with the socket's error, with the code ETIMEDOUT, or with the signal's reason. */
+  send({ method, url, headers, body, maxBytes, signal }: HttpRequest): Promise<HttpReply> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const request = this.#protocol.request(url, { method, headers, agent: this.#agent });
+      const bytes = body?.length ?? 0;
+      const stepMs = STEP_MS + Math.min(bytes, MAX_BUFFERED_BYTES) / MIN_UPLOAD_BYTES_PER_MS;
+      let timer: NodeJS.Timeout | undefined;
+      let isSent = false;
+      let isSettled = false;
+
+      const settle = (mayReuse: boolean): boolean => {
+        if (isSettled) return false;
+        isSettled = true;
+        clearTimeout(timer);
+        signal?.removeEventListener("abort", abort);
+        if (!mayReuse) request.destroy();
+        return true;
+      };
+      const fail = (error: unknown): void => {
+        if (settle(false)) reject(error);
+      };
+      const abort = (): void => fail(signal!.reason);
+      const allow = (ms: number): void => {
+        clearTimeout(timer);
+        if (!isSettled) timer = setTimeout(() => fail(withCode("ETIMEDOUT")), ms);
+      };
+      const sendFrom = (at: number): void => {
+        if (isSettled) return;
+        if (body !== undefined && bytes - at > UPLOAD_STEP_BYTES) {
+          request.write(body.subarray(at, at + UPLOAD_STEP_BYTES), (error) => {
+            if (error) return;
+            allow(stepMs);
+            sendFrom(at + UPLOAD_STEP_BYTES);
+          });
+        } else {
+          isSent = true;
+          request.end(body?.subarray(at));
+        }
+      };
+      const receive = (response: http.IncomingMessage): void => {
+        const status = response.statusCode!;
+        const limit = status === 200 ? maxBytes : MAX_ERROR_BYTES;
+        const finish = (chunks: Uint8Array[] | undefined): void => {
+          // A server may reply before it has read the whole request.
+          if (!settle(isSent && chunks !== undefined)) return;
+          const reply = { status, headers: response.headers };
+          resolve(
+            chunks === undefined
+              ? { ...reply, body: undefined }
+              : joined(chunks).then((all) => ({ ...reply, body: all })),
+          );
+        };
+        const length = Number(response.headers["content-length"] ?? Number.NaN);
+        const chunks: Uint8Array[] = [];
+        let received = 0;
+        let nextStep = DOWNLOAD_STEP_BYTES;
+        response.on("error", fail);
+        if (length > limit) {
+          finish(undefined);
+          return;
+        }
+        response.on("data", (chunk: Uint8Array) => {
+          received += chunk.length;
+          if (received > limit) return finish(undefined);
+          chunks.push(chunk);
+          if (received < nextStep) return;
+          nextStep = received + DOWNLOAD_STEP_BYTES;
+          allow(STEP_MS);
+        });
+        response.on("end", () => {
+          if (received < length && status !== 204) fail(withCode("ECONNRESET"));
+          else finish(chunks);
+        });
+      };
+
+      signal?.addEventListener("abort", abort);
+      request.on("error", fail).on("response", receive);
+      request.on("socket", (socket) => {
+        if (!socket.connecting) return;
+        allow(CONNECT_MS);
+        socket.once("connect", () => allow(stepMs));
+      });
+      allow(stepMs);
+      sendFrom(0);
+    });
+  }
+
+  /** Closes all connections. Idle connections never keep the process alive. */
+  close(): void {
+    this.#agent.destroy();
+  }
+}
+
+/** Includes the DNS lookup, which a dead name server delays by 5 s. */
+const CONNECT_MS = 12_000;
+/** A request fails unless it finishes, or transfers another step, within this time. */
+const STEP_MS = 5000;
+const DOWNLOAD_STEP_BYTES = 64 * 1024;
+const UPLOAD_STEP_BYTES = 256 * 1024;
+/** Socket buffers hide this much of an upload's progress, so an upload gets time to drain them. */
+const MAX_BUFFERED_BYTES = 4 * 1024 * 1024;
+const MIN_UPLOAD_BYTES_PER_MS = 128;
+/** Many servers close an idle connection after 5 s, which could coincide with a request. */
+const MAX_IDLE_MS = 4000;
+const MAX_ERROR_BYTES = 64 * 1024;
+
+const withCode = (code: string): Error => Object.assign(new Error(code), { code });
