@@ -31,17 +31,21 @@ install_debian() (
     { cat "$reports/apt.log"; exit 1; }
 )
 
-# Debian 12 packages neither server. test/system/programs.ts finds them in build/.
+# Debian 12 packages none of these servers. test/system/programs.ts finds them in build/.
 install_servers() {
   if ! command -v micromamba > /dev/null; then
-    echo "micromamba is not installed, so the tests that need Redis 8.8 or Valkey are skipped"
+    echo "micromamba is not installed, so the tests that need Redis 8.8, Valkey or an S3 store are skipped"
     return
   fi
-  install_server redis-8.8 redis-server=8.8.0 && install_server valkey-9.1 valkey-server=9.1.0
+  install_server redis-8.8 redis-server=8.8.0 redis-server &&
+    install_server valkey-9.1 valkey-server=9.1.0 redis-server &&
+    install_server minio minio-server=2025.01.20.14.49.07 minio &&
+    if $full; then install_server seaweedfs seaweedfs=4.18 weed; fi
 }
 
+# The arguments are the folder in build/, the package and its program.
 install_server() {
-  [ -x "build/$1/bin/redis-server" ] ||
+  [ -x "build/$1/bin/$3" ] ||
     micromamba create --yes --quiet --prefix "$PWD/build/$1" --channel conda-forge "$2"
 }
 

@@ -23,11 +23,14 @@ const PROGRAMS = {
 export type Program = keyof typeof PROGRAMS;
 
 /**
- * Servers that Debian does not package, with their conda-forge packages. `.ci/run` installs them.
+ * Servers that Debian does not package, with their conda-forge packages and programs. `.ci/run`
+ * installs them, and SeaweedFS only with `--full`.
  */
 const SERVERS = {
-  "redis-8.8": "redis-server=8.8.0",
-  "valkey-9.1": "valkey-server=9.1.0",
+  "redis-8.8": ["redis-server=8.8.0", "redis-server"],
+  "valkey-9.1": ["valkey-server=9.1.0", "redis-server"],
+  minio: ["minio-server=2025.01.20.14.49.07", "minio"],
+  seaweedfs: ["seaweedfs=4.18", "weed"],
 } as const;
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -47,14 +50,15 @@ export function requireProgram(context: TestContext, name: Program): string {
 }
 
 /**
- * Returns the path of a server's `redis-server` program; `redis-cli` is in the same folder. A
+ * Returns the path of a server's program; `redis-cli` is in the folder of `redis-server`. A
  * missing server skips the test. In CI it fails the test, unless the machine has no micromamba to
  * install it.
  */
 export function requireServer(context: TestContext, name: keyof typeof SERVERS): string {
-  const program = join(ROOT, "build", name, "bin/redis-server");
+  const [version, file] = SERVERS[name];
+  const program = join(ROOT, "build", name, "bin", file);
   if (isExecutable(program)) return program;
-  const advice = `${name} is missing: micromamba create -p build/${name} -c conda-forge ${SERVERS[name]}`;
+  const advice = `${name} is missing: micromamba create -p build/${name} -c conda-forge ${version}`;
   if (findProgram("micromamba") === undefined) context.skip(advice);
   return requireFound<string>(context, undefined, advice);
 }
