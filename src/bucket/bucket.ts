@@ -1,0 +1,93 @@
+/**
+ * A process's handle for one bucket. All functions of the protocol take it:
+ *
+ * - openHome() in home.ts loads the data and becomes the writer.
+ * - Backup in backup.ts copies a table that is stored elsewhere.
+ * - readHead() in head.ts returns the last record's writer, role and dataset.
+ * - inspectBucket() in inspect.ts returns the restorable periods and the sizes.
+ * - loadAt() and writeRestored() in restore.ts restore to a time and into a new prefix.
+ */
+import { messageOf } from "../base/errors.ts";
+import { type Logger, SILENT } from "../base/logger.ts";
+import type { Runtime } from "../base/runtime.ts";
+import type { ObjectStore } from "./object-store.ts";
+import type { Sealer } from "./sealer.ts";
+
+const MIB = 1024 * 1024;
+
+/** The sizes at which the protocol acts. The simulator lowers them. */
+export const BUCKET_SIZES = {
+  /** The pages in one snapshot part. */
+  partBytes: 4 * MIB,
+  /** Changes of this size are uploaded without waiting for the next second. */
+  recordBytes: 8 * MIB,
+  /** With this much pending, a home refuses writes, and a backup drops its pending changes. */
+  maxPendingBytes: 64 * MIB,
+  /** A snapshot is due when the log exceeds both this size and the last snapshot. */
+  snapshotLogBytes: 128 * MIB,
+  /** What a record counts at least towards that size, which bounds the requests of a start. */
+  minRecordBytes: 128 * 1024,
+};
+
+export interface BucketParts {
+  readonly store: ObjectStore;
+  readonly sealer: Sealer;
+  readonly runtime: Runtime;
+  readonly log?: Logger | undefined;
+  /**
+   * How long a reader repeats a request while the store is unavailable, in ms. By default it repeats
+   * until its signal is aborted, as a writer always does.
+   */
+  readonly retryMs?: number | undefined;
+  readonly sizes?: Partial<typeof BUCKET_SIZES> | undefined;
+}
+
+/** The minimum time between two warnings about failed requests, in ms. */
+const WARNING_MS = 60_000;
+
+export class Bucket {
+  readonly store: ObjectStore;
+  readonly sealer: Sealer;
+  readonly runtime: Runtime;
+  readonly log: Logger;
+  readonly retryMs: number;
+  readonly sizes: typeof BUCKET_SIZES;
+  readonly counters = {
+    requests: 0,
+    /** The requests that write an object, and the bytes in them. */
+    uploads: 0,
+    uploadedBytes: 0,
+    failures: 0,
+    /** The message and time of the last failure. It is not cleared by a later success. */
+    lastError: undefined as { readonly message: string; readonly time: number } | undefined,
+    /** The snapshots that this process has completed, and the gaps that it has recorded. */
+    snapshots: 0,
+    gaps: 0,
+  };
+  #warnedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: BucketParts) {
+    this.store = parts.store;
+    this.sealer = parts.sealer;
+    this.runtime = parts.runtime;
+    this.log = parts.log ?? SILENT;
+    this.retryMs = parts.retryMs ?? Number.POSITIVE_INFINITY;
+    this.sizes = { ...BUCKET_SIZES, ...parts.sizes };
+  }
+
+  noteFailure(error: unknown): void {
+    this.counters.failures++;
+    this.counters.lastError = { message: messageOf(error), time: this.runtime.now() };
+  }
+
+  /** Logs that a request keeps failing, at most once a minute. */
+  warnOfRetries(error: unknown): void {
+    const now = this.runtime.monotonic();
+    if (now - this.#warnedAt < WARNING_MS) return;
+    this.#warnedAt = now;
+    this.log.warn("Requests to the bucket are failing, and will be repeated.", {
+      bucket: this.store.url,
+      reason: messageOf(error),
+    });
+  }
+}

@@ -1,0 +1,68 @@
+// The errors of the bucket protocol. Each one says what happened to the data, and what to do.
+import { RingletError } from "../base/errors.ts";
+import { shellWord } from "../base/shell-word.ts";
+import { LOG, type RecordHeader } from "./format.ts";
+
+export const hasCode = (error: unknown, code: string): error is RingletError =>
+  error instanceof RingletError && error.code === code;
+
+/** Formats a time of the log. The milliseconds matter, because they separate transactions. */
+export const timeText = (time: number): string => new Date(time).toISOString();
+
+const command = (verb: string, url: string) => `ringlet bucket ${verb} ${shellWord(url)}`;
+
+export function damaged(
+  url: string,
+  name: string,
+  problem: "is missing" | "has been changed",
+  cause?: unknown,
+): RingletError {
+  const ofSnapshot = name.startsWith(LOG)
+    ? ""
+    : " If the object belongs to a snapshot and an older snapshot exists, you can instead delete the damaged snapshot's object in manifests/, which loses no data unless a gap lies between the two.";
+  return new RingletError(
+    "BUCKET_DAMAGED",
+    `The object ${name} in ${url} ${problem}. Nothing was overwritten. Put the original back, and remove any lifecycle rule that expires objects. Otherwise run \`${command("status", url)}\`, and restore one of its periods into a new prefix with --at.${ofSnapshot}`,
+    { cause },
+  );
+}
+
+export const foreign = (url: string, name: string): RingletError =>
+  new RingletError(
+    "BUCKET_FOREIGN",
+    `${url} holds objects that are not Ringlet's, such as ${JSON.stringify(name)}. Nothing was written. Use a prefix or directory that is empty.`,
+  );
+
+export const notEmpty = (url: string): RingletError =>
+  new RingletError(
+    "BUCKET_NOT_EMPTY",
+    `${url} already holds Ringlet's data, which was not overwritten. Restore into a new prefix.`,
+  );
+
+export const otherDataset = (url: string, { writer, time }: RecordHeader): RingletError =>
+  new RingletError(
+    "BUCKET_DATASET",
+    `${url} holds the data of another node or cluster, last written by ${writer.description} at ${timeText(time)}. Nothing was written. Use a new prefix. If this node has lost its data, get it back with \`${command("restore", url)} --to <new prefix>\`, and start with that prefix.`,
+  );
+
+export const notAHome = (url: string, { writer }: RecordHeader): RingletError =>
+  new RingletError(
+    "BUCKET_ROLE",
+    `${url} is the backup of ${writer.description}, so it cannot be the home of a node without a data directory. Nothing was written. Give the node its data directory, or run \`${command("restore", url)} --to <new prefix>\` and start with that prefix.`,
+  );
+
+export const notABackup = (url: string, { writer }: RecordHeader): RingletError =>
+  new RingletError(
+    "BUCKET_ROLE",
+    `${url} is the home of ${writer.description}, so it cannot take a backup. Nothing was written. Use a new prefix for the backup, or start without a data directory to use the home's data.`,
+  );
+
+export const unfinishedRestore = (url: string, { writer }: RecordHeader): RingletError =>
+  new RingletError(
+    "BUCKET_ROLE",
+    `${url} is the target of a restore by ${writer.description} that has not finished. Nothing was written. Wait for it, or restore again into a new prefix.`,
+  );
+
+/** The reason with which a session is cancelled when its work is no longer needed. */
+export const stopped = (): RingletError =>
+  new RingletError("CLOSED", "The use of the bucket has ended.");

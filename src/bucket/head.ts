@@ -1,0 +1,115 @@
+// Finds the end of the log and the manifests without loading any data.
+import type { Bucket } from "./bucket.ts";
+import { damaged, foreign } from "./errors.ts";
+import {
+  ASK,
+  type Ask,
+  decodeFields,
+  decodeRecord,
+  LOG,
+  MANIFESTS,
+  type Manifest,
+  manifestName,
+  type RecordHeader,
+  recordName,
+  slotOf,
+} from "./format.ts";
+import { PROBE_PREFIX } from "./probe.ts";
+import { type Session, withSession } from "./session.ts";
+
+/**
+ * Returns the header of the last record, or undefined if the bucket is empty. It names the role, the
+ * dataset and the writer, who has stopped if `kind` is "release". This takes four requests.
+ *
+ * Rejects with RingletError BUCKET_FOREIGN, BUCKET_DAMAGED, BUCKET_NEWER, or an error of the store
+ * or the sealer.
+ */
+export const readHead = (bucket: Bucket, signal?: AbortSignal): Promise<RecordHeader | undefined> =>
+  withSession(bucket, signal, findHead);
+
+export async function findHead(session: Session): Promise<RecordHeader | undefined> {
+  for (let missing = 0; ; ) {
+    const { slot, isCutShort } = await findEnd(session);
+    if (isCutShort) throw damaged(session.url, recordName(slot + 1), "is missing");
+    if (slot === 0) return undefined;
+    const record = await session.read(recordName(slot), decodeRecord);
+    if (record !== undefined) return record.header;
+    // The record may have been collected while this process was paused.
+    if (slot === missing) throw damaged(session.url, recordName(slot), "is missing");
+    missing = slot;
+  }
+}
+
+export interface LogEnd {
+  /** The last slot, or 0. */
+  readonly slot: number;
+  /** True if other objects prove that a later record has existed. */
+  readonly isCutShort: boolean;
+}
+
+export async function findEnd(session: Session): Promise<LogEnd> {
+  // The proofs are read before the log, which may be growing.
+  const [ask, manifests] = await Promise.all([session.get(ASK), listManifests(session)]);
+  const asked = ask === undefined ? 0 : ((await openAsk(session, ask))?.slot ?? 1);
+  const proven = Math.max(asked, manifests.at(-1) ?? 0);
+  const slot = proven === 0 ? 0 : await lastSlotAfter(session, proven - 1);
+  if (slot !== 0) return { slot, isCutShort: false };
+  const earlier = await lastSlotAfter(session, 0);
+  if (earlier !== 0) return { slot: earlier, isCutShort: earlier < proven };
+
+  let hasRemains = manifests.length > 0 || asked > 1;
+  for await (const { name } of session.list("")) {
+    if (name.startsWith(PROBE_PREFIX) || IGNORED.test(name)) continue;
+    if (name !== ASK && slotOf(name) === undefined) throw foreign(session.url, name);
+    hasRemains = true;
+    break;
+  }
+  if (!hasRemains) return { slot: 0, isCutShort: false };
+  // A first writer may have begun in the meantime.
+  const begun = await lastSlotAfter(session, 0);
+  return { slot: begun, isCutShort: begun === 0 };
+}
+
+/** Hidden files, and the markers with which consoles and file managers represent folders. */
+const IGNORED = /^$|\/$|(^|\/)\.[^/]*$/;
+
+/** Returns the last slot of the log if it is greater than `slot`, and otherwise 0. */
+export async function lastSlotAfter(session: Session, slot: number): Promise<number> {
+  let last = 0;
+  for await (const record of session.listNumbered(LOG, recordName(slot))) last = record.slot;
+  return last;
+}
+
+/** Returns undefined for an unreadable ask. It holds no data, and the next ask replaces it. */
+export const openAsk = (session: Session, sealed: Uint8Array): Promise<Ask | undefined> =>
+  session.open(ASK, sealed, decodeFields<Ask>).catch(() => undefined);
+
+/** Returns the slots of the manifests in ascending order. */
+export async function listManifests(session: Session): Promise<number[]> {
+  const slots: number[] = [];
+  for await (const { slot } of session.listNumbered(MANIFESTS)) slots.push(slot);
+  return slots;
+}
+
+export const readManifest = (session: Session, slot: number): Promise<Manifest | undefined> =>
+  session.read(manifestName(slot), decodeFields<Manifest>);
+
+/** Returns the newest snapshot that was whole at `time`, by a binary search. */
+export async function newestManifestAt(
+  session: Session,
+  slots: readonly number[],
+  time: number,
+): Promise<Manifest | undefined> {
+  let found: Manifest | undefined;
+  for (let low = 0, high = slots.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    const manifest = await readManifest(session, slots[middle]!);
+    if (manifest !== undefined && manifest.time > time) high = middle;
+    else {
+      // A manifest that has just been collected is older than those that remain.
+      found = manifest ?? found;
+      low = middle + 1;
+    }
+  }
+  return found;
+}

@@ -1,0 +1,189 @@
+// Describes a bucket from its listings, and from a few objects for each gap.
+import { startRecordBytes } from "./append.ts";
+import type { Bucket } from "./bucket.ts";
+import { findMissingPart } from "./collect.ts";
+import { hasCode } from "./errors.ts";
+import {
+  decodeRecord,
+  LOG,
+  type LogRecord,
+  MANIFESTS,
+  type Manifest,
+  manifestName,
+  type RecordHeader,
+  recordName,
+  SNAPSHOTS,
+} from "./format.ts";
+import { findEnd, readManifest } from "./head.ts";
+import { type Session, withSession } from "./session.ts";
+
+/** Times in ms since the Unix epoch. */
+export interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface BucketReport {
+  /** The last readable record, with the writer, role and dataset. Undefined in an empty bucket. */
+  readonly head: RecordHeader | undefined;
+  /** The times that can be restored, including both ends, oldest first. Gaps lie between them. */
+  readonly periods: readonly Period[];
+  /** True if the last period reaches the head. Later times then restore the head's state. */
+  readonly isCurrent: boolean;
+  /** The time of the newest snapshot. */
+  readonly snapshotTime: number | undefined;
+  readonly snapshots: number;
+  readonly snapshotBytes: number;
+  readonly records: number;
+  readonly recordBytes: number;
+  /** Objects that are missing or changed. Only a load finds all changed objects. */
+  readonly damagedObjects: readonly string[];
+}
+
+/** Rejects with RingletError BUCKET_FOREIGN or BUCKET_NEWER, or an error of the store or sealer. */
+export const inspectBucket = (bucket: Bucket, signal?: AbortSignal): Promise<BucketReport> =>
+  withSession(bucket, signal, inspect);
+
+export const inspect = (session: Session): Promise<BucketReport> => new Inspection(session).run();
+
+/** Consecutive slots that exist. */
+interface Run {
+  readonly first: number;
+  last: number;
+  hasOnlyStarts: boolean;
+}
+
+class Inspection {
+  readonly #session: Session;
+  readonly #damaged = new Set<string>();
+  readonly #manifests: number[] = [];
+  readonly #sizes = { snapshotBytes: 0, records: 0, recordBytes: 0 };
+
+  constructor(session: Session) {
+    this.#session = session;
+  }
+
+  async run(): Promise<BucketReport> {
+    const session = this.#session;
+    const end = await findEnd(session);
+    if (end.isCutShort) this.#damaged.add(recordName(end.slot + 1));
+    const runs = await this.#listLog(end.slot);
+    // Collection deletes manifests first, so those that are listed after the log are complete.
+    for await (const { slot } of session.listNumbered(MANIFESTS)) {
+      if (slot <= end.slot) this.#manifests.push(slot);
+    }
+    for await (const { bytes } of session.listNumbered(SNAPSHOTS)) {
+      this.#sizes.snapshotBytes += bytes;
+    }
+
+    const periods: Period[] = [];
+    let head: RecordHeader | undefined;
+    for (const run of runs) {
+      const isLast = run.last === end.slot;
+      // Collection leaves start records behind.
+      if (run.hasOnlyStarts && !isLast) continue;
+      const last = await this.#lastReadable(run.first, run.last);
+      if (isLast) head = last;
+      periods.push(...(await this.#periodsUpTo(last, run.first)));
+      const oldest = this.#manifests[0];
+      const isRetained = oldest === undefined || (periods.length > 0 && run.last >= oldest);
+      if (!isLast && isRetained) this.#damaged.add(recordName(run.last + 1));
+    }
+    const newest = this.#manifests.at(-1) ?? 0;
+    const snapshot = newest === 0 ? undefined : await this.#completeManifest(newest);
+    const isCurrent = head !== undefined && periods.at(-1)?.to === head.time;
+    if (head !== undefined && !isCurrent) {
+      const lacksManifest = head.snapshot > newest;
+      if (lacksManifest) this.#damaged.add(manifestName(head.snapshot));
+      const first = runs.at(-1)!.first;
+      if (!lacksManifest && head.gap < first) this.#damaged.add(recordName(first - 1));
+    }
+    return {
+      head,
+      periods,
+      isCurrent: isCurrent && !end.isCutShort,
+      snapshotTime: snapshot?.time,
+      snapshots: this.#manifests.length,
+      ...this.#sizes,
+      damagedObjects: [...this.#damaged],
+    };
+  }
+
+  async #listLog(end: number): Promise<Run[]> {
+    const runs: Run[] = [];
+    const startBytes = await startRecordBytes(this.#session);
+    for await (const { slot, bytes } of this.#session.listNumbered(LOG)) {
+      if (slot > end) break;
+      this.#sizes.records++;
+      this.#sizes.recordBytes += bytes;
+      if (runs.at(-1)?.last !== slot - 1) runs.push({ first: slot, last: 0, hasOnlyStarts: true });
+      const run = runs.at(-1)!;
+      run.last = slot;
+      run.hasOnlyStarts &&= bytes === startBytes;
+    }
+    return runs;
+  }
+
+  /** Walks back from `last` to the slot `first`. Each record names the latest gap before it. */
+  async #periodsUpTo(last: RecordHeader | undefined, first: number): Promise<Period[]> {
+    const periods: Period[] = [];
+    for (let end = last; end !== undefined; end = await this.#lastReadable(first, end.gap - 1)) {
+      const from = await this.#firstRestorable(end, first);
+      if (from !== undefined) periods.unshift({ from, to: end.time });
+    }
+    return periods;
+  }
+
+  /** Returns the earliest time from which the log leads to `end` without a gap. */
+  async #firstRestorable(end: RecordHeader, first: number): Promise<number | undefined> {
+    const beginning = end.gap === 0 && first === 1 ? await this.#record(1) : undefined;
+    if (beginning !== undefined) return beginning.header.time;
+    // A home that has crashed may not have copied the manifest out of the record of its gap.
+    const isOwnGap = end.role === "home" && end.gap > first;
+    const inRecord = isOwnGap ? (await this.#record(end.gap))?.manifest : undefined;
+    if (inRecord !== undefined && (await findMissingPart(this.#session, inRecord)) === undefined) {
+      return inRecord.time;
+    }
+    for (const slot of this.#manifests) {
+      if (slot < Math.max(end.gap, first) || slot > end.slot) continue;
+      const manifest = await this.#completeManifest(slot);
+      if (manifest !== undefined && manifest.from + 1 >= first) return manifest.time;
+    }
+    return undefined;
+  }
+
+  async #completeManifest(slot: number): Promise<Manifest | undefined> {
+    const session = this.#session;
+    const manifest = await this.#unlessDamaged(manifestName(slot), readManifest(session, slot));
+    const missing = manifest && (await findMissingPart(session, manifest));
+    if (missing === undefined) return manifest;
+    // The snapshot may have been collected just now, or before a late request restored its manifest.
+    if (slot === this.#manifests[0] && this.#manifests.length > 1) return undefined;
+    if ((await session.get(manifestName(slot))) !== undefined) this.#damaged.add(missing);
+    return undefined;
+  }
+
+  async #lastReadable(first: number, last: number): Promise<RecordHeader | undefined> {
+    for (let slot = last; slot >= first; slot--) {
+      const record = await this.#record(slot);
+      if (record !== undefined) return record.header;
+      if (!this.#damaged.has(recordName(slot))) break;
+    }
+    return undefined;
+  }
+
+  #record(slot: number): Promise<LogRecord | undefined> {
+    const name = recordName(slot);
+    return this.#unlessDamaged(name, this.#session.read(name, decodeRecord));
+  }
+
+  async #unlessDamaged<T>(name: string, reading: Promise<T>): Promise<T | undefined> {
+    try {
+      return await reading;
+    } catch (error) {
+      if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
+      this.#damaged.add(name);
+      return undefined;
+    }
+  }
+}

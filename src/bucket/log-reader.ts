@@ -1,0 +1,207 @@
+// Loads a table from a snapshot, and replays the log on it.
+import type { LoadedTable } from "./archived-table.ts";
+import { damaged } from "./errors.ts";
+import {
+  decodeRecord,
+  LOG,
+  type LogRecord,
+  type Manifest,
+  manifestName,
+  partName,
+  type RecordHeader,
+  recordName,
+} from "./format.ts";
+import { listManifests, newestManifestAt, readManifest } from "./head.ts";
+import type { ListedObject } from "./object-store.ts";
+import type { Session } from "./session.ts";
+import { SnapshotSchedule } from "./snapshot.ts";
+import { workAhead } from "./work-ahead.ts";
+
+/** What a process that waits for its turn knows about the log. */
+export interface Follower {
+  /** The last record that it has seen, or undefined in an empty bucket. */
+  readonly last: RecordHeader | undefined;
+  /** Reads new records with as few requests as possible. It may overlook that the log has grown. */
+  poll(): Promise<void>;
+  /** Reads to the end of the log. */
+  catchUp(): Promise<void>;
+}
+
+/** An object that the reader needs does not exist, or does not continue the records before it. */
+class Broken {
+  readonly name: string;
+  readonly problem: "is missing" | "has been changed";
+
+  constructor(name: string, problem: Broken["problem"]) {
+    this.name = name;
+    this.problem = problem;
+  }
+}
+
+/** The limits of the objects that are fetched ahead, and of those that are decompressed ahead. */
+const FETCHED_OBJECTS = 32;
+const FETCHED_BYTES = 32 * 1024 * 1024;
+const OPENED_OBJECTS = 4;
+/** A reader that is further behind than this uses a listing, and fetches in parallel. */
+const POLLED_RECORDS = 4;
+
+export class LogReader implements Follower {
+  readonly #session: Session;
+  readonly #table: LoadedTable;
+  readonly #limit: number;
+  /** The slot and id of the record that the next one must follow. Undefined before a load. */
+  #position: { readonly slot: number; readonly id: string } | undefined;
+  #manifest: Manifest | undefined;
+  /** True if the limit lies before all snapshots. The records that it needs may be collected. */
+  #isBeforeSnapshots = false;
+  last: RecordHeader | undefined;
+  /** The time of the table's state, or undefined if nothing has been loaded. */
+  time: number | undefined;
+  /** The record at which the replay has stopped, because changes were lost before it. */
+  gap: RecordHeader | undefined;
+  /** True if the log continues after the limit. */
+  hasPassedLimit = false;
+  schedule: SnapshotSchedule;
+
+  /** The reader applies no changes that are later than `limit`. */
+  constructor(session: Session, table: LoadedTable, limit = Number.POSITIVE_INFINITY) {
+    this.#session = session;
+    this.#table = table;
+    this.#limit = limit;
+    this.schedule = new SnapshotSchedule(session.bucket.sizes);
+  }
+
+  async poll(): Promise<void> {
+    for (let count = 0; count < POLLED_RECORDS && this.#position !== undefined; count++) {
+      const record = await this.#session.read(recordName(this.#position.slot + 1), decodeRecord);
+      if (record === undefined) return;
+      const { header } = record;
+      if (header.previous !== this.#position.id || header.gap === header.slot) break;
+      this.#apply(record);
+    }
+    await this.catchUp();
+  }
+
+  /**
+   * An object can vanish because the writer has collected it, and then a newer snapshot replaces it.
+   * The bucket is damaged only if a new load fails at the same object.
+   */
+  async catchUp(): Promise<void> {
+    for (let failedAt: string | undefined; ; ) {
+      const isNewLoad = this.#position === undefined;
+      try {
+        if (isNewLoad) await this.#begin();
+        await this.#replay();
+        return;
+      } catch (error) {
+        this.#position = undefined;
+        if (!(error instanceof Broken)) throw error;
+        if (this.#isBeforeSnapshots) {
+          this.time = undefined;
+          return;
+        }
+        if (error.name === failedAt) throw damaged(this.#session.url, error.name, error.problem);
+        if (isNewLoad) failedAt = error.name;
+      }
+    }
+  }
+
+  /** Loads the newest snapshot that was whole at the limit. */
+  async #begin(): Promise<void> {
+    const session = this.#session;
+    this.last = this.time = this.gap = this.#manifest = undefined;
+    this.hasPassedLimit = false;
+    const slots = await listManifests(session);
+    const newest = slots.at(-1);
+    let manifest: Manifest | undefined;
+    if (Number.isFinite(this.#limit))
+      manifest = await newestManifestAt(session, slots, this.#limit);
+    else if (newest !== undefined) {
+      manifest = await readManifest(session, newest);
+      if (manifest === undefined) throw new Broken(manifestName(newest), "is missing");
+    }
+    this.#isBeforeSnapshots = manifest === undefined && newest !== undefined;
+    if (manifest !== undefined) return this.#load(manifest);
+    // Until it is collected, the beginning of a home's log stands for an empty snapshot.
+    this.#table.reset();
+    this.schedule = new SnapshotSchedule(session.bucket.sizes);
+    this.#position = { slot: 0, id: "" };
+  }
+
+  async #load(manifest: Manifest): Promise<void> {
+    const parts = manifest.parts.map((bytes, i) => ({ name: partName(manifest.folder, i), bytes }));
+    this.#table.reset();
+    for await (const pages of this.#readAll(parts, (contents) => contents)) this.#table.take(pages);
+    this.#manifest = manifest;
+    this.schedule = new SnapshotSchedule(this.#session.bucket.sizes, manifest);
+    this.#position = { slot: manifest.from, id: manifest.previous };
+  }
+
+  async #replay(): Promise<void> {
+    const limit = this.#limit;
+    for await (const record of this.#readAll(this.#laterRecords(), decodeRecord)) {
+      const { header, manifest } = record;
+      if (header.previous !== this.#position!.id) {
+        throw new Broken(recordName(header.slot), "has been changed");
+      }
+      if (header.gap === header.slot) {
+        if (this.hasPassedLimit) return;
+        if (manifest === undefined || header.time > limit) {
+          this.gap = header;
+          return;
+        }
+        if (manifest.folder !== this.#manifest?.folder) await this.#load(manifest);
+      }
+      this.#apply(record);
+      this.hasPassedLimit = header.time > limit;
+      // A start record can be the work of a paused process, in a slot that had been collected. Only
+      // the record after it proves that it belongs to the log.
+      if (this.time === limit || (this.hasPassedLimit && header.kind !== "start")) return;
+    }
+    const { slot } = this.#position!;
+    if (slot < (this.#manifest?.until ?? 0)) throw new Broken(recordName(slot + 1), "is missing");
+  }
+
+  #apply(record: LogRecord): void {
+    const { header } = record;
+    for (const { time, frames } of record.changes) {
+      if (time > this.#limit) break;
+      for (const bytes of frames) this.#table.take(bytes);
+      this.time = time;
+    }
+    if (header.time <= this.#limit) this.time = header.time;
+    this.schedule.add(record);
+    this.#position = header;
+    this.last = header;
+  }
+
+  /** Yields every slot up to the last listed one. A listing can omit a record that is just new. */
+  async *#laterRecords(): AsyncGenerator<ListedObject> {
+    let next = this.#position!.slot + 1;
+    for await (const listed of this.#session.listNumbered(LOG, recordName(next - 1))) {
+      for (; next < listed.slot; next++) yield { name: recordName(next), bytes: 0 };
+      yield listed;
+      next++;
+    }
+  }
+
+  #readAll<T>(
+    objects: AsyncIterable<ListedObject> | Iterable<ListedObject>,
+    decode: (contents: Uint8Array) => T,
+  ): AsyncIterable<T> {
+    const session = this.#session;
+    const fetched = workAhead(
+      objects,
+      async ({ name }) => ({ name, sealed: await session.get(name) }),
+      ({ bytes }) => Math.max(1 / FETCHED_OBJECTS, bytes / FETCHED_BYTES),
+    );
+    return workAhead(
+      fetched,
+      async ({ name, sealed }) => {
+        if (sealed === undefined) throw new Broken(name, "is missing");
+        return session.open(name, sealed, decode);
+      },
+      () => 1 / OPENED_OBJECTS,
+    );
+  }
+}

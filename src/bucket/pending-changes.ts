@@ -1,0 +1,154 @@
+// The changes of a table that the bucket does not have yet, as a queue of numbered batches.
+import type { Runtime } from "../base/runtime.ts";
+import type { ArchivedTable } from "./archived-table.ts";
+import { frameBytes, type RecordHeader, type SnapshotParts, type TimedChanges } from "./format.ts";
+
+/** The changes between two cuts. Several batches can share a record, each with its own time. */
+export interface Batch extends TimedChanges {
+  readonly number: number;
+  readonly bytes: number;
+  /** When the first change was made, on the monotonic clock. */
+  readonly since: number;
+  readonly raftIndex: number;
+  /** True if changes were lost before this batch, which then has a record of its own. */
+  isAfterGap?: boolean;
+  /** The snapshot that replaces the lost changes. */
+  snapshot?: SnapshotParts;
+  /** Resolves to the record that holds the batch, or to undefined if the batch was given up. */
+  readonly stored: Promise<RecordHeader | undefined>;
+  readonly settle: (record: RecordHeader | undefined) => void;
+}
+
+/** What a batch counts towards the limits in addition to its frames, in bytes. */
+const BATCH_BYTES = 64;
+
+export class PendingChanges {
+  readonly #table: ArchivedTable;
+  readonly #runtime: Runtime;
+  #batches: Batch[] = [];
+  #batchBytes = 0;
+  #lastNumber = 0;
+  #lastTime: number;
+  /** True if somebody waits for the next batch, which is then needed even if it is empty. */
+  #isAwaited = false;
+  /** When the first change after the last cut was made, on the monotonic clock. */
+  uncutSince: number | undefined;
+  /** The number of the last batch that the bucket has. */
+  storedNumber = 0;
+
+  constructor(table: ArchivedTable, runtime: Runtime, lastTime: number) {
+    this.#table = table;
+    this.#runtime = runtime;
+    this.#lastTime = lastTime;
+  }
+
+  get bytes(): number {
+    return this.#batchBytes + this.#table.pendingBytes;
+  }
+
+  get hasBatches(): boolean {
+    return this.#batches.length > 0;
+  }
+
+  get newest(): Batch | undefined {
+    return this.#batches.at(-1);
+  }
+
+  /** When the oldest pending change was made, on the monotonic clock. */
+  get since(): number | undefined {
+    return this.#batches[0]?.since ?? this.uncutSince;
+  }
+
+  /** How far the times of the log are ahead of the wall clock, in ms. */
+  get leadMs(): number {
+    return this.#lastTime - this.#runtime.now();
+  }
+
+  noteChange(): void {
+    this.uncutSince ??= this.#runtime.monotonic();
+  }
+
+  /** Returns the number of the batch that includes all changes so far. */
+  numberToAwait(hasGap: boolean): number {
+    if (!hasGap && this.#table.pendingBytes === 0) return this.#lastNumber;
+    this.#isAwaited = true;
+    this.noteChange();
+    return this.#lastNumber + 1;
+  }
+
+  /** Returns a time for the log. It is later than all earlier ones, whatever the clock does. */
+  nextTime(): number {
+    this.#lastTime = Math.max(Math.floor(this.#runtime.now()), this.#lastTime + 1);
+    return this.#lastTime;
+  }
+
+  /**
+   * Queues a batch that includes all whole transactions so far. Returns undefined if the table
+   * cannot provide it now, or if there is no change and `isNeeded` is false.
+   */
+  cut(isNeeded: boolean): Batch | undefined {
+    const table = this.#table;
+    const { frames, raftIndex } = table.cut();
+    const hasRest = table.pendingBytes > 0;
+    if (table.hasGap || (hasRest && frames.length === 0)) return undefined;
+    const isWanted = isNeeded || this.#isAwaited || frames.length > 0;
+    const batch = isWanted ? this.add(frames, raftIndex) : undefined;
+    this.#isAwaited = false;
+    this.uncutSince = hasRest ? this.#runtime.monotonic() : undefined;
+    return batch;
+  }
+
+  add(frames: readonly Uint8Array[], raftIndex = 0): Batch {
+    let settle!: Batch["settle"];
+    const stored: Batch["stored"] = new Promise((resolve) => (settle = resolve));
+    const batch = {
+      number: ++this.#lastNumber,
+      time: this.nextTime(),
+      frames,
+      bytes: frameBytes(frames) + BATCH_BYTES,
+      since: this.uncutSince ?? this.#runtime.monotonic(),
+      raftIndex,
+      stored,
+      settle,
+    };
+    this.#batches.push(batch);
+    this.#batchBytes += batch.bytes;
+    return batch;
+  }
+
+  /** Returns the batches for the next record. They stay pending until remove(). */
+  forRecord(maxBytes: number): Batch[] {
+    const taken: Batch[] = [];
+    let bytes = 0;
+    for (const batch of this.#batches) {
+      bytes += batch.bytes;
+      if (taken.length > 0 && (bytes > maxBytes || batch.isAfterGap)) break;
+      taken.push(batch);
+      if (batch.isAfterGap) break;
+    }
+    return taken;
+  }
+
+  /** Removes the first `count` batches, which `record` holds. */
+  remove(count: number, record: RecordHeader): void {
+    for (const batch of this.#batches.splice(0, count)) {
+      this.#batchBytes -= batch.bytes;
+      this.storedNumber = batch.number;
+      batch.settle(record);
+    }
+  }
+
+  /** Gives up all batches except the first `kept`. */
+  drop(kept: number): void {
+    for (const batch of this.#batches.splice(kept)) {
+      this.#batchBytes -= batch.bytes;
+      batch.settle(undefined);
+    }
+  }
+
+  /** Discards the table's changes since the last cut. */
+  restart(): void {
+    this.#table.restart();
+    this.uncutSince = undefined;
+  }
+}

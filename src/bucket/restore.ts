@@ -1,0 +1,154 @@
+// Loads the data of a bucket as it was at a time, and writes a table into a new prefix.
+import { RingletError } from "../base/errors.ts";
+import { appendRecord, nextHeader, startHeader } from "./append.ts";
+import type { LoadedTable } from "./archived-table.ts";
+import type { Bucket } from "./bucket.ts";
+import { damaged, hasCode, notEmpty, timeText, unfinishedRestore } from "./errors.ts";
+import { manifestName, type RecordHeader, recordName, type WriterInfo } from "./format.ts";
+import { findHead } from "./head.ts";
+import { type BucketReport, inspect, type Period } from "./inspect.ts";
+import { LogReader } from "./log-reader.ts";
+import { probeStore } from "./probe.ts";
+import { type Session, withSession } from "./session.ts";
+import { manifestOf, SnapshotUpload, storeManifest } from "./snapshot.ts";
+
+export interface LoadResult {
+  /** The time of the last change or record that the table includes. */
+  readonly time: number;
+  /** The last record that was read, with the role and the dataset. */
+  readonly record: RecordHeader;
+  /** True if the log goes on after `time`, but with a gap that no snapshot has closed yet. */
+  readonly isBeforeGap: boolean;
+}
+
+/**
+ * Loads the state at the time `at`, or the latest state that can be restored. It writes nothing, and
+ * does not disturb a writer.
+ *
+ * Rejects with RingletError BUCKET_TIME, which lists the restorable periods, if the bucket is empty
+ * or the time lies in a gap, before the retention or in the future. Rejects with another BUCKET_*
+ * error if the bucket is damaged or unreadable. The table's contents are then undefined.
+ */
+export function loadAt(
+  bucket: Bucket,
+  table: LoadedTable,
+  {
+    at,
+    signal,
+  }: { readonly at?: number | undefined; readonly signal?: AbortSignal | undefined } = {},
+): Promise<LoadResult> {
+  return withSession(bucket, signal, (session) =>
+    at === undefined ? loadLatest(session, table) : loadUpTo(session, table, at),
+  );
+}
+
+async function loadLatest(session: Session, table: LoadedTable): Promise<LoadResult> {
+  const { url } = session;
+  const head = await findHead(session);
+  if (head?.role === "restore" && head.kind !== "release") throw unfinishedRestore(url, head);
+  const reader = new LogReader(session, table);
+  await reader.catchUp();
+  const { time, last, gap } = reader;
+  if (head !== undefined && gap !== undefined && head.snapshot >= gap.slot) {
+    throw damaged(url, manifestName(head.snapshot), "is missing");
+  }
+  if (time === undefined || last === undefined)
+    throw notRestorable(session, await inspect(session));
+  return { time, record: last, isBeforeGap: gap !== undefined };
+}
+
+async function loadUpTo(session: Session, table: LoadedTable, at: number): Promise<LoadResult> {
+  // The writer's clock may be ahead of this one.
+  if (at > session.bucket.runtime.now() && at > ((await findHead(session))?.time ?? 0)) {
+    throw notRestorable(session, await inspect(session), at);
+  }
+  const reader = new LogReader(session, table, at);
+  try {
+    await reader.catchUp();
+  } catch (error) {
+    if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
+    // A late request can bring back the manifest of a snapshot that has been collected.
+    const report = await inspect(session);
+    throw at < (report.periods[0]?.from ?? 0) ? notRestorable(session, report, at) : error;
+  }
+  const { time, last, gap } = reader;
+  if (time === undefined || last === undefined || gap !== undefined) {
+    throw notRestorable(session, await inspect(session), at);
+  }
+  // This throws if the log ends early because its last records have been deleted.
+  if (time < at && !reader.hasPassedLimit) await findHead(session);
+  return { time, record: last, isBeforeGap: false };
+}
+
+function notRestorable(session: Session, report: BucketReport, at?: number): RingletError {
+  const { url } = session;
+  const { head, periods, damagedObjects } = report;
+  const [missing] = damagedObjects;
+  const first = periods[0];
+  const refusal = (text: string) => new RingletError("BUCKET_TIME", text);
+  if (first === undefined) {
+    if (missing !== undefined) return damaged(url, missing, "is missing");
+    return refusal(
+      head === undefined
+        ? `${url} is empty, so there is nothing to restore. Check the name and the prefix.`
+        : `Nothing can be restored from ${url} yet, because ${head.writer.description} has not completed its first snapshot. Try again when it has.`,
+    );
+  }
+  let reason = "lies in a gap, for which the bucket lacks changes";
+  if (at === undefined) reason = "has changed during the restore";
+  else if (at < first.from) reason = "lies before the oldest data in the bucket";
+  else if (at > Math.max(session.bucket.runtime.now(), head?.time ?? 0))
+    reason = "is in the future";
+  const subject = at === undefined ? "The log" : `The time ${timeText(at)}`;
+  const damage =
+    missing === undefined ? "" : ` The object ${missing} is missing or has been changed.`;
+  return refusal(
+    `${subject} ${reason}. Nothing was restored.${damage} Choose a time in one of these periods of ${url}: ${periodsText(periods, at ?? 0)}.`,
+  );
+}
+
+/** The number of periods that a message lists on either side of the requested time. */
+const NEAR_PERIODS = 5;
+
+function periodsText(periods: readonly Period[], at: number): string {
+  const next = periods.findLastIndex(({ from }) => from <= at) + 1;
+  const near = periods.slice(Math.max(0, next - NEAR_PERIODS), next + NEAR_PERIODS);
+  const texts = near.map(({ from, to }) => `${timeText(from)} to ${timeText(to)}`);
+  const others = periods.length - near.length;
+  if (others > 0) texts.push(`and ${others} more that \`ringlet bucket status\` lists`);
+  return texts.join(", ");
+}
+
+/**
+ * Writes the pages of a table that does not change into an empty prefix, as a new dataset that any
+ * empty node may adopt. Returns the last record. Until then, no node accepts the prefix.
+ *
+ * Rejects with RingletError BUCKET_NOT_EMPTY or BUCKET_FOREIGN if the prefix holds anything.
+ */
+export function writeRestored(
+  bucket: Bucket,
+  pages: AsyncIterable<Uint8Array>,
+  { writer, signal }: { readonly writer: WriterInfo; readonly signal?: AbortSignal | undefined },
+): Promise<RecordHeader> {
+  return withSession(bucket, signal, async (session) => {
+    const { store, runtime } = bucket;
+    const append = async (header: RecordHeader) => {
+      if (await appendRecord(session, { header, changes: [] })) return header;
+      if (header.slot === 1) throw notEmpty(store.url);
+      throw damaged(store.url, recordName(header.slot), "has been changed");
+    };
+    const follow = (last: RecordHeader, kind: "changes" | "release", snapshot: number) =>
+      append(nextHeader(session, last, { kind, time: last.time + 1, snapshot }));
+
+    if ((await findHead(session)) !== undefined) throw notEmpty(store.url);
+    await session.request((options) => probeStore(store, runtime, options.signal));
+    const dataset = session.randomId();
+    const start = await append(
+      startHeader(session, undefined, { role: "restore", dataset, writer, refusesHandover: true }),
+    );
+    const parts = await new SnapshotUpload(session, start.slot).upload(pages);
+    const until = await follow(start, "changes", 0);
+    await storeManifest(session, manifestOf(parts, start, until));
+    return follow(until, "release", until.slot);
+  });
+}
