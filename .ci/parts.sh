@@ -52,6 +52,7 @@ part_simulator() {
   simulate shards    28 672  tools/histories.mjs --shards
   simulate autopilot 2  60   tools/histories.mjs --autopilot
   simulate bootstrap 60 3000 tools/histories.mjs --bootstrap
+  simulate bucket    90 4500 tools/histories.mjs --bucket
   if $full && [ "$index" -eq 1 ]; then when_idle situations tools/sim.mjs --situations --shrink 0; fi
   finish "${simulators[@]}"
 }

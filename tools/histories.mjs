@@ -7,8 +7,9 @@
 // --users, changes ACL users while members restart. With --shards, splits a strict shard under load,
 // with a fault at one step of the split. With --autopilot, deploys, scales and kills the instances
 // of a self-managing cluster. With --bootstrap, only lets them compete to create the cluster. --log
-// prints the logs of those instances. Exits with code 1 if a history was not linearizable,
-// lost data, or did not finish cleanly.
+// prints the logs of those instances. With --bucket, processes use a faulty object store as their
+// home or backup. Exits with code 1 if a history was not linearizable, lost data, or did not finish
+// cleanly.
 import { parseArgs } from "node:util";
 import { CrossDatabaseGuard } from "../dist/engine/cross-database-guard.js";
 import { nodeLinkCrypto } from "../dist/runtime/node/cluster/link-crypto.js";
@@ -18,6 +19,7 @@ import { loadKernel, loadTypes } from "../dist/runtime/node/wasm/kernel.js";
 import { loadLua } from "../dist/runtime/node/wasm/lua.js";
 import { runAutopilot } from "../dist/sim/autopilot/autopilot-run.js";
 import { runBootstrap } from "../dist/sim/autopilot/bootstrap-run.js";
+import { runBucket } from "../dist/sim/bucket/bucket-run.js";
 import { runOffline } from "../dist/sim/offline/offline-run.js";
 import { shardsRunner } from "../dist/sim/shards/shards-run.js";
 import { runGroup, runGroupInMemory } from "../dist/sim/sim.js";
@@ -33,6 +35,7 @@ const { values } = parseArgs({
     "keep-going": { type: "boolean", default: false },
     autopilot: { type: "boolean", default: false },
     bootstrap: { type: "boolean", default: false },
+    bucket: { type: "boolean", default: false },
     log: { type: "boolean", default: false },
     offline: { type: "boolean", default: false },
     shards: { type: "boolean", default: false },
@@ -81,6 +84,16 @@ async function usersHistory(seed) {
   };
 }
 
+async function bucketHistory(seed) {
+  const { problems, writes, sometimes } = await runBucket({ seed, settle });
+  return {
+    problems: problems.map(({ checker, text }) => `${checker}: ${text}`),
+    operations: writes,
+    unanswered: sometimes.of("reply dropped"),
+    faults: sometimes.entries(),
+  };
+}
+
 const kernels = [];
 const autopilotPlatform = {
   ...platform,
@@ -110,6 +123,7 @@ async function shardsHistory(seed) {
 
 async function historiesOf(seed) {
   if (values.autopilot || values.bootstrap) return [await autopilotHistory(seed)];
+  if (values.bucket) return [await bucketHistory(seed)];
   if (values.shards) return [await shardsHistory(seed)];
   if (values.users) return [await usersHistory(seed)];
   if (values.offline) return [await offlineHistory(seed)];
@@ -139,7 +153,7 @@ while (runs < most && (values.ms === undefined || Date.now() - begin < Number(va
   if (problems.length === 0) continue;
   failed++;
   console.log(`failed: seed ${seed}\n${problems.join("\n")}`);
-  const modes = ["autopilot", "bootstrap", "offline", "shards", "strict", "users"]
+  const modes = ["autopilot", "bootstrap", "bucket", "offline", "shards", "strict", "users"]
     .filter((name) => values[name])
     .map((name) => `--${name} `);
   console.log(`to reproduce: npm run histories -- ${modes.join("")}--seed ${seed} --runs 1`);

@@ -1,0 +1,215 @@
+// Restores, and buckets that are damaged, foreign or of another format.
+import { describe, expect, it } from "vitest";
+import { decodeRecord, encodeFields } from "../../../src/bucket/format.ts";
+import { writeRestored } from "../../../src/bucket/restore.ts";
+import { PlainSealer } from "../../../src/sim/bucket/memory-store.ts";
+import { SimTable } from "../../../src/sim/bucket/table.ts";
+import { failure, Site } from "./site.ts";
+
+describe("a restore to a time", () => {
+  it("has the changes up to that time, even after the clock was set back", async () => {
+    const site = new Site();
+    const { machine, store } = await site.home();
+    const times = [await store(1), await store(2)];
+    machine.process.clock.jump(site.world.nowMs, -3_600_000);
+    times.push(await store(3), await store(4));
+    for (const [i, time] of times.entries()) {
+      expect([await site.restore(time - 1), await site.restore(time)]).toEqual([i, i + 1]);
+    }
+  });
+
+  it("finds each second of an upload that was delayed", async () => {
+    const site = new Site();
+    const { machine, table, home } = await site.home();
+    machine.store.readOnlyUntil = site.world.nowMs + 8000;
+    const times: number[] = [];
+    for (const value of [1, 2, 3, 4]) {
+      table.write([0], value);
+      await site.world.advance(1500);
+      times.push(machine.now());
+    }
+    await site.result(home.whenStored());
+    for (const [i, time] of times.entries()) expect(await site.restore(time)).toBe(i + 1);
+  });
+
+  it("undoes a flush without losing the write just before it", async () => {
+    const site = new Site();
+    const { table, home, store } = await site.home();
+    await store(1);
+    table.write([0], 2);
+    const [earlier, marked] = [home.markRestorePoint(false), home.markRestorePoint()];
+    table.write([0], 0);
+    expect(await site.restore(await site.result(marked))).toBe(2);
+    expect(await site.restore(await earlier)).toBe(1);
+    expect(await site.restore()).toBe(0);
+  });
+
+  it("names the periods for a time in the future, and says if the bucket is empty", async () => {
+    const site = new Site();
+    await expect(site.restore()).rejects.toMatchObject(failure("BUCKET_TIME", "is empty"));
+    expect(await site.inspect()).toMatchObject({
+      head: undefined,
+      periods: [],
+      damagedObjects: [],
+    });
+    const time = await (await site.home()).store(1);
+    await expect(site.restore(time + 60_000)).rejects.toMatchObject(
+      failure("BUCKET_TIME", new RegExp(`in the future.* to ${new Date(time).toISOString()}`)),
+    );
+  });
+});
+
+describe("the output of a restore", () => {
+  const write = (site: Site, pauseMs = 1) => {
+    const machine = site.machine();
+    const table = new SimTable(machine);
+    table.write([0], 5);
+    table.pagePauseMs = pauseMs;
+    return writeRestored(machine.bucket, table.pages(), { writer: { description: "cli" } });
+  };
+
+  it("is adopted by a home, and is never written over other data", async () => {
+    const site = new Site();
+    await site.result(write(site));
+    await expect(site.result(write(site))).rejects.toMatchObject(failure("BUCKET_NOT_EMPTY"));
+    const { table, store } = await site.home();
+    expect(table.values[0]).toBe(5);
+    await store(6);
+    expect(await site.restore()).toBe(6);
+  });
+
+  it("is continued only by a backup that has loaded it", async () => {
+    const site = new Site();
+    const { dataset } = await site.result(write(site));
+    await site.backup().reach("refused");
+    await site.backup({ adopts: dataset }).reach("current");
+    expect((await site.inspect()).head).toMatchObject({ role: "backup", dataset: "data" });
+  });
+
+  it("is refused until it is complete", async () => {
+    const site = new Site();
+    void write(site, 1e9);
+    await site.world.advance(5000);
+    await expect(site.home()).rejects.toMatchObject(failure("BUCKET_ROLE", "has not finished"));
+    await expect(site.restore()).rejects.toMatchObject(failure("BUCKET_ROLE", "has not finished"));
+  });
+});
+
+describe("a damaged home", () => {
+  /** Returns a released home whose first records have been collected. */
+  async function usedHome() {
+    const site = new Site({ snapshotLogBytes: 1e9 });
+    const { home, store } = await site.home({ retentionMs: 20_000 });
+    await store(1);
+    await site.until(() => !site.objects.has("log/0000000000000002"));
+    const times = [await store(2), await store(3)];
+    await site.result(home.release());
+    return { site, times };
+  }
+  const remove = (site: Site, names: string[]) => {
+    expect(names).not.toEqual([]);
+    for (const name of names) site.objects.delete(name);
+  };
+  const change = (site: Site, name: string) =>
+    site.objects.set(name, site.objects.get(name)!.with(20, 0xff));
+
+  it.each<[string, (site: Site) => unknown]>([
+    ["the last record is deleted", (site) => remove(site, site.names("log/").slice(-1))],
+    ["a record is deleted", (site) => remove(site, site.names("log/").slice(-2, -1))],
+    ["the log is deleted", (site) => remove(site, site.names("log/"))],
+    ["the manifests are deleted", (site) => remove(site, site.names("manifests/"))],
+    ["a snapshot part is deleted", (site) => remove(site, site.names("snapshots/"))],
+    ["only the ask is left", (site) => remove(site, site.names("").slice(1))],
+    ["only snapshot parts are left", (site) => remove(site, site.names("").slice(0, -1))],
+    ["the last record is changed", (site) => change(site, site.names("log/").at(-1)!)],
+    ["the manifest is changed", (site) => change(site, site.names("manifests/")[0]!)],
+  ])("is reported and left alone if %s", async (_, damage) => {
+    const { site } = await usedHome();
+    damage(site);
+    const before = new Map(site.objects);
+    const error = failure("BUCKET_DAMAGED", "ringlet bucket status s3://simulated/data");
+    await expect(site.home()).rejects.toMatchObject(error);
+    await expect(site.restore()).rejects.toMatchObject(error);
+    expect((await site.inspect()).damagedObjects).not.toEqual([]);
+    expect(site.objects).toEqual(before);
+  });
+
+  it("can be restored up to a missing record", async () => {
+    const { site, times } = await usedHome();
+    remove(site, site.names("log/").slice(-2, -1));
+    expect((await site.inspect()).periods).toEqual([{ from: expect.any(Number), to: times[0] }]);
+    expect(await site.restore(times[0])).toBe(2);
+    await expect(site.restore(times[1])).rejects.toMatchObject(failure("BUCKET_DAMAGED"));
+  });
+
+  it("is reported if its first record is deleted, or a record is from another log", async () => {
+    const [site, other] = [new Site(), new Site()];
+    other.machine();
+    for (const each of [site, other]) {
+      const { home, store } = await each.home();
+      await store(1);
+      await each.result(home.release());
+    }
+    const name = "log/0000000000000002";
+    site.objects.set(name, other.objects.get(name)!);
+    await expect(site.home()).rejects.toMatchObject(failure("BUCKET_DAMAGED", `${name} in`));
+    remove(other, ["log/0000000000000001"]);
+    await expect(other.home()).rejects.toMatchObject(failure("BUCKET_DAMAGED", "is missing"));
+  });
+});
+
+it("does not restore an older state if a backup's newest manifest is deleted", async () => {
+  const site = new Site();
+  await site.result(site.backup().backup.release());
+  await site.result(site.backup().backup.release());
+  const name = site.names("manifests/").at(-1)!;
+  site.objects.delete(name);
+  await expect(site.restore()).rejects.toMatchObject(failure("BUCKET_DAMAGED", name));
+  expect(await site.inspect()).toMatchObject({ isCurrent: false, damagedObjects: [name] });
+});
+
+it("refuses a prefix with foreign objects, but not for hidden files or probes", async () => {
+  const site = new Site();
+  for (const name of [".DS_Store", "log/", "probe/1", "log/2026.txt"]) {
+    site.objects.set(name, new Uint8Array(1));
+  }
+  await expect(site.home()).rejects.toMatchObject(failure("BUCKET_FOREIGN", "log/2026.txt"));
+  site.objects.delete("log/2026.txt");
+  await site.home();
+});
+
+describe("the format", () => {
+  it("is refused if it is newer", async () => {
+    const site = new Site();
+    const name = "log/0000000000000001";
+    site.objects.set(name, await new PlainSealer().seal(name, [encodeFields({}).with(0, 2)]));
+    await expect(site.home()).rejects.toMatchObject(failure("BUCKET_NEWER", "format 2"));
+    expect(site.names("")).toEqual([name]);
+  });
+
+  it("keeps the names and fields of version 1", async () => {
+    const site = new Site();
+    const { table, home } = await site.home({ writer: { description: "a", address: "b" } });
+    table.loseChanges();
+    await site.until(() => site.names("manifests/").length === 1);
+    await site.result(home.release());
+    const texts = site.names("").map((name) => {
+      const contents = Buffer.from(site.objects.get(name)!.subarray(4));
+      if (name.startsWith("snapshots/")) return name;
+      expect(contents.readUInt16LE(0)).toBe(1);
+      return `${name} ${contents.subarray(6, 6 + contents.readUInt32LE(2))}`;
+    });
+    const stable = (text: string) =>
+      text.replace(/[\da-f]{32}/g, "ID").replace(/18\d{11}/g, "TIME");
+    expect(texts.map(stable).join("\n")).toMatchInlineSnapshot(`
+      "ask {"id":"ID","slot":3}
+      log/0000000000000001 {"header":{"slot":1,"kind":"start","id":"ID","previous":"","time":TIME,"role":"home","dataset":"ID","writer":{"description":"a","address":"b"},"term":1,"gap":0,"snapshot":0,"raftIndex":0,"refusesHandover":false,"isHandover":false},"sizes":[]}
+      log/0000000000000002 {"header":{"slot":2,"kind":"changes","id":"ID","previous":"ID","time":TIME,"role":"home","dataset":"ID","writer":{"description":"a","address":"b"},"term":1,"gap":2,"snapshot":0,"raftIndex":0,"refusesHandover":false,"isHandover":false},"sizes":[[TIME,0]],"manifest":{"folder":"0000000000000001-ID","parts":[388],"bytes":384,"from":1,"previous":"ID","until":2,"time":TIME}}
+      log/0000000000000003 {"header":{"slot":3,"kind":"release","id":"ID","previous":"ID","time":TIME,"role":"home","dataset":"ID","writer":{"description":"a","address":"b"},"term":1,"gap":2,"snapshot":0,"raftIndex":0,"refusesHandover":false,"isHandover":false},"sizes":[[TIME,0]]}
+      manifests/0000000000000002 {"folder":"0000000000000001-ID","parts":[388],"bytes":384,"from":1,"previous":"ID","until":2,"time":TIME}
+      snapshots/0000000000000001-ID/000000"
+    `);
+    const start = site.objects.get("log/0000000000000001")!.subarray(4);
+    expect([start.length, decodeRecord(start).header.kind]).toEqual([2048, "start"]);
+  });
+});
