@@ -98,6 +98,7 @@ class CommandCall implements Call {
   readonly client: unknown;
   readonly isOfScript: boolean;
   readonly scriptReads: ScriptReads | undefined;
+  readonly mayYield: boolean;
   /** The rest of a long command. */
   work: LongWork | undefined;
   /** Set by a blocking command that found no data. */
@@ -108,7 +109,7 @@ class CommandCall implements Call {
     database: Database,
     args: Arguments,
     reply: LongReply,
-    origin: Pick<RunOptions, "client" | "isOfScript" | "scriptReads">,
+    origin: Pick<RunOptions, "client" | "isOfScript" | "scriptReads" | "onWork">,
   ) {
     this.store = store;
     this.database = database;
@@ -117,6 +118,7 @@ class CommandCall implements Call {
     this.client = origin.client;
     this.isOfScript = origin.isOfScript === true;
     this.scriptReads = origin.scriptReads;
+    this.mayYield = origin.onWork !== undefined;
   }
 
   key(index: number): Key {

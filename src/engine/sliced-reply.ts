@@ -3,6 +3,7 @@
  * in between.
  */
 import type { RespWriter } from "../codec/resp-writer.ts";
+import type { ChangeFeed } from "../store/changes/feed.ts";
 import type { Slicer } from "../store/slices/slicer.ts";
 import type { LongWork, Steps } from "../store/slices/steps.ts";
 import type { LaterReply, LateWrite, RestOfReply } from "./kernel-driver.ts";
@@ -17,6 +18,8 @@ export interface SlicedReplyParts {
   readonly reply: Pick<RespWriter, "protocol" | "limitBytes">;
   /** Returns the error reply to send if the work throws. */
   readonly errorTextOf: (error: unknown) => string;
+  /** See Slicer.next(). */
+  readonly pausedBy?: ChangeFeed | undefined;
 }
 
 export class SlicedReply implements RestOfReply {
@@ -53,12 +56,12 @@ export class SlicedReply implements RestOfReply {
   }
 
   async next(): LaterReply {
-    const { slicer, errorTextOf } = this.#parts;
+    const { slicer, errorTextOf, pausedBy } = this.#parts;
     const writer = this.#writer;
     try {
       let isOver = false;
       while (!isOver && writer.length === 0) {
-        isOver = await slicer.next(this.#steps, this.#isEnough);
+        isOver = await slicer.next(this.#steps, this.#isEnough, pausedBy);
       }
       return this.#part(isOver ? undefined : this);
     } catch (error) {

@@ -267,6 +267,8 @@ export class Scripts implements ScriptRunner {
     rights.hasWritten = false;
     this.#abortText = undefined;
     lua.beginScript();
+    // The end of a suspended script releases the changes, which would split a transaction.
+    if (call.mayYield === false && this.#parts.ofLog === undefined) lua.timer.maySuspend = false;
     let status: number;
     try {
       status = store.waits.isEmpty

@@ -100,7 +100,9 @@ export class LocalKeyspace implements Keyspace<ClientState> {
         ? undefined
         : (work) => {
             const errorTextOf = this.#errorTextOf(row, reply);
-            return new SlicedReply({ slicer, work, reply, errorTextOf }).begin(reply);
+            // If the changes are held already, the work is the suspended script itself.
+            const pausedBy = store.changes.isHeld ? undefined : store.changes;
+            return new SlicedReply({ slicer, work, reply, errorTextOf, pausedBy }).begin(reply);
           },
       onWait: inTransaction ? undefined : (request) => this.#block(client, row, args, request),
     });

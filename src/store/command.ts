@@ -30,6 +30,8 @@ export interface Call {
   readonly isOfScript?: boolean;
   /** Set if the client caches what its scripts read. */
   readonly scriptReads?: ScriptReads | undefined;
+  /** False if goOn() would run its steps without interruption, as in a transaction. */
+  readonly mayYield?: boolean;
   /** Returns an argument as a key. */
   key(index: number): Key;
   /**

@@ -1,6 +1,7 @@
 // Raw access to the records of the kernel's table, including tombstones and expired records, and to
 // the table's stamps.
 
+import type { EmbeddedStore } from "./embedded-store.ts";
 import { RECORD, TAG_BYTES } from "./kernel/kernel.ts";
 import { OLDEST, type Stamp, stampFrom } from "./replication/stamp.ts";
 import type { Entry, Key, Table } from "./table.ts";
@@ -20,6 +21,17 @@ export function stampOfRecord(store: Table, entry: Entry): Stamp {
 /** Returns the clock value of a record's stamp, without the node. */
 export function stampTime({ memory, records, kernel }: Table, entry: Entry): bigint {
   return records.stamp(memory.data, entry, () => BigInt.asUintN(64, kernel.lastStampSeen()));
+}
+
+/** Returns true if a key exists, and its stamp is not newer than `stamp`. Throws OutOfMemory. */
+export function isUnchangedSince(
+  store: EmbeddedStore,
+  database: number,
+  key: Uint8Array,
+  stamp: bigint,
+): boolean {
+  const entry = peekRecord(store, database, store.place(key));
+  return entry !== 0 && stampTime(store, entry) <= stamp;
 }
 
 /** Returns the expiry of a record in ms since the epoch, or 0 for never. */

@@ -55,7 +55,8 @@ export const bgsave: SessionCommand = {
     if (args.length > 2 || (args.length === 2 && args.word(1) !== "schedule")) throw syntaxError();
     const { rdbFile } = host.state;
     if (rdbFile === undefined) requireDisk(host);
-    if (host.persisted !== undefined) void syncWithOthers(host);
+    // A sync in the middle of a transaction would store a part of it.
+    if (host.persisted !== undefined) void Promise.resolve(host).then(syncWithOthers);
     const started = rdbFile?.request(args.length === 2 || inTransaction ? "schedule" : "start");
     const success = "Background saving started";
     if (started !== undefined && !inTransaction) return replyAfter(started, success);

@@ -18,6 +18,15 @@ export interface FeedListener {
   readonly beforeScript?: () => void;
 }
 
+/** The changes that the disk had not taken yet when a script began. */
+export interface EarlierChanges {
+  /** Their length, at the start of the collected frames. */
+  readonly bytes: number;
+  readonly isComplete: boolean;
+  /** The newest stamp at that time, if the kernel has left a value out of the frames. */
+  readonly stamp: bigint | undefined;
+}
+
 export class ChangeFeed {
   readonly #store: Pick<Table, "kernel" | "memory">;
   #listeners: readonly FeedListener[] = [];
@@ -32,6 +41,9 @@ export class ChangeFeed {
   #isExpected = false;
   #isHeld = false;
   readonly #onRelease: (() => void)[] = [];
+  readonly #awaitingRelease: (() => void)[] = [];
+  /** Valid while a script holds the changes. The disk clears it when it has written them. */
+  earlier: EarlierChanges | undefined;
 
   constructor(store: Pick<Table, "kernel" | "memory">) {
     this.#store = store;
@@ -88,7 +100,7 @@ export class ChangeFeed {
 
   /**
    * True while an atomic change that spans several event loop turns is in progress. Nothing is
-   * reported or written to disk until it ends.
+   * reported until it ends, and only the `earlier` changes are written to disk.
    */
   get isHeld(): boolean {
     return this.#isHeld;
@@ -98,6 +110,7 @@ export class ChangeFeed {
     this.#isHeld = isHeld;
     if (isHeld) return;
     for (const listener of this.#onRelease) listener();
+    for (const resolve of this.#awaitingRelease.splice(0)) resolve();
     this.expect();
   }
 
@@ -106,9 +119,21 @@ export class ChangeFeed {
     this.#onRelease.push(listener);
   }
 
-  /** See FeedListener.beforeScript. */
+  /** Resolves after the next release. The changes may be held again by then. */
+  released(): Promise<void> {
+    return new Promise((resolve) => void this.#awaitingRelease.push(resolve));
+  }
+
+  /** Separates the changes so far from those of the script that is about to run. */
   beforeScript(): void {
+    const { kernel } = this.#store;
     for (const listener of this.#listeners) listener.beforeScript?.();
+    this.earlier = undefined;
+    if (!this.#isKept || kernel.changesWait() === 0) return;
+    this.gather();
+    const isFilled = kernel.changesLeftOut() === -1;
+    const stamp = isFilled ? undefined : BigInt.asUintN(64, kernel.lastStampSeen());
+    this.earlier = { bytes: this.#told, isComplete: this.isComplete, stamp };
   }
 
   /**
@@ -217,6 +242,7 @@ export class ChangeFeed {
 
   #begin(): boolean {
     this.#told = 0;
+    this.earlier = undefined;
     const isWhole = !this.#isShort;
     this.#isShort = false;
     return isWhole;

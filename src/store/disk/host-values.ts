@@ -6,8 +6,10 @@
 
 import { latin1 } from "../../base/latin1.ts";
 import { decodeWrite, frameHead, type WriteFrame } from "../../link/frame.ts";
+import type { EarlierChanges } from "../changes/feed.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import { AUX_LEFT_OUT } from "../kernel/kernel-ring.ts";
+import { isUnchangedSince } from "../records.ts";
 import { applyElements, changedHashFrame } from "../replication/element-frames.ts";
 import { decodeHashState } from "../replication/hash-state.ts";
 import { recordFrames } from "../replication/record-frames.ts";
@@ -19,20 +21,44 @@ export function putValuesIn(store: EmbeddedStore): void {
   const start = kernel.changesFrames() >>> 0;
   const first = start + kernel.changesLeftOut();
   const frames = memory.bytes.slice(first, start + (kernel.changesGather() >>> 0));
+  for (const { database, key } of leftOutKeys(frames)) {
+    for (const frame of recordFrames(store, database, key)) store.changes.put(frame);
+  }
+  kernel.changesFilled();
+}
+
+/**
+ * Copies the changes before a suspended script, with the values that the kernel has left out. Returns
+ * undefined if a change is lost, or if the script may have changed such a value. Throws OutOfMemory.
+ */
+export function earlierFrames(
+  store: EmbeddedStore,
+  { bytes, isComplete, stamp }: EarlierChanges,
+): Uint8Array[] | undefined {
+  if (!isComplete) return undefined;
+  const start = store.kernel.changesFrames() >>> 0;
+  const frames = store.memory.bytes.slice(start, start + bytes);
+  if (stamp === undefined) return [frames];
+  const keys = [...leftOutKeys(frames)];
+  if (!keys.every(({ database, key }) => isUnchangedSince(store, database, key, stamp))) {
+    return undefined;
+  }
+  return [frames, ...keys.flatMap(({ database, key }) => recordFrames(store, database, key))];
+}
+
+/** Yields each key once. */
+function* leftOutKeys(frames: Uint8Array): Generator<{ database: number; key: Uint8Array }> {
   const told = new Set<string>();
   for (let at = 0; at < frames.length; ) {
     const { length, aux, database } = frameHead(frames, at);
     if (aux === AUX_LEFT_OUT) {
       const { key } = decodeWrite(frames.subarray(at, at + length));
       const name = `${database}:${latin1(key)}`;
-      if (!told.has(name)) {
-        told.add(name);
-        for (const frame of recordFrames(store, database, key)) store.changes.put(frame);
-      }
+      if (!told.has(name)) yield { database, key };
+      told.add(name);
     }
     at += length;
   }
-  kernel.changesFilled();
 }
 
 /**

@@ -17,9 +17,10 @@ import { type EmbeddedStore, OutOfMemory } from "../embedded-store.ts";
 import { ENTRY_HEADER_BYTES } from "../kernel/kernel-disk.ts";
 import { KernelTrap } from "../kernel/trap-guard.ts";
 import type { Disk } from "./disk.ts";
+import { EntryRoom } from "./entries.ts";
 import { endFrame, type Owner } from "./files.ts";
 import type { Settling } from "./held-stream.ts";
-import { putValuesIn } from "./host-values.ts";
+import { earlierFrames, putValuesIn } from "./host-values.ts";
 import { Reserve } from "./reserve.ts";
 import type { Restored } from "./restore.ts";
 import type { SingleFile } from "./single-file.ts";
@@ -178,11 +179,16 @@ export class PersistedTable implements Settling {
 
   /** True if all changes are as durable as the fsync mode requires, so that output may leave. */
   get isSettled(): boolean {
-    // In these states, no reply reveals a change that has not been written.
-    if (this.#isStuck || this.#parts.store.changes.isHeld) return true;
+    if (this.#isStuck) return true;
     if (this.#unstoredFormat !== undefined) return false;
-    if (this.#gap !== "none" || this.#parts.store.kernel.changesWait() !== 0) return false;
+    if (this.#gap !== "none" || this.#hasUnwritten) return false;
     return this.#files.changes.isSynced || !(this.#files.changes.mustSync || this.#isSafe);
+  }
+
+  /** The changes of a suspended script do not count, because no reply reveals them. */
+  get #hasUnwritten(): boolean {
+    const { kernel, changes } = this.#parts.store;
+    return changes.isHeld ? changes.earlier !== undefined : kernel.changesWait() !== 0;
   }
 
   whenSettled(task: (round: number, isKept: boolean) => void): number {
@@ -199,7 +205,6 @@ export class PersistedTable implements Settling {
 
   /** Writes the pending changes, and releases the output that has waited for them. */
   #settle(): void {
-    if (this.#parts.store.changes.isHeld) return;
     if (!this.flush()) this.#giveUp();
     else if (this.isSettled) this.#waiting.endRound()(true);
     else if (!this.#isSyncing) this.#syncRounds();
@@ -229,14 +234,16 @@ export class PersistedTable implements Settling {
   }
 
   /**
-   * Writes the pending changes. Returns false if the write fails, or must wait for a gap to close
-   * or for the ring format to be stored.
+   * Writes the pending changes. Returns false if the write fails, or must wait for a gap to close,
+   * for the ring format to be stored, or for the end of a script.
    */
   flush(): boolean {
     const { store } = this.#parts;
     const { kernel, changes } = store;
     const awaitsFormat = this.#unstoredFormat !== undefined;
-    if (kernel.changesWait() === 0 || changes.isHeld) return this.#gap === "none" && !awaitsFormat;
+    const mayAppend = this.#gap === "none" && !awaitsFormat;
+    if (!this.#hasUnwritten) return mayAppend;
+    if (changes.isHeld) return mayAppend && this.#flushBeforeScript();
     changes.gather();
     if (this.#gap === "closing" || awaitsFormat) return false;
     if (this.#gap === "open" || !this.#completeFrames()) {
@@ -256,6 +263,27 @@ export class PersistedTable implements Settling {
       // The timer may never run, because a Durable Object can sleep after each write.
       if (this.#isRewriteDue(0)) this.writeTable().catch(() => {});
     }
+    return true;
+  }
+
+  /**
+   * Writes the changes before a suspended script, so that their replies and BUSY errors need not wait
+   * for it. The script's entry repeats them, which is harmless because frames are applied by stamp.
+   */
+  #flushBeforeScript(): boolean {
+    const { store } = this.#parts;
+    const room = new EntryRoom(store);
+    try {
+      const frames = earlierFrames(store, store.changes.earlier!);
+      if (frames === undefined || !this.#append(room.seal(frames))) return false;
+    } catch (error) {
+      if (error instanceof OutOfMemory) return false;
+      throw error;
+    } finally {
+      room.release();
+    }
+    store.changes.earlier = undefined;
+    if (this.#files.isSingle) this.#files.noteStored();
     return true;
   }
 
@@ -346,6 +374,9 @@ export class PersistedTable implements Settling {
     // The table file that closes the gap releases the waiting output.
     if (this.#gap !== "none" && this.isWritingTable) return;
     if (this.#storingFormat !== undefined) return;
+    // Unless the disk has failed, the end of the script releases it.
+    const { changes, refusal } = this.#parts.store;
+    if (changes.isHeld && refusal === undefined) return;
     this.#isStuck = true;
     this.#waiting.endRound()(false);
   }
@@ -529,7 +560,7 @@ export class PersistedTable implements Settling {
     const before = this.#changedBytes;
     const wasDoubtful = this.#isDoubtful;
     await files.turnOver({
-      flush: () => this.flush() || this.#gap === "open",
+      flush: () => this.flush() || this.#gap === "open" || store.changes.isHeld,
       isDoubtful: () => this.#isDoubtful,
     });
     while (this.#mustHoldPages) await this.#pause();

@@ -6,6 +6,7 @@
 import { inNextTurn } from "../../base/next-turn.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import { SpareWriter } from "../../codec/resp-writer.ts";
+import type { ChangeFeed } from "../changes/feed.ts";
 import type { EmbeddedStore } from "../embedded-store.ts";
 import type { Steps, Unfinished } from "./steps.ts";
 
@@ -51,9 +52,16 @@ export class Slicer {
     return false;
   }
 
-  /** Runs a slice in a later turn, and resolves to true if the steps are finished. */
-  async next(steps: Steps, isEnough: () => boolean): Promise<boolean> {
+  /**
+   * Runs a slice in a later turn, and resolves to true if the steps are finished. The slice waits
+   * while a script holds the changes of `pausedBy`.
+   */
+  async next(steps: Steps, isEnough: () => boolean, pausedBy?: ChangeFeed): Promise<boolean> {
     await this.#turn();
+    while (pausedBy?.isHeld) {
+      await pausedBy.released();
+      await this.#turn();
+    }
     this.#store.setNow(this.#runtime.now());
     let outcome: boolean | Unfinished;
     try {
