@@ -10,7 +10,10 @@ export interface Cut {
 
 /** A table whose changes and pages are copied to a bucket. */
 export interface ArchivedTable {
-  /** The size of the changes that cut() has not returned yet, in bytes. */
+  /**
+   * The size of the changes that cut() has not returned yet, in bytes. Those of a standalone node's
+   * suspended script do not count, because no reply reveals them.
+   */
   readonly pendingBytes: number;
   /**
    * True from the moment a change is lost, or the table is replaced, until restart(). Only a new
@@ -35,7 +38,7 @@ export interface ArchivedTable {
    * iteration reject with RingletError ABORTED.
    */
   pages(atOnce?: boolean): AsyncIterable<Uint8Array>;
-  /** Stops collecting changes. */
+  /** Stops collecting changes, and removes the listeners. */
   close(): void;
 }
 

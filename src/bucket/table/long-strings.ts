@@ -6,7 +6,7 @@ import { latin1 } from "../../base/latin1.ts";
 import { frameHead, frameKey } from "../../link/frame.ts";
 import { withoutCeiling } from "../../store/disk/ceiling.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import { peekRecord } from "../../store/records.ts";
+import { isUnchangedSince, peekRecord } from "../../store/records.ts";
 import { recordFrames } from "../../store/replication/record-frames.ts";
 
 interface LongString {
@@ -43,6 +43,15 @@ export class LongStrings {
       changed.bytes = bytes;
     }
     this.#unmeasured.clear();
+  }
+
+  /** Returns true if all strings still exist, with stamps up to `stamp`. Throws OutOfMemory. */
+  areUnchangedSince(store: EmbeddedStore, stamp: bigint): boolean {
+    return withoutCeiling(store.kernel, () =>
+      [...this.#changed.values()].every(({ database, key }) =>
+        isUnchangedSince(store, database, key, stamp),
+      ),
+    );
   }
 
   /** Yields the frames with the current values, and forgets the keys. Throws OutOfMemory. */

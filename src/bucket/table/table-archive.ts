@@ -18,6 +18,7 @@ import { withoutCeiling } from "../../store/disk/ceiling.ts";
 import { type EmbeddedStore, OutOfMemory } from "../../store/embedded-store.ts";
 import { AUX_LEFT_OUT } from "../../store/kernel/kernel-ring.ts";
 import type { ArchivedTable, Cut } from "../archived-table.ts";
+import { BUCKET_SIZES } from "../bucket.ts";
 import { WRITE_AT } from "./compact-frames.ts";
 import { LongStrings } from "./long-strings.ts";
 import { PendingFrames } from "./pending-frames.ts";
@@ -51,6 +52,11 @@ export class TableArchive implements ArchivedTable {
   #store: EmbeddedStore | undefined;
   #state: "collecting" | "gap" | "closed" = "closed";
   #sealedIndex: number | undefined;
+  /**
+   * The newest stamp before the last script, if the sealed frames still lack long strings. Copying
+   * the strings before every script would multiply them in a pipeline.
+   */
+  #unfilledStamp: bigint | undefined;
   readonly #listeners: (() => void)[] = [];
   /** True if the listeners know that there are changes, or that there is a gap. */
   #hasNotified = false;
@@ -70,7 +76,7 @@ export class TableArchive implements ArchivedTable {
       this.#noteChange();
     },
     beforeScript: () => {
-      if (this.hasChanges) this.#seal();
+      if (this.hasChanges) this.#seal("without long strings");
     },
   };
 
@@ -101,15 +107,18 @@ export class TableArchive implements ArchivedTable {
   get hasChanges(): boolean {
     if (this.hasGap || this.#frames.sealedBytes !== 0 || this.#sealedValues.size !== 0) return true;
     const changes = this.#store?.changes;
-    if (changes === undefined || changes.isHeld) return false;
+    if (this.#unfilledStamp !== undefined) return true;
+    if (changes === undefined || this.#isInScript) return false;
     if (this.#frames.bytes !== 0 || this.#changedValues.size !== 0) return true;
     return !this.#longStrings.isEmpty || changes.hasUnreported;
   }
 
-  /** Changes that have not been measured yet count as one byte. */
+  /** The size of what hasChanges covers. Changes that have not been measured count as one byte. */
   get pendingBytes(): number {
     if (this.hasGap) return 0;
-    let bytes = this.#frames.bytes + this.#longStrings.bytes;
+    let bytes = this.#isInScript
+      ? this.#frames.sealedBytes
+      : this.#frames.bytes + this.#longStrings.bytes;
     for (const { length } of this.#sealedValues.values()) bytes += length;
     return bytes === 0 && this.hasChanges ? 1 : bytes;
   }
@@ -118,7 +127,16 @@ export class TableArchive implements ArchivedTable {
     return this.#state === "gap" || this.#isReplaced;
   }
 
-  /** `listener` is called at the end of the turn, so it may call cut(), also for earlier changes. */
+  /** True while all changes that are not sealed belong to a suspended script. */
+  get #isInScript(): boolean {
+    const { source } = this.#parts;
+    return source.announcesScripts === true && !source.isWhole;
+  }
+
+  /**
+   * `listener` is called at the end of the turn, so it may call cut(), also for earlier changes.
+   * close() removes it.
+   */
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
     if (this.hasChanges) this.#notifyLater();
@@ -127,8 +145,9 @@ export class TableArchive implements ArchivedTable {
 
   cut(): Cut {
     this.#sealSoon();
-    if (this.#state !== "collecting") return { frames: [] };
-    const frames = [...this.#frames.take(), ...this.#sealedValues.values()];
+    const strings = this.#stringsBeforeScript();
+    if (this.#state !== "collecting" || strings === undefined) return { frames: [] };
+    const frames = [...this.#frames.take(), ...strings, ...this.#sealedValues.values()];
     this.#sealedValues.clear();
     this.#hasNotified = false;
     return { frames, raftIndex: this.#sealedIndex };
@@ -173,6 +192,7 @@ export class TableArchive implements ArchivedTable {
     this.#discard();
     this.#changedValues.clear();
     this.#sealedValues.clear();
+    this.#listeners.length = 0;
     despiteTrap(() => this.#cancelSnapshots());
     despiteTrap(() => this.#detach());
     for (const resume of this.#waiting) resume();
@@ -195,17 +215,22 @@ export class TableArchive implements ArchivedTable {
       at = next;
     }
     this.#frames.add(frames, runFrom);
+    // A backup has no writer to enforce the limit while it waits for the bucket.
+    const isUnused = this.#listeners.length === 0;
+    if (isUnused && this.#frames.bytes > BUCKET_SIZES.maxPendingBytes) this.#openGap();
     if (runFrom === 0) this.#noteChange();
     else this.#notifyLater();
   }
 
   /** Makes all changes so far available to cut(). The table must be whole. */
-  #seal(): void {
+  #seal(how?: "without long strings"): void {
     const { source, values } = this.#parts;
     const store = this.#store!;
     store.changes.report();
     if (this.#state !== "collecting") return;
-    if (!this.#longStrings.isEmpty) {
+    const hasLongStrings = !this.#longStrings.isEmpty;
+    this.#unfilledStamp = hasLongStrings && how !== undefined ? store.newestStamp : undefined;
+    if (hasLongStrings && how === undefined) {
       this.#orGap(() => {
         for (const frame of this.#longStrings.take(store)) this.#frames.add(frame);
       });
@@ -217,6 +242,23 @@ export class TableArchive implements ArchivedTable {
     this.#changedValues.clear();
     this.#frames.seal();
     this.#sealedIndex = source.raftIndex;
+  }
+
+  /**
+   * Takes the long strings that the frames before a suspended script lack. Returns undefined if the
+   * script may have changed one of them, so that the cut must wait for its end.
+   */
+  #stringsBeforeScript(): Uint8Array[] | undefined {
+    const stamp = this.#unfilledStamp;
+    if (stamp === undefined) return [];
+    const store = this.#store!;
+    let strings: Uint8Array[] | undefined;
+    this.#orGap(() => {
+      if (!this.#longStrings.areUnchangedSince(store, stamp)) return;
+      strings = [...this.#longStrings.take(store)];
+      this.#unfilledStamp = undefined;
+    });
+    return strings;
   }
 
   /** Seals the changes now if the table is whole, and otherwise as soon as it is. */
@@ -259,6 +301,7 @@ export class TableArchive implements ArchivedTable {
   #discard(): void {
     this.#frames.clear();
     this.#longStrings.clear();
+    this.#unfilledStamp = undefined;
   }
 
   #noteChange(): void {

@@ -6,6 +6,8 @@ export interface TableSource {
   readonly store: EmbeddedStore | undefined;
   /** False while a script or a Raft entry is partly applied, across turns of the event loop. */
   readonly isWhole: boolean;
+  /** True if only a script can make `isWhole` false, and FeedListener.beforeScript precedes it. */
+  readonly announcesScripts?: boolean;
   /** Resolves when `store` or `isWhole` should be checked again. */
   nextChance(): Promise<void>;
   /** Calls `listener` when the table may have been replaced. */
@@ -17,16 +19,12 @@ export interface TableSource {
 /** Returns the source for the table of a standalone node, with or without a disk. */
 export function standaloneSource(store: EmbeddedStore): TableSource {
   const { changes } = store;
-  const waiting: (() => void)[] = [];
-  changes.onRelease(() => {
-    for (const resolve of waiting.splice(0)) resolve();
-  });
   return {
     store,
     get isWhole() {
       return !changes.isHeld;
     },
-    // The promise also delays the caller until the end of a transaction that contains the script.
-    nextChance: () => new Promise((resolve) => void waiting.push(resolve)),
+    announcesScripts: true,
+    nextChance: () => changes.released(),
   };
 }

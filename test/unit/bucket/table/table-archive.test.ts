@@ -1,6 +1,7 @@
 // Tests the rules of TableArchive and TableLoader one at a time, on whole nodes in virtual time.
 import { describe, expect, it } from "vitest";
 import { latin1 } from "../../../../src/base/latin1.ts";
+import { frameBytes } from "../../../../src/bucket/format.ts";
 import { archiveOfLoaded } from "../../../../src/bucket/table/table-loader.ts";
 import { StagingNode } from "../../../../src/migration/aof/staging-node.ts";
 import { TYPE } from "../../../../src/rdb/value-types.ts";
@@ -141,6 +142,41 @@ describe("changes", () => {
     await client.until(() => heard.count !== 0);
     expect(textOf(archive.cut().frames)).toContain("inside");
     expect(textOf(await collect(pages))).toContain("inside");
+  });
+
+  it("copies a long string once, however many scripts change it", async () => {
+    const client = await standalone();
+    const { archive } = archived(client);
+    await client.run("SETRANGE", "bits", 3 * MIB, "end");
+    await client.all(many(10, (at) => ["EVAL", `redis.call('setbit', 'bits', ${at}, 1)`, 0]));
+    const { frames } = archive.cut();
+    expect(frameBytes(frames)).toBeLessThan(4 * MIB);
+    await expectRestored(client, frames);
+  });
+
+  it("cuts nothing while a suspended script has changed a pending long string", async () => {
+    const client = await standalone({ busyReplyMs: 1 });
+    const { archive } = archived(client);
+    client.stream.send(
+      ["MSET", "short", "1", "long", "x".repeat(100_000)],
+      ["EVAL", `redis.call('append', 'long', 'y') ${SLOW}`, "0"],
+    );
+    expect(archive.cut().frames).toEqual([]);
+    expect(archive.pendingBytes).toBeGreaterThan(0);
+    await client.run("PING");
+    await expectRestored(client, archive.cut().frames);
+  });
+
+  it("opens a gap instead of collecting without bounds while no writer listens", async () => {
+    const client = await standalone();
+    const { archive, heard } = archived(client);
+    archive.close();
+    archive.restart();
+    for (let round = 0; round < 12; round++) {
+      await client.all(many(100, (at) => ["SETRANGE", `key:${round}:${at}`, 60_000, "end"]));
+      await client.world.advance(1);
+    }
+    expect([archive.hasGap, archive.pendingBytes, heard.count]).toEqual([true, 0, 0]);
   });
 
   it("continues while the disk is full", async () => {
