@@ -66,8 +66,8 @@ export class LogWriter {
   readonly #pending: PendingChanges;
   readonly #lease: Lease;
   readonly #ticker: Timer;
-  /** The time of the start record, minus the monotonic time at which it was sent. */
-  readonly #clockOffset: number;
+  /** The times of the start record and the one before it, and the monotonic time of the start. */
+  readonly #began: { readonly time: number; readonly previousTime: number; readonly at: number };
   #timer: { readonly timer: Timer; readonly dueAt: number } | undefined;
   #isWoken = false;
   #last: RecordHeader;
@@ -95,7 +95,8 @@ export class LogWriter {
   end: WriterEnd | undefined;
   readonly ended = new Promise<WriterEnd>((resolve) => (this.#resolveEnded = resolve));
 
-  constructor(bucket: Bucket, { start, answered, sent }: Term, options: WriterOptions) {
+  constructor(bucket: Bucket, term: Term, options: WriterOptions) {
+    const { start, previousTime, answered, sent } = term;
     const { runtime } = bucket;
     const { table } = options;
     this.#bucket = bucket;
@@ -105,7 +106,7 @@ export class LogWriter {
     this.#session = new Session(bucket, "all errors");
     this.#pending = new PendingChanges(table, runtime, start.time);
     this.#lease = new Lease(bucket, answered, sent, (ask) => this.#onAsk(ask));
-    this.#clockOffset = start.time - sent.monotonic;
+    this.#began = { time: start.time, previousTime, at: sent.monotonic };
     this.#last = start;
     this.#schedule = options.schedule;
     this.#snapshotSlot = start.snapshot;
@@ -247,8 +248,11 @@ export class LogWriter {
     const waitMs = isUrgent ? 0 : this.#sentAt + interval - now;
     const maySend = this.#sending === undefined && waitMs <= 0;
     if (this.#mayCut) {
-      if (this.isReleasing && this.#gap === "none") this.#releaseBatch = pending.cut(true);
-      else if (pending.uncutSince !== undefined) {
+      if (this.isReleasing && this.#gap === "none") {
+        const batch = pending.cut(true);
+        // A partly applied Raft entry can hold back earlier changes.
+        if (this.#table.pendingBytes === 0) this.#releaseBatch = batch;
+      } else if (pending.uncutSince !== undefined) {
         // While an upload is slow, each second still gets a batch, to which one can restore.
         const isOld = this.#sending !== undefined && now - pending.uncutSince >= UPLOAD_INTERVAL_MS;
         if (maySend || isOld || this.#table.pendingBytes >= sizes.recordBytes) pending.cut(false);
@@ -453,11 +457,7 @@ export class LogWriter {
           { bucket: session.url, object: missing },
         );
         this.#needsSnapshot = true;
-      } else {
-        // A wall clock that jumps ahead must not make the whole retention look old.
-        const now = Math.min(runtime.now(), this.#clockOffset + runtime.monotonic());
-        await collect(session, now - retentionMs);
-      }
+      } else await collect(session, this.#retainedFrom());
     } catch (error) {
       if (session.isCancelled) return;
       bucket.log.warn(
@@ -472,6 +472,20 @@ export class LogWriter {
       this.#collectionDueAt =
         runtime.monotonic() + Math.min(MAX_COLLECTION_INTERVAL_MS, retentionMs / 4);
     }
+  }
+
+  /**
+   * Returns the time from which the log must stay restorable. A wall clock that is ahead, or jumps
+   * ahead, must not make the whole retention look old. The time between the previous record and the
+   * start therefore counts only once the term itself has lasted for the retention.
+   */
+  #retainedFrom(): number {
+    const { runtime } = this.#bucket;
+    const { retentionMs } = this.#options;
+    const { time, previousTime, at } = this.#began;
+    const termMs = runtime.monotonic() - at;
+    const now = (termMs < retentionMs ? previousTime : time) + termMs;
+    return Math.min(runtime.now(), now) - retentionMs;
   }
 
   // ---- The end of the term ----

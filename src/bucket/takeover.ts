@@ -11,6 +11,8 @@ import type { Session } from "./session.ts";
 /** The right to append to a log. */
 export interface Term {
   readonly start: RecordHeader;
+  /** The time of the record before the start, or of the start in an empty bucket. */
+  readonly previousTime: number;
   /** The ask that the start record has answered, and the moment before the record was sent. */
   readonly answered: Uint8Array;
   readonly sent: Instant;
@@ -49,7 +51,7 @@ const HANDOVER_RESERVED_MS = 5000;
  * upload. This time doubles with every answer.
  */
 const FIRST_STILL_MS = 2000;
-const MAX_STILL_MS = 30_000;
+const MAX_STILL_MS = 15_000;
 
 export class Takeover {
   readonly #session: Session;
@@ -133,6 +135,8 @@ export class Takeover {
   async #wait(head: RecordHeader): Promise<boolean> {
     const mayContinue = this.#observe(head);
     this.#report(head);
+    // A standby is allowed to ask when it loses the writer, and must not delay that ask.
+    if (!this.#mayAsk) this.#stillMs = 0;
     if (!mayContinue || head.kind === "release" || !this.#mayAsk) return false;
     if (this.#rules.wantsHandover && !head.refusesHandover) {
       if (this.#now - this.#handoverAskedAt >= HANDOVER_REPEAT_MS) await this.#ask(head, true);
@@ -185,7 +189,7 @@ export class Takeover {
     const isStored = await appendRecord(session, { header: start, changes: [] });
     // After a long pause, the slot may have been free only because it had been collected.
     if (isStored && (await lastSlotAfter(session, start.slot)) === 0) {
-      return { start, answered: answered ?? NO_ASK, sent };
+      return { start, previousTime: (last ?? start).time, answered: answered ?? NO_ASK, sent };
     }
     await follower.catchUp();
     return undefined;

@@ -28,6 +28,22 @@ it("completes its first snapshot if it is released at once", async () => {
   expect(await site.restore()).toBe(7);
 });
 
+it("is released only with the changes that a partly applied entry holds back", async () => {
+  const site = new Site();
+  const { table, backup, reach } = site.backup();
+  await reach("current");
+  const cut = table.cut.bind(table);
+  table.cut = () => {
+    table.cut = cut;
+    const earlier = cut();
+    table.write([0], 2);
+    return earlier;
+  };
+  table.write([0], 1);
+  expect(await site.result(backup.release())).toBe(true);
+  expect(await site.restore()).toBe(2);
+});
+
 it("drops its pending changes during a long outage, and reports the gap", async () => {
   const site = new Site({ maxPendingBytes: 5000, recordBytes: 1000 });
   const { machine, table, backup, reach } = site.backup();

@@ -175,6 +175,32 @@ describe("takeover", () => {
     expect(machine.bucket.counters.uploads - before).toBeLessThan(30);
   });
 
+  it("replaces an idle writer within 28 s of a crash, however long it has waited", async () => {
+    const site = new Site();
+    const { machine, home } = await site.home();
+    const { opened } = site.candidate();
+    await site.world.advance(120_000);
+    const { slot } = home.head;
+    await site.until(() => home.head.slot > slot);
+    machine.process.kill();
+    await site.result(opened, 28_000);
+  });
+
+  it("lets a standby ask at once when it loses the writer again", async () => {
+    const site = new Site();
+    const { machine, home } = await site.home();
+    let mayAsk = true;
+    const { opened } = site.candidate({ mayAsk: () => mayAsk });
+    await site.world.advance(120_000);
+    const { slot } = home.head;
+    await site.until(() => home.head.slot > slot);
+    mayAsk = false;
+    await site.world.advance(2000);
+    machine.process.kill();
+    mayAsk = true;
+    await site.result(opened, 13_500);
+  });
+
   it("keeps the lease while the ask changes all the time", async () => {
     const site = new Site();
     const { home } = await site.home();
@@ -295,6 +321,23 @@ describe("retention", () => {
     machine.process.clock.jump(site.world.nowMs, 1e10);
     await site.world.advance(120_000);
     expect(await site.restore(time)).toBe(1);
+  });
+
+  it("survives a writer that starts with a clock far ahead, and resumes afterwards", async () => {
+    const site = new Site({ snapshotLogBytes: 1 });
+    const retentionMs = 100_000;
+    const { home, store } = await site.home({ retentionMs });
+    const time = await store(1);
+    await site.world.advance(5000);
+    await store(2);
+    await site.world.advance(5000);
+    await site.result(home.release());
+    const machine = site.machine();
+    machine.process.clock.jump(site.world.nowMs, 1e10);
+    await site.result(site.candidate({ retentionMs }, machine).opened);
+    await site.world.advance(retentionMs / 2);
+    expect(await site.restore(time)).toBe(1);
+    await site.until(() => !site.objects.has("log/0000000000000002"), retentionMs);
   });
 
   it("replaces objects that somebody else has deleted with a new snapshot", async () => {
