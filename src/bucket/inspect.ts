@@ -13,8 +13,9 @@ import {
   type RecordHeader,
   recordName,
   SNAPSHOTS,
+  slotOf,
 } from "./format.ts";
-import { findEnd, readManifest } from "./head.ts";
+import { findEnd, listManifests, readManifest } from "./head.ts";
 import { type Session, withSession } from "./session.ts";
 
 /** Times in ms since the Unix epoch. */
@@ -52,6 +53,20 @@ interface Run {
   last: number;
   hasOnlyStarts: boolean;
 }
+
+/** Appends a run, or extends the last one if the two are adjacent. */
+function addRun(runs: Run[], run: Run): void {
+  const before = runs.at(-1);
+  if (before?.last === run.first - 1) {
+    before.last = run.last;
+    before.hasOnlyStarts &&= run.hasOnlyStarts;
+  } else runs.push(run);
+}
+
+const MAX_RANGES = 16;
+const MIN_RANGE_SLOTS = 1000;
+/** Bounds the memory of the listings that run at once. */
+const MAX_PAGE_OBJECTS = 40_000;
 
 class Inspection {
   readonly #session: Session;
@@ -109,17 +124,38 @@ class Inspection {
     };
   }
 
+  /** Lists several ranges of slots at once, because a request returns only 1,000 objects. */
   async #listLog(end: number): Promise<Run[]> {
+    // Little is left before the oldest snapshot.
+    const [oldest = 0] = await listManifests(this.#session);
+    const size = Math.max(MIN_RANGE_SLOTS, Math.ceil((end - oldest) / MAX_RANGES));
+    const ranges: Promise<Run[]>[] = [];
+    for (let after = 0, last = oldest + size; after < end; after = last, last += size) {
+      ranges.push(this.#listRange(after, Math.min(last, end)));
+    }
     const runs: Run[] = [];
-    const startBytes = await startRecordBytes(this.#session);
-    for await (const { slot, bytes } of this.#session.listNumbered(LOG)) {
-      if (slot > end) break;
-      this.#sizes.records++;
-      this.#sizes.recordBytes += bytes;
-      if (runs.at(-1)?.last !== slot - 1) runs.push({ first: slot, last: 0, hasOnlyStarts: true });
-      const run = runs.at(-1)!;
-      run.last = slot;
-      run.hasOnlyStarts &&= bytes === startBytes;
+    for (const run of (await Promise.all(ranges)).flat()) addRun(runs, run);
+    return runs;
+  }
+
+  async #listRange(before: number, last: number): Promise<Run[]> {
+    const session = this.#session;
+    const runs: Run[] = [];
+    const startBytes = await startRecordBytes(session);
+    const limit = Math.min(last - before, MAX_PAGE_OBJECTS);
+    for (let after = recordName(before); after < recordName(last); ) {
+      const page = await session.request(({ signal }) =>
+        session.bucket.store.list(LOG, { after, limit, signal }),
+      );
+      for (const { name, bytes } of page) {
+        const slot = slotOf(name);
+        if (slot === undefined || slot > last) continue;
+        this.#sizes.records++;
+        this.#sizes.recordBytes += bytes;
+        addRun(runs, { first: slot, last: slot, hasOnlyStarts: bytes === startBytes });
+      }
+      if (page.length < limit) break;
+      after = page.at(-1)!.name;
     }
     return runs;
   }

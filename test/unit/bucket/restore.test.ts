@@ -1,6 +1,12 @@
 // Restores, and buckets that are damaged, foreign or of another format.
 import { describe, expect, it } from "vitest";
-import { decodeRecord, encodeFields } from "../../../src/bucket/format.ts";
+import {
+  decodeRecord,
+  encodeFields,
+  encodeRecord,
+  recordName,
+} from "../../../src/bucket/format.ts";
+import { inspectBucket } from "../../../src/bucket/inspect.ts";
 import { writeRestored } from "../../../src/bucket/restore.ts";
 import { PlainSealer } from "../../../src/sim/bucket/memory-store.ts";
 import { SimTable } from "../../../src/sim/bucket/table.ts";
@@ -166,6 +172,31 @@ it("does not restore an older state if a backup's newest manifest is deleted", a
   site.objects.delete(name);
   await expect(site.restore()).rejects.toMatchObject(failure("BUCKET_DAMAGED", name));
   expect(await site.inspect()).toMatchObject({ isCurrent: false, damagedObjects: [name] });
+});
+
+it("lists a long log in parallel, and finds each missing record", async () => {
+  const site = new Site();
+  const { machine, home } = await site.home();
+  machine.process.kill();
+  const missing = [1000, 2001, 3500];
+  for (let slot = 2; slot <= 5000; slot++) {
+    const header = { ...home.head, slot, kind: "changes" as const };
+    const name = recordName(slot);
+    const sealed = await new PlainSealer().seal(name, encodeRecord({ header, changes: [] }));
+    if (!missing.includes(slot)) site.objects.set(name, sealed);
+  }
+  const { store, bucket } = site.machine();
+  const list = store.list.bind(store);
+  let [running, most] = [0, 0];
+  store.list = (...args) => {
+    most = Math.max(most, ++running);
+    return list(...args).finally(() => running--);
+  };
+  expect(await site.result(inspectBucket(bucket))).toMatchObject({
+    records: 4997,
+    damagedObjects: missing.map(recordName),
+  });
+  expect(most).toBe(5);
 });
 
 it("refuses a prefix with foreign objects, but not for hidden files or probes", async () => {
