@@ -58,20 +58,9 @@ export class DirectoryStore implements ObjectStore {
     checkObjectName(`${prefix}x`);
     const { after = "", limit = Infinity } = options;
     return this.#request(options, async () => {
-      const names: string[] = [];
-      await this.#findNames(prefix.slice(0, prefix.lastIndexOf("/") + 1), prefix, after, names);
-      names.sort();
       const found: ListedObject[] = [];
-      for (let at = 0; at < names.length && found.length < limit; ) {
-        const batch = names.slice(at, at + Math.min(STATS_AT_ONCE, limit - found.length));
-        at += batch.length;
-        const stats = await Promise.all(
-          batch.map((name) => fs.stat(join(this.#root, name)).catch(ignore("ENOENT"))),
-        );
-        for (const [i, stat] of stats.entries()) {
-          if (stat?.isFile()) found.push({ name: batch[i]!, bytes: stat.size });
-        }
-      }
+      const folder = prefix.slice(0, prefix.lastIndexOf("/") + 1);
+      await this.#listFolder(folder, { prefix, after, limit, found });
       return found;
     });
   }
@@ -168,6 +157,8 @@ export class DirectoryStore implements ObjectStore {
   async #removeLeftovers(): Promise<void> {
     const folder = join(this.#root, TEMPORARY_FOLDER);
     for (const name of await fs.readdir(folder)) {
+      // The path may name somebody else's directory by mistake.
+      if (!TEMPORARY_NAME.test(name)) continue;
       const path = join(folder, name);
       const stat = await fs.stat(path).catch(ignore("ENOENT"));
       if (stat && Date.now() - stat.mtimeMs > LEFTOVER_AGE_MS) await remove(path, { force: true });
@@ -234,18 +225,60 @@ export class DirectoryStore implements ObjectStore {
     return folder.length <= this.#root.length ? [] : [...this.#foldersOf(folder), folder];
   }
 
-  /** Adds the matching names in `folder`, which is empty or ends with a slash, to `names`. */
-  async #findNames(folder: string, prefix: string, after: string, names: string[]): Promise<void> {
-    const entries = await fs
-      .readdir(join(this.#root, folder), { withFileTypes: true })
-      .catch(ignore("ENOENT"));
-    for (const entry of entries ?? []) {
-      const name = folder + entry.name;
-      if (!name.startsWith(prefix)) continue;
-      if (entry.isDirectory()) {
-        if (isObjectName(name)) await this.#findNames(`${name}/`, prefix, after, names);
-      } else if (name > after && isObjectName(name)) names.push(name);
+  /** Adds the matching objects in `folder`, which is empty or ends with a slash, in order. */
+  async #listFolder(folder: string, listing: Listing): Promise<void> {
+    const { prefix, after, limit, found } = listing;
+    const matches = (name: string) =>
+      (name > after || (isFolder(name) && after.startsWith(name))) && name.startsWith(prefix);
+    // The folder is read again if its first names have turned out to hold too few objects.
+    for (let done = ""; found.length < limit; ) {
+      const most = limit - found.length;
+      const names = await this.#firstNames(folder, most, (name) => name > done && matches(name));
+      for (let at = 0; at < names.length && found.length < limit; ) {
+        const batch = names.slice(at, at + Math.min(STATS_AT_ONCE, limit - found.length));
+        const folderAt = batch.findIndex(isFolder);
+        if (folderAt === 0) {
+          await this.#listFolder(names[at++]!, listing);
+          continue;
+        }
+        const files = folderAt === -1 ? batch : batch.slice(0, folderAt);
+        at += files.length;
+        const stats = await Promise.all(
+          files.map((name) => fs.stat(join(this.#root, name)).catch(ignore("ENOENT"))),
+        );
+        for (const [i, stat] of stats.entries()) {
+          if (stat?.isFile()) found.push({ name: files[i]!, bytes: stat.size });
+        }
+      }
+      if (names.length < most) return;
+      done = names.at(-1)!;
     }
+  }
+
+  /**
+   * Returns the first `most` wanted names in a folder, with a slash after each directory. The folder
+   * is read in portions, because a long log has millions of files.
+   */
+  async #firstNames(
+    folder: string,
+    most: number,
+    isWanted: (name: string) => boolean,
+  ): Promise<string[]> {
+    const names: string[] = [];
+    let bound: string | undefined;
+    const read = async () => {
+      const entries = await fs.opendir(join(this.#root, folder), { bufferSize: ENTRIES_AT_ONCE });
+      for await (const entry of entries) {
+        const name = folder + entry.name + (entry.isDirectory() ? "/" : "");
+        if (bound !== undefined && name > bound) continue;
+        if (!isWanted(name) || !isObjectName(entry.name)) continue;
+        if (names.push(name) < 2 * most) continue;
+        names.sort().length = most;
+        bound = names.at(-1);
+      }
+    };
+    await read().catch(ignore("ENOENT", "ENOTDIR"));
+    return names.sort().slice(0, most);
   }
 
   #missing(problem: string): RingletError {
@@ -266,11 +299,22 @@ export class DirectoryStore implements ObjectStore {
   }
 }
 
+interface Listing {
+  readonly prefix: string;
+  readonly after: string;
+  readonly limit: number;
+  readonly found: ListedObject[];
+}
+
+const isFolder = (name: string): boolean => name.endsWith("/");
+
 const ID_FILE = ".id";
 const TEMPORARY_FOLDER = ".tmp";
+const TEMPORARY_NAME = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
 const TIMEOUT_MS = 120_000;
 const LEFTOVER_AGE_MS = 3_600_000;
 const STATS_AT_ONCE = 64;
+const ENTRIES_AT_ONCE = 1024;
 
 /** NotCapable is Deno's error for a missing --allow-read or --allow-write. */
 const DENIED: ReadonlySet<string> = new Set([

@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -54,16 +55,30 @@ it.for(["deleted", "unmounted", "replaced"])("fails while the directory is %s", 
   expect(await store.get("log/1")).toEqual(bytes("a"));
 });
 
-it("removes old temporary files and empty snapshot directories", async () => {
+it("removes its own old temporary files and empty snapshot directories", async () => {
   const path = freshPath();
   await (await open(path)).create("snapshots/1/0", bytes("a"));
-  for (const name of ["old", "new"]) fs.writeFileSync(join(path, ".tmp", name), "");
-  fs.utimesSync(join(path, ".tmp/old"), 1000, 1000);
+  const [old, recent] = [randomUUID(), randomUUID()];
+  for (const name of [old, recent, "notes.txt"]) fs.writeFileSync(join(path, ".tmp", name), "");
+  for (const name of [old, "notes.txt"]) fs.utimesSync(join(path, ".tmp", name), 1000, 1000);
   const store = await open(path);
   await store.delete("snapshots/1/0");
   expect(await store.list("")).toEqual([]);
-  expect(fs.readdirSync(join(path, ".tmp"))).toEqual(["new"]);
+  expect(fs.readdirSync(join(path, ".tmp")).sort()).toEqual([recent, "notes.txt"]);
   expect(fs.readdirSync(join(path, "snapshots"))).toEqual([]);
+});
+
+it("lists past empty directories, and a foreign file with the name of a directory", async () => {
+  const path = freshPath();
+  const store = await open(path);
+  await store.put("log", bytes("a"));
+  for (let at = 10; at < 30; at++) fs.mkdirSync(join(path, `${at}`));
+  for (const name of ["a/b", "a-b", "a0"]) await store.put(name, bytes("a"));
+  expect(await store.list("log/")).toEqual([]);
+  const names = async (options: object) => (await store.list("", options)).map(({ name }) => name);
+  expect(await names({ limit: 3 })).toEqual(["a-b", "a/b", "a0"]);
+  expect(await names({ after: "a/a", limit: 1 })).toEqual(["a/b"]);
+  expect(await names({ after: "a/b" })).toEqual(["a0", "log"]);
 });
 
 it.for([
