@@ -5,6 +5,7 @@
  * - Backup in backup.ts copies a table that is stored elsewhere.
  * - readHead() in head.ts returns the last record's writer, role and dataset.
  * - inspectBucket() in inspect.ts returns the restorable periods and the sizes.
+ * - verifyBucket() in verify.ts loads everything that those periods need.
  * - loadAt() and writeRestored() in restore.ts restore to a time and into a new prefix.
  */
 import { messageOf } from "../base/errors.ts";

@@ -14,7 +14,7 @@ const command = (verb: string, url: string) => `ringlet bucket ${verb} ${shellWo
 export function damaged(
   url: string,
   name: string,
-  problem: "is missing" | "has been changed",
+  problem: "is missing" | "has been changed" | "is missing or has been changed",
   cause?: unknown,
 ): RingletError {
   const ofSnapshot = name.startsWith(LOG)
@@ -22,7 +22,7 @@ export function damaged(
     : " If the object belongs to a snapshot and an older snapshot exists, you can instead delete the damaged snapshot's object in manifests/, which loses no data unless a gap lies between the two.";
   return new RingletError(
     "BUCKET_DAMAGED",
-    `The object ${name} in ${url} ${problem}. Nothing was overwritten. Put the original back, and remove any lifecycle rule that expires objects. Otherwise run \`${command("status", url)}\`, and restore one of its periods into a new prefix with --at.${ofSnapshot}`,
+    `The object ${name} in ${url} ${problem}. Nothing was overwritten. Put the original back, and remove any lifecycle rule that expires objects. Otherwise run \`${command("status", url)} --verify\`, and restore one of its periods into a new prefix with --at.${ofSnapshot}`,
     { cause },
   );
 }
@@ -37,6 +37,12 @@ export const notEmpty = (url: string): RingletError =>
   new RingletError(
     "BUCKET_NOT_EMPTY",
     `${url} already holds Ringlet's data, which was not overwritten. Restore into a new prefix.`,
+  );
+
+export const overtakenRestore = (url: string): RingletError =>
+  new RingletError(
+    "BUCKET_NOT_EMPTY",
+    `Another process is writing to ${url}, so this restore has stopped. Restore into a new prefix.`,
   );
 
 export const otherDataset = (url: string, { writer, time }: RecordHeader): RingletError =>
@@ -60,7 +66,7 @@ export const notABackup = (url: string, { writer }: RecordHeader): RingletError 
 export const unfinishedRestore = (url: string, { writer }: RecordHeader): RingletError =>
   new RingletError(
     "BUCKET_ROLE",
-    `${url} is the target of a restore by ${writer.description} that has not finished. Nothing was written. Wait for it, or restore again into a new prefix.`,
+    `${url} is the target of a restore by ${writer.description} that has not finished. Nothing was written. Wait for it, or run the restore again.`,
   );
 
 /** The reason with which a session is cancelled when its work is no longer needed. */

@@ -3,9 +3,22 @@ import { RingletError } from "../base/errors.ts";
 import { appendRecord, nextHeader, startHeader } from "./append.ts";
 import type { LoadedTable } from "./archived-table.ts";
 import type { Bucket } from "./bucket.ts";
-import { damaged, hasCode, notEmpty, timeText, unfinishedRestore } from "./errors.ts";
-import { manifestName, type RecordHeader, recordName, type WriterInfo } from "./format.ts";
-import { findHead } from "./head.ts";
+import {
+  damaged,
+  hasCode,
+  notEmpty,
+  overtakenRestore,
+  timeText,
+  unfinishedRestore,
+} from "./errors.ts";
+import {
+  MANIFESTS,
+  manifestName,
+  type RecordHeader,
+  SNAPSHOTS,
+  type WriterInfo,
+} from "./format.ts";
+import { findHead, lastSlotAfter } from "./head.ts";
 import { type BucketReport, inspect, type Period } from "./inspect.ts";
 import { LogReader } from "./log-reader.ts";
 import { probeStore } from "./probe.ts";
@@ -45,7 +58,7 @@ export function loadAt(
 async function loadLatest(session: Session, table: LoadedTable): Promise<LoadResult> {
   const { url } = session;
   const head = await findHead(session);
-  if (head?.role === "restore" && head.kind !== "release") throw unfinishedRestore(url, head);
+  requireFinished(session, head);
   const reader = new LogReader(session, table);
   await reader.catchUp();
   const { time, last, gap } = reader;
@@ -69,20 +82,30 @@ async function loadUpTo(session: Session, table: LoadedTable, at: number): Promi
     if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
     // A late request can bring back the manifest of a snapshot that has been collected.
     const report = await inspect(session);
-    throw at < (report.periods[0]?.from ?? 0) ? notRestorable(session, report, at) : error;
+    const isCollected = report.damagedObjects.length === 0 && at < (report.periods[0]?.from ?? 0);
+    throw isCollected ? notRestorable(session, report, at) : error;
   }
   const { time, last, gap } = reader;
   if (time === undefined || last === undefined || gap !== undefined) {
     throw notRestorable(session, await inspect(session), at);
   }
   // This throws if the log ends early because its last records have been deleted.
-  if (time < at && !reader.hasPassedLimit) await findHead(session);
+  if (time < at && !reader.hasPassedLimit) requireFinished(session, await findHead(session));
   return { time, record: last, isBeforeGap: false };
+}
+
+/** Returns true if the last record belongs to a restore that is running or was interrupted. */
+export const isUnfinishedRestore = ({ role, kind }: RecordHeader): boolean =>
+  role === "restore" && kind !== "release";
+
+function requireFinished({ url }: Session, head: RecordHeader | undefined): void {
+  if (head !== undefined && isUnfinishedRestore(head)) throw unfinishedRestore(url, head);
 }
 
 function notRestorable(session: Session, report: BucketReport, at?: number): RingletError {
   const { url } = session;
   const { head, periods, damagedObjects } = report;
+  if (head !== undefined && isUnfinishedRestore(head)) return unfinishedRestore(url, head);
   const [missing] = damagedObjects;
   const first = periods[0];
   const refusal = (text: string) => new RingletError("BUCKET_TIME", text);
@@ -119,11 +142,26 @@ function periodsText(periods: readonly Period[], at: number): string {
   return texts.join(", ");
 }
 
+/** Rejects as writeRestored() would for the contents of the prefix. It writes nothing. */
+export const requireUnused = (bucket: Bucket, signal?: AbortSignal): Promise<unknown> =>
+  withSession(bucket, signal, findUnfinished);
+
+/** Returns the last record of an unfinished restore, or undefined if the prefix is empty. */
+async function findUnfinished(session: Session): Promise<RecordHeader | undefined> {
+  const head = await findHead(session).catch((error) => {
+    const codes = ["BUCKET_KEY", "BUCKET_NEWER", "BUCKET_DAMAGED"];
+    throw codes.some((code) => hasCode(error, code)) ? notEmpty(session.url) : error;
+  });
+  if (head !== undefined && !isUnfinishedRestore(head)) throw notEmpty(session.url);
+  return head;
+}
+
 /**
  * Writes the pages of a table that does not change into an empty prefix, as a new dataset that any
- * empty node may adopt. Returns the last record. Until then, no node accepts the prefix.
+ * empty node may adopt. Returns the last record. Until then, no node accepts the prefix. It replaces
+ * an unfinished restore, which fails if it is still running.
  *
- * Rejects with RingletError BUCKET_NOT_EMPTY or BUCKET_FOREIGN if the prefix holds anything.
+ * Rejects with RingletError BUCKET_NOT_EMPTY or BUCKET_FOREIGN if the prefix holds anything else.
  */
 export function writeRestored(
   bucket: Bucket,
@@ -134,21 +172,32 @@ export function writeRestored(
     const { store, runtime } = bucket;
     const append = async (header: RecordHeader) => {
       if (await appendRecord(session, { header, changes: [] })) return header;
-      if (header.slot === 1) throw notEmpty(store.url);
-      throw damaged(store.url, recordName(header.slot), "has been changed");
+      throw overtakenRestore(store.url);
     };
     const follow = (last: RecordHeader, kind: "changes" | "release", snapshot: number) =>
       append(nextHeader(session, last, { kind, time: last.time + 1, snapshot }));
 
-    if ((await findHead(session)) !== undefined) throw notEmpty(store.url);
+    const unfinished = await findUnfinished(session);
     await session.request((options) => probeStore(store, runtime, options.signal));
     const dataset = session.randomId();
     const start = await append(
-      startHeader(session, undefined, { role: "restore", dataset, writer, refusesHandover: true }),
+      startHeader(session, unfinished, { role: "restore", dataset, writer, refusesHandover: true }),
     );
+    if (unfinished !== undefined) await discardBefore(session, start.slot);
     const parts = await new SnapshotUpload(session, start.slot).upload(pages);
     const until = await follow(start, "changes", 0);
     await storeManifest(session, manifestOf(parts, start, until));
     return follow(until, "release", until.slot);
   });
+}
+
+/** Deletes the snapshots of the restores that the start record in `slot` has fenced. */
+async function discardBefore(session: Session, slot: number): Promise<void> {
+  // After a long pause, the slot may have been free only because it had been collected.
+  if ((await lastSlotAfter(session, slot)) !== 0) throw overtakenRestore(session.url);
+  for (const prefix of [MANIFESTS, SNAPSHOTS]) {
+    for await (const object of session.listNumbered(prefix)) {
+      if (object.slot < slot) await session.delete(object.name);
+    }
+  }
 }

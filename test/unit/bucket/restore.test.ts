@@ -8,6 +8,7 @@ import {
 } from "../../../src/bucket/format.ts";
 import { inspectBucket } from "../../../src/bucket/inspect.ts";
 import { writeRestored } from "../../../src/bucket/restore.ts";
+import { verifyBucket } from "../../../src/bucket/verify.ts";
 import { PlainSealer } from "../../../src/sim/bucket/memory-store.ts";
 import { SimTable } from "../../../src/sim/bucket/table.ts";
 import { failure, Site } from "./site.ts";
@@ -99,6 +100,66 @@ describe("the output of a restore", () => {
     await expect(site.home()).rejects.toMatchObject(failure("BUCKET_ROLE", "has not finished"));
     await expect(site.restore()).rejects.toMatchObject(failure("BUCKET_ROLE", "has not finished"));
   });
+
+  it("replaces an unfinished restore, which then fails", async () => {
+    const site = new Site();
+    const slow = write(site, 3000);
+    slow.catch(() => {});
+    await site.until(() => site.names("log/").length === 1);
+    const { dataset } = await site.result(write(site));
+    await expect(site.result(slow)).rejects.toMatchObject(failure("BUCKET_NOT_EMPTY", "Another"));
+    expect(await site.inspect()).toMatchObject({ head: { dataset }, damagedObjects: [] });
+    expect((await site.home()).table.values[0]).toBe(5);
+  });
+
+  it("deletes the snapshot of a restore that stopped before its last record", async () => {
+    const site = new Site();
+    const { time } = await site.result(write(site));
+    site.objects.delete(site.names("log/").at(-1)!);
+    const earlier = [...site.names("manifests/"), ...site.names("snapshots/")];
+    await site.world.advance(1000);
+    await expect(site.restore(time)).rejects.toMatchObject(failure("BUCKET_ROLE"));
+    await site.result(write(site));
+    expect(earlier.filter((name) => site.objects.has(name))).toEqual([]);
+    await expect(site.restore(time - 1)).rejects.toMatchObject(failure("BUCKET_TIME"));
+    expect(await site.restore()).toBe(5);
+  });
+});
+
+it("a verification notices each damaged object, and names the times that fail", async () => {
+  const site = new Site({ snapshotLogBytes: 3000, minRecordBytes: 1000 });
+  const { home, table, store } = await site.home();
+  const times: number[] = [];
+  for (let value = 1; value <= 12; value++) {
+    if (value === 8) table.loseChanges();
+    times.push(await store(value));
+  }
+  await site.result(home.release());
+  expect(site.names("manifests/").length).toBeGreaterThan(2);
+  const verify = async () => {
+    const machine = site.machine();
+    const report = await site.inspect();
+    const failures = await site.result(verifyBucket(machine.bucket, report, new SimTable(machine)));
+    return { ...report, failures };
+  };
+  expect(await verify()).toMatchObject({ failures: [], damagedObjects: [] });
+  for (const name of [...site.names("log/"), ...site.names("snapshots/")]) {
+    const original = site.objects.get(name)!;
+    for (const isChanged of [true, false]) {
+      if (isChanged) site.objects.set(name, original.with(20, original[20] ^ 1));
+      else site.objects.delete(name);
+      const { failures, damagedObjects, periods } = await verify();
+      for (const [i, time] of times.entries()) {
+        const includes = ({ from, to }) => from <= time && time <= to;
+        if (!periods.some(includes) || failures.some(includes)) continue;
+        expect(await site.restore(time)).toBe(i + 1);
+      }
+      // Without the records before the first snapshot, the log looks as if it had been collected.
+      const mayPass = !isChanged && name <= `log/${site.names("manifests/")[0].slice(-16)}`;
+      if (!mayPass) expect(failures.length + damagedObjects.length, name).toBeGreaterThan(0);
+    }
+    site.objects.set(name, original);
+  }
 });
 
 describe("a damaged home", () => {
