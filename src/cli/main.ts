@@ -123,6 +123,12 @@ async function run(invocation: Invocation): Promise<number> {
       process.stdout.write(`${await snapshot(invocation.options)}\n`);
       return 0;
     }
+    case "bucket": {
+      const { bucket } = await import("./bucket/bucket.ts");
+      const { text, code } = await bucket(invocation.options, process.env, paint);
+      process.stdout.write(text);
+      return code;
+    }
     case "migrate": {
       const { migrate } = await import("./snapshot/migrate.ts");
       process.stdout.write(`${await migrate(invocation.options)}\n`);

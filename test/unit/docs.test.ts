@@ -15,6 +15,7 @@ import {
   SHARD_FLAGS,
   STATUS_FLAGS,
 } from "../../src/cli/arguments/flags.ts";
+import { BUCKET_FLAGS } from "../../src/cli/bucket/bucket-flags.ts";
 import { SHELL_FLAGS } from "../../src/cli/shell/shell-flags.ts";
 import { type Argument, parseSyntax } from "../../src/commands/syntax.ts";
 import { readConfiguration } from "../../src/conf/configuration.ts";
@@ -42,6 +43,7 @@ const FLAGS_OF_ALL = [
   REPAIR_FLAGS,
   SHARD_FLAGS,
   ALL_SNAPSHOT_FLAGS,
+  BUCKET_FLAGS,
 ];
 const isKnown = (flag: string) =>
   OF_OTHERS.test(flag) || FLAGS_OF_ALL.flat().some(({ name }) => `--${name}` === flag);

@@ -26,6 +26,7 @@ import {
   SNAPSHOT_FLAGS,
   STATUS_FLAGS,
 } from "../../src/cli/arguments/flags.ts";
+import { BUCKET_FLAGS } from "../../src/cli/bucket/bucket-flags.ts";
 import { SHELL_FLAGS } from "../../src/cli/shell/shell-flags.ts";
 import { AUTOPILOT_FLAGS, CLUSTER_FLAGS } from "../../src/conf/cluster-settings.ts";
 import { markdownTable } from "./table.ts";
@@ -65,6 +66,7 @@ const OF_OTHERS: Readonly<Record<string, readonly Flag[]>> = {
   "ringlet-migrate": ownFlags(MIGRATE_FLAGS),
   "ringlet-shard": ownFlags(SHARD_FLAGS),
   "ringlet-snapshot": ownFlags(SNAPSHOT_FLAGS),
+  "ringlet-bucket": BUCKET_FLAGS,
 };
 
 /** The names of all tables. */

@@ -103,8 +103,8 @@ export function readCommandLine(written: readonly string[]): CommandLine {
       tokens[
         tokens.findIndex((token) => token.kind === "positional" && token.value === unexpected) - 1
       ];
-    // The word may be the rest of a password, so it is not printed.
-    if (before?.kind === "option" && /pass|secret/.test(before.name)) {
+    // The word may be the rest of a time, or of a password, which must not be printed.
+    if (before?.kind === "option" && /pass|secret|^at$/.test(before.name)) {
       throw new UsageError(`--${before.name} takes one value: quote a value with spaces`);
     }
     const mayBeFile =

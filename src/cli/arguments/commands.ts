@@ -1,6 +1,7 @@
 // The table of `ringlet` commands, with their summaries, flags and examples.
 
 import type { Flag } from "../../base/settings/flag.ts";
+import { BUCKET_FLAGS } from "../bucket/bucket-flags.ts";
 import { SHELL_FLAGS } from "../shell/shell-flags.ts";
 import {
   ALL_SNAPSHOT_FLAGS,
@@ -250,6 +251,20 @@ export const COMMANDS = {
       "ringlet migrate --from redis://10.0.0.9:6379 --node 10.0.0.1",
       "ringlet migrate status --node 10.0.0.1",
       "ringlet migrate cutover --node 10.0.0.1",
+    ],
+  },
+  bucket: {
+    summary: "Check a bucket, or restore its data to a point in time.",
+    flags: BUCKET_FLAGS,
+    actions: ["status", "restore"],
+    usage: "[url] [flags]",
+    takes: "bucket",
+    alsoCalled: ["buckets", "s3"],
+    examples: [
+      "ringlet bucket status s3://backups/prod --verify",
+      "ringlet bucket restore s3://backups/prod --to latest.rdb",
+      'ringlet bucket restore s3://backups/prod --at "10m ago" --to s3://backups/new',
+      "ringlet bucket restore dump.rdb --to s3://my-app/ringlet",
     ],
   },
 } as const satisfies Readonly<Record<string, Command>>;

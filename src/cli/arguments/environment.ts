@@ -15,6 +15,10 @@ export const PASSWORD_VARIABLE = "RINGLET_PASSWORD";
 /** The environment variable for the password of the source of `ringlet migrate`. */
 export const SOURCE_PASSWORD_VARIABLE = "RINGLET_FROM_PASSWORD";
 
+/** The environment variables for the key of a bucket, and for that of the target of a restore. */
+export const KEY_VARIABLE = "RINGLET_BUCKET_KEY";
+export const TARGET_KEY_VARIABLE = "RINGLET_TO_BUCKET_KEY";
+
 /**
  * The variables that operator commands read the password from, in order of precedence. The second
  * is the node's own, so that commands work wherever the node was started.
@@ -44,6 +48,8 @@ export function unknownVariables(environment: Environment, command: CommandName)
     SECRET_VARIABLE,
     PASSWORD_VARIABLE,
     SOURCE_PASSWORD_VARIABLE,
+    KEY_VARIABLE,
+    TARGET_KEY_VARIABLE,
   ]);
   const passwords: readonly string[] = PASSWORD_VARIABLES;
   const fitting = passwords[RUN_NODES.has(command) ? 1 : 0];

@@ -11,9 +11,8 @@ export function helpText(): string {
   const commands = COMMAND_NAMES.map(
     (name) => `  ringlet ${name.padEnd(most)}  ${COMMANDS[name].summary}\n`,
   );
-  return `ringlet ${RINGLET_VERSION}: a replicated Redis
-${commands.join("")}Run ringlet <command> --help for the flags and examples of a command.
-
+  return `ringlet ${RINGLET_VERSION}: a replicated Redis. For flags, run ringlet <command> --help.
+${commands.join("")}
 Quick start:
   ringlet serve             a standalone node on 127.0.0.1:8102
   ringlet serve redis.conf  a node with the settings and data of your Redis

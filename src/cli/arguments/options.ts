@@ -7,6 +7,7 @@ import { type MakeStrictOptions, readMakeStrict } from "../admin/make-strict.ts"
 import { type MemberOptions, readMember, readPlan, refuseOthers } from "../admin/member.ts";
 import { readRecover } from "../admin/recover.ts";
 import { readShard, type ShardOptions } from "../admin/shard-options.ts";
+import { type BucketOptions, readBucket } from "../bucket/bucket-options.ts";
 import type { AskOptions } from "../connect/ask.ts";
 import {
   NODE_SCHEME,
@@ -62,6 +63,7 @@ export type Invocation =
   | { readonly command: "dev"; readonly options: DevOptions }
   | { readonly command: "cli"; readonly options: ShellOptions }
   | { readonly command: "snapshot"; readonly options: SnapshotOptions }
+  | { readonly command: "bucket"; readonly options: BucketOptions }
   | { readonly command: "group"; readonly options: GroupOptions }
   | { readonly command: "member"; readonly options: MemberOptions }
   | { readonly command: "recover"; readonly options: MemberOptions }
@@ -113,7 +115,8 @@ export function readInvocation(
     if (options === "version") return { command: "version" };
     return { command: "help", of: "cli", isWhole: options === "all flags" };
   }
-  const line = readCommandLine(args.map((arg, i) => withNodeFlag(arg, args[i - 1])));
+  const urlFlag = args[0] === "bucket" ? "bucket" : "node";
+  const line = readCommandLine(args.map((arg, i) => withUrlFlag(urlFlag, arg, args[i - 1])));
   if (line.asks === "help") return { command: "help", of: line.of, isWhole: line.isWhole };
   if (line.asks === "version") return { command: "version" };
   const { command, action, flags } = line;
@@ -138,6 +141,8 @@ export function readInvocation(
       return { command, options: readRecover(given) };
     case "snapshot":
       return { command, options: readSnapshot(action, given) };
+    case "bucket":
+      return { command, options: readBucket(action, given) };
     case "migrate":
       return { command, options: readMigrate(action, given) };
     case "make-strict":
@@ -162,18 +167,20 @@ export function readInvocation(
 }
 
 /**
- * Turns a node's URL that is not the value of a flag into `--node=URL`. Any other URL with
- * credentials is treated alike, because the errors about --node do not show them.
+ * Turns the URL of a node or bucket that is not the value of a flag into `--node=URL` or
+ * `--bucket=URL`. Any other URL with credentials is treated alike, because the errors about these
+ * flags do not show them.
  */
-function withNodeFlag(arg: string, previous = ""): string {
-  const isNode = [NODE_SCHEME, WEB_SCHEME].some((scheme) => scheme.test(arg.replace(/^["']/, "")));
-  if (!isNode && !/^["']?[\w+]+:\/\/.*(?:@|\?\w+=)/s.test(arg)) return arg;
+function withUrlFlag(urlFlag: "node" | "bucket", arg: string, previous = ""): string {
+  const schemes = urlFlag === "node" ? [NODE_SCHEME, WEB_SCHEME] : [/^\w+:\/\//];
+  const isKnown = schemes.some((scheme) => scheme.test(arg.replace(/^["']/, "")));
+  if (!isKnown && !/^["']?[\w+]+:\/\/.*(?:@|\?\w+=)/s.test(arg)) return arg;
   const name = /^[-\u2010-\u2015\u2212]{1,2}([\w-]+)$/.exec(previous)?.[1];
   const isValue = COMMAND_NAMES.some((command) => {
     const { flags }: Command = COMMANDS[command];
     return flags.some((flag) => flag.name === name && flag.isSwitch !== true);
   });
-  return isValue ? arg : `--node=${arg}`;
+  return isValue ? arg : `--${urlFlag}=${arg}`;
 }
 
 function readAsk(given: GivenFlags): AskOptions {

@@ -1,0 +1,67 @@
+// Reads the options of `ringlet bucket`. URLs, keys and times are parsed when the command has loaded.
+
+import type { Flag } from "../../base/settings/flag.ts";
+import type { ExportTarget } from "../../migration/rdb/for-server.ts";
+import { type GivenFlags, readChoice, UsageError } from "../arguments/given.ts";
+import { BUCKET_FLAGS } from "./bucket-flags.ts";
+
+export interface StatusOptions {
+  readonly action: "status";
+  readonly source: string;
+  readonly verifies: boolean;
+}
+
+export interface RestoreOptions {
+  readonly action: "restore";
+  /** Each is a URL or the path of a file. */
+  readonly source: string;
+  readonly to: string;
+  readonly at: string | undefined;
+  readonly replaces: boolean;
+  readonly server: ExportTarget;
+}
+
+export type BucketOptions = StatusOptions | RestoreOptions;
+
+/** Returns true unless the text is a path. A single letter before the colon is a Windows drive. */
+export const isUrl = (text: string): boolean => /^[\s"'“‘]*[a-z][a-z\d+]+:/i.test(text);
+
+/** Reads the options of a valid subcommand, `action`. Throws UsageError. */
+export function readBucket(action: string, given: GivenFlags): BucketOptions {
+  const [bucket, verify, at, to, replace, target] = BUCKET_FLAGS;
+  const has = (flag: Flag) => given.last(flag) !== undefined;
+  const refuse = (flags: readonly Flag[], purpose: string) => {
+    const flag = flags.find(has);
+    if (flag !== undefined) throw new UsageError(`--${flag.name} is for ${purpose}: leave it out`);
+  };
+  const [source = "", other] = given.all(bucket).map(({ value }) => value);
+  if (source.trim() === "") {
+    throw new UsageError(
+      `give the URL of a bucket, or set RINGLET_BUCKET: ringlet bucket ${action} s3://name/prefix`,
+    );
+  }
+  if (other !== undefined) {
+    throw new UsageError("give one bucket to read. The target of a restore follows --to");
+  }
+  if (action === "status") {
+    refuse([at, to, replace, target], "ringlet bucket restore");
+    return { action, source, verifies: has(verify) };
+  }
+  refuse([verify], "ringlet bucket status");
+  const destination = given.last(to)?.value ?? "";
+  if (destination.trim() === "") {
+    throw new UsageError(
+      "give an RDB file or an empty prefix to restore into: --to dump.rdb, or --to s3://name/new-prefix",
+    );
+  }
+  if (isUrl(destination)) refuse([replace, target], "a restore into an RDB file");
+  if (!isUrl(source)) refuse([at], "a restore from the URL of a bucket");
+  return {
+    action: "restore",
+    source,
+    to: destination,
+    at: given.last(at)?.value,
+    replaces: has(replace),
+    server: readChoice(given.lastOrDefault(target), ["redis", "valkey"]),
+  };
+}

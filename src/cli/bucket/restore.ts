@@ -1,0 +1,252 @@
+// `ringlet bucket restore`: loads a bucket or an RDB file into memory, and writes the data to an RDB
+// file or a new prefix.
+
+import { existsSync, statSync } from "node:fs";
+import { hostname } from "node:os";
+import { join, resolve } from "node:path";
+import { bytesText } from "../../base/quantity-texts.ts";
+import { timeText } from "../../bucket/errors.ts";
+import { type LoadResult, loadAt, requireUnused, writeRestored } from "../../bucket/restore.ts";
+import { functionsIn } from "../../bucket/table/server-values.ts";
+import { archiveOfLoaded, type LoadedData } from "../../bucket/table/table-loader.ts";
+import { ExportFile } from "../../migration/rdb/export-file.ts";
+import { withAdvice } from "../../migration/rdb/import-rdb.ts";
+import { openSource } from "../../migration/rdb/import-source.ts";
+import { RdbError } from "../../rdb/rdb-error.ts";
+import { TYPE, versionOf } from "../../rdb/value-types.ts";
+import { loadCodec } from "../../runtime/node/codec.ts";
+import { renameSync } from "../../runtime/node/files/busy-files.ts";
+import { whyNot } from "../../runtime/node/files/named-file.ts";
+import { localWord } from "../../runtime/node/local-shell.ts";
+import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
+import { settingsIn, usersIn } from "../../server/archived-values.ts";
+import { UsageError } from "../arguments/given.ts";
+import { CannotSnapshotError } from "../refusals.ts";
+import { count } from "../status/member-cells.ts";
+import { isUrl, type RestoreOptions } from "./bucket-options.ts";
+import { type Job, type Place, readSource, readTarget, withBucket } from "./places.ts";
+import {
+  countKeys,
+  deleteExpired,
+  newLoader,
+  readRdb,
+  withProgress,
+  writeRdb,
+} from "./staged-data.ts";
+import { parseTime } from "./time.ts";
+
+/** Resolves to the summary. Rejects with RingletError, UsageError or CannotSnapshotError. */
+export async function restore(options: RestoreOptions, job: Job): Promise<string> {
+  const { environment } = job;
+  const { to } = options;
+  let lines: string[];
+  if (isUrl(options.source) || !isUrl(to) || existsSync(join(options.source, "log"))) {
+    if (/\.rdb$/i.test(options.source) && !isUrl(options.source)) {
+      throw new UsageError("an RDB file is restored into a prefix: give a URL after --to");
+    }
+    // For the path of a bucket's directory, this throws an error that has the URL.
+    const source = readSource(options.source, environment);
+    const at = options.at === undefined ? undefined : parseTime(options.at, Date.now());
+    lines = isUrl(to)
+      ? await toPrefix(source, at, readTarget(to, environment, source), job)
+      : await explainingFile(to, () => toFile(source, at, options, job));
+  } else {
+    const target = readTarget(to, environment);
+    lines = await explainingFile(options.source, () => fromFile(options.source, target, job));
+  }
+  return `${lines.join("\n")}\n`;
+}
+
+// ---- Sources ----
+
+interface Loaded extends LoadResult {
+  readonly url: string;
+  /** The time that the user has asked for, or else that of the latest data. */
+  readonly at: number;
+  readonly data: LoadedData;
+  /** What the data had at that time. */
+  readonly counts: ReturnType<typeof countKeys>;
+}
+
+async function load(source: Place, wanted: number | undefined, job: Job): Promise<Loaded> {
+  const loader = newLoader();
+  const result = await withBucket(source, "must exist", job, (bucket) =>
+    loadAt(bucket, withProgress(loader, job, "loading"), { at: wanted, signal: job.signal }),
+  );
+  const data = loader.finish();
+  const at = wanted ?? result.time;
+  const counts = countKeys(data.store, Math.min(at, Date.now()));
+  return { ...result, url: source.location.url, at, data, counts };
+}
+
+async function fromFile(path: string, target: Place, job: Job): Promise<string[]> {
+  const source = await openSource(path, loadCodec());
+  if (source === undefined) {
+    throw new UsageError(`${path} is not an RDB file, an append-only file or the URL of a bucket`);
+  }
+  try {
+    await checkEarly(target, job);
+    const { url } = target.location;
+    const { data, summary } = await readRdb(source, url, job).catch((cause: unknown) => {
+      if (!(cause instanceof RdbError && cause.code === "RDB_BROKE_OFF")) {
+        throw withAdvice(cause, source.path);
+      }
+      const message = `nothing was written to ${url}. While the file was read into memory, ${cause.message}`;
+      throw new RdbError(cause.code, message, { cause });
+    });
+    await upload(data, target, job);
+    return [summary, prefixLine(target)];
+  } finally {
+    for (const { file } of source.parts) file.close();
+  }
+}
+
+// ---- A new prefix ----
+
+async function toPrefix(source: Place, at: number | undefined, target: Place, job: Job) {
+  await checkEarly(target, job);
+  const loaded = await load(source, at, job);
+  const now = Date.now();
+  deleteExpired(loaded.data.store, now);
+  const { keys } = countKeys(loaded.data.store, now);
+  await upload(loaded.data, target, job);
+  const others = [...definitionsOf(loaded.data), ...beyondRdb(loaded)];
+  return [...summaryOf(loaded, keys, target.location.url, others), prefixLine(target)];
+}
+
+/** Refuses a used prefix before the data is loaded. It creates no directory. */
+async function checkEarly(target: Place, job: Job): Promise<void> {
+  const { location } = target;
+  if (location.kind === "directory" && !existsSync(location.path)) return;
+  await withBucket(target, "must exist", job, (bucket) => requireUnused(bucket, job.signal));
+}
+
+async function upload(data: LoadedData, target: Place, job: Job): Promise<void> {
+  async function* pages() {
+    let bytes = 0;
+    for await (const page of archiveOfLoaded(data, nodeRuntime).pages()) {
+      bytes += page.length;
+      job.progress.count("uploading", bytes, undefined, "bytes");
+      yield page;
+    }
+  }
+  const writer = { description: `${hostname()} (pid ${process.pid})` };
+  await withBucket(target, "is created", job, (bucket) =>
+    writeRestored(bucket, pages(), { writer, signal: job.signal }),
+  );
+}
+
+const prefixLine = ({ location, key }: Place): string =>
+  `The new prefix is ${key === undefined ? "not " : ""}encrypted. To use it, start an empty node with --bucket ${localWord(location.url)}`;
+
+// ---- An RDB file ----
+
+/** A later version means that the file has expiring hash fields, in the format of one server. */
+const SHARED_VERSION = versionOf(TYPE.stream3);
+
+async function toFile(source: Place, at: number | undefined, options: RestoreOptions, job: Job) {
+  const { to: path, replaces, server } = options;
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats?.isFile() === false || /[/\\]$/.test(path)) {
+    throw new UsageError(
+      `${path} is not a file. Give the path of an RDB file, or a file:// URL for a new prefix in a directory`,
+    );
+  }
+  if (stats !== undefined && !replaces) {
+    throw new UsageError(
+      `${path} exists, and was not changed. Give another name, or add --replace`,
+    );
+  }
+  // The file is created first, so that an unusable path is reported before the data is loaded.
+  const file = new ExportFile(`${path}.${process.pid}`);
+  try {
+    const loaded = await load(source, at, job);
+    const definitions = definitionsOf(loaded.data);
+    const { keys, size, version } = await writeRdb(loaded.data, file, server, job);
+    if (!replaces && existsSync(path)) {
+      throw new CannotSnapshotError(
+        `another process has created ${path}, which was not changed. The restored data is in ${file.path}`,
+      );
+    }
+    renameSync(file.path, path);
+    const lines = summaryOf(loaded, keys, `${path} (${bytesText(size)})`, definitions);
+    const lacking = beyondRdb(loaded);
+    if (lacking.length > 0) {
+      lines.push(
+        `An RDB file cannot hold ${listText(lacking)}. For those, run \`ringlet bucket restore ${localWord(loaded.url)} --at ${timeText(loaded.at)} --to <URL of a new prefix>\`.`,
+      );
+    }
+    if (version > SHARED_VERSION) {
+      const [own, other] = server === "redis" ? ["Redis 7.4", "valkey"] : ["Valkey 9", "redis"];
+      lines.push(
+        `Hash fields expire, so the file needs Ringlet, or ${own} or later. The alternative is --target ${other}.`,
+      );
+    }
+    return lines;
+  } finally {
+    file.abandon();
+  }
+}
+
+async function explainingFile<T>(path: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (cause) {
+    if (!(cause instanceof Error && "syscall" in cause)) throw cause;
+    const isLate = cause.syscall !== "open" && cause.syscall !== "stat";
+    const message = `${path} cannot be used: ${whyNot(resolve(path), cause)}. Nothing was restored`;
+    throw new (isLate ? CannotSnapshotError : UsageError)(message, { cause });
+  }
+}
+
+// ---- The summary ----
+
+function summaryOf(loaded: Loaded, keys: number, to: string, others: readonly string[]): string[] {
+  const { url, at, time, record, counts, isBeforeGap } = loaded;
+  const lines = [
+    `Restored ${count(keys, "key")} from ${url} to ${to}.`,
+    `The data is as of ${timeText(at)}${time < at ? `, and was last written at ${timeText(time)}` : ""}.`,
+  ];
+  if (isBeforeGap) {
+    lines.push(
+      "Warning: later changes were not restored. The log continues with a gap, and its writer has not completed a snapshot since.",
+    );
+  } else if (record.time < at && record.kind !== "release") {
+    lines.push("The log ends there, so any changes that were not uploaded are missing.");
+  }
+  const expired = counts.keys - keys;
+  if (expired > 0) {
+    lines.push(
+      `${count(expired, "more key")} ${expired === 1 ? "has" : "have"} expired since, and ${expired === 1 ? "stays" : "stay"} expired.`,
+    );
+  }
+  if (others.length > 0) lines.push(`Also restored: ${listText(others)}.`);
+  return lines;
+}
+
+function definitionsOf({ store, values }: LoadedData): string[] {
+  const indexes = store.databases.reduce(
+    (sum, { index }) => sum + (store.indexCatalog?.entries(index, "index").size ?? 0),
+    0,
+  );
+  return [
+    ...counted(functionsIn(values).length, "function library", "function libraries"),
+    ...counted(indexes, "search index", "search indexes"),
+  ];
+}
+
+/** Names the parts of the data that only a prefix can hold. */
+function beyondRdb({ data: { store, values }, counts }: Loaded): string[] {
+  return [
+    ...counted(usersIn(values).users.length, "ACL user"),
+    ...counted(settingsIn(values).length, "setting from CONFIG SET", "settings from CONFIG SET"),
+    ...counted(counts.withFlags, "key").map((keys) => `the memcached flags of ${keys}`),
+    ...(store.devices?.isUsed ? ["the records of offline devices"] : []),
+  ];
+}
+
+const counted = (number: number, one: string, many = `${one}s`): string[] =>
+  number === 0 ? [] : [`${number} ${number === 1 ? one : many}`];
+
+const listText = (items: readonly string[]): string =>
+  items.join(", ").replace(/, ([^,]*)$/, " and $1");

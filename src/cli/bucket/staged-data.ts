@@ -1,0 +1,127 @@
+// Holds the data of a bucket in this process, and converts it from and to RDB files.
+
+import { FieldWriter } from "../../base/fields.ts";
+import { SILENT } from "../../base/logger.ts";
+import { Settings } from "../../base/settings/settings.ts";
+import type { LoadedTable } from "../../bucket/archived-table.ts";
+import { type LoadedData, TableLoader } from "../../bucket/table/table-loader.ts";
+import { StagingNode } from "../../migration/aof/staging-node.ts";
+import { hasPassed } from "../../migration/rdb/commands-of.ts";
+import { saveKeys } from "../../migration/rdb/export-rdb.ts";
+import type { WritableFile } from "../../migration/rdb/files.ts";
+import type { ExportTarget } from "../../migration/rdb/for-server.ts";
+import { checkRdb, importRdb } from "../../migration/rdb/import-rdb.ts";
+import type { ImportSource } from "../../migration/rdb/import-source.ts";
+import { TYPE } from "../../rdb/value-types.ts";
+import { loadCodec } from "../../runtime/node/codec.ts";
+import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
+import { loadTypes } from "../../runtime/node/wasm/kernel.ts";
+import type { Scripts } from "../../scripts/scripts.ts";
+import type { Database, Entry } from "../../store/database.ts";
+import type { EmbeddedStore } from "../../store/embedded-store.ts";
+import type { Job } from "./places.ts";
+
+const BEFORE_ALL_EXPIRY = 1;
+
+/** Returns a loader in which nothing expires, so that the expired keys can be counted. */
+export function newLoader(): TableLoader {
+  const runtime = { ...nodeRuntime, now: () => BEFORE_ALL_EXPIRY };
+  return new TableLoader({ kernel: loadTypes(), runtime, log: SILENT, settings: new Settings({}) });
+}
+
+/** Reports the bytes that a table has received as the progress of `step`. */
+export function withProgress(table: LoadedTable, { progress }: Job, step: string): LoadedTable {
+  let bytes = 0;
+  return {
+    reset: () => table.reset(),
+    take(frames) {
+      table.take(frames);
+      bytes += frames.length;
+      progress.count(step, bytes, undefined, "bytes");
+    },
+  };
+}
+
+/** Sets the table's clock to `time`, and counts the live keys and those with memcached flags. */
+export function countKeys(store: EmbeddedStore, time: number) {
+  const counts = { keys: 0, withFlags: 0 };
+  store.setNow(time);
+  walk(store, (database, entries) => {
+    counts.keys += entries.length;
+    for (const entry of entries) if (database.tag(entry) !== 0) counts.withFlags++;
+  });
+  return counts;
+}
+
+/** Deletes the keys that have expired at `time`, which a snapshot would otherwise include. */
+export function deleteExpired(store: EmbeddedStore, time: number): void {
+  store.setNow(BEFORE_ALL_EXPIRY);
+  walk(store, (database, entries) => {
+    const expired = entries.filter((entry) => hasPassed(database.expiry(entry), time));
+    for (const key of expired.map((entry) => database.key(entry))) {
+      database.remove(store.place(key));
+    }
+  });
+}
+
+function walk(store: EmbeddedStore, visit: (database: Database, entries: Entry[]) => void): void {
+  for (const database of store.databases) {
+    let cursor = 0;
+    do {
+      const { entries, next } = database.walk(cursor);
+      visit(database, entries);
+      cursor = next;
+    } while (cursor !== 0);
+  }
+}
+
+/** Writes the keys, functions and search definitions to an RDB file. The data is used up. */
+export async function writeRdb(
+  data: LoadedData,
+  file: WritableFile,
+  server: ExportTarget,
+  job: Job,
+): Promise<{ readonly keys: number; readonly size: number; readonly version: number }> {
+  // A node builds the indexes that it knows, so the definitions go to a node without keys.
+  const definitions = newLoader();
+  for (const frame of data.store.indexCatalog?.snapshot() ?? []) definitions.take(frame);
+  data.store.indexCatalog = undefined;
+  const parts = [{ ...definitions.finish(), values: data.values }, data];
+  const nodes = parts.map((part) => stage(part, job));
+  try {
+    const connections = nodes.map(({ connection }) => connection);
+    return await saveKeys(connections, file, server, "writing", { needsDefinitions: true });
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
+}
+
+/** Imports an RDB or append-only file. The summary names `url` as the place of the keys. */
+export async function readRdb(
+  source: ImportSource,
+  url: string,
+  job: Job,
+): Promise<{ readonly data: LoadedData; readonly summary: string }> {
+  const checked = checkRdb(source, job.progress);
+  const empty = newLoader().finish();
+  const node = stage(empty, job);
+  node.connection.at = url;
+  try {
+    const options = { codec: loadCodec(), functions: "required" } as const;
+    const summary = await importRdb(source, checked, node.connection, options);
+    const { codes } = (empty.store.scripts as Scripts).libraries;
+    const values = { functions: new FieldWriter().list(codes).done() };
+    return { data: { ...empty, values }, summary };
+  } finally {
+    await node.close();
+  }
+}
+
+function stage(data: LoadedData, { progress, signal }: Job): StagingNode {
+  signal.throwIfAborted();
+  const node = new StagingNode(loadCodec(), TYPE.stream2, progress, data);
+  // Nothing is replayed here, so keys and fields expire as on any node.
+  data.store.setLoading(false);
+  signal.addEventListener("abort", () => node.connection.close());
+  return node;
+}

@@ -1,0 +1,192 @@
+// `ringlet bucket status`: describes a bucket, probes its store, and optionally loads all its data.
+
+import { age } from "../../base/ages.ts";
+import { RingletError } from "../../base/errors.ts";
+import { bytesText } from "../../base/quantity-texts.ts";
+import type { Bucket } from "../../bucket/bucket.ts";
+import { damaged, timeText } from "../../bucket/errors.ts";
+import type { RecordHeader } from "../../bucket/format.ts";
+import { type BucketReport, inspectBucket, type Period } from "../../bucket/inspect.ts";
+import { probeStore } from "../../bucket/probe.ts";
+import { isUnfinishedRestore } from "../../bucket/restore.ts";
+import { type UnrestorablePeriod, verifyBucket } from "../../bucket/verify.ts";
+import type { Colour, Paint } from "../output/colours.ts";
+import { wrap } from "../output/wrap.ts";
+import { count } from "../status/member-cells.ts";
+import type { StatusOptions } from "./bucket-options.ts";
+import { type Job, readSource, withBucket } from "./places.ts";
+import { newLoader, withProgress } from "./staged-data.ts";
+
+interface Findings {
+  readonly url: string;
+  readonly isEncrypted: boolean;
+  readonly report: BucketReport;
+  /** Why the probe has failed. */
+  readonly probeError: RingletError | undefined;
+  /** Undefined if the data was not loaded. */
+  readonly failures: readonly UnrestorablePeriod[] | undefined;
+}
+
+/** The verdicts. Only the first two have the exit code 0. */
+const COLOURS = {
+  Verified: "green",
+  "Not verified": "yellow",
+  Empty: "red",
+  Damaged: "red",
+  Incomplete: "red",
+  "Not writable": "red",
+} as const satisfies Record<string, Colour>;
+
+type Verdict = readonly [name: keyof typeof COLOURS, explanation: string];
+
+/** Resolves to the report and the exit code. Rejects with RingletError if it cannot be read. */
+export async function status(options: StatusOptions, job: Job, paint: Paint) {
+  const source = readSource(options.source, job.environment);
+  const findings = await withBucket(source, "must exist", job, async (bucket) => {
+    // The probe writes, so it comes after the check that the prefix is Ringlet's.
+    const report = await inspectBucket(bucket, job.signal);
+    const probeError = await probe(bucket, job.signal);
+    const failures = options.verifies
+      ? await verifyBucket(bucket, report, withProgress(newLoader(), job, "verifying"), job.signal)
+      : undefined;
+    const isEncrypted = source.key !== undefined;
+    return { url: bucket.store.url, isEncrypted, report, probeError, failures };
+  });
+  const [name, explanation] = verdictOf(findings);
+  const verdict = paint(COLOURS[name], name) + wrap(`${name}: ${explanation}`).slice(name.length);
+  return {
+    text: `${verdict}\n\n${rowsOf(findings).join("\n")}\n`,
+    code: COLOURS[name] === "red" ? 1 : 0,
+  };
+}
+
+async function probe({ store, runtime }: Bucket, signal: AbortSignal) {
+  try {
+    await probeStore(store, runtime, AbortSignal.any([signal, AbortSignal.timeout(PROBE_MS)]));
+    return undefined;
+  } catch (error) {
+    if (signal.aborted || !(error instanceof RingletError)) throw error;
+    return error;
+  }
+}
+
+/** Bounds the probe of a store that answers reads, but no writes. */
+const PROBE_MS = 20_000;
+
+const isReadOnly = (error: RingletError): boolean => error.code === "BUCKET_DENIED";
+
+function verdictOf({ url, report, probeError, failures }: Findings): Verdict {
+  const { head, periods, isCurrent, damagedObjects } = report;
+  const [object] = damagedObjects;
+  const error =
+    failures?.[0]?.error ?? (object && damaged(url, object, "is missing or has been changed"));
+  if (error) return ["Damaged", error.message];
+  if (head === undefined) {
+    return ["Empty", `${url} has no data. If you expected some, check the name and the prefix.`];
+  }
+  if (isUnfinishedRestore(head)) {
+    return [
+      "Incomplete",
+      "a restore into this prefix has not finished, so no node accepts it. Wait for the restore, or run it again.",
+    ];
+  }
+  if (!isCurrent) {
+    const last = periods.at(-1);
+    return [
+      "Incomplete",
+      `nothing${last ? ` after ${timeText(last.to)}` : ""} can be restored until the writer has completed a snapshot. If this lasts, check the writer's log.`,
+    ];
+  }
+  if (probeError !== undefined && !isReadOnly(probeError)) {
+    return ["Not writable", "the data can be read, but the store has failed the probe."];
+  }
+  const unprobed = probeError === undefined ? "" : " The store was not probed.";
+  return failures === undefined
+    ? ["Not verified", `the listing shows no damage. Add --verify to load the data.${unprobed}`]
+    : ["Verified", `every time in the restorable periods can be restored.${unprobed}`];
+}
+
+const ROLES = { home: "home", backup: "backup", restore: "output of a restore" } as const;
+const LABEL_WIDTH = 13;
+
+function rowsOf({ url, isEncrypted, report, probeError, failures }: Findings): string[] {
+  const { head, snapshotTime, snapshots, records, damagedObjects } = report;
+  const rows = [row("Bucket", url), row("Store", probeText(probeError))];
+  if (head !== undefined) {
+    const newest = snapshotTime === undefined ? "" : `, the newest ${agoText(snapshotTime)}`;
+    rows.push(
+      row("Role", ROLES[head.role]),
+      row("Writer", writerText(head)),
+      row("Last record", `${timeText(head.time)}, ${agoText(head.time)}`),
+      row("Encryption", isEncrypted ? "AES-256-GCM" : "none"),
+      row("Snapshots", `${snapshots} (${bytesText(report.snapshotBytes)})${newest}`),
+      row("Log", `${count(records, "record")} (${bytesText(report.recordBytes)})`),
+      ...periodRows(report, failures ?? []),
+    );
+  }
+  rows.push(...damagedObjects.map((name) => row("Damaged", name)));
+  if (failures !== undefined && report.periods.length > 0) {
+    const outcome = failures.length === 0 ? "all can be loaded" : "some cannot be loaded";
+    rows.push(row("Checked", `the snapshots and records of each period: ${outcome}`));
+  }
+  return rows;
+}
+
+/** Lists the restorable periods, the gaps between them and the failures, oldest first. */
+function periodRows(report: BucketReport, failures: readonly Period[]): string[] {
+  const { head, periods, isCurrent } = report;
+  if (periods.length === 0 || isUnfinishedRestore(head!)) return [row("Restorable", "nothing")];
+  const gaps = periods
+    .slice(1)
+    .map(({ from }, at) => ({ from: periods[at]!.to + 1, to: from - 1 }));
+  const labelled = (label: string, parts: readonly Period[]) =>
+    parts.map((part) => ({ ...part, label }));
+  const intact = (parts: readonly Period[]) => parts.flatMap((part) => without(part, failures));
+  const rows = [
+    ...labelled("Restorable", intact(periods)),
+    ...labelled("Gap", intact(gaps)),
+    ...labelled("Damaged", failures),
+  ]
+    .sort((one, other) => one.from - other.from)
+    .map(({ label, from, to }) => row(label, `${timeText(from)} to ${timeText(to)}`));
+  return isCurrent ? rows : [...rows, row("Gap", `since ${timeText(periods.at(-1)!.to + 1)}`)];
+}
+
+/** Returns the parts of a period that lie outside the failures, which are in ascending order. */
+function without(period: Period, failures: readonly Period[]): Period[] {
+  const parts: Period[] = [];
+  let { from } = period;
+  for (const failure of failures) {
+    if (failure.to < from || failure.from > period.to) continue;
+    if (failure.from > from) parts.push({ from, to: failure.from - 1 });
+    from = failure.to + 1;
+  }
+  return from <= period.to ? [...parts, { from, to: period.to }] : parts;
+}
+
+function probeText(error: RingletError | undefined): string {
+  if (error === undefined) return "enforces conditional writes";
+  return isReadOnly(error)
+    ? "not probed, because this user may not write or delete objects"
+    : `${error.code}: ${error.message}`;
+}
+
+function writerText({ writer: { description, address }, kind }: RecordHeader): string {
+  const name = address === undefined ? description : `${description} at ${address}`;
+  const state =
+    kind === "release"
+      ? "has stopped"
+      : "is running or has crashed; an idle writer uploads nothing";
+  // The name comes from the bucket, and must not control the terminal.
+  return `${name.replace(/\p{C}/gu, "?")}, which ${state}`;
+}
+
+function agoText(time: number): string {
+  const ms = Date.now() - time;
+  return ms > -1000 ? `${age(ms)} ago` : `${age(-ms)} ahead of this machine's clock`;
+}
+
+function row(label: string, text: string): string {
+  const indent = " ".repeat(LABEL_WIDTH);
+  return label.padEnd(LABEL_WIDTH) + wrap(indent + text, indent).trimStart();
+}

@@ -1,0 +1,352 @@
+// `ringlet bucket status` and `restore`, in the built command.
+import { once } from "node:events";
+import fs from "node:fs";
+import { createServer, request } from "node:http";
+import { dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { encodeFields, recordName } from "../../../src/bucket/format.ts";
+import { loadAt } from "../../../src/bucket/restore.ts";
+import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
+import { loadTypes } from "../../../src/runtime/node/wasm/kernel.ts";
+import { Random } from "../../../src/sim/random.ts";
+import { SEED } from "../../seed.ts";
+import { loaderOf } from "../../unit/bucket/table/archived-node.ts";
+import { runRinglet, startRinglet } from "../harness.ts";
+import { clientOf } from "../redis-ring.ts";
+import { RestartableServer, temporaryFolder } from "../restartable-server.ts";
+import { until } from "../until.ts";
+import { backedUpIn, bucketAt, homeIn } from "./bucket-writers.ts";
+import { FaultyProxy } from "./faulty-proxy.ts";
+import { ENVIRONMENT, sharedS3Server } from "./s3-servers.ts";
+
+const KEY = "a key that is long enough for a bucket";
+const OTHER_KEY = "another key that is long enough for it";
+const LIBRARY =
+  "#!lua name=lib\nredis.register_function('twice', function(keys, args) return args[1] * 2 end)";
+
+const iso = (time: number) => new Date(time).toISOString();
+
+/** Runs `ringlet bucket`. `text` is all its output on one line. */
+async function run(args: string[], env = {}) {
+  const ending = await runRinglet(["bucket", ...args], { env: { ...ENVIRONMENT, ...env } });
+  return { ...ending, text: (ending.stdout + ending.stderr).replace(/\s+/g, " ") };
+}
+
+async function expectRun(args: string[], code: number, texts: (string | RegExp)[], env = {}) {
+  const result = await run(args, env);
+  for (const text of texts) expect(result.text).toMatch(text);
+  expect(result.code, result.text).toBe(code);
+  return result;
+}
+
+/** Expects a one-line error, and no other output. */
+async function expectError(args: string[], code: number, text: string | RegExp, env = {}) {
+  const { stdout, stderr } = await expectRun(args, code, [text], env);
+  expect([stdout, stderr]).toEqual(["", expect.stringMatching(/^ringlet: .*\n$/)]);
+}
+
+function places() {
+  const folder = temporaryFolder();
+  const path = (...names: string[]) => join(folder, ...names);
+  const names = (...inside: string[]) => fs.readdirSync(path(...inside)).sort();
+  return { path, names, url: (name: string) => pathToFileURL(path(name)).href };
+}
+
+async function redisWith(context, file: string) {
+  return clientOf(await RestartableServer.redis(context, undefined, "--dir", dirname(file)));
+}
+
+it("restores the right total of transfers between accounts, at 100 random times", async (context) => {
+  const { path, names, url } = places();
+  const bucket = await bucketAt(url("a"), KEY, { snapshotLogBytes: 1, minRecordBytes: 30_000 });
+  const { home, client } = await homeIn(bucket);
+  const random = new Random(`transfers/${SEED}`);
+  const accounts = Array.from({ length: 20 }, (_, at) => `account:${at}`);
+  // The snapshots get several pages, between which the transfers continue.
+  const filler = Array.from({ length: 3000 }, (_, at) => [`filler:${at}`, "x".repeat(200)]);
+  await client.mset([...filler, ...accounts.map((name) => [name, "100"]), ["count", "0"]].flat());
+  await home.whenStored();
+  const history = [accounts.map(() => 100)];
+  const marks = [{ time: home.head.time, count: 0 }];
+  const script = `redis.call("DECRBY", KEYS[1], ARGV[1]) redis.call("INCR", KEYS[3])
+    return redis.call("INCRBY", KEYS[2], ARGV[1])`;
+  for (let count = 1; count <= 500 || bucket.counters.snapshots < 3; count++) {
+    const [from, to, amount] = [random.pick(accounts), random.pick(accounts), 1 + (count % 50)];
+    if (count % 2 === 0) await client.eval(script, 3, from, to, "count", amount);
+    else await client.multi().decrby(from, amount).incr("count").incrby(to, amount).exec();
+    const change = (name: string) => amount * (Number(name === to) - Number(name === from));
+    history.push(accounts.map((name, at) => history[count - 1][at] + change(name)));
+    if (count % 10 === 0 && (await home.whenStored())) marks.push({ time: home.head.time, count });
+  }
+  await client.flushall();
+  await home.whenStored();
+
+  const kernel = loadTypes();
+  for (let round = 0; round < 100; round++) {
+    const at = Math.floor(random.between(marks[0].time, marks.at(-1).time));
+    const loader = loaderOf(nodeRuntime, {}, kernel);
+    await loadAt(bucket, loader, { at });
+    const { store } = loader.finish();
+    const [database] = store.databases;
+    const [count, ...balances] = ["count", ...accounts].map((name) =>
+      Number(Buffer.from(database.value(database.peek(store.place(Buffer.from(name)))))),
+    );
+    expect(balances.reduce((sum, balance) => sum + balance)).toBe(2000);
+    expect(balances).toEqual(history[count]);
+    expect(count).toBeGreaterThanOrEqual(marks.findLast(({ time }) => time <= at).count);
+    expect(count).toBeLessThanOrEqual(marks.find(({ time }) => time >= at).count);
+  }
+
+  const env = { RINGLET_BUCKET: url("a"), RINGLET_BUCKET_KEY: KEY };
+  const mark = random.pick(marks);
+  const restore = ["restore", "--at", iso(mark.time).replace("T", " "), "--to", path("dump.rdb")];
+  await expectRun(restore, 0, ["Restored 3021 keys", `as of ${iso(mark.time)}.`], env);
+  const facts = ["Role home", "web-1 (pid 7), which is running", "Encryption AES", "enforces"];
+  await expectRun(["status", "--verify"], 0, [/^Verified/, ...facts], env);
+  await expectError(restore, 2, "exists, and was not changed", env);
+  expect(names()).toEqual(["a", "dump.rdb"]);
+  const redis = await redisWith(context, path("dump.rdb"));
+  expect((await redis.mget(accounts)).map(Number)).toEqual(history[mark.count]);
+});
+
+it("restores functions, indexes, users and settings where the target can hold them", async (context) => {
+  const { path, url } = places();
+  const { home, client } = await homeIn(await bucketAt(url("a"), KEY));
+  await client.hset("doc:1", "title", "hello");
+  await client.call("FT.CREATE", "docs", "PREFIX", 1, "doc:", "SCHEMA", "title", "TEXT");
+  await client.call("FUNCTION", "LOAD", LIBRARY);
+  await client.call("ACL", "SETUSER", "reader", "on", ">secret", "~*", "+get");
+  await client.call("CONFIG", "SET", "set-max-intset-entries", 77);
+  await client.xadd("events", "1-1", "a", "b");
+  await client.set("lasting", "1", "EX", 3600);
+  await client.set("earlier", "1", "PX", 1);
+  await until(async () => (await client.exists("earlier")) === 0);
+  const expiry = Date.now() + 300_000;
+  await client
+    .multi()
+    .set("brief", "1", "PXAT", expiry)
+    .rpush("queue", "1")
+    .pexpireat("queue", expiry)
+    .select(3)
+    .sadd("set", "a")
+    .exec();
+  await home.release();
+
+  // The command runs with its clock ten minutes ahead.
+  fs.writeFileSync(path("later.cjs"), "const { now } = Date; Date.now = () => now() + 600_000;");
+  const env = {
+    RINGLET_BUCKET_KEY: KEY,
+    NODE_OPTIONS: `--require ${JSON.stringify(path("later.cjs"))}`,
+  };
+  const summary = ["Restored 4 keys", "2 more keys have expired since"];
+  fs.writeFileSync(path("dump.rdb"), "old");
+  await expectRun(
+    ["restore", url("a"), "--to", path("dump.rdb"), "--replace"],
+    0,
+    [
+      ...summary,
+      "Also restored: 1 function library and 1 search index.",
+      /cannot hold 1 ACL user and 1 setting from CONFIG SET.* --at \S+Z --to </,
+    ],
+    env,
+  );
+  const toPrefix = ["restore", url("a"), "--to", url("b")];
+  const rekeyed = { ...env, RINGLET_TO_BUCKET_KEY: OTHER_KEY };
+  await expectRun(toPrefix, 0, [...summary, "1 ACL user", "is encrypted"], rekeyed);
+  await expectError(toPrefix, 1, "BUCKET_NOT_EMPTY", env);
+  const fromFile = ["restore", path("dump.rdb"), "--to", url("c")];
+  await expectRun(fromFile, 0, ["imported 4 keys and 1 function library", "is not encrypted"]);
+
+  const [b, c] = [await bucketAt(url("b"), OTHER_KEY), await bucketAt(url("c"))];
+  const [ofPrefix, ofFile] = [(await homeIn(b)).client, (await homeIn(c)).client];
+  expect(await ofPrefix.call("ACL", "USERS")).toContain("reader");
+  expect(await ofPrefix.call("CONFIG", "GET", "set-max-intset-entries")).toContain("77");
+  for (const node of [ofPrefix, ofFile]) {
+    const found = async () => JSON.stringify(await node.call("FT.SEARCH", "docs", "hello"));
+    await expect.poll(found).toContain("doc:1");
+  }
+  for (const node of [ofPrefix, ofFile, await redisWith(context, path("dump.rdb"))]) {
+    expect((await node.keys("*")).sort()).toEqual(["doc:1", "events", "lasting"]);
+    expect(await node.xrange("events", "-", "+")).toEqual([["1-1", ["a", "b"]]]);
+    expect(await node.ttl("lasting")).toBeGreaterThan(3000);
+    expect(await node.call("FCALL", "twice", 0, 21)).toBe(42);
+    await node.select(3);
+    expect(await node.smembers("set")).toEqual(["a"]);
+  }
+});
+
+/** Writes a backup with one period for each term, and returns the time at which each ends. */
+async function backupWithTerms(url: string, terms: number) {
+  const bucket = await bucketAt(url);
+  const { client, begin } = await backedUpIn(bucket);
+  const ends: number[] = [];
+  for (let term = 0; term < terms; term++) {
+    const backup = begin();
+    await until(() => backup.state === "current");
+    await client.set(`key:${term}`, "value");
+    await backup.release();
+    ends.push((await loadAt(bucket, loaderOf(nodeRuntime))).time);
+  }
+  return { bucket, begin, ends };
+}
+
+it("shows the periods and gaps of a backup, and refuses the times outside them", async () => {
+  const { path, names, url } = places();
+  const { bucket, begin, ends } = await backupWithTerms(url("a"), 2);
+  const periods = new RegExp(`Restorable \\S+ to ${iso(ends[0])} Gap .* to ${iso(ends[1])}`);
+  await expectRun(["status", url("a")], 0, [/^Not verified/, "Role backup", "stopped", periods]);
+  const restore = ["restore", url("a"), "--to", path("dump.rdb")];
+  for (const [at, reason] of [
+    [String(ends[0] + 1), "lies in a gap"],
+    ["2h ago", "lies before the oldest data"],
+    ["2999-01-01T00:00+01:00", "is in the future"],
+  ]) {
+    const message = new RegExp(
+      `BUCKET_TIME.*${reason}.* to ${iso(ends[0])}, .* to ${iso(ends[1])}`,
+    );
+    await expectError([...restore, "--at", at], 1, message);
+  }
+  expect(names()).toEqual(["a"]);
+
+  // The next writer crashes during its snapshot.
+  const create = bucket.store.create.bind(bucket.store);
+  bucket.store.create = (name, ...rest) =>
+    name.startsWith("snapshots/") ? new Promise(() => {}) : create(name, ...rest);
+  const backup = begin();
+  await until(() => backup.state === "gap");
+  backup.close();
+  await expectRun(["status", url("a"), "--verify"], 1, [
+    `Incomplete: nothing after ${iso(ends[1])}`,
+  ]);
+  await expectRun(restore, 0, ["Restored 2 keys", "Warning: later changes were not restored"]);
+});
+
+it("reports a missing or changed object, also if only an earlier time needs it", async () => {
+  const { path, names, url } = places();
+  const { ends } = await backupWithTerms(url("a"), 3);
+  const parts = names("a", "snapshots").map((folder) => `snapshots/${folder}/000000`);
+  const restore = ["restore", url("a"), "--to", path("dump.rdb"), "--at", iso(ends[1])];
+  const verify = ["status", url("a"), "--verify"];
+  const original = fs.readFileSync(path("a", parts[1]));
+  fs.writeFileSync(path("a", parts[1]), Buffer.concat([original, Buffer.of(0)]));
+  await expectError(restore, 1, new RegExp(`BUCKET_DAMAGED: The object ${parts[1]} .* changed`));
+  const { text } = await expectRun(verify, 1, [
+    `Damaged: The object ${parts[1]}`,
+    new RegExp(`Damaged \\S+ to ${iso(ends[1])}`),
+  ]);
+  expect(text.match(/(?<=Restorable \S+ to )\S+/g)).toEqual([iso(ends[0]), iso(ends[2])]);
+
+  fs.writeFileSync(path("a", parts[1]), original);
+  fs.rmSync(path("a", parts[0]));
+  await expectRun(verify, 1, [new RegExp(`^Damaged: The object ${parts[0]} .* is missing`)]);
+  fs.rmSync(path("a", parts[1]));
+  await expectError(restore, 1, new RegExp(`BUCKET_DAMAGED: The object ${parts[1]} .* is missing`));
+  await expectRun(["status", url("a")], 1, [/^Damaged/]);
+  expect(names()).toEqual(["a"]);
+});
+
+it("gives one message for a wrong source or target, and writes nothing", async () => {
+  const { path, names, url } = places();
+  await (await homeIn(await bucketAt(url("a"), KEY))).home.release();
+  const { store, sealer } = await bucketAt(url("newer"));
+  const first = recordName(1);
+  await store.create(first, await sealer.seal(first, [encodeFields({}).with(0, 2)]));
+  for (const name of ["empty", "foreign"]) fs.mkdirSync(path(name));
+  fs.writeFileSync(path("foreign", "notes.txt"), "");
+  fs.symlinkSync(path("a"), path("link"), "junction");
+  const before = names();
+
+  const env = { RINGLET_BUCKET_KEY: KEY };
+  const restore = (from: string, to: string) => ["restore", url(from), "--to", url(to)];
+  await expectRun(["status", url("empty"), "--verify"], 1, [/^Empty/]);
+  await expectError(["status", url("a")], 1, /BUCKET_KEY.*another key/, {
+    RINGLET_BUCKET_KEY: OTHER_KEY,
+  });
+  await expectError(restore("newer", "b"), 1, /BUCKET_NEWER.*format 2/);
+  await expectError(restore("absent", "b"), 1, /BUCKET_MISSING.*does not exist/);
+  await expectError(restore("a", "foreign"), 1, /BUCKET_FOREIGN.*notes.txt/, env);
+  await expectError(restore("a", "link/b"), 2, "overlaps the source", env);
+  await expectError(["restore", path("a"), "--to", url("b")], 2, `write ${url("a")}`, env);
+  const unusable = ["restore", url("a"), "--to", path("absent", "dump.rdb")];
+  await expectError(unusable, 2, `${path("absent")} does not exist`, env);
+  expect([names(), names("foreign")]).toEqual([before, ["notes.txt"]]);
+});
+
+describe("with MinIO", () => {
+  const serverOf = sharedS3Server("minio");
+
+  /** Starts a proxy that refuses all requests except reads, as S3 does for a read-only user. */
+  async function readOnly(endpoint: string) {
+    const proxy = createServer(({ method, url, headers }, response) => {
+      if (method !== "GET") response.writeHead(403).end("<Error><Code>AccessDenied</Code></Error>");
+      else {
+        request(endpoint, { path: url, headers }, (reply) =>
+          reply.pipe(response.writeHead(reply.statusCode, reply.headers)),
+        ).end();
+      }
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => proxy.close().closeAllConnections());
+    return `http://127.0.0.1:${proxy.address().port}`;
+  }
+
+  it("explains a store that is unusable, and needs no permission to write", async (context) => {
+    const server = await serverOf(context);
+    const url = await server.freshBucket();
+    const via = (endpoint: string) => url.replace(server.endpoint, endpoint);
+    const [dead, careless] = await Promise.all(
+      [0, 1].map(() => FaultyProxy.start(context, server)),
+    );
+    dead.faults = { dropRequest: 1 };
+    careless.stripsConditions = true;
+    const unreachable = run(["status", via(dead.endpoint)]);
+    await backupWithTerms(url, 1);
+    const wrong = { AWS_SECRET_ACCESS_KEY: "wrong" };
+    await expectError(["status", url], 1, /BUCKET_CREDENTIALS.*AWS_SECRET_ACCESS_KEY/, wrong);
+    await expectError(["status", url.replace("bucket-", "absent-")], 1, "BUCKET_MISSING");
+    const reader = via(await readOnly(server.endpoint));
+    await expectRun(["status", reader, "--verify"], 0, [/^Verified/, "Store not probed"]);
+    await expectRun(["status", via(careless.endpoint)], 1, [
+      /^Not writable/,
+      "ignores conditional",
+    ]);
+    expect(await unreachable).toMatchObject({
+      code: 1,
+      text: expect.stringMatching(/will be repeated.*BUCKET_UNAVAILABLE.*unreachable/),
+    });
+  });
+
+  it("leaves no data after an interruption, and repeats the restore", async (context) => {
+    const server = await serverOf(context);
+    const proxy = await FaultyProxy.start(context, server);
+    const { path, names, url } = places();
+    await backupWithTerms(url("a"), 1);
+    const target = await server.freshBucket(proxy.endpoint);
+    /** Sends a signal while the command waits for a request to an object in `folder`. */
+    const interrupt = async (args: string[], folder: string, signal: NodeJS.Signals) => {
+      const started = startRinglet(["bucket", ...args], { env: ENVIRONMENT });
+      proxy.choose = (_, requested) => {
+        if (!requested.includes(`/ringlet/${folder}/`)) return undefined;
+        started.process.kill(signal);
+        return "blackhole";
+      };
+      const ending = await started.ended;
+      proxy.choose = undefined;
+      return ending;
+    };
+    const [upload, download] = [
+      ["restore", url("a"), "--to", target],
+      ["restore", target, "--to", path("dump.rdb")],
+    ];
+    await interrupt(upload, "manifests", "SIGKILL");
+    await expectRun(["status", target], 1, [/^Incomplete: a restore/, "Restorable nothing"]);
+    await expectError([...download, "--at", "0s ago"], 1, /BUCKET_ROLE.*has not finished/);
+    await expectRun(upload, 0, ["Restored 1 key"]);
+    await expectRun(["status", target, "--verify"], 0, [/^Verified/, "output of a restore"]);
+    const { code, stderr } = await interrupt(download, "snapshots", "SIGINT");
+    expect([code, stderr]).toEqual([1, expect.stringContaining("was interrupted")]);
+    expect(names()).toEqual(["a"]);
+    expect(await (await homeIn(await bucketAt(target))).client.get("key:0")).toBe("value");
+  });
+});
