@@ -1,7 +1,6 @@
 // Raw access to the records of the kernel's table, including tombstones and expired records, and to
 // the table's stamps.
 
-import type { EmbeddedStore } from "./embedded-store.ts";
 import { RECORD, TAG_BYTES } from "./kernel/kernel.ts";
 import { OLDEST, type Stamp, stampFrom } from "./replication/stamp.ts";
 import type { Entry, Key, Table } from "./table.ts";
@@ -25,7 +24,7 @@ export function stampTime({ memory, records, kernel }: Table, entry: Entry): big
 
 /** Returns true if a key exists, and its stamp is not newer than `stamp`. Throws OutOfMemory. */
 export function isUnchangedSince(
-  store: EmbeddedStore,
+  store: Table,
   database: number,
   key: Uint8Array,
   stamp: bigint,
