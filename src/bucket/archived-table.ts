@@ -28,6 +28,8 @@ export interface ArchivedTable {
    * so may the changes just before it. After a gap, it returns no frames.
    */
   cut(): Cut;
+  /** Like cut(), from within a transaction or script: returns the changes before its start. */
+  cutSealed?(): Cut;
   /** Discards the pending changes, and collects changes from now on. */
   restart(): void;
   /**

@@ -3,7 +3,7 @@
  * a client. Each term begins with a gap and a snapshot, because the table was not loaded from the log.
  */
 import { callEach } from "../base/call-each.ts";
-import { messageOf } from "../base/errors.ts";
+import { messageOf, RingletError } from "../base/errors.ts";
 import type { ArchivedTable } from "./archived-table.ts";
 import type { Bucket } from "./bucket.ts";
 import { notABackup, otherDataset, unfinishedRestore } from "./errors.ts";
@@ -90,8 +90,8 @@ export class Backup {
 
   /**
    * Call this before a flush. Resolves to a time that restores all transactions so far and nothing
-   * later, once the bucket has them, or else to undefined. Inside a transaction or script, the table
-   * must not be cut: pass false to get the previous cut, which is normally up to a second older.
+   * later, once the bucket has them, or else to undefined. Inside a transaction or script, pass false to
+   * get a time before its start. Without cutSealed(), that is the previous cut, up to a second older.
    */
   markRestorePoint(mayCut = true): Promise<number | undefined> {
     return this.#writer?.markRestorePoint(mayCut) ?? Promise.resolve(undefined);
@@ -165,6 +165,7 @@ export class Backup {
     if (head.role === "home") throw notABackup(url, head);
     if (head.role === "restore" && head.kind !== "release") throw unfinishedRestore(url, head);
     const isAdopted = head.role === "restore" && head.dataset === adopts;
+    if (head.role === "restore" && !isAdopted) throw notAdopted(url);
     if (head.dataset !== dataset && !isAdopted) throw otherDataset(url, head);
     // A member that lags would replace the backup's newest state with an older one.
     return raftIndex === undefined || raftIndex() >= head.raftIndex;
@@ -208,6 +209,12 @@ export class Backup {
     callEach(this.#listeners);
   }
 }
+
+const notAdopted = (url: string): RingletError =>
+  new RingletError(
+    "BUCKET_DATASET",
+    `${url} holds restored data, which was not loaded, because the node has data of its own. Nothing was written. To use the restored data, start with an empty data directory. To back up the node's own data, use a new prefix.`,
+  );
 
 /** Follows only the last record, because a backup loads nothing. */
 class HeadFollower implements Follower {

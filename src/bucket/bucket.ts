@@ -59,6 +59,8 @@ export class Bucket {
     uploads: 0,
     uploadedBytes: 0,
     failures: 0,
+    /** The failures since the last request that has succeeded. */
+    failuresInARow: 0,
     /** The message and time of the last failure. It is not cleared by a later success. */
     lastError: undefined as { readonly message: string; readonly time: number } | undefined,
     /** The snapshots that this process has completed, and the gaps that it has recorded. */
@@ -78,6 +80,7 @@ export class Bucket {
 
   noteFailure(error: unknown): void {
     this.counters.failures++;
+    this.counters.failuresInARow++;
     this.counters.lastError = { message: messageOf(error), time: this.runtime.now() };
   }
 

@@ -107,6 +107,11 @@ export type HomeState = "serving" | "no lease" | "closing a gap" | "releasing" |
 
 /** Writes are refused while the oldest pending change is this old, in ms. */
 const MAX_LAG_MS = 10_000;
+/**
+ * Above this share of the limit on pending changes, output waits for the upload. A bulk load then
+ * slows down to the bucket's speed before its writes would be refused.
+ */
+const BACKLOG_SHARE = 0.25;
 /** Output that has been held for this long is given up, in ms. */
 const MAX_HOLD_MS = 30_000;
 /** Output that is held for the same batch shares a round for this long, in ms. */
@@ -133,6 +138,7 @@ export class Home implements Settling {
   readonly #storing = new Map<number, { result: Promise<boolean>; settle(is: boolean): void }>();
   #lastRound = 0;
   #reportedState: HomeState = "serving";
+  #hasBacklog = false;
   /** True while the caller must refuse writes, because too much is pending or for too long. */
   refusesWrites = false;
 
@@ -195,7 +201,7 @@ export class Home implements Settling {
     const writer = this.#writer;
     if (this.#isSynchronous || writer.hasGap) return true;
     // After a pause, a client's write can run before the timer that would have refused it.
-    return !this.refusesWrites && writer.lagMs >= MAX_LAG_MS;
+    return !this.refusesWrites && (this.#hasBacklog || writer.lagMs >= MAX_LAG_MS);
   }
 
   flush(): boolean {
@@ -232,8 +238,8 @@ export class Home implements Settling {
 
   /**
    * Call this before a flush. Resolves to a time that restores all transactions so far and nothing
-   * later, once the bucket has them, or else to undefined. Inside a transaction or script, the table
-   * must not be cut: pass false to get the previous cut, which is normally up to a second older.
+   * later, once the bucket has them, or else to undefined. Inside a transaction or script, pass false to
+   * get a time before its start. Without cutSealed(), that is the previous cut, up to a second older.
    */
   markRestorePoint(mayCut = true): Promise<number | undefined> {
     return this.#writer.markRestorePoint(mayCut);
@@ -271,8 +277,9 @@ export class Home implements Settling {
     }
 
     const { state } = this;
-    const refusesWrites =
-      writer.lagMs >= MAX_LAG_MS || writer.pendingBytes >= this.#bucket.sizes.maxPendingBytes;
+    const share = writer.pendingBytes / this.#bucket.sizes.maxPendingBytes;
+    const refusesWrites = writer.lagMs >= MAX_LAG_MS || share >= 1;
+    this.#hasBacklog = share >= BACKLOG_SHARE;
     const hasChanged = state !== this.#reportedState || refusesWrites !== this.refusesWrites;
     this.#reportedState = state;
     this.refusesWrites = refusesWrites;

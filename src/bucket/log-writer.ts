@@ -186,8 +186,8 @@ export class LogWriter {
 
   /**
    * Gives the transactions so far a time of their own. Resolves to that time once it can be
-   * restored, or to undefined if it lies in a gap or the term ends first. Without `mayCut`, it uses
-   * the previous cut instead.
+   * restored, or to undefined if it lies in a gap or the term ends first. Without `mayCut`, it leaves
+   * out the running transaction.
    */
   markRestorePoint(mayCut: boolean): Promise<number | undefined> {
     const pending = this.#pending;
@@ -199,7 +199,7 @@ export class LogWriter {
     const mark = this.#mark;
     if (mark !== undefined && at - mark.at < 1 && pending.leadMs > 1000) return mark.time;
     // If the table cannot be cut now, the previous cut is the latest point before the mark.
-    const batch = (mayCut ? pending.cut(true) : undefined) ?? pending.newest;
+    const batch = (mayCut ? pending.cut(true) : pending.cutSealed()) ?? pending.newest;
     const time =
       batch?.stored.then((record) => record && batch.time) ?? Promise.resolve(this.#last.time);
     this.#mark = { at, time };

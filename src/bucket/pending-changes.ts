@@ -98,6 +98,12 @@ export class PendingChanges {
     return batch;
   }
 
+  /** Like cut(), from within a transaction or script, whose own changes stay in the table. */
+  cutSealed(): Batch | undefined {
+    const { frames = [], raftIndex } = this.#table.cutSealed?.() ?? {};
+    return frames.length === 0 ? undefined : this.add(frames, raftIndex);
+  }
+
   add(frames: readonly Uint8Array[], raftIndex = 0): Batch {
     let settle!: Batch["settle"];
     const stored: Batch["stored"] = new Promise((resolve) => (settle = resolve));

@@ -32,7 +32,7 @@ export async function withSession<T>(
 const FIRST_PAUSE_MS = 100;
 const MAX_PAUSE_MS = 2000;
 /** Single failures are normal, so only this many in a row cause a warning. */
-const FAILURES_TO_WARN = 3;
+export const FAILURES_TO_WARN = 3;
 /** Listings begin with a small page, because most readers need only the first objects. */
 const FIRST_PAGE_OBJECTS = 1000;
 const MAX_PAGE_OBJECTS = 64_000;
@@ -100,10 +100,12 @@ export class Session {
     const controller = new AbortController();
     this.bucket.counters.requests++;
     try {
-      return await this.wait(
+      const result = await this.wait(
         () => request({ signal: controller.signal }),
         () => controller.abort(),
       );
+      this.bucket.counters.failuresInARow = 0;
+      return result;
     } catch (error) {
       if (!this.isCancelled) this.bucket.noteFailure(error);
       throw error;

@@ -11,6 +11,7 @@ const MIN_EXCESS_BYTES = 8 * 1024 * 1024;
  */
 export function runTransaction(store: EmbeddedStore, run: () => void): void {
   const { maxMemoryBytes } = store;
+  store.changes.beforeTransaction();
   // EXEC admits scripts even above the limit, because they may only read. They get no excess then.
   if (maxMemoryBytes === 0 || store.counter("usedBytes") > store.tableLimit(maxMemoryBytes)) {
     store.waits.asOne(run);

@@ -129,7 +129,7 @@ const CONTROLS: Record<string, Control> = {
     from: "if (writer.isReleasing || !writer.hasLease) return false;",
     to: "if (!writer.hasLease) return false;",
     checker: "durable",
-    seed: 0,
+    seed: 9,
   },
   "the lease ignores the wall clock": {
     file: "bucket/lease.ts",
@@ -143,7 +143,7 @@ const CONTROLS: Record<string, Control> = {
     from: "MAX_LAG_MS = 10_000",
     to: "MAX_LAG_MS = 1e9",
     checker: "bounded loss",
-    seed: 3,
+    seed: 270,
   },
   "a synchronous home replies before the upload": {
     file: "bucket/home.ts",

@@ -1,11 +1,11 @@
 /**
  * The ArchivedTable of a real table. It listens to the change feed, and copies the frames out of
  * the kernel at the end of each turn. A cut returns the frames that have been *sealed*, which is
- * possible only between two transactions: at the cut itself, before a script, or as soon as a long
- * script or Raft entry has ended.
+ * possible only between two transactions: at the cut itself, before a script or EXEC, or as soon
+ * as a long script or Raft entry has ended.
  *
  * Use archiveOf() in src/server/archived-values.ts to create one for a node. Its methods must not
- * be called during a command, but its getters may.
+ * be called during a command, but cutSealed() and its getters may.
  */
 import { despiteTrap } from "../../base/despite-trap.ts";
 import { RingletError } from "../../base/errors.ts";
@@ -78,6 +78,10 @@ export class TableArchive implements ArchivedTable {
     beforeScript: () => {
       if (this.hasChanges) this.#seal("without long strings");
     },
+    // The transaction may contain a flush, which needs cutSealed().
+    beforeTransaction: () => {
+      if (this.hasChanges && this.#parts.source.isWhole) this.#seal("without long strings");
+    },
   };
 
   /** Starts collecting changes. */
@@ -145,6 +149,10 @@ export class TableArchive implements ArchivedTable {
 
   cut(): Cut {
     this.#sealSoon();
+    return this.cutSealed();
+  }
+
+  cutSealed(): Cut {
     const strings = this.#stringsBeforeScript();
     if (this.#state !== "collecting" || strings === undefined) return { frames: [] };
     const frames = [...this.#frames.take(), ...strings, ...this.#sealedValues.values()];

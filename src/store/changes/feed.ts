@@ -16,6 +16,8 @@ export interface FeedListener {
   readonly recorded?: (frame: Uint8Array) => void;
   /** Called between two commands, if the second is a script, which may hold the changes. */
   readonly beforeScript?: () => void;
+  /** Called before the first command of a transaction runs on a standalone node. */
+  readonly beforeTransaction?: () => void;
 }
 
 /** The changes that the disk had not taken yet when a script began. */
@@ -134,6 +136,11 @@ export class ChangeFeed {
     const isFilled = kernel.changesLeftOut() === -1;
     const stamp = isFilled ? undefined : BigInt.asUintN(64, kernel.lastStampSeen());
     this.earlier = { bytes: this.#told, isComplete: this.isComplete, stamp };
+  }
+
+  /** See FeedListener.beforeTransaction. */
+  beforeTransaction(): void {
+    for (const listener of this.#listeners) listener.beforeTransaction?.();
   }
 
   /**

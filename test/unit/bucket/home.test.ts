@@ -42,6 +42,17 @@ describe("uploads", () => {
     expect(hasRefused).toBe(false);
   });
 
+  it("hold output during a backlog, so that a bulk load slows down instead of failing", async () => {
+    const site = new Site({ recordBytes: 1000, maxPendingBytes: 8000 });
+    const { machine, table, home } = await site.home();
+    machine.store.latencyMs = 500;
+    table.write([0], 1, 3000);
+    await site.until(() => !home.isSettled, 200);
+    expect(home.refusesWrites).toBe(false);
+    await site.until(() => home.isSettled);
+    expect(await site.restore()).toBe(1);
+  });
+
   it("are shared by synchronous writes, whose output waits for them", async () => {
     const site = new Site();
     const { machine, table, home } = await site.home({ isSynchronous: true });
