@@ -52,6 +52,20 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} refuses writes because its disk is full or failing."
+      - alert: RingletBucketUnhealthy
+        expr: ringlet_bucket_healthy == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The bucket of {{ $labels.instance }} lags, fails, has a gap or has another writer. See ringlet status."
+      - alert: RingletHomeUnavailable
+        expr: ringlet_bucket_state{role="home",state=~"no-lease|refusing-writes|refused"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Commands fail at {{ $labels.instance }}, because it cannot use its bucket. See its log."
       - alert: RingletClientsRejected
         expr: rate(ringlet_clients_rejected_total[5m]) > 0
         for: 10m

@@ -79,7 +79,8 @@ export async function joinModules() {
   const help = await joined({ help: HELP }, [], []);
   const chunks = [...(await withoutHelp(bundleLibrary)), ...help];
   const codes = chunks.map((chunk) => chunk.code);
-  for (const pattern of [importOf(OPTIONAL.importLmdb), BARE_IMPORT]) requireMatch(codes, pattern);
+  const patterns = [...Object.values(OPTIONAL).map(importOf), BARE_IMPORT];
+  for (const pattern of patterns) requireMatch(codes, pattern);
   // Write shared chunks before entry points, so that an entry point never imports a missing file.
   for (const chunk of [...chunks].sort((a, b) => a.isEntry - b.isEntry)) {
     writeWhole(chunk.fileName, inLatin(importIndirectly(dropBareImports(chunk.code))));

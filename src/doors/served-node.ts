@@ -145,6 +145,8 @@ export class ServedNode {
   /** All doors, starting with the RESP door. */
   readonly #doors: Door[];
   readonly #listeners: Listener[] = [];
+  /** The listeners that have been closed, and wait for their connections to end. */
+  readonly #unlistened: Promise<void>[] = [];
   readonly #said: RepeatedLog;
   readonly #loadEmbeddedWeb: ServedNodeParts["loadEmbeddedWeb"];
   #embeddedWeb: Promise<EmbeddedWeb> | undefined;
@@ -343,18 +345,24 @@ export class ServedNode {
     else void listener.close();
   }
 
+  /** Frees the addresses of the listeners for another process. The connections stay open. */
+  stopListening(): void {
+    for (const listener of this.#listeners.splice(0)) this.#unlistened.push(listener.close());
+  }
+
   /**
    * Wraps a client's stream so that kernel traps are contained, and replies are sent only after the
-   * changes that they report are on disk.
+   * changes that they report are on disk, or as safe in a home as its mode requires.
    */
   held(stream: ByteStream): ByteStream {
     const { persisted, traps } = this.node;
     const contained = new ContainedStream(stream, traps);
-    return persisted === undefined
+    const settling = persisted ?? this.dispatcher.state.bucket?.home?.output;
+    return settling === undefined
       ? contained
       : new HeldStream(
           contained,
-          persisted,
+          settling,
           this.node.ring === undefined ? "with the turn" : "at once",
         );
   }
@@ -463,7 +471,8 @@ export class ServedNode {
     this.#closed ??= this.node.traps.despiteTraps([
       ...this.#doors.map((door) => () => door.close()),
       () => this.node.close(),
-      () => Promise.all(this.#listeners.map((listener) => listener.close())),
+      () => this.stopListening(),
+      () => Promise.all(this.#unlistened),
     ]);
     return this.#closed;
   }

@@ -62,7 +62,7 @@ const NAMING = { alsoCalled: { requirepass: "password", url: "connect" } } as co
 
 /** Matches options that members support and edge nodes do not. */
 const MEMBER_OPTIONS =
-  /^(listen|\w+Listen|cluster|tokens|backend|data|dataFolder|log|logLevel|shutdown)$/;
+  /^(listen|\w+Listen|cluster|tokens|backend|data|dataFolder|bucket\w*|log|logLevel|shutdown)$/;
 
 const MEMBER_HINT =
   "To create a member, which listens, owns tokens, votes and stores data, use createNode() from ringlet/node, ringlet/deno or ringlet/bun, or memberObject() from ringlet/workers";

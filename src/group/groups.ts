@@ -204,6 +204,9 @@ export class Groups {
       if (tickets === undefined) throw noTicket(name);
       links = new TicketedLinks({ links: parts.links, group: name, tickets, runtime, log });
     }
+    if (this.#parts.settings.get("bucket") !== "") {
+      log.warn(`The bucket does not back up the Raft group "${name}" or its collections.`);
+    }
     const refusal = () => links?.refusal;
     const group = new Group({ ...parts, links: links ?? parts.links, fullName, refusal });
     this.#begun.set(name, { definition, group, links });

@@ -49,9 +49,11 @@ export async function loadFiles(
     }
     await record?.finish();
     const afterwards =
-      record === undefined
-        ? "Persistence is off, so every start imports these files again."
-        : "Later starts load the node's own data directory instead.";
+      record !== undefined
+        ? "Later starts load the node's own data directory instead."
+        : served.node.settings.get("bucket") === ""
+          ? "Persistence is off, so every start imports these files again."
+          : "The node now uploads the data, and later starts load the bucket instead.";
     log.info(`The import is complete: ${summary}. ${afterwards}`);
     return true;
   } finally {

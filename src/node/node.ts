@@ -70,8 +70,8 @@ export interface NodeParts {
    */
   readonly table?: ((node: Keeping) => PersistedStore) | undefined;
   /**
-   * The table of a standalone node without `table`, if it has been loaded in advance from a bucket.
-   * `kernel` must be the instance that holds it.
+   * The table of a standalone node, if it has been loaded in advance from a bucket. `kernel` must be
+   * the instance that holds it. If `table` is set too, it must return this store.
    */
   readonly loaded?: { readonly store: EmbeddedStore; readonly traps: TrapGuard } | undefined;
 }

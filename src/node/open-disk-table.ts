@@ -58,6 +58,11 @@ export interface TableOptions extends Pick<PersistedTableParts, "singleFile"> {
   readonly loadAt?: number | undefined;
   /** The memory that loading may take, in bytes. By default, it follows from the node's limits. */
   readonly maxLoadBytes?: number;
+  /**
+   * A table to persist in place of the one on the disk, which makeStore() must then put into another
+   * kernel. The disk has this table only after writeTable().
+   */
+  readonly replacement?: EmbeddedStore;
 }
 
 /** Loads the table, and persists it from then on. Throws as the factory of persistOn() does. */
@@ -66,7 +71,7 @@ export function openTable(disk: Disk, parts: Keeping, options: TableOptions = {}
   const { topology, isBackedUp = false, isFounding = false } = parts.member ?? {};
   const owner = ownerOf(topology, isFounding);
   const startedAt = runtime.monotonic();
-  const { store, restored } = restoredTable({
+  const { store: stored, restored } = restoredTable({
     disk,
     owner,
     runtime,
@@ -77,6 +82,7 @@ export function openTable(disk: Disk, parts: Keeping, options: TableOptions = {}
     loadAt: options.loadAt,
     acceptsLoss: settings.get("acceptDataLoss"),
   });
+  const store = options.replacement ?? stored;
   const ms = Math.round(runtime.monotonic() - startedAt);
   const { records, tableBytes, changedBytes } = restored;
   const bytes = tableBytes + changedBytes;

@@ -23,6 +23,12 @@ export async function persistFunctions(
   libraries.persistWith(() => save(new FieldWriter().list(libraries.codes).done()));
 }
 
+/** Stores the libraries of a standalone node where persistFunctions() finds them. */
+export function storeFunctions(persistence: Persistence, codes: Uint8Array[]): Promise<void> {
+  const value = new FieldWriter().list(codes).done();
+  return persistence.write([{ kind: "put", key: STANDALONE_KEY, value }], true);
+}
+
 /** Returns true if a standalone node has stored a library. It needs no scripting engine. */
 export async function hasStoredFunctions(persistence: Persistence): Promise<boolean> {
   const stored = await persistence.get(STANDALONE_KEY);

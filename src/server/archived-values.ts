@@ -82,8 +82,15 @@ function valuesOf(host: CommandHost, source: TableSource): ValueSource {
  * precedence as it does with a disk.
  */
 export async function restoreValues(host: CommandHost, values: ServerValues): Promise<Persistence> {
-  const { scripts, settings, log } = host;
-  scripts?.libraries.remember(functionsIn(values));
+  host.scripts?.libraries.remember(functionsIn(values));
+  restoreSettings(host, values);
+  const persistence = new MemoryPersistence();
+  await storeUsers(persistence, usersIn(values));
+  return persistence;
+}
+
+/** Gives a standalone node the loaded settings. */
+export function restoreSettings({ settings, log }: CommandHost, values: ServerValues): void {
   for (const [name, value] of settingsIn(values)) {
     const fields = { setting: flagOf(name), value };
     const given = settings.get(name);
@@ -95,9 +102,6 @@ export async function restoreValues(host: CommandHost, values: ServerValues): Pr
       log.warn(`This node cannot use a setting from the bucket: ${error.reason}.`, fields);
     }
   }
-  const persistence = new MemoryPersistence();
-  await storeUsers(persistence, usersIn(values));
-  return persistence;
 }
 
 const OVERRIDDEN =
@@ -138,7 +142,7 @@ export function commandsFor(values: ServerValues): Uint8Array[][] {
   return commands.map((words) => words.map((word) => fromLatin1(word)));
 }
 
-function flagOf(name: SettingName): string {
+export function flagOf(name: SettingName): string {
   const { flag, redisNames }: Setting = SETTINGS[name];
   return flag ?? redisNames![0]!;
 }

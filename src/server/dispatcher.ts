@@ -258,6 +258,7 @@ export class Dispatcher implements CommandHost {
       statistics,
       strict: () => this.strict,
       persisted,
+      state: this.state,
       codeOf,
       parse,
       rowOf: (args) => this.#rowOf(args),

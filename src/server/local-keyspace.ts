@@ -6,7 +6,7 @@ import type { RespWriter } from "../codec/resp-writer.ts";
 import type { CommandRow } from "../engine/command-table.ts";
 import { errorText } from "../engine/error-text.ts";
 import type { LaterReply } from "../engine/kernel-driver.ts";
-import type { Keyspace } from "../engine/keyspace.ts";
+import type { Keyspace, KeyspaceDisk } from "../engine/keyspace.ts";
 import { runCommand } from "../engine/run-command.ts";
 import { SlicedReply } from "../engine/sliced-reply.ts";
 import type { EndedTransaction, RunQueued } from "../engine/transaction.ts";
@@ -25,12 +25,14 @@ import type { ClientState } from "./client-state.ts";
 import type { ClientRegistry } from "./clients.ts";
 import type { QueuedCommands } from "./queued-commands.ts";
 import { runTransaction } from "./run-transaction.ts";
+import type { ServingState } from "./serving-state.ts";
 import type { Statistics } from "./statistics.ts";
 
 export interface LocalKeyspaceParts {
   readonly store: EmbeddedStore;
   readonly changes: ChangeStreams;
   readonly persisted: PersistedTable | undefined;
+  readonly state: Pick<ServingState, "bucket">;
   readonly runtime: Runtime;
   readonly log: Logger;
   readonly clients: ClientRegistry;
@@ -42,17 +44,19 @@ export interface LocalKeyspaceParts {
 export class LocalKeyspace implements Keyspace<ClientState> {
   readonly store: EmbeddedStore;
   readonly changes: ChangeStreams;
-  readonly disk: PersistedTable | undefined;
   readonly #parts: LocalKeyspaceParts;
 
   constructor(parts: LocalKeyspaceParts) {
     this.#parts = parts;
     this.store = parts.store;
     this.changes = parts.changes;
-    this.disk = parts.persisted;
     parts.clients.onAdd(({ session }) => {
       if (this.store.watch !== undefined) session.setHostOnly("events", true);
     });
+  }
+
+  get disk(): KeyspaceDisk | undefined {
+    return this.#parts.persisted ?? this.#parts.state.bucket?.home?.disk;
   }
 
   covers(): boolean {

@@ -5,6 +5,7 @@
 import type { HostPort } from "../base/host-port.ts";
 import type { SettableParameter } from "./config-parameters.ts";
 import type { Machine } from "./machine.ts";
+import type { NodeBucket } from "./node-bucket.ts";
 import type { RdbDownloads, RdbFile } from "./rdb-file.ts";
 
 /**
@@ -47,6 +48,8 @@ export class ServingState {
   rdbFile: RdbFile | undefined;
   /** Undefined in proxy mode, and in runtimes without files. */
   rdbDownloads: RdbDownloads | undefined;
+  /** Undefined without a bucket. A home sets it before the first client connects. */
+  bucket: NodeBucket | undefined;
   #primary: Primary | undefined;
   /** Resolves when a REPLICAOF that has already been confirmed takes effect. */
   #switching: Promise<void> | undefined;

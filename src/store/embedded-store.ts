@@ -141,6 +141,8 @@ export class EmbeddedStore implements Table {
   readonly waits = new KeyWaits(this);
   /** Called once when the table is next used, or needs background work for another reason. */
   onNextUse: (() => void) | undefined;
+  /** Called before a client's command empties `databases`. */
+  beforeFlush: ((databases: readonly Database[], isOfScript: boolean) => void) | undefined;
   /** The key listing in progress. The kernel runs one at a time. */
   listing: Unfinished | undefined;
   #walker: Walker | undefined;

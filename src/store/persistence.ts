@@ -70,6 +70,8 @@ export const AREA = {
   users: 0x07,
   /** The values that CONFIG SET has given to cluster-wide settings. */
   settings: 0x08,
+  /** The id under which a standalone node's data is backed up to a bucket. */
+  bucket: 0x09,
   /** The state that a Durable Object needs after hibernation, apart from its table. */
   hibernation: 0x0a,
   /** The table's records, and the journal of changes since the records were written. */

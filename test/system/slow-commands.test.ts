@@ -4,11 +4,12 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { parse } from "yaml";
 import { mergeMetrics } from "../../src/cli/members/merge-metrics.ts";
-import type { Node } from "../../src/runtime/node/create-node.ts";
+import { createNode, type Node } from "../../src/runtime/node/create-node.ts";
 import { joinCluster } from "../../src/runtime/node/instance/join-cluster.ts";
 import { startNodes } from "./strict/targets.ts";
 
@@ -115,9 +116,11 @@ describe.each([
 
 it("exports every metric that the dashboard and the alert rules use", async () => {
   const data = mkdtempSync(join(tmpdir(), "ringlet-monitoring-"));
+  const bucket = pathToFileURL(join(data, "bucket")).href;
   const nodes = [
     ...(await startNodes(3, { strict: "1", statsListen })),
-    await joinCluster({ data, statsListen }),
+    await joinCluster({ data: join(data, "instance"), statsListen }),
+    await createNode({ listen: false, bucket, logLevel: "warn", statsListen }),
   ];
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.close()));

@@ -39,6 +39,50 @@ export const DATA_SETTINGS = {
     description:
       "When writes to --data are synced to disk, which protects them from a power loss. always: before the reply. everysec: within a second. no: when the operating system decides. A process crash never loses an acknowledged write.",
   },
+  bucket: {
+    type: "text",
+    default: "",
+    secret: false,
+    flag: "bucket",
+    atRunTime: false,
+    description:
+      "Object store for the data: s3://name/prefix, optionally with ?endpoint=https://host&region=name, or file:///path. With --data it is a continuous backup. Without --data it is the data's home, from which the node loads at each start. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. To encrypt the data, set RINGLET_BUCKET_KEY or the option bucketKey.",
+  },
+  bucketSync: {
+    type: "choice",
+    default: "everysec",
+    choices: ["everysec", "always"],
+    flag: "bucket-sync",
+    atRunTime: false,
+    description:
+      "When a home uploads writes. everysec: once a second, so a crash can lose the last writes. always: before the reply.",
+  },
+  bucketRetentionDays: {
+    type: "integer",
+    unit: "",
+    default: 7,
+    min: 1,
+    max: 3650,
+    flag: "bucket-retention-days",
+    atRunTime: false,
+    description: "Number of past days to which --bucket can be restored.",
+  },
+  bucketTakeover: {
+    type: "boolean",
+    default: false,
+    flag: "bucket-takeover",
+    atRunTime: false,
+    description:
+      "Ask the process that is using the home to hand it over, instead of waiting until it stops. For deployments that start the new process first.",
+  },
+  bucketKey: {
+    type: "text",
+    default: "",
+    secret: true,
+    atRunTime: false,
+    description:
+      "Key of at least 32 characters that encrypts the data in --bucket (RINGLET_BUCKET_KEY).",
+  },
   changesBufferBytes: {
     type: "bytes",
     default: 8 * MIB,

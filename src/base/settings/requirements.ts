@@ -72,6 +72,11 @@ const REQUIREMENTS: readonly Requirement[] = [
     reason: "in proxy mode the backend stores the data. Configure persistence on the backend",
   },
   {
+    of: ["fsync"],
+    isMet: (_, settings) => settings.get("dataFolder") !== "" || settings.get("bucket") === "",
+    reason: "the data is stored only in the bucket. Set --bucket-sync instead",
+  },
+  {
     of: ["fsync", "diskReserveBytes", "acceptDataLoss"],
     isMet: (_, settings) => settings.get("dataFolder") !== "",
     reason: IN_MEMORY,

@@ -211,6 +211,9 @@ function readOption(
  * this flag.
  */
 function unknownFlag(written: string, name: string, command: CommandName): string {
+  if (name === "bucket-key") {
+    return `there is no flag ${written}, because other users can read the arguments of a process: set RINGLET_BUCKET_KEY`;
+  }
   const near = nearestFlag(name, COMMANDS[command].flags);
   const others = COMMAND_NAMES.filter((known) =>
     COMMANDS[known].flags.some((flag) => flag.name === name),

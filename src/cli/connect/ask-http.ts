@@ -32,6 +32,10 @@ export async function askHttp(
       `the node at ${at} accepts only clients with a certificate that it trusts (${body.slice(5).trim()}): give --cert <file> and --key <file>`,
     );
   }
+  // A process that is waiting for its bucket has no node yet.
+  if (status === 503 && body.startsWith("Unavailable: ")) {
+    throw new CannotAskError(`${at} reports: ${body.trim()}`);
+  }
   const description = status === 200 ? parse(body) : undefined;
   if (description === undefined) {
     throw new CannotAskError(

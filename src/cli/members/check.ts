@@ -45,6 +45,7 @@ function conflictOf(served: ServeOptions): readonly [flag: string, remedy: strin
     "the members of a single machine link over 127.0.0.1. Remove it, or list the machines of a cluster in --peers";
   const conflicts: readonly (readonly [applies: boolean, flag: string, remedy: string])[] = [
     [backend !== undefined, "proxy mode", "the backend stores the data. Remove one of them"],
+    [Boolean(settings.bucket), "--bucket", "no member has all the data. Remove one of them"],
     [hash !== "slot", `--hash ${hash}`, slots],
     [hashTag !== "{}", `--hash-tag ${hashTag}`, slots],
     [join === undefined && options.tokens.length > 0, "--tokens", layout],

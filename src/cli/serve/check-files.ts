@@ -5,12 +5,11 @@ import { Settings } from "../../base/settings/settings.ts";
 import { clientListenersOf } from "../../conf/client-listeners.ts";
 import { readClusterFiles } from "../../runtime/node/cluster/complete-cluster.ts";
 import { checkDataFolder } from "../../runtime/node/disk/data-folder.ts";
-import { checkDisabledCommands, checkUsers } from "../../runtime/node/files/acl-source.ts";
+import { checkClientFiles } from "../../runtime/node/files/check-client-files.ts";
 import { loadMemberTickets } from "../../runtime/node/files/member-tickets.ts";
-import { loadTicketKeys } from "../../runtime/node/files/ticket-keys.ts";
-import { checkTlsPort } from "../../runtime/node/net/client-ports.ts";
+import { usesBucket } from "../../runtime/node/node-options.ts";
 import { loadEntropyCipher } from "../../runtime/node/snapshot/entropy-cipher.ts";
-import { doorTls, peerTls, statsTls } from "../../runtime/node/tls/settings.ts";
+import { peerTls } from "../../runtime/node/tls/settings.ts";
 import { checkMembers } from "../members/check.ts";
 import { cannotServe } from "./cannot-serve.ts";
 import { checkLogFile } from "./log.ts";
@@ -27,17 +26,17 @@ export async function checkFiles(options: ServeOptions): Promise<void> {
   try {
     if (cluster !== undefined) readClusterFiles(cluster);
     const all = new Settings(settings);
-    const clientTls = doorTls(all, SILENT);
-    checkTlsPort(clientListenersOf(listeners), clientTls);
-    statsTls(all, clientTls);
+    const hasBackend = options.backend !== undefined;
+    if (usesBucket(settings)) {
+      const { readBucketSettings } = await import("../../runtime/node/bucket/bucket-settings.ts");
+      readBucketSettings(settings, { isMember: cluster !== undefined, hasBackend });
+    }
+    await checkClientFiles(all, clientListenersOf(listeners), hasBackend);
     if (entropy !== undefined || all.get("entropyPeers") !== "") {
       loadEntropyCipher(all.get("reconKeyFile"), all.get("reconIvFile"));
     }
     if (cluster !== undefined) peerTls(all, SILENT);
-    const [keys, folder] = [all.get("ticketKeysFile"), all.get("dataFolder")];
-    if (keys !== "") await loadTicketKeys(keys, [], SILENT);
-    checkUsers(all);
-    checkDisabledCommands(all, options.backend !== undefined);
+    const folder = all.get("dataFolder");
     await loadMemberTickets(all, [], SILENT);
     if (folder !== "") checkDataFolder(folder);
   } catch (error) {

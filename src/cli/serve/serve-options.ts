@@ -22,7 +22,7 @@ import type { RedisFileNames } from "../../conf/redis/redis-configuration.ts";
 import { readPeerList } from "../../ring/placement/peer-list.ts";
 import { buildTopology } from "../../ring/placement/topology.ts";
 import type { IncompleteCluster } from "../../runtime/node/cluster/complete-cluster.ts";
-import { PASSWORD_VARIABLE } from "../arguments/environment.ts";
+import { KEY_VARIABLE, PASSWORD_VARIABLE } from "../arguments/environment.ts";
 import { FLAGS, SERVE_FLAGS } from "../arguments/flags.ts";
 import {
   type Given,
@@ -109,8 +109,11 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
       : parse(given.lastOrDefault(flag(name)));
   // A flag in the spelling of redis-server, such as --appendfsync, also overrides a variable.
   const open = settingNames.filter((name) => !isFromFlag(loaded, confKeyOf(SETTINGS[name])));
+  // The key has no flag, because other users can read the arguments of a process.
+  const bucketKey = given.variable(KEY_VARIABLE)?.value;
   const settings = {
     ...loaded.settings,
+    ...(bucketKey !== undefined && { bucketKey }),
     ...readSettings(given, open),
     ...disabledByAny(loaded.settings, readSettings(given, ["disabledCommands"])),
   };

@@ -38,7 +38,16 @@ export async function serve(options: ServeOptions): Promise<number> {
     stop.requested.then((): typeof STOPPED => STOPPED),
   ]);
   if (cluster === STOPPED) return 0;
-  const starting = start(options, cluster, log, () => stop.request("SHUTDOWN"));
+  const stopping = new AbortController();
+  void stop.requested.then(() => stopping.abort(STOPPED));
+  const shutdown = () => stop.request("SHUTDOWN");
+  const starting = start(options, cluster, log, shutdown, undefined, stopping.signal).catch(
+    (error): typeof STOPPED => {
+      if (error !== STOPPED) throw error;
+      log.info("Stopped while waiting for the bucket.");
+      return STOPPED;
+    },
+  );
   // A node that is new in --peers may wait indefinitely for a member that is down.
   const node = await (cluster?.peers === undefined
     ? starting
@@ -52,7 +61,7 @@ export async function serve(options: ServeOptions): Promise<number> {
 
   const reason = await Promise.race([stop.requested, node.closed]);
   // The node has logged why it closed.
-  if (typeof reason !== "string") return TRAPPED;
+  if (typeof reason !== "string") return FAILED;
   const { keeper } = node.served.node.ring ?? {};
   const leaves = node.served.node.settings.get("leaveOnStop") && keeper !== undefined;
   const hasLeft = reason === LEFT || (leaves && (await leaveFirst(keeper, node.served.node, log)));
@@ -61,8 +70,11 @@ export async function serve(options: ServeOptions): Promise<number> {
   log.info(DRAINING, { reason, clients: node.served.clientCount });
   await drain(node, log);
   if (hasLeft) await keeper?.letGo();
-  await node.close();
-  if ((await node.closed) !== undefined) return TRAPPED;
+  await node.close().catch((error) => {
+    if (error?.code !== "BUCKET_UNSAVED") throw error;
+    log.error(error.message, { code: error.code });
+  });
+  if ((await node.closed) !== undefined) return FAILED;
   log.info("Stopped.");
   return 0;
 }
@@ -79,8 +91,8 @@ export async function drain(node: Node, log: Logger): Promise<void> {
 
 export const DRAINING =
   "Draining: new clients are refused, and commands that have arrived are answered.";
-/** The exit code after a kernel trap. */
-const TRAPPED = 1;
+/** The exit code after a kernel trap, or if a home lacks the last writes. */
+const FAILED = 1;
 const STOPPED = "stopped";
 const LEFT = "it has left the cluster";
 
@@ -154,13 +166,17 @@ export async function completed(
   }
 }
 
-/** Starts the node. `shutdown` is called for SHUTDOWN. Throws CannotServeError. */
+/**
+ * Starts the node. `shutdown` is called for SHUTDOWN. Throws CannotServeError, or the reason of
+ * `signal` if that has cancelled the wait for a bucket.
+ */
 export async function start(
   options: NodeServeOptions,
   cluster: ClusterOptions | undefined,
   log: Logger,
   shutdown: () => void,
   supervised?: Supervised,
+  signal?: AbortSignal,
 ): Promise<Node> {
   const { confFile } = options;
   const used = confFile && {
@@ -185,6 +201,7 @@ export async function start(
         redisFiles: options.redisFiles,
         log,
         shutdown,
+        signal,
       },
       used,
       supervised,

@@ -15,14 +15,34 @@ export function standaloneText(report: StandaloneReport, paint: Paint = PLAIN): 
     ? "The data is persisted in the object's storage."
     : field("aof_enabled") === "1"
       ? "The data is persisted to disk."
-      : "The data is in memory only (no --data).";
+      : field("bucket_role") === "home"
+        ? "The data is persisted in a bucket."
+        : "The data is in memory only (no --data).";
   const lines = [
     `Ringlet ${field("ringlet_version")}, up for ${age(Number(field("uptime_in_seconds")) * 1000)}, ${count(Number(field("connected_clients")), "client")} connected.`,
     field("backend_enabled") === "1"
       ? `Proxy mode: the data is stored in the backend at ${field("server_address")}.`
       : `${count(keysOf(report.info), "key")}, ${memoryText(report.info)} of memory used.\n${persistence}`,
+    ...bucketLines(report.info),
   ];
   return `${healthText(standaloneHealth(report), paint)}\n${wrap(lines.join("\n"))}\n`;
+}
+
+/** Describes the home or the backup from the fields of INFO. Returns no lines without a bucket. */
+export function bucketLines(info: StandaloneReport["info"]): string[] {
+  const field = (name: string) => info.get(`bucket_${name}`) ?? "";
+  if (field("role") === "") return [];
+  const snapshotSeconds = Number(field("snapshot_age_seconds"));
+  const facts = [
+    `State ${field("state")}`,
+    `lag ${Number(field("lag_seconds")).toFixed(1)} s`,
+    `${humanBytes(Number(field("pending_bytes")))} pending`,
+    count(Number(field("gaps")), "gap"),
+    count(Number(field("failures")), "failed request"),
+    snapshotSeconds < 0 ? "no snapshot" : `last snapshot ${age(snapshotSeconds * 1000)} ago`,
+  ];
+  const use = field("role") === "home" ? `Home (--bucket-sync ${field("sync")})` : "Backup";
+  return [`${use}: ${field("url")}`, `${facts.join(", ")}.`];
 }
 
 export const keysOf = (info: StandaloneReport["info"]): number =>

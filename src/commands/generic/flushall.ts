@@ -15,8 +15,9 @@ export const flushall: Command<"OK"> = {
   summary: "Deletes every key in every database.",
   ring: { overAll: true },
   dangerous: true,
-  run({ args, reply, store }) {
+  run({ args, reply, store, isOfScript }) {
     checkFlushOption(args);
+    store.beforeFlush?.(store.databases, isOfScript === true);
     store.flushAll();
     reply.ok();
   },

@@ -15,8 +15,9 @@ export const flushdb: Command<"OK"> = {
   summary: "Deletes every key in the selected database.",
   ring: { overAll: true },
   dangerous: true,
-  run({ args, database, reply }) {
+  run({ args, database, reply, store, isOfScript }) {
     checkFlushOption(args);
+    store.beforeFlush?.([database], isOfScript === true);
     database.flush();
     reply.ok();
   },

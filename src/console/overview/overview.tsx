@@ -43,7 +43,12 @@ function Standalone({ overview: { info, summaries } }: { overview: Overview }) {
       : {
           Keys: formatCount(summary.keys),
           "Data size": memoryText(summary),
-          Persistence: info.aof_enabled === "1" ? "on disk" : "none",
+          Persistence:
+            info.aof_enabled === "1"
+              ? "on disk"
+              : info.bucket_role === "home"
+                ? "in a bucket"
+                : "none",
         };
   const values = {
     ...data,

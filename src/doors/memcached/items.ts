@@ -83,7 +83,9 @@ export class Items {
     if (strict !== undefined) return this.#flushed(strict.run(FLUSH, false));
     if (this.#ring?.server !== undefined) return flushServers(this.#ring.server);
     if (this.#ring !== undefined) return this.#flushed(this.#command(this.#ring, "flushdb", FLUSH));
-    this.#store.databases[DATABASE]!.flush();
+    const database = this.#store.databases[DATABASE]!;
+    this.#store.beforeFlush?.([database], false);
+    database.flush();
     this.#store.afterCommand();
     return undefined;
   }

@@ -87,6 +87,11 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
   const backendError = info.get("server_error") ?? "";
   if (backendError !== "")
     return ["Unavailable", `${node} cannot use its backend (${backendError})`];
+  const verdict = (info.get("bucket_health") ?? "Healthy") as Health[0];
+  const ofBucket: Health | undefined =
+    verdict === "Healthy" ? undefined : [verdict, `${node} ${info.get("bucket_problem")}`];
+  // A home that refuses writes reports that in the same field as a disk does.
+  if (ofBucket !== undefined && info.get("bucket_role") === "home") return ofBucket;
   if (info.get("aof_last_write_status") === "err") {
     return [
       "Degraded",
@@ -109,7 +114,7 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
   }
   return info.get("rdb_last_bgsave_status") === "err"
     ? ["Degraded", `${node} ${SAVE_FAILED}`]
-    : ["Healthy", `${node} is up`];
+    : (ofBucket ?? ["Healthy", `${node} is up`]);
 }
 
 /** Returns true if some databases are known to be ring databases, whose keys need a quorum. */

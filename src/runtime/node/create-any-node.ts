@@ -27,6 +27,8 @@ export function createNode(options: CreateEdgeNodeOptions): Promise<EdgeNode>;
  * - BAD_CONF_FILE: `confFile` cannot be read or has errors. The message names each file and line.
  * - LISTEN_* (a ListenError): the node cannot listen on an address.
  * - DATA_*, DISK_*, LMDB_MISSING: the data directory cannot be used.
+ * - BUCKET_*: the bucket cannot be used. While it is unavailable, or is the home of another
+ *   process, the call waits instead. `signal` cancels the wait.
  * - TLS_*: a certificate or key cannot be used.
  * - TICKET_KEYS_*, TICKETS_BEHIND: the ticket keys cannot be used.
  * - BAD_ACL_FILE: the configured ACL users cannot be used.

@@ -9,22 +9,14 @@ import type { Logger } from "../../base/logger.ts";
 import { checkAnswerAs, sentinelPortOf } from "../../base/settings/answer-as.ts";
 import { SettingError, Settings } from "../../base/settings/settings.ts";
 import { ClientConnections } from "../../client/client-connections.ts";
-import type { CommandMethods } from "../../client/command-client.ts";
 import { FollowingClient } from "../../client/following-client.ts";
 import type { Codec } from "../../codec/codec.ts";
 import type { startupParameter } from "../../conf/startup-parameters.ts";
 import { ServedNode } from "../../doors/served-node.ts";
-import type { GroupChoice } from "../../group/definition.ts";
-import type { MachineHost } from "../../group/state/hosted.ts";
 import type { ReplicaSwitch } from "../../migration/replication/replica.ts";
 import { gossipPeers } from "../../node/gossip-peers.ts";
 import { type NodeParts, RingletNode } from "../../node/node.ts";
-import type { NodeMap } from "../../node/node-map.ts";
-import type { CapabilityEvent, MemberReference } from "../../ring/peers/member-capabilities.ts";
-import type { MemberEvent } from "../../ring/peers/peers.ts";
 import { DEFAULT_CLUSTER_NAME } from "../../ring/placement/cluster-options.ts";
-import type { ClusterHealth } from "../../ring/report/health.ts";
-import type { MemberView } from "../../ring/report/view.ts";
 import type { CommandSet } from "../../server/command-set.ts";
 import { firstCommands } from "../../server/first-commands.ts";
 import { lateCommands } from "../../server/late-commands.ts";
@@ -33,13 +25,13 @@ import type { Forwarding } from "../../server/shards/forwarding.ts";
 import type { StrictKeyspace } from "../../strict/keyspace.ts";
 import type { Listener } from "../../transport/stream.ts";
 import { LateGroups } from "./cluster/late-groups.ts";
-import type { LeaveOptions } from "./cluster/leave.ts";
 import type { TicketKeysFile } from "./files/ticket-keys.ts";
 import { warnOfIneffectiveSettings } from "./ineffective-settings.ts";
 import { withClientAddress } from "./net/client-address.ts";
 import { checkTlsPort, listenAt, listenOnPorts } from "./net/client-ports.ts";
 import { endOfTurn } from "./net/end-of-turn.ts";
 import { dialPrograms } from "./net/tcp-transport.ts";
+import type { Node } from "./node-api.ts";
 import {
   type CreateNodeOptions,
   type ListenAddress,
@@ -47,133 +39,18 @@ import {
   readNodeOptions,
   type Supervised,
   type UsedConfFile,
+  usesBucket,
 } from "./node-options.ts";
 import { nodeRuntime } from "./node-runtime.ts";
 import { PROCESS_FACTS } from "./process-facts.ts";
 import { hasRedisOptions } from "./redis-options.ts";
 import type { TlsOptions } from "./tls/tls.ts";
 import { ignoreTrapRejections } from "./trap-rejections.ts";
-import { type NodeReadyOptions, readyMethod } from "./until-ready.ts";
+import { readyMethod } from "./until-ready.ts";
 import { loadClientCodec } from "./wasm/client-codec.ts";
 import { loadTypes } from "./wasm/types-kernel.ts";
 
-/**
- * A running node, as returned by createNode(). Use its methods to run commands in-process, or
- * connect any Redis client to `url`. Both take the same path through the node.
- */
-export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | "subscribe"> {
-  /**
-   * The address for Redis clients, or for memcached clients if the backend is memcached. With
-   * `listen: false`, reading `address` or `url` throws RingletError NOT_LISTENING.
-   */
-  readonly address: ListenAddress;
-  /**
-   * The URL for clients on this machine, such as "redis://127.0.0.1:8102". The scheme is "rediss:"
-   * with TLS. The URL does not include the password.
-   */
-  readonly url: string;
-  /** The address that answers as a Redis Sentinel. Undefined unless `answerAs` is "sentinel". */
-  readonly sentinelAddress?: ListenAddress | undefined;
-  /** The address for memcached clients. Undefined if that listener is disabled. */
-  readonly memcachedAddress: ListenAddress | undefined;
-  /** The address for gossip JSON peers. Undefined if that listener is disabled. */
-  readonly gossipJsonAddress: ListenAddress | undefined;
-  /** The address for HTTP and WebSocket clients. Undefined if that listener is disabled. */
-  readonly webAddress: ListenAddress | undefined;
-  /** The address of the HTTP endpoints for operators. Undefined if that listener is disabled. */
-  readonly statsAddress: ListenAddress | undefined;
-  /** The address for other cluster members. Undefined on a standalone node. */
-  readonly peerAddress: ListenAddress | undefined;
-  /** The address for incoming snapshots. Undefined if that listener is disabled. */
-  readonly entropyAddress: ListenAddress | undefined;
-  /**
-   * The node's internals. This property is not part of the stable API, and may change in any
-   * release.
-   */
-  readonly served: ServedNode;
-  /** The cluster-wide map: a small last-write-wins map that is replicated to every member. */
-  readonly map: NodeMap;
-  /** The default Raft group, on which you open collections. The group starts on first use. */
-  readonly group: MachineHost;
-  /**
-   * Returns a named Raft group on which you can open collections. The group starts on first use.
-   * Throws GroupError, or RingletError GROUP_BAD_NAME or BAD_SETTING.
-   */
-  groupOf(choice: GroupChoice): MachineHost;
-  /**
-   * Resolves when the node is ready to serve requests. A standalone node is ready immediately. A
-   * member is ready when it has reached a majority of its datacenter and copied its ranges.
-   *
-   * After 5 s of waiting, the node logs the reason, or emits a process warning if it has no logger.
-   * Rejects with the reason of `signal` if it is aborted, and with RingletError NOT_READY after
-   * `timeoutMs`. If waiting cannot help, rejects with STRICT_NO_MAJORITY, STRICT_FAILED,
-   * LEFT_CLUSTER or CLOSED, and the message says what to do.
-   */
-  ready(options?: NodeReadyOptions): Promise<void>;
-  /**
-   * Resolves to the verdict of `ringlet status`, and to the number of members and machines that can
-   * fail without a loss of availability or data. Rejects with RingletError CLOSED after close().
-   */
-  health(): Promise<ClusterHealth>;
-  /** Returns the cluster members as this node sees them. The list is empty on a standalone node. */
-  members(): readonly MemberView[];
-  /**
-   * Calls `listener` when the state of a member changes. Returns a function that removes the
-   * listener.
-   *
-   * For every member, including this node, events report that it is up or down, must copy its
-   * ranges before serving reads ("fenced"), or has copied them ("caught-up"). For other members,
-   * events also report that it is unresponsive ("suspect", then "dead"), responsive again
-   * ("alive"), or has announced its departure ("left").
-   */
-  onMember(listener: (event: MemberEvent) => void): () => void;
-  /**
-   * Returns the value of a capability that was last negotiated with a member. Returns the
-   * capability's floor if there has been no negotiation yet or the member does not know the
-   * capability, and undefined if this node does not know it. Throws RingletError BAD_ARGUMENT for
-   * an unknown member.
-   */
-  capability(member: MemberReference, name: string): unknown;
-  /**
-   * Calls `listener` when the negotiated value of a capability changes. Returns a function that
-   * removes the listener.
-   */
-  onCapability(listener: (event: CapabilityEvent) => void): () => void;
-  /**
-   * Reloads the TLS certificates and keys. Only new connections use them. If a file is unusable,
-   * throws RingletError TLS_* and keeps the old certificates. Does nothing without TLS.
-   */
-  reloadCertificates(): void;
-  /**
-   * Reloads the files of `--ticket-keys` and `--group-ticket-keys`, if they are set. Clients whose
-   * ticket was signed with a removed key are disconnected, and members with such a ticket receive
-   * no more data from their groups. If a file is unusable, rejects with RingletError TICKET_KEYS_*
-   * and keeps its old keys.
-   */
-  reloadTicketKeys(): Promise<void>;
-  /**
-   * Stops accepting clients, replies to the commands already received, and closes the connections.
-   * Resolves to the number of connections that were still open after `drainTimeoutMs`.
-   */
-  drain(): Promise<number>;
-  /**
-   * Hands this member's data and votes over to the other members, leaves the cluster, and closes the
-   * node. Rejects with RingletError RING_REFUSED or LEAVE_TIMEOUT, and the node then keeps running.
-   */
-  leave(options?: LeaveOptions): Promise<void>;
-  /**
-   * Resolves when the node has closed: to undefined after close(), or to a RingletError KERNEL_TRAP
-   * if the node closed by itself because its kernel trapped. Never rejects.
-   */
-  readonly closed: Promise<RingletError | undefined>;
-  /**
-   * Stops the node and closes all connections. The data is lost unless the node has a data
-   * directory (`dataFolder`). With `leaveOnStop`, a member first leaves its cluster.
-   */
-  close(): Promise<void>;
-  /** Calls close(), for use with `await using`. */
-  [Symbol.asyncDispose](): Promise<void>;
-}
+export type { Node };
 
 /**
  * Starts a standalone node or cluster member. The public createNode() in create-any-node.ts
@@ -197,6 +74,9 @@ export async function createNode(
       "only `ringlet serve --members` can run several members, because each is a process",
     );
   }
+  if (usesBucket(given.settings)) {
+    return (await import("./bucket/start-with-bucket.ts")).startWithBucket(given, startNode);
+  }
   const cluster = given.cluster && {
     ...given.cluster,
     options: { ...given.cluster.options, ...(supervised && { machine: supervised.machine }) },
@@ -212,7 +92,7 @@ export async function createNode(
 /** Starts a node with validated options. */
 export async function startNode(given: NodeOptions, supervised?: Supervised): Promise<Node> {
   const { listeners, memcachedListen, gossipJsonListen, webListen, statsListen } = given;
-  const { entropyListen, backend, log, shutdown, settings } = given;
+  const { entropyListen, backend, log, shutdown, settings, bucket } = given;
   if (backend !== undefined) checkBackend(backend, given);
   const isMemcached = backend?.kind === "memcached";
   const codec = loadClientCodec();
@@ -336,7 +216,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   let closing: Promise<void> | undefined;
   try {
     const defaults = await member?.meet(data?.persistence, settings);
-    node = new RingletNode({ ...parts, defaults });
+    node = new RingletNode({ ...parts, defaults, ...bucket?.nodeParts(data?.disk) });
     commands = isLight ? { ...firstCommands, late: lateCommands(loadAll) } : await loadAll();
     const isStored = member?.Conversions.applyStored(node) === true;
     if (hasStrict(node.settings)) await openStrict();
@@ -412,6 +292,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       .despiteTraps([
         () => replicas?.then((replica) => replica.close()),
         () => client?.close(),
+        () => bucket?.close?.(),
         () => strict?.changes.close(),
         () => strict?.group.close(),
         () => strict?.store?.search?.close(),
@@ -433,11 +314,12 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
   };
   try {
     const { scripts } = served.dispatcher;
+    const ofUsers = (await bucket?.restore(served, data?.persistence)) ?? data?.persistence;
     if (scripts) await data?.persistFunctions(scripts);
     if (data) await served.dispatcher.ring?.search?.catalog.persistIn(data.persistence);
     if (!isLight) {
       const { openUsers } = await import("./files/acl-source.ts");
-      await openUsers(served.dispatcher, data?.persistence);
+      await openUsers(served.dispatcher, ofUsers);
     }
     const { dispatcher } = served;
     const conversions =
@@ -447,11 +329,13 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     await first?.group.start();
     dispatcher.conversions = conversions;
     await data?.begun();
+    await bucket?.begin(served, data?.persistence);
     if (data?.hasPendingSnapshot) {
       const { PendingSnapshot } = await import("../../migration/replication/pending-snapshot.ts");
       await new PendingSnapshot(served).loadAtStart();
     }
-    await firstStart?.load(served);
+    // A home imports Redis's files only into an empty bucket, before it loads that.
+    if (served.dispatcher.state.bucket?.home === undefined) await firstStart?.load(served);
     firstStart?.serveSaves(served, closed);
     const { ports, unixSocket } = listeners;
     const onPorts = ports.length === 0 ? undefined : listenOnPorts(ports, portParts);
@@ -570,8 +454,8 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
  * tests. Such a node starts with a reduced command set and loads the rest on demand.
  */
 function isSimple(options: NodeOptions, settings: Settings): boolean {
-  const { cluster, backend, memcachedListen, webListen, statsListen } = options;
-  const others = [cluster, backend, memcachedListen, webListen, statsListen];
+  const { cluster, backend, bucket, memcachedListen, webListen, statsListen } = options;
+  const others = [cluster, backend, bucket, memcachedListen, webListen, statsListen];
   return (
     others.every((other) => other === undefined) &&
     settings.get("dataFolder") === "" &&

@@ -45,6 +45,7 @@ import { capabilityList, type GivenCapability } from "../../link/given-capabilit
 import type { ClusterOptions, MachineOptions } from "../../ring/placement/cluster-options.ts";
 import type { SnapshotSink, SnapshotSource } from "../../snapshot/program-snapshots.ts";
 import type { Listener } from "../../transport/stream.ts";
+import type { BucketHooks } from "./bucket/bucket-hooks.ts";
 import type { IncompleteCluster } from "./cluster/complete-cluster.ts";
 import { type RedisFiles, redisFilesOption } from "./redis-files-option.ts";
 import { REDIS_READERS, type RedisOptions } from "./redis-options.ts";
@@ -124,6 +125,11 @@ export interface CreateNodeOptions
    * rejected.
    */
   readonly shutdown?: (() => void) | undefined;
+  /**
+   * Cancels a start that is waiting for its bucket, which then rejects with the signal's reason. It
+   * has no effect after the start.
+   */
+  readonly signal?: AbortSignal | undefined;
 }
 
 type Listens = {
@@ -145,10 +151,13 @@ export interface NodeOptions extends Omit<Listens, "listen"> {
   readonly snapshotSource: SnapshotSource | undefined;
   readonly snapshotSink: SnapshotSink | undefined;
   readonly settings: Partial<SettingValues>;
+  readonly signal?: AbortSignal | undefined;
+  /** Connects the node to the bucket that its settings name. */
+  readonly bucket?: BucketHooks | undefined;
   readonly confFile?: UsedConfFile | undefined;
   /** True for `ringlet serve`. */
   readonly isCommand?: boolean;
-  /** True if an instance of joinCluster() serves the node's HTTP endpoints. */
+  /** True if a listener that outlives the node serves its HTTP endpoints. */
   readonly hasInstanceStats?: boolean;
 }
 
@@ -191,12 +200,17 @@ export function readNodeOptions(given: unknown): NodeOptions {
     shutdown,
     snapshotSource,
     snapshotSink,
+    signal: options.signal,
     redisFiles: options.redisFiles,
     cluster: clusterAmong(options),
     log: logLevel === undefined ? (log ?? SILENT) : atLevel(log ?? console, logLevel),
     settings: settingsAmong(options),
   };
 }
+
+/** Returns true if `bucket` or one of its companion settings is set. */
+export const usesBucket = (settings: Partial<SettingValues>): boolean =>
+  Object.entries(settings).some(([name, value]) => name.startsWith("bucket") && value);
 
 /** A placeholder until a joining node receives its tokens from the cluster. */
 const TOKENS_TO_COME = "0";
@@ -212,6 +226,7 @@ interface FoundOptions extends ListenerChoice, Readonly<Record<string, unknown>>
   readonly log?: Logger;
   readonly logLevel?: LogLevel;
   readonly shutdown?: () => void;
+  readonly signal?: AbortSignal;
   readonly snapshotSource?: SnapshotSource;
   readonly snapshotSink?: SnapshotSink;
 }
@@ -228,6 +243,7 @@ const READERS: OptionTable = {
   logLevel: choice(LOG_LEVELS),
   log: callable<Logger>("debug", "info", "warn", "error"),
   shutdown: callable(),
+  signal: callable<AbortSignal>("addEventListener", "throwIfAborted"),
   snapshotSource: callable<SnapshotSource>("snapshot"),
   snapshotSink: callable<SnapshotSink>("apply"),
   cluster: group(CLUSTER_OPTIONS),

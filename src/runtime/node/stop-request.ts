@@ -9,7 +9,7 @@ const WINDOWS_SIGNALS = [...SIGNALS, "SIGBREAK"] as const;
  * Signals within this time of the first count as the same request. Ctrl-C and process managers
  * signal the whole process group, and npm forwards the signal as well.
  */
-const SAME_REQUEST_MS = 1000;
+export const SAME_REQUEST_MS = 1000;
 
 /** The exit code after a second signal. */
 const CUT_SHORT = 1;

@@ -11,7 +11,7 @@ import {
 
 /**
  * The options of nodeObject(). Settings have the same names as in createNode(). Settings that name
- * a file or directory, and strict databases, are not supported.
+ * a file, a directory or a bucket, and strict databases, are not supported.
  */
 export interface NodeObjectOptions extends Omit<SettingOptions, "ticketKeys"> {
   /**
@@ -75,6 +75,13 @@ export function readObjectOptions(given: unknown) {
     throw new SettingError(
       file,
       "a Durable Object has no files, and persists its data in its own storage: remove this option",
+    );
+  }
+  const bucket = Object.keys(settings).find((name) => name.startsWith("bucket"));
+  if (bucket !== undefined) {
+    throw new SettingError(
+      bucket,
+      "a Durable Object cannot use a bucket, and persists its data in its own storage: remove this option",
     );
   }
   if ((settings.strictDatabases ?? "") !== "" || settings.strictShards) {

@@ -1,6 +1,7 @@
 // SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. A node with --data persists every change automatically,
 // so these commands sync or rewrite its files. On a node with Redis's `dir` or `dbfilename`, SAVE
-// and BGSAVE also write the RDB file, and LASTSAVE describes that file.
+// and BGSAVE also write the RDB file, and LASTSAVE describes that file. If a bucket is the data's
+// home, SAVE waits for the upload.
 
 import type { LaterReply } from "../../engine/kernel-driver.ts";
 import { CommandError, NO_KEYS, syntaxError } from "../../store/command.ts";
@@ -21,6 +22,10 @@ function requireDisk({ persisted }: CommandHost): PersistedTable {
   throw new CommandError("ERR nothing can be saved: this node has no data directory (--data)");
 }
 
+/** Returns true if the node stores its writes on a disk or in a home. */
+export const hasStorage = ({ persisted, state }: CommandHost): boolean =>
+  (persisted ?? state.bucket?.home) !== undefined;
+
 export const save: SessionCommand = {
   ...FAMILY,
   name: "save",
@@ -30,8 +35,8 @@ export const save: SessionCommand = {
   summary: "Syncs all writes to disk, and with --dir writes the RDB file.",
   run: ({ host }) => {
     const { rdbFile } = host.state;
-    if (rdbFile === undefined) requireDisk(host);
-    const saves = [rdbFile?.request("finish"), host.persisted && syncWithOthers(host)];
+    if (rdbFile === undefined && !hasStorage(host)) requireDisk(host);
+    const saves = [rdbFile?.request("finish"), hasStorage(host) ? syncWithOthers(host) : undefined];
     return replyAfter(
       Promise.all(saves).then((errors) => errors.find(Boolean)),
       "OK",
@@ -54,7 +59,7 @@ export const bgsave: SessionCommand = {
   run({ host, args, reply, inTransaction }) {
     if (args.length > 2 || (args.length === 2 && args.word(1) !== "schedule")) throw syntaxError();
     const { rdbFile } = host.state;
-    if (rdbFile === undefined) requireDisk(host);
+    if (rdbFile === undefined && !hasStorage(host)) requireDisk(host);
     // A sync in the middle of a transaction would store a part of it.
     if (host.persisted !== undefined) void Promise.resolve(host).then(syncWithOthers);
     const started = rdbFile?.request(args.length === 2 || inTransaction ? "schedule" : "start");

@@ -3,6 +3,7 @@
 
 import { CommandError, NO_KEYS, syntaxError } from "../../store/command.ts";
 import type { SessionCommand } from "../session-command.ts";
+import { hasStorage } from "./saving.ts";
 
 export const shutdown: SessionCommand = {
   name: "shutdown",
@@ -25,7 +26,7 @@ export const shutdown: SessionCommand = {
     const { rdbFile } = host.state;
     if (options.has("save")) {
       if (options.has("nosave")) throw syntaxError();
-      if ((host.persisted ?? rdbFile) === undefined) throw new CommandError(NOT_PERSISTED);
+      if (rdbFile === undefined && !hasStorage(host)) throw new CommandError(NOT_PERSISTED);
     }
     if (host.shutdown === undefined) {
       throw new CommandError("ERR clients are not allowed to shut down this node");

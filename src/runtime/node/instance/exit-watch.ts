@@ -1,15 +1,20 @@
-/** Notices that the process exits while an instance is open, so that an owner can report it. */
+/** Notices that the process exits while an instance or a bucket is open. */
 import { constants } from "node:os";
 import { processWide } from "../process-wide.ts";
+import { SAME_REQUEST_MS } from "../stop-request.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
+type Signal = (typeof SIGNALS)[number];
+type Finish = () => Promise<unknown>;
+
 /**
  * Calls `listener` synchronously when the process exits, also through a SIGINT or SIGTERM that the
- * application does not handle. Returns a function that unsubscribes.
+ * application does not handle. Such a signal first waits for `finish`, unless it is repeated.
+ * Returns a function that unsubscribes.
  */
-export function watchExit(listener: () => void): () => void {
-  return processWide("exitWatch", () => new ExitWatch()).add(listener);
+export function watchExit(listener: () => void, finish?: Finish): () => void {
+  return processWide("exitWatch", () => new ExitWatch()).add(listener, finish);
 }
 
 /**
@@ -18,12 +23,13 @@ export function watchExit(listener: () => void): () => void {
  * handler, because some libraries exit only if theirs is the only one.
  */
 class ExitWatch {
-  readonly #listeners = new Set<() => void>();
-  readonly #handlers = new Map(SIGNALS.map((signal) => [signal, () => this.#die(signal)]));
+  readonly #listeners = new Map<() => void, Finish | undefined>();
+  readonly #handlers = new Map(SIGNALS.map((signal) => [signal, () => this.#handle(signal)]));
+  #finishingSince: number | undefined;
 
-  add(listener: () => void): () => void {
+  add(listener: () => void, finish: Finish | undefined): () => void {
     if (this.#listeners.size === 0) this.#subscribe("on");
-    this.#listeners.add(listener);
+    this.#listeners.set(listener, finish);
     this.#update();
     return () => {
       if (this.#listeners.delete(listener) && this.#listeners.size === 0) this.#stop();
@@ -44,7 +50,7 @@ class ExitWatch {
   }
 
   readonly #notify = (): void => {
-    for (const listener of this.#listeners) listener();
+    for (const listener of this.#listeners.keys()) listener();
   };
 
   /** The event precedes the addition, and Node.js stops watching a signal without handlers. */
@@ -60,8 +66,27 @@ class ExitWatch {
     }
   };
 
-  #die(signal: (typeof SIGNALS)[number]): void {
+  #handle(signal: Signal): void {
     if (process.listenerCount(signal) > 1) return;
+    const tasks = [...this.#listeners.values()].filter((finish) => finish !== undefined);
+    const since = this.#finishingSince;
+    if (since !== undefined && performance.now() - since < SAME_REQUEST_MS) return;
+    if (since === undefined && tasks.length > 0) void this.#finish(signal, tasks);
+    else this.#die(signal);
+  }
+
+  async #finish(signal: Signal, tasks: readonly Finish[]): Promise<void> {
+    this.#finishingSince = performance.now();
+    // The application expects to be gone by now, and may not catch the errors of a closed node.
+    const ignore = () => {};
+    process.on("uncaughtException", ignore).on("unhandledRejection", ignore);
+    await Promise.allSettled(tasks.map((finish) => finish()));
+    this.#die(signal);
+    // The first process of a container survives the signal.
+    process.exit(128 + constants.signals[signal]);
+  }
+
+  #die(signal: Signal): void {
     this.#notify();
     this.#stop();
     // Deno would need the permission to run programs.

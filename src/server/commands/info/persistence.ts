@@ -8,7 +8,12 @@ import { type Line, type Section, zeros } from "./section.ts";
 export const persistence: Section = {
   title: "Persistence",
   byDefault: true,
-  lines: (host) => [...loadingLines(host), ...rdbLines(host), ...fileLines(host)],
+  lines: (host) => [
+    ...loadingLines(host),
+    ...rdbLines(host),
+    ...fileLines(host),
+    ...(host.state.bucket?.info() ?? []),
+  ],
 };
 
 /**

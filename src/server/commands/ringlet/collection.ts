@@ -65,6 +65,11 @@ function follow({ host, session, args }: SessionCall, key: string): void {
     throw new CommandError("ERR collections are sent as RESP3 pushes: send HELLO 3 first");
   }
   const client = host.clients.get(session.facts.id);
+  if (host.state.bucket?.home !== undefined) {
+    throw new CommandError(
+      "ERR this node has no collections, because its bucket cannot store them",
+    );
+  }
   if (host.groups === undefined || host.backend !== undefined || client === undefined) {
     throw new CommandError("ERR this node does not offer collections to clients");
   }

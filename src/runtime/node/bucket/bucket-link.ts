@@ -1,0 +1,64 @@
+// A process's connection to its bucket, which outlives its nodes.
+import { type LogFields, type Logger, SILENT } from "../../../base/logger.ts";
+import { Bucket } from "../../../bucket/bucket.ts";
+import type { WriterInfo } from "../../../bucket/format.ts";
+import { type BucketStatus, bucketStatus, type WriterStatus } from "../../../bucket/status.ts";
+import { nodeRuntime } from "../node-runtime.ts";
+import { PROCESS_FACTS } from "../process-facts.ts";
+import { warnVisibly } from "../visible-warning.ts";
+import type { BucketSettings } from "./bucket-settings.ts";
+import { openBucket } from "./open-bucket.ts";
+
+export interface BucketLink extends Omit<BucketSettings, "key"> {
+  readonly bucket: Bucket;
+  /** For messages about the bucket, which the user sees even if the application has no logger. */
+  readonly log: Logger;
+  readonly writer: WriterInfo;
+  status(writer: WriterStatus): BucketStatus;
+  close(): void;
+}
+
+/** Logs the bucket's role, and sends no request. Rejects like openBucket(). */
+export async function linkBucket(settings: BucketSettings, given: Logger): Promise<BucketLink> {
+  const { key, ...use } = settings;
+  const { store, sealer, close } = await openBucket({
+    url: use.url,
+    key,
+    environment: process.env,
+  });
+  const log = given === SILENT ? STANDARD_ERROR : given;
+  const bucket = new Bucket({ store, sealer, runtime: nodeRuntime, log });
+  log.info(roleText(use), { encrypted: key !== undefined });
+  return {
+    ...use,
+    bucket,
+    log,
+    writer: { description: `${PROCESS_FACTS.host} (pid ${process.pid})` },
+    status: (writer) => bucketStatus(bucket, use, writer),
+    close,
+  };
+}
+
+function roleText({ role, url, isSynchronous }: Omit<BucketSettings, "key">): string {
+  if (role === "backup") return `The bucket ${url} is the backup of the node's data.`;
+  const promise = isSynchronous
+    ? "Each write is uploaded before its reply"
+    : "Writes are uploaded once a second, so a crash can lose the last ones";
+  return `The bucket ${url} is the home of the data, because there is no data directory. ${promise}.`;
+}
+
+function withFields(message: string, fields: LogFields = {}): string {
+  const texts = Object.entries(fields).map(([name, value]) => `${name}: ${value}`);
+  return texts.length === 0 ? message : `${message} (${texts.join(", ")})`;
+}
+
+const warn: Logger["warn"] = (message, fields) =>
+  warnVisibly(SILENT, "RINGLET_BUCKET", withFields(message, fields));
+
+/** The options `log` and `logLevel` replace it. */
+const STANDARD_ERROR: Logger = {
+  debug() {},
+  info: (message, fields) => console.error(`Ringlet: ${withFields(message, fields)}`),
+  warn,
+  error: warn,
+};

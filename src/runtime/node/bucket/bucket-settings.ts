@@ -1,0 +1,93 @@
+// Checks the bucket settings against each other and against the node's mode, without I/O.
+import { SettingError } from "../../../base/settings/setting-error.ts";
+import { SETTINGS, type SettingValues } from "../../../base/settings/setting-table.ts";
+import type { BucketUse } from "../../../bucket/status.ts";
+import { parseBucketKey, parseBucketUrl } from "./bucket-options.ts";
+
+export interface BucketSettings extends BucketUse {
+  /** The normalized URL, which has no credentials. */
+  readonly url: string;
+  readonly key: string | undefined;
+  readonly retentionMs: number;
+  readonly wantsHandover: boolean;
+  /** How long a stopping node waits for its last upload. */
+  readonly stopTimeoutMs: number;
+}
+
+export interface ReadBucketSettings {
+  readonly bucket: BucketSettings;
+  /** The settings for the node. They lack the key, so that no command can reveal it. */
+  readonly settings: Partial<SettingValues>;
+}
+
+const DAY_MS = 86_400_000;
+/** A home has the only copy, so it waits for as long as Kubernetes' default grace period allows. */
+const STOP_TIMEOUT_MS = { home: 25_000, backup: 10_000 } as const;
+
+/** Throws RingletError BAD_SETTING. */
+export function readBucketSettings(
+  given: Partial<SettingValues>,
+  { isMember, hasBackend }: { readonly isMember: boolean; readonly hasBackend: boolean },
+): ReadBucketSettings {
+  const { bucketKey, leaveTimeoutMs, strictDatabases = "", ...settings } = given;
+  if (!given.bucket) throw withoutBucket(given);
+  const refuse = (reason: string) => new SettingError("bucket", reason);
+  if (hasBackend) {
+    throw refuse("in proxy mode the backend stores the data: remove the bucket or the backend");
+  }
+  if (given.members || given.strictShards) {
+    const what = given.members ? "--members" : "strict shards";
+    throw refuse(`with ${what}, no member has all the data: remove one of the two options`);
+  }
+  const role = isMember || given.dataFolder ? "backup" : "home";
+  if (role === "backup" && strictDatabases.trim().toLowerCase() === "all") {
+    throw refuse("strict databases cannot be backed up yet: remove the bucket");
+  }
+  if (isMember) {
+    throw refuse(
+      "a ring cannot use a bucket, because no member has every acknowledged write: remove the bucket, or run a standalone node",
+    );
+  }
+  const isSynchronous = given.bucketSync === "always";
+  const wantsHandover = given.bucketTakeover === true;
+  if (role === "backup" && strictDatabases !== "") {
+    throw refuse(
+      "a node with some strict databases cannot be backed up: remove the bucket or strict",
+    );
+  }
+  if (role === "backup" && (isSynchronous || wantsHandover)) {
+    throw new SettingError(
+      isSynchronous ? "bucketSync" : "bucketTakeover",
+      `the node has the data directory ${given.dataFolder}, so the bucket is only its backup, which ${isSynchronous ? "never delays a reply" : "is never handed over"}: remove this option. To make the bucket the data's home, remove data and dir instead`,
+    );
+  }
+  // A synchronous home is linearizable without Raft, so the node gets no strict databases.
+  if (strictDatabases !== "" && !isSynchronous) {
+    throw new SettingError(
+      "strict",
+      "a home can lose the last writes in a crash, which strict databases must not: also set bucketSync (--bucket-sync) to always, or remove strict",
+    );
+  }
+  const { url } = parseBucketUrl(given.bucket);
+  // An application does not otherwise read variables, but must never store data unencrypted by mistake.
+  const key = bucketKey ?? process.env.RINGLET_BUCKET_KEY;
+  const { bucketRetentionDays = SETTINGS.bucketRetentionDays.default } = given;
+  return {
+    bucket: {
+      role,
+      url,
+      key: key === undefined ? undefined : parseBucketKey(key),
+      isSynchronous,
+      wantsHandover,
+      retentionMs: bucketRetentionDays * DAY_MS,
+      stopTimeoutMs: leaveTimeoutMs ?? STOP_TIMEOUT_MS[role],
+    },
+    settings: { ...settings, bucket: url },
+  };
+}
+
+function withoutBucket(given: Partial<SettingValues>): SettingError {
+  const [name] = Object.entries(given).find(([one, value]) => one.startsWith("bucket") && value)!;
+  const what = name === "bucketKey" ? "the key (RINGLET_BUCKET_KEY)" : "this option";
+  return new SettingError(name, `no bucket is set: also set bucket (--bucket), or remove ${what}`);
+}

@@ -1,0 +1,235 @@
+/**
+ * Runs a node whenever this process can be the writer of a home. When another process takes over,
+ * the keeper closes the node and discards its table. It then follows the log, and starts a new node
+ * if that process stops or fails.
+ *
+ * The keeper knows nothing of listeners or clients: `start` decides what a node is.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf, RingletError } from "../../../base/errors.ts";
+import type { Logger } from "../../../base/logger.ts";
+import type { SettingValues } from "../../../base/settings/setting-table.ts";
+import { Settings } from "../../../base/settings/settings.ts";
+import { timeText } from "../../../bucket/errors.ts";
+import type { HomeOptions } from "../../../bucket/home.ts";
+import { TAKEOVER_MS } from "../../../bucket/lease.ts";
+import type { WriterEnd } from "../../../bucket/log-writer.ts";
+import type { BucketStatus, WriterStatus } from "../../../bucket/status.ts";
+import type { TakeoverWait } from "../../../bucket/takeover.ts";
+import type { Node } from "../node-api.ts";
+import type { BucketHooks } from "./bucket-hooks.ts";
+import type { BucketLink } from "./bucket-link.ts";
+import { HomeTerm } from "./home-term.ts";
+
+export type KeptNode = Pick<Node, "served" | "closed" | "close">;
+
+export interface HomeKeeperParts<Started extends KeptNode> {
+  readonly link: BucketLink;
+  /** The settings and the logger of the nodes. */
+  readonly settings: Partial<SettingValues>;
+  readonly log: Logger;
+  /** Passes `options` on to startNode(). Their settings include the changes of CONFIG SET. */
+  start(options: { settings: Partial<SettingValues>; bucket: BucketHooks }): Promise<Started>;
+  /** Called when `node` has changed. */
+  changed(): void;
+  /** Replace the defaults of openHome() in every term. */
+  readonly rules?: Partial<Pick<HomeOptions, "writer" | "mayAsk" | "refusesHandover" | "check">>;
+}
+
+/** The pause after a former writer has failed to load the data or to start a node, in ms. */
+const RETRY_MS = 5000;
+
+export class HomeKeeper<Started extends KeptNode> {
+  readonly #parts: HomeKeeperParts<Started>;
+  /** Aborted when no further term may begin. */
+  readonly #finishing = new AbortController();
+  #current: { readonly term: HomeTerm; node?: Started } | undefined;
+  /** The status and the settings while there is no node. */
+  #idle: WriterStatus = { state: "starting" };
+  #settings: Settings;
+  #values: Partial<SettingValues>;
+  #hasServed = false;
+  #stopTimeoutMs: number | undefined;
+  /** Ends the current term. */
+  #stop: (() => void) | undefined;
+  /**
+   * Resolves when the keeper has stopped: to the error of the first start, KERNEL_TRAP,
+   * BUCKET_UNSAVED, or undefined. Errors of later starts are logged, and the keeper tries again.
+   */
+  readonly closed: Promise<unknown>;
+
+  constructor(parts: HomeKeeperParts<Started>) {
+    this.#parts = parts;
+    this.#values = parts.settings;
+    this.#settings = new Settings(parts.settings);
+    this.closed = this.#run().finally(() => {
+      this.#idle = { state: "stopped" };
+    });
+  }
+
+  /** The running node. It may already be handing over, which isServing shows. */
+  get node(): Started | undefined {
+    return this.#current?.node;
+  }
+
+  get isServing(): boolean {
+    return this.#current?.node !== undefined && this.#current.term.isServing;
+  }
+
+  /** The node's settings, or those for the next node. */
+  get settings(): Settings {
+    return this.node?.served.node.settings ?? this.#settings;
+  }
+
+  get status(): BucketStatus {
+    return this.#parts.link.status(this.#current?.term.status ?? this.#idle);
+  }
+
+  /** Starts no further node. The running one keeps serving. */
+  finish(): void {
+    this.#finishing.abort();
+  }
+
+  /** Uploads the last changes, releases the home, and closes the node. Resolves like `closed`. */
+  close(timeoutMs = this.#parts.link.stopTimeoutMs): Promise<unknown> {
+    this.#stopTimeoutMs ??= timeoutMs;
+    this.finish();
+    this.#stop?.();
+    return this.closed;
+  }
+
+  async #run(): Promise<unknown> {
+    const { signal } = this.#finishing;
+    for (let logged: string | undefined; !signal.aborted; ) {
+      try {
+        const failure = await this.#serveTerm();
+        if (failure !== undefined) return failure;
+        logged = undefined;
+      } catch (error) {
+        if (signal.aborted) break;
+        if (!this.#hasServed) return error;
+        const reason = messageOf(error);
+        this.#idle = { state: "refused", detail: reason };
+        if (reason !== logged) this.#parts.link.log.error(CANNOT_RETURN, { reason });
+        logged = reason;
+        await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
+      }
+    }
+    return undefined;
+  }
+
+  /** Resolves when the term has ended: to a failure that stops the keeper, or to undefined. */
+  async #serveTerm(): Promise<RingletError | undefined> {
+    const { link, log, start, changed, rules } = this.#parts;
+    const { signal } = this.#finishing;
+    // If a former writer asked for a handover, two processes could take turns for ever.
+    const wantsHandover = link.wantsHandover && !this.#hasServed;
+    const term = await HomeTerm.open(link, {
+      writer: link.writer,
+      ...rules,
+      settings: this.#settings,
+      log,
+      signal,
+      wantsHandover,
+      onWait: (wait) => this.#wait(wait, wantsHandover),
+    });
+    const release = () => term.release(this.#stopTimeoutMs ?? link.stopTimeoutMs);
+    const stopped = new Promise<void>((resolve) => (this.#stop = resolve));
+    const waited = this.#idle.state === "waiting";
+    this.#idle = { state: "starting" };
+    this.#current = { term };
+    let node: Started;
+    try {
+      signal.throwIfAborted();
+      node = await start({ settings: this.#keepChanges(this.#settings), bucket: term });
+    } catch (error) {
+      await release();
+      this.#current = undefined;
+      throw error;
+    }
+    if (waited || this.#hasServed) link.log.info("This process is now the writer of the bucket.");
+    this.#hasServed = true;
+    this.#current.node = node;
+    changed();
+
+    await Promise.race([term.ended, node.closed, stopped]);
+    const isStored = await release();
+    // An endless script would keep the table in memory. The bucket gets none of its writes.
+    node.served.dispatcher.scripts?.abort("ERR the node has stopped");
+    await node.close();
+    this.#settings = new Settings(this.#keepChanges(node.served.node.settings));
+    this.#current = undefined;
+    changed();
+    const trap = await node.closed;
+    if (trap !== undefined) return trap;
+    const end = await term.ended;
+    if (signal.aborted) return isStored ? undefined : this.#unsaved(end);
+    this.#logEnd(end);
+    return undefined;
+  }
+
+  /** Returns the settings for the next node. A new password, for example, must stay in effect. */
+  #keepChanges(settings: Settings): Partial<SettingValues> {
+    for (const name of settings.changed) {
+      this.#values = { ...this.#values, [name]: settings.get(name) };
+    }
+    return this.#values;
+  }
+
+  #wait({ head, isAlive }: TakeoverWait, wantsHandover: boolean): void {
+    const { log, writer, url } = this.#parts.link;
+    const other = head.writer.description;
+    this.#idle = { state: "waiting", detail: other };
+    if (head.kind === "release") return;
+    const isFormer = this.#hasServed;
+    if (wantsHandover && !head.refusesHandover) {
+      if (!isAlive) log.info(`The node has asked ${other} to hand the bucket over.`);
+    } else if (isAlive) {
+      const advice =
+        other === writer.description
+          ? " That is this process: if it reloads its modules, use sharedNode()."
+          : isFormer || wantsHandover
+            ? ""
+            : " If this process is meant to replace it, set bucketTakeover (--bucket-takeover yes).";
+      log[isFormer ? "info" : "warn"](
+        `${url} is in use by ${other}. This node waits, and takes over when that writer stops.${advice}`,
+      );
+    } else if (!isFormer) {
+      log.warn(
+        `${other} last wrote to ${url} at ${timeText(head.time)}, and has not released it. This node takes over unless that writer answers within ${TAKEOVER_MS / 1000} s.`,
+      );
+    }
+  }
+
+  #logEnd(end: WriterEnd): void {
+    const { log } = this.#parts.link;
+    const next =
+      "The node has closed its connections, and serves again when the bucket has no other writer";
+    if (end === "handed over") log.warn(`Another process has asked for the bucket. ${next}.`);
+    else {
+      const what =
+        end === "fenced" ? "Another process has taken over the bucket" : "Uploads failed";
+      log.error(`${what}. ${this.#lossText}. ${next}.`);
+    }
+  }
+
+  get #lossText(): string {
+    return this.#parts.link.isSynchronous
+      ? "No acknowledged write is lost"
+      : "Writes that had not been uploaded are lost";
+  }
+
+  #unsaved(end: WriterEnd): RingletError {
+    const { url, bucket } = this.#parts.link;
+    const reason =
+      end === "fenced"
+        ? "another process has taken it over"
+        : `the upload did not finish in time (${bucket.counters.lastError?.message ?? "no reply"})`;
+    return new RingletError(
+      "BUCKET_UNSAVED",
+      `The node has stopped, but ${url} may lack its last writes, because ${reason}. ${this.#lossText}. The next start continues with the data in the bucket.`,
+    );
+  }
+}
+
+const CANNOT_RETURN = "The node cannot take over the bucket again. It will keep trying.";

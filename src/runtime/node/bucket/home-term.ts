@@ -1,0 +1,181 @@
+/**
+ * One term of a process as the writer of a home. It begins when the data has been loaded and the
+ * bucket taken over, and has one node, which startNode() builds with these hooks.
+ */
+import { despiteTrap } from "../../../base/despite-trap.ts";
+import { latin1 } from "../../../base/latin1.ts";
+import type { Logger } from "../../../base/logger.ts";
+import type { Settings } from "../../../base/settings/settings.ts";
+import type { ArchivedTable } from "../../../bucket/archived-table.ts";
+import { type Home, type HomeOptions, openHome } from "../../../bucket/home.ts";
+import type { WriterEnd } from "../../../bucket/log-writer.ts";
+import type { BucketState, WriterStatus } from "../../../bucket/status.ts";
+import {
+  archiveOfLoaded,
+  type LoadedData,
+  TableLoader,
+} from "../../../bucket/table/table-loader.ts";
+import type { ServedNode } from "../../../doors/served-node.ts";
+import type { NodeParts } from "../../../node/node.ts";
+import { archiveOf, restoreValues } from "../../../server/archived-values.ts";
+import type { Persistence } from "../../../store/persistence.ts";
+import { nodeRuntime } from "../node-runtime.ts";
+import { loadTypes } from "../wasm/types-kernel.ts";
+import type { BucketHooks } from "./bucket-hooks.ts";
+import type { BucketLink } from "./bucket-link.ts";
+import { attachBucket } from "./observe.ts";
+import { logUndoOfFlushes } from "./undo-flush.ts";
+
+export interface TermOptions
+  extends Omit<HomeOptions, "loaded" | "archive" | "isSynchronous" | "retentionMs"> {
+  /** The settings and the logger of the node. */
+  readonly settings: Settings;
+  readonly log: Logger;
+}
+
+/** If the bucket has all changes, a release only spares the next process a wait. In ms. */
+const BARE_RELEASE_MS = 3000;
+
+export class HomeTerm implements BucketHooks {
+  readonly #link: BucketLink;
+  readonly #loaded: LoadedData;
+  /** Passes the table to openHome(), which then resolves. Undefined once it has been called. */
+  #archive: ((table: ArchivedTable) => void) | undefined;
+  readonly #opened: Promise<Home>;
+  #home: Home | undefined;
+
+  /** Resolves when this process is the writer. Rejects like openHome(). */
+  static open(link: BucketLink, { settings, log, ...options }: TermOptions): Promise<HomeTerm> {
+    const { bucket, isSynchronous, retentionMs } = link;
+    const loaded = new TableLoader({ kernel: loadTypes(), runtime: nodeRuntime, log, settings });
+    return new Promise((resolve, reject) => {
+      const archive = () =>
+        new Promise<ArchivedTable>((pass) =>
+          resolve(new HomeTerm(link, loaded.finish(), pass, opened)),
+        );
+      const opened = openHome(bucket, { ...options, loaded, archive, isSynchronous, retentionMs });
+      opened.catch(reject);
+    });
+  }
+
+  private constructor(
+    link: BucketLink,
+    loaded: LoadedData,
+    archive: (table: ArchivedTable) => void,
+    opened: Promise<Home>,
+  ) {
+    this.#link = link;
+    this.#loaded = loaded;
+    this.#archive = archive;
+    this.#opened = opened;
+  }
+
+  nodeParts(): Partial<NodeParts> {
+    return { kernel: this.#loaded.kernel, loaded: this.#loaded, groups: undefined };
+  }
+
+  restore({ dispatcher }: ServedNode): Promise<Persistence> {
+    return restoreValues(dispatcher, this.#loaded.values);
+  }
+
+  async begin(served: ServedNode): Promise<void> {
+    const link = this.#link;
+    const { dispatcher } = served;
+    const home = await this.#write(() => archiveOf(dispatcher, this.#loaded.values));
+    const disk = {
+      get isSaved() {
+        return home.state === "serving" && home.statistics.pendingBytes === 0;
+      },
+      sync: () => home.whenStored(),
+    };
+    attachBucket(served, () => link.status(this.status), { output: home, disk });
+    logUndoOfFlushes(link, dispatcher, (mayCut) => home.markRestorePoint(mayCut));
+    this.#follow(home, served);
+  }
+
+  /** False once the node's output is dropped for good. */
+  get isServing(): boolean {
+    const { state } = this;
+    return state !== "starting" && state !== "stopped";
+  }
+
+  get state(): BucketState {
+    const home = this.#home;
+    switch (home?.state) {
+      case undefined:
+        return "starting";
+      case "serving":
+        return home.refusesWrites ? "refusing-writes" : "current";
+      case "no lease":
+        return "no-lease";
+      case "closing a gap":
+        return "gap";
+      default:
+        return "stopped";
+    }
+  }
+
+  get status(): WriterStatus {
+    const isReadable = this.#loaded.traps.failure === undefined;
+    return { ...(isReadable && this.#home?.statistics), state: this.state };
+  }
+
+  get ended(): Promise<WriterEnd> {
+    return this.#opened.then((home) => home.ended);
+  }
+
+  /**
+   * Uploads the last changes and ends the term, also if no node has started. Resolves to true if the
+   * bucket has all changes that clients may have seen.
+   */
+  async release(timeoutMs: number): Promise<boolean> {
+    const home = await this.#write(() => archiveOfLoaded(this.#loaded, nodeRuntime));
+    const giveUp = () => home.close();
+    const timers = [nodeRuntime.after(timeoutMs, giveUp)];
+    let isStored = false;
+    if (this.#loaded.traps.failure !== undefined) giveUp();
+    else {
+      void home.whenStored().then((is) => {
+        isStored = is;
+        if (is) timers.push(nodeRuntime.after(BARE_RELEASE_MS, giveUp));
+      });
+    }
+    const end = await home.release();
+    for (const timer of timers) timer.cancel();
+    return isStored || end === "released" || end === "handed over";
+  }
+
+  /** Starts the writer, unless it is running. */
+  async #write(table: () => ArchivedTable): Promise<Home> {
+    this.#archive?.(table());
+    this.#archive = undefined;
+    this.#home = await this.#opened;
+    return this.#home;
+  }
+
+  /** Applies the changes of the writer's state to the node, and logs them. */
+  #follow(home: Home, served: ServedNode): void {
+    const { url, log } = this.#link;
+    const { store } = served.node;
+    let before = this.state;
+    home.onChange(() => {
+      const { state } = this;
+      // A successor on this machine may need the ports as soon as it has seen the release.
+      if (state === "stopped") return served.stopListening();
+      despiteTrap(() => store.refuseWrites(home.refusesWrites ? refusalOf(url) : undefined));
+      if (state === before) return;
+      before = state;
+      if (state === "current")
+        log.info("The bucket works again, and the node serves all commands.");
+      else if (state !== "gap") log.error(`The node ${this.#link.status(this.status).problem}.`);
+    });
+  }
+}
+
+/** An error reply has one character per byte. */
+const refusalOf = (url: string): string =>
+  latin1(
+    new TextEncoder().encode(
+      `MISCONF the bucket ${url} has not yet stored earlier writes; nothing was written. Try again later, or see the log of the node`,
+    ),
+  );
