@@ -36,6 +36,7 @@ const QUICK_UNIT = [
   "test/unit/{layers,package}.test.ts",
 ];
 const QUICK_SYSTEM = [
+  "test/system/bucket/home.test.ts",
   "test/system/clients/ioredis.test.ts",
   "test/system/clients/node-redis.test.ts",
   "test/system/kill-and-restart.test.ts",
