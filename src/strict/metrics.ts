@@ -43,11 +43,11 @@ interface Metric<T, V> {
 
 const OF_GROUP: Readonly<Record<string, Metric<DescribedGroup, number | boolean>>> = {
   leads: {
-    help: "1 if this member is the Raft leader.",
+    help: "Is 1 if this member is the Raft leader.",
     of: ({ leader, self }) => leader === self,
   },
   has_leader: {
-    help: "1 if this member knows of a leader.",
+    help: "Is 1 if this member knows of a leader.",
     of: ({ leader }) => leader !== null,
   },
   term: { help: "The current Raft term.", of: ({ term }) => term },

@@ -11,7 +11,7 @@ export function addRingServerMetrics(metrics: MetricRegistry, server: RingServer
   metrics.add({
     name: "ringlet_backend_refusing",
     type: "gauge",
-    help: "1 if the backend refuses commands with this error code.",
+    help: "Is 1 if the backend refuses commands with this error code.",
     read: () => {
       const code = codeWordOf(server.trouble?.says ?? "");
       return TROUBLES.map((reason) => ({ labels: { reason }, value: reason === code ? 1 : 0 }));
@@ -42,7 +42,7 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
   metrics.add({
     name: "ringlet_backend_up",
     type: "gauge",
-    help: "1 if the backend is responding.",
+    help: "Is 1 if the backend is responding.",
     read: () => (backend.isUp ? 1 : 0),
   });
   metrics.add({

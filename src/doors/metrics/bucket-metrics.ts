@@ -7,7 +7,7 @@ export function addBucketMetrics(metrics: MetricRegistry, status: () => BucketSt
   metrics.add({
     name: "ringlet_bucket_state",
     type: "gauge",
-    help: "1 for the current state of the home or backup, and 0 for the others.",
+    help: "Is 1 for the current state of the home or backup, and 0 for the others.",
     read: () => {
       const { role, state: current } = status();
       return BUCKET_STATES.map((state) => ({
@@ -19,7 +19,7 @@ export function addBucketMetrics(metrics: MetricRegistry, status: () => BucketSt
   metrics.add({
     name: "ringlet_bucket_healthy",
     type: "gauge",
-    help: "1 if the state is current, requests succeed, and the lag is below 5 s.",
+    help: "Is 1 if the state is current, requests succeed, and the lag is below 5 s.",
     read: () => Number(status().verdict === "Healthy"),
   });
   metrics.add({

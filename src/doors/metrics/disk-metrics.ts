@@ -13,7 +13,7 @@ export function addDiskMetrics(
   metrics.add({
     name: "ringlet_disk_refusing",
     type: "gauge",
-    help: "1 if the node refuses writes because the disk is not writable.",
+    help: "Is 1 if the node refuses writes because the disk is not writable.",
     read: () => (store.refusal === undefined ? 0 : 1),
   });
   metrics.add({

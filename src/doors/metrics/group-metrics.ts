@@ -50,11 +50,11 @@ interface Gauge<T> {
 
 const GROUP_GAUGES: Readonly<Record<string, Gauge<Group>>> = {
   online: {
-    help: "1 if the group has a leader and this node has its state.",
+    help: "Is 1 if the group has a leader and this node has its state.",
     of: ({ isOnline }) => isOnline,
   },
   leads: {
-    help: "1 if this node is the group's leader.",
+    help: "Is 1 if this node is the group's leader.",
     of: ({ status }) => status !== undefined && status.leader === status.self,
   },
   term: { help: "Current Raft term.", of: ({ status }) => status?.term ?? 0 },

@@ -7,7 +7,7 @@ export function addHealthMetrics(metrics: MetricRegistry, health: () => ClusterH
   metrics.add({
     name: "ringlet_cluster_health",
     type: "gauge",
-    help: "1 for the cluster's current status, as this member sees it.",
+    help: "Is 1 for the cluster's current status, as this member sees it.",
     read: () => {
       const current = health().status;
       return Object.values(VERDICTS).map((status) => ({

@@ -17,7 +17,7 @@ export function addInstanceMetrics(
   metrics.add({
     name: "ringlet_instance_ready",
     type: "gauge",
-    help: "1 if this instance is ready, as /readyz reports it, and otherwise 0.",
+    help: "Is 1 if this instance is ready, as /readyz reports it, and otherwise 0.",
     read: () => Number(status().isReady),
   });
 }

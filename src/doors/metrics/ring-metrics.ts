@@ -57,13 +57,13 @@ function addState(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_coordinating",
     type: "gauge",
-    help: "1 if this node accepts client requests.",
+    help: "Is 1 if this node accepts client requests.",
     read: () => (ring.refusal === undefined ? 1 : 0),
   });
   metrics.add({
     name: "ringlet_ring_fenced",
     type: "gauge",
-    help: "1 if this node has lost data, and serves no reads until it has copied it.",
+    help: "Is 1 if this node has lost data, and serves no reads until it has copied it.",
     read: () => (ring.isFenced ? 1 : 0),
   });
   metrics.add({
@@ -112,7 +112,7 @@ function addDatacenters(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_datacenter_link_too_slow",
     type: "gauge",
-    help: "1 if the link to another datacenter is slower than the write rate.",
+    help: "Is 1 if the link to another datacenter is slower than the write rate.",
     read: () => perDatacenter(({ state }) => (state === "too-slow" ? 1 : 0)),
   });
 }
@@ -174,7 +174,7 @@ function addMembers(metrics: MetricRegistry, ring: RingView): void {
   metrics.add({
     name: "ringlet_ring_peer_up",
     type: "gauge",
-    help: "1 if this node is connected to the peer.",
+    help: "Is 1 if this node is connected to the peer.",
     read: () => perPeer(ring, ({ state }) => (state === "down" ? 0 : 1)),
   });
   metrics.add({
