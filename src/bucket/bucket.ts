@@ -24,6 +24,8 @@ export const BUCKET_SIZES = {
   recordBytes: 8 * MIB,
   /** With this much pending, a home refuses writes, and a backup drops its pending changes. */
   maxPendingBytes: 64 * MIB,
+  /** A home replaces this many pending changes with a snapshot, because a record cannot be split. */
+  maxBatchBytes: 1024 * MIB,
   /** A snapshot is due when the log exceeds both this size and the last snapshot. */
   snapshotLogBytes: 128 * MIB,
   /** What a record counts at least towards that size, which bounds the requests of a start. */

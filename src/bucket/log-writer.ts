@@ -251,7 +251,8 @@ export class LogWriter {
       if (this.isReleasing && this.#gap === "none") {
         const batch = pending.cut(true);
         // A partly applied Raft entry can hold back earlier changes.
-        if (this.#table.pendingBytes === 0) this.#releaseBatch = batch;
+        const isLast = this.#table.pendingBytes === 0 && pending.bytes < sizes.maxBatchBytes;
+        if (isLast) this.#releaseBatch = batch;
       } else if (pending.uncutSince !== undefined) {
         // While an upload is slow, each second still gets a batch, to which one can restore.
         const isOld = this.#sending !== undefined && now - pending.uncutSince >= UPLOAD_INTERVAL_MS;
@@ -332,10 +333,11 @@ export class LogWriter {
       if (table.hasGap || table.pendingBytes > 0) pending.restart();
       return;
     }
-    const isTooMuch = !this.#isHome && pending.bytes >= this.#bucket.sizes.maxPendingBytes;
+    const { maxBatchBytes, maxPendingBytes } = this.#bucket.sizes;
+    const isTooMuch = pending.bytes >= (this.#isHome ? maxBatchBytes : maxPendingBytes);
     if (!table.hasGap && !isTooMuch) return;
     const reason = isTooMuch
-      ? "the bucket is too slow or unavailable"
+      ? "the bucket is too slow or unavailable, or a transaction is too large"
       : "the table was replaced, or there was no memory to record a change";
     this.#bucket.log.warn(
       this.#isHome

@@ -138,6 +138,24 @@ describe("a gap in a home", () => {
     await site.until(() => standby.table.values[0] === 2);
   });
 
+  it.for(["serves", "stops"])(
+    "replaces a transaction that no record can hold, while the home %s",
+    async (when) => {
+      const site = new Site({ maxBatchBytes: 5000 });
+      const { machine, table, home, store } = await site.home({ isSynchronous: true });
+      await store(1);
+      table.write([0], 2, 6000);
+      const reply = settled(home);
+      if (when === "stops") expect(await site.result(home.release())).toBe("released");
+      expect(await site.result(reply)).toBe(true);
+      machine.process.kill();
+      expect(await site.restore()).toBe(2);
+      for (const name of site.names("log/")) {
+        expect(site.objects.get(name)!.length).toBeLessThan(5000);
+      }
+    },
+  );
+
   it("needs no manifest object, and gets one from the next writer", async () => {
     const site = new Site();
     const { machine, table, home } = await site.home();
