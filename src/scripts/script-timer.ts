@@ -101,6 +101,11 @@ export class ScriptTimer {
     this.#parts = parts;
   }
 
+  /** True from the start of a script to its end, also while it is suspended. */
+  get isInScript(): boolean {
+    return this.#state === "script";
+  }
+
   beginScript(): void {
     this.#state = "script";
     this.#instructions = 0;

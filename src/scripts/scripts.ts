@@ -175,6 +175,11 @@ export class Scripts implements ScriptRunner {
     return `BUSY Redis is busy running a script. You can only call ${kill} KILL or SHUTDOWN NOSAVE.`;
   }
 
+  /** True from the first write of a script to its end, before which the writes are not stored. */
+  get isWriting(): boolean {
+    return this.lua.timer.isInScript && this.lua.hasWritten;
+  }
+
   /** The slow script that is running, if any, and its run time so far. */
   get busyWith(): (Running & { readonly runsForMs: number }) | undefined {
     return this.#running && { ...this.#running, runsForMs: this.lua.timer.runsForMs };

@@ -19,6 +19,7 @@ import type { GroupsOfNode } from "../group/groups.ts";
 import type { Scripts } from "../scripts/scripts.ts";
 import type { EntropyChannel } from "../snapshot/channel.ts";
 import type { Arguments } from "../store/arguments.ts";
+import type { ChangeFeed } from "../store/changes/feed.ts";
 import { wrongArity } from "../store/command.ts";
 import type { PersistedTable } from "../store/disk/persisted-table.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
@@ -334,6 +335,12 @@ export class Dispatcher implements CommandHost {
     const { strict } = this;
     if (!strict?.covers(session.database)) return undefined;
     return strict.versionWait?.of(() => this.#rowOf(args));
+  }
+
+  /** The table's changes, while a script has writes that a standalone node has yet to store. */
+  get unstoredScriptChanges(): ChangeFeed | undefined {
+    if (this.scripts?.isWriting !== true || this.ring !== undefined) return undefined;
+    return this.keyspaces.all[0]!.disk && this.store.changes;
   }
 
   /** Returns undefined for an unknown command. */

@@ -10,6 +10,7 @@ import type { Channels } from "../../server/messages/channels.ts";
 import type { RingKeyspace } from "../../server/ring-keyspace.ts";
 import type { Tracking } from "../../server/tracking/tracking.ts";
 import type { Arguments } from "../../store/arguments.ts";
+import type { ChangeFeed } from "../../store/changes/feed.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import type { ConnectionDoor } from "../client-connection.ts";
 import type { Pace } from "../pace.ts";
@@ -24,6 +25,7 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>,
   readonly maxRequestBytes: number;
   /** Runs the commands that the kernel hands over to the host. */
   readonly dispatcher: {
+    readonly unstoredScriptChanges?: ChangeFeed | undefined;
     execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome;
     mayReplyMuch(args: Arguments): boolean;
     readonly isInTransaction?: boolean;

@@ -21,6 +21,7 @@ import { isHidden, type OwnRole } from "../../server/own-connections.ts";
 import { ClientPushes } from "../../server/pushes/client-pushes.ts";
 import type { Pusher } from "../../server/pushes/pushes.ts";
 import type { Arguments } from "../../store/arguments.ts";
+import type { ChangeFeed } from "../../store/changes/feed.ts";
 import { OutOfMemory } from "../../store/embedded-store.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { ClientConnection } from "../client-connection.ts";
@@ -45,6 +46,8 @@ export class RespConnection
   readonly #single: Uint8Array[] = [EMPTY];
   /** True while messages wait for the reply to a script, which may have published them. */
   #awaitsScript = false;
+  /** True while pushes wait for the end of any client's script, whose writes they could reveal. */
+  #awaitsScriptWrites = false;
   /**
    * True if the client has closed its side. The connection closes once every command is answered.
    */
@@ -199,7 +202,7 @@ export class RespConnection
   push(write: (push: RespWriter) => void): void {
     if (this.isClosed) return;
     try {
-      if (this.#rest === undefined) this.#door.writeLate(this, write);
+      if (this.#rest === undefined && !this.#awaitsScriptWrites) this.#door.writeLate(this, write);
       else this.#pushes.hold(this.protocol, write);
     } catch (error) {
       this.giveUp(error);
@@ -208,8 +211,32 @@ export class RespConnection
 
   pushBytes(bytes: Uint8Array): void {
     if (this.isClosed) return;
-    if (this.#rest === undefined && !this.#awaitsScript) this.send(bytes);
-    else this.#pushes.holdBytes(bytes.slice());
+    const changes = this.#door.dispatcher.unstoredScriptChanges;
+    if (changes !== undefined && !this.#awaitsScriptWrites) void this.#holdUntilScriptEnds(changes);
+    if (this.#holdsMessages) this.#pushes.holdBytes(bytes.slice());
+    else this.send(bytes);
+  }
+
+  get #holdsMessages(): boolean {
+    return this.#rest !== undefined || this.#awaitsScript || this.#awaitsScriptWrites;
+  }
+
+  #sendHeldPushes(): void {
+    if (!this.#holdsMessages) for (const push of this.#pushes.take()) this.send(push);
+  }
+
+  /** The stream lets output pass while a script is suspended, so that BUSY errors can leave. */
+  async #holdUntilScriptEnds(changes: ChangeFeed): Promise<void> {
+    this.#awaitsScriptWrites = true;
+    // By the next microtask, the script has either ended or been suspended.
+    await Promise.resolve();
+    while (changes.isHeld) await changes.released();
+    this.#awaitsScriptWrites = false;
+    try {
+      this.#sendHeldPushes();
+    } catch (error) {
+      this.giveUp(error);
+    }
   }
 
   addPusher(pusher: Pusher): () => void {
@@ -553,7 +580,7 @@ export class RespConnection
     this.#awaitsSeveral = false;
     this.#awaitsScript = false;
     this.#meter.answered();
-    for (const push of this.#pushes.take()) this.send(push);
+    this.#sendHeldPushes();
     if (this.session.closing) {
       this.#endAfterReplies();
       return;

@@ -5,7 +5,6 @@ import { loadAt } from "../../../src/bucket/restore.ts";
 import { archiveOf } from "../../../src/server/archived-values.ts";
 import { Machine } from "../../../src/sim/bucket/machine.ts";
 import { SimTable } from "../../../src/sim/bucket/table.ts";
-import { HeldStream } from "../../../src/store/disk/held-stream.ts";
 import { TestClient } from "../server/node-under-test.ts";
 import { contents, restored, standalone } from "./table/archived-node.ts";
 
@@ -28,9 +27,11 @@ async function start() {
     }),
   );
   await world.advance(100);
+  const disk = { isSaved: undefined, sync: () => home.whenStored() };
+  served.dispatcher.state.bucket = { home: { output: home, disk }, info: () => [] };
   const connect = () => {
     const stream = new TestClient("127.0.0.1:50001");
-    served.accept(new HeldStream(stream, home, "with the turn"), true);
+    served.accept(stream, true);
     const next = async () => {
       let received = "";
       await client.until(() => (received += stream.take()) !== "");
@@ -66,6 +67,32 @@ it.each([
   other.stream.send(["GET", "inside"], ["SCRIPT", "KILL"]);
   expect(other.stream.take()).toMatch(/^-BUSY .*\r\n-UNKILLABLE /);
   expect(home.statistics).toMatchObject({ lagMs: 0, pendingBytes: 0 });
+});
+
+it.each([
+  ["a message", "redis.call('publish', 'news', 'text')", "text"],
+  ["a long message", "redis.call('publish', 'news', string.rep('long', 1e5))", "longlong"],
+  ["a keyspace notification", "", "inside"],
+])("sends %s of a long script only when its writes are stored", async (_, publish, text) => {
+  const { client, connect, crash } = await start();
+  const [writer, subscriber] = [connect(), connect()];
+  await client.run("CONFIG", "SET", "notify-keyspace-events", "E$");
+  subscriber.stream.send(["SUBSCRIBE", publish === "" ? "__keyevent@0__:set" : "news"]);
+  await subscriber.next();
+  const script = `redis.call('set', 'inside', 1) ${publish} for i = 1, 9000000 do end`;
+  writer.stream.send(["EVAL", script, "0"]);
+  expect(client.served.dispatcher.store.changes.isHeld).toBe(true);
+  expect(await subscriber.next()).toContain(text);
+  expect(await (await crash()).run("EXISTS", "inside")).toBe(1);
+});
+
+it("sends the message of a long script at once if the script has not written", async () => {
+  const { connect } = await start();
+  const [writer, subscriber] = [connect(), connect()];
+  subscriber.stream.send(["SUBSCRIBE", "news"]);
+  await subscriber.next();
+  writer.stream.send(["EVAL", `redis.call('publish', 'news', 'text') ${ENDLESS}`, "0"]);
+  expect(await subscriber.next()).toContain("text");
 });
 
 it("stores a transaction with a long script as a whole", async () => {
