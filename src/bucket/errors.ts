@@ -1,7 +1,7 @@
 // The errors of the bucket protocol. Each one says what happened to the data, and what to do.
 import { RingletError } from "../base/errors.ts";
 import { shellWord } from "../base/shell-word.ts";
-import { LOG, type RecordHeader } from "./format.ts";
+import { isImport, LOG, type RecordHeader } from "./format.ts";
 
 export const hasCode = (error: unknown, code: string): error is RingletError =>
   error instanceof RingletError && error.code === code;
@@ -63,10 +63,12 @@ export const notABackup = (url: string, { writer }: RecordHeader): RingletError 
     `${url} is the home of ${writer.description}, so it cannot take a backup. Nothing was written. Use a new prefix for the backup, or start without a data directory to use the home's data.`,
   );
 
-export const unfinishedRestore = (url: string, { writer }: RecordHeader): RingletError =>
+export const unfinishedRestore = (url: string, head: RecordHeader): RingletError =>
   new RingletError(
     "BUCKET_ROLE",
-    `${url} is the target of a restore by ${writer.description} that has not finished. Nothing was written. Wait for it, or run the restore again.`,
+    isImport(head)
+      ? `${url} holds an unfinished import of Redis's files by ${head.writer.description}. Nothing was written. To repeat the import, start a node without a data directory that has those files in its dir. To start empty, use a new prefix.`
+      : `${url} is the target of a restore by ${head.writer.description} that has not finished. Nothing was written. Wait for it, or run the restore again.`,
   );
 
 /** The reason with which a session is cancelled when its work is no longer needed. */

@@ -45,6 +45,11 @@ export interface RecordHeader {
   readonly isHandover: boolean;
 }
 
+/** Begins the dataset id of a home that has imported Redis's files. */
+export const IMPORT_DATASET = "import-";
+
+export const isImport = ({ dataset }: RecordHeader): boolean => dataset.startsWith(IMPORT_DATASET);
+
 /** Whole transactions. The table was in the resulting state at `time`. */
 export interface TimedChanges {
   readonly time: number;

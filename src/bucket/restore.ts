@@ -12,6 +12,8 @@ import {
   unfinishedRestore,
 } from "./errors.ts";
 import {
+  IMPORT_DATASET,
+  isImport,
   MANIFESTS,
   manifestName,
   type RecordHeader,
@@ -156,18 +158,27 @@ async function findUnfinished(session: Session): Promise<RecordHeader | undefine
   return head;
 }
 
+export interface RestoreOptions {
+  readonly writer: WriterInfo;
+  readonly signal?: AbortSignal | undefined;
+  /** True for a starting home's import, which replaces only an unfinished import. */
+  readonly isImport?: boolean | undefined;
+}
+
 /**
  * Writes the pages of a table that does not change into an empty prefix, as a new dataset that any
  * empty node may adopt. Returns the last record. Until then, no node accepts the prefix. It replaces
- * an unfinished restore, which fails if it is still running.
+ * an unfinished restore, which fails if it is still running. It marks the prefix as unfinished before
+ * it requests the first page, so `pages` can load the table.
  *
  * Rejects with RingletError BUCKET_NOT_EMPTY or BUCKET_FOREIGN if the prefix holds anything else.
  */
 export function writeRestored(
   bucket: Bucket,
   pages: AsyncIterable<Uint8Array>,
-  { writer, signal }: { readonly writer: WriterInfo; readonly signal?: AbortSignal | undefined },
+  options: RestoreOptions,
 ): Promise<RecordHeader> {
+  const { writer, signal } = options;
   return withSession(bucket, signal, async (session) => {
     const { store, runtime } = bucket;
     const append = async (header: RecordHeader) => {
@@ -178,8 +189,11 @@ export function writeRestored(
       append(nextHeader(session, last, { kind, time: last.time + 1, snapshot }));
 
     const unfinished = await findUnfinished(session);
-    await session.request((options) => probeStore(store, runtime, options.signal));
-    const dataset = session.randomId();
+    if (options.isImport && unfinished !== undefined && !isImport(unfinished)) {
+      throw unfinishedRestore(store.url, unfinished);
+    }
+    await session.request((request) => probeStore(store, runtime, request.signal));
+    const dataset = (options.isImport ? IMPORT_DATASET : "") + session.randomId();
     const start = await append(
       startHeader(session, unfinished, { role: "restore", dataset, writer, refusesHandover: true }),
     );

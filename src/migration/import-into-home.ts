@@ -3,8 +3,9 @@
 
 import type { Logger } from "../base/logger.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
+import { isImport } from "../bucket/format.ts";
 import { readHead } from "../bucket/head.ts";
-import { writeRestored } from "../bucket/restore.ts";
+import { isUnfinishedRestore, writeRestored } from "../bucket/restore.ts";
 import { ServedNode } from "../doors/served-node.ts";
 import { RingletNode } from "../node/node.ts";
 import { nodeCommands, redisValues } from "../runtime/node/all-commands.ts";
@@ -25,13 +26,19 @@ export interface HomeImport {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Imports the files if the bucket is empty. Rejects with RingletError or the signal's reason. */
+/**
+ * Imports the files if the bucket is empty or holds an unfinished import. Rejects with RingletError
+ * or the signal's reason.
+ */
 export async function importIntoHome(link: BucketLink, parts: HomeImport): Promise<void> {
   const { bucket, writer } = link;
   const { files, settings, log, signal } = parts;
   const found = findRedisFiles(files);
   if (found === undefined) return;
-  if ((await readHead(bucket, signal)) !== undefined) {
+  const head = await readHead(bucket, signal);
+  if (head !== undefined && isUnfinishedRestore(head) && isImport(head)) {
+    log.warn("The previous start did not finish. The node discards its import and repeats it.");
+  } else if (head !== undefined) {
     if (found.isSaved) return;
     log.warn(
       `Redis's files were not imported, because the bucket is already in use. To add their keys, run: ringlet snapshot import ${localWord(found.path)} --node <host:port>. Otherwise move them away to silence this warning.`,
@@ -43,7 +50,8 @@ export async function importIntoHome(link: BucketLink, parts: HomeImport): Promi
   const served = new ServedNode({ node, facts: PROCESS_FACTS, commands: nodeCommands });
   try {
     await loadFiles(served, found, undefined);
-    await writeRestored(bucket, archiveOf(served.dispatcher).pages(), { writer, signal });
+    const pages = archiveOf(served.dispatcher).pages();
+    await writeRestored(bucket, pages, { writer, signal, isImport: true });
   } finally {
     await served.close();
   }

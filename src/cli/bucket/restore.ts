@@ -5,7 +5,8 @@ import { existsSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { bytesText } from "../../base/quantity-texts.ts";
-import { timeText } from "../../bucket/errors.ts";
+import { hasCode, timeText } from "../../bucket/errors.ts";
+import { readHead } from "../../bucket/head.ts";
 import { type LoadResult, loadAt, requireUnused, writeRestored } from "../../bucket/restore.ts";
 import { functionsIn } from "../../bucket/table/server-values.ts";
 import { archiveOfLoaded, type LoadedData } from "../../bucket/table/table-loader.ts";
@@ -85,16 +86,16 @@ async function fromFile(path: string, target: Place, job: Job): Promise<string[]
     throw new UsageError(`${path} is not an RDB file, an append-only file or the URL of a bucket`);
   }
   try {
-    await checkEarly(target, job);
     const { url } = target.location;
-    const { data, summary } = await readRdb(source, url, job).catch((cause: unknown) => {
-      if (!(cause instanceof RdbError && cause.code === "RDB_BROKE_OFF")) {
-        throw withAdvice(cause, source.path);
-      }
-      const message = `nothing was written to ${url}. While the file was read into memory, ${cause.message}`;
-      throw new RdbError(cause.code, message, { cause });
-    });
-    await upload(data, target, job);
+    const { summary } = await upload(target, job, () =>
+      readRdb(source, url, job).catch((cause: unknown) => {
+        if (!(cause instanceof RdbError && cause.code === "RDB_BROKE_OFF")) {
+          throw withAdvice(cause, source.path);
+        }
+        const message = `no data was written to ${url}. While the file was read into memory, ${cause.message}`;
+        throw new RdbError(cause.code, message, { cause });
+      }),
+    );
     return [summary, prefixLine(target)];
   } finally {
     for (const { file } of source.parts) file.close();
@@ -104,27 +105,47 @@ async function fromFile(path: string, target: Place, job: Job): Promise<string[]
 // ---- A new prefix ----
 
 async function toPrefix(source: Place, at: number | undefined, target: Place, job: Job) {
-  await checkEarly(target, job);
-  const loaded = await load(source, at, job);
-  const now = Date.now();
-  deleteExpired(loaded.data.store, now);
-  const { keys } = countKeys(loaded.data.store, now);
-  await upload(loaded.data, target, job);
+  // A wrong URL or key leaves the target untouched. Damage may concern only later times.
+  await withBucket(source, "must exist", job, (bucket) => readHead(bucket, job.signal)).catch(
+    (error) => {
+      if (!hasCode(error, "BUCKET_DAMAGED")) throw error;
+    },
+  );
+  const loaded = await upload(target, job, async () => {
+    const result = await load(source, at, job);
+    const now = Date.now();
+    deleteExpired(result.data.store, now);
+    return { ...result, keys: countKeys(result.data.store, now).keys };
+  });
   const others = [...definitionsOf(loaded.data), ...beyondRdb(loaded)];
-  return [...summaryOf(loaded, keys, target.location.url, others), prefixLine(target)];
+  return [...summaryOf(loaded, loaded.keys, target.location.url, others), prefixLine(target)];
 }
 
-/** Refuses a used prefix before the data is loaded. It creates no directory. */
+/** Refuses a used prefix, without creating a directory or its hidden files. */
 async function checkEarly(target: Place, job: Job): Promise<void> {
   const { location } = target;
   if (location.kind === "directory" && !existsSync(location.path)) return;
   await withBucket(target, "must exist", job, (bucket) => requireUnused(bucket, job.signal));
 }
 
-async function upload(data: LoadedData, target: Place, job: Job): Promise<void> {
+/**
+ * Marks the target as unfinished, calls `read`, and uploads its data. In the other order, a node could
+ * take the target of a running or failed restore for an empty bucket.
+ */
+async function upload<Result extends { readonly data: LoadedData }>(
+  target: Place,
+  job: Job,
+  read: () => Promise<Result>,
+): Promise<Result> {
+  await checkEarly(target, job);
+  let result!: Result;
   async function* pages() {
+    result = await read().catch((error) => {
+      job.progress.note(`no empty node starts with ${target.location.url} until it is restored`);
+      throw error;
+    });
     let bytes = 0;
-    for await (const page of archiveOfLoaded(data, nodeRuntime).pages()) {
+    for await (const page of archiveOfLoaded(result.data, nodeRuntime).pages()) {
       bytes += page.length;
       job.progress.count("uploading", bytes, undefined, "bytes");
       yield page;
@@ -134,6 +155,7 @@ async function upload(data: LoadedData, target: Place, job: Job): Promise<void> 
   await withBucket(target, "is created", job, (bucket) =>
     writeRestored(bucket, pages(), { writer, signal: job.signal }),
   );
+  return result;
 }
 
 const prefixLine = ({ location, key }: Place): string =>
