@@ -465,6 +465,12 @@ export class ServedNode {
     return this.clientCount;
   }
 
+  /** Closes all connections and refuses new ones. The table stays readable until close(). */
+  closeDoors(): Promise<void> {
+    this.#isDraining = true;
+    return this.node.traps.despiteTraps(this.#doors.splice(0).map((door) => () => door.close()));
+  }
+
   /** Closes all connections, the listeners and the node. Safe to call more than once. */
   close(): Promise<void> {
     this.#isDraining = true;

@@ -24,6 +24,7 @@ import { ServerCommands } from "../snapshot/commands/server-commands.ts";
 import { TableCommands } from "../snapshot/commands/table-commands.ts";
 import { EntropyError } from "../snapshot/entropy-error.ts";
 import { FitCheck } from "../snapshot/fit-check.ts";
+import { type HomeParts, sinkInHome, sourceInHome } from "../snapshot/home-snapshots.ts";
 import { InTurn } from "../snapshot/in-turn.ts";
 import { joinedSinks, joinedSources } from "../snapshot/joined-snapshots.ts";
 import { LogSnapshot, type RecordsLog } from "../snapshot/log-snapshot.ts";
@@ -67,6 +68,7 @@ export interface EntropyParts {
   readonly strict?: (() => OtherTables | undefined) | undefined;
   /** Returns true while a database is being made strict. */
   readonly isFenced?: ((database: number) => boolean) | undefined;
+  readonly home?: HomeParts["home"] | undefined;
 }
 
 /** Databases that are stored outside the node's main table. */
@@ -92,11 +94,15 @@ export const entropyChannel =
     const { runtime, log, settings } = node;
     const { openScratch } = parts;
     const staging = new Staging({ limitBytes: () => Number.POSITIVE_INFINITY, openScratch });
+    const ofHome = { changes: node.store.changes, home: () => parts.home?.() };
     const source =
       parts.source === undefined
-        ? sourceOf(node, staging, parts)
+        ? sourceInHome(sourceOf(node, staging, parts), ofHome)
         : programSource(parts.source, staging);
-    const sink = parts.sink === undefined ? sinkOf(node, staging, parts) : programSink(parts.sink);
+    const sink =
+      parts.sink === undefined
+        ? sinkInHome(sinkOf(node, staging, parts), ofHome)
+        : programSink(parts.sink);
     const isOwnTable = parts.source === undefined && node.backend === undefined;
     return new EntropyChannel({
       runtime,

@@ -183,6 +183,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
             sink: given.snapshotSink,
             strict: () => served.dispatcher.strict,
             isFenced: (database) => served.dispatcher.fence?.databases.has(database) === true,
+            home: () => served.dispatcher.state.bucket?.home,
           }),
   };
   let node: RingletNode | undefined;
@@ -292,6 +293,8 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
       .despiteTraps([
         () => replicas?.then((replica) => replica.close()),
         () => client?.close(),
+        // A write that is acknowledged during the last upload would be missing from the backup.
+        () => bucket?.close && served.closeDoors(),
         () => bucket?.close?.(),
         () => strict?.changes.close(),
         () => strict?.group.close(),

@@ -35,6 +35,11 @@ export const replicaof: SessionCommand = {
       return undefined;
     };
     if (isNoOne) return switchTo(undefined);
+    if (state.bucket?.home !== undefined) {
+      throw new CommandError(
+        "ERR a node whose home is a bucket cannot be a replica, because a crash could leave a partial copy there: use ringlet migrate",
+      );
+    }
     const invalid = () => new CommandError("ERR Invalid master port");
     const port = Number(readInteger(args, 2, invalid));
     if (port < 0 || port > 65_535) throw invalid();

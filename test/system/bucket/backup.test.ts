@@ -1,11 +1,10 @@
 // A standalone node with a backup, the undoing of flushes, and moving data into a home and back.
-import { exec, spawn } from "node:child_process";
+import { exec } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { Redis } from "ioredis";
 import { describe, it, type TestContext } from "vitest";
 import { Bucket } from "../../../src/bucket/bucket.ts";
 import { loadAt, writeRestored } from "../../../src/bucket/restore.ts";
@@ -16,7 +15,6 @@ import { nodeRuntime as runtime } from "../../../src/runtime/node/node-runtime.t
 import { loaderOf } from "../../unit/bucket/table/archived-node.ts";
 import { freePorts } from "../cluster-harness.ts";
 import { runRinglet } from "../harness.ts";
-import { requireProgram } from "../programs.ts";
 import { until } from "../until.ts";
 import { FREE, healthOf, PACKAGE, Site, statsOf, TEXT } from "./nodes.ts";
 import { ENVIRONMENT } from "./s3-servers.ts";
@@ -231,24 +229,5 @@ describe.concurrent("existing data moves", () => {
     await second.close();
     expect(await (await site.node()).execute(["DBSIZE"])).toBe(2);
     expect(await (await site.node({ dir, bucket: "" })).execute(["DBSIZE"])).toBe(2);
-  });
-
-  it("from Redis into a home with REPLICAOF", async (context) => {
-    const site = new Site(context);
-    const [port] = await freePorts(1);
-    const flags = `--port ${port} --bind 127.0.0.1 --repl-diskless-sync-delay 0`.split(" ");
-    const redis = spawn(requireProgram(context, "redis-server"), flags, { cwd: site.folder });
-    context.onTestFinished(async () => void (redis.kill("SIGKILL") && (await once(redis, "exit"))));
-    const primary = site.keep(new Redis({ port, host: "127.0.0.1" }));
-    await primary.set("early", "value");
-    const replica = await site.node({ bucketSync: "always" });
-    await replica.execute(["REPLICAOF", "127.0.0.1", port!]);
-    const has = async (key: string) => (await replica.get(key).catch(() => {})) !== undefined;
-    await until(() => has("early"));
-    await primary.set("late", "value");
-    await until(() => has("late"));
-    await replica.execute(["REPLICAOF", "NO", "ONE"]);
-    await replica.close();
-    context.expect(await (await site.node()).execute(["EXISTS", "early", "late"])).toBe(2);
   });
 });
