@@ -1,0 +1,271 @@
+// What a bucket promises, tested with real processes behind a faulty proxy. Each deployment goes
+// through the same scenarios, which mostly wait for leases and therefore run concurrently.
+// Runs alone, because the promises have time limits. RINGLET_TEST_ROUNDS=1 gives a short run.
+import { setTimeout as sleep } from "node:timers/promises";
+import { describe, expect, it, type TestContext, vi } from "vitest";
+import { audit, type Write } from "./acceptance/audit.ts";
+import { ask, connectTo } from "./acceptance/clients.ts";
+import { type Deployment, Platform, type Rollout } from "./acceptance/platform.ts";
+import { sharedS3Server } from "./s3-servers.ts";
+
+vi.setConfig({ maxConcurrency: 100 });
+
+const ROUNDS = Number(process.env.RINGLET_TEST_ROUNDS ?? 10);
+const SERVERS = { minio: sharedS3Server("minio"), seaweedfs: sharedS3Server("seaweedfs") };
+const FAULTS = { delay: 0.1, dropRequest: 0.04, dropReply: 0.04, fail: 0.04, failAfter: 0.04 };
+/** A node notes the time of a write just after its reply, and can be preempted in between. */
+const JITTER_MS = 100;
+/** What a crash may lose unless the deployment is synchronous, by the state of the bucket. */
+const MAY_LOSE_MS = { healthy: 2000, faulty: 10_000 + JITTER_MS };
+
+// ---- Deployments ----
+
+const startFirst: Rollout = async (platform, old) => {
+  await (await platform.start(old.index, true)).ready;
+  await platform.terminate(old);
+};
+
+const overlap: Rollout = async (platform, old) => {
+  const next = await platform.start(old.index);
+  await sleep(platform.random.between(1000, 3000));
+  await platform.terminate(old);
+  await next.ready;
+};
+
+const stopFirst: Rollout = async (platform, old) => {
+  await platform.terminate(old);
+  await (await platform.start(old.index)).ready;
+};
+
+const home = (mode: "everysec" | "always"): Deployment => ({
+  name: `a home (${mode})`,
+  isSynchronous: mode === "always",
+  isBackup: false,
+  instances: 1,
+  flags: ({ startsFirst }) => [
+    ...["--bucket-sync", mode],
+    ...(startsFirst ? ["--bucket-takeover", "yes"] : []),
+  ],
+  rollouts: [startFirst, overlap],
+});
+
+const DEPLOYMENTS: readonly Deployment[] = [
+  home("everysec"),
+  home("always"),
+  {
+    name: "a standalone node with a backup",
+    isSynchronous: false,
+    isBackup: true,
+    instances: 1,
+    flags: ({ disk }) => ["--data", disk],
+    // Two processes cannot share a data directory.
+    rollouts: [stopFirst],
+  },
+];
+
+// ---- Scenarios ----
+
+type Scenario = (platform: Platform, context: TestContext) => Promise<void>;
+
+const crashAt = (at: number, { deployment, proxy }: Platform) => ({
+  at,
+  mayLoseMs: deployment.isSynchronous ? 0 : MAY_LOSE_MS[proxy.injected > 0 ? "faulty" : "healthy"],
+});
+
+/** Starts clients, and resolves just after a reply, when a crash is most likely to lose a write. */
+async function runLoad({ clients, random }: Platform, ms: number): Promise<void> {
+  clients.start();
+  await sleep(random.between(ms, ms + 1000));
+  await clients.nextAcknowledgement();
+}
+
+/** Requires that the bucket alone has all data after an orderly stop under load. */
+async function stopAndRecover(platform: Platform): Promise<void> {
+  await platform.untilCurrent();
+  await runLoad(platform, 500);
+  await Promise.all(platform.serving.map((instance) => platform.terminate(instance)));
+  await platform.clients.stop();
+  await platform.recoverFromBucket();
+  await platform.audit();
+}
+
+const kills =
+  (rounds: number): Scenario =>
+  async (platform) => {
+    for (let round = 0; round < rounds; round++) {
+      await platform.untilCurrent();
+      await runLoad(platform, 2500);
+      const at = await platform.killAll();
+      await platform.recoverFromBucket();
+      await platform.audit(crashAt(at, platform));
+    }
+  };
+
+const killDuringOutage: Scenario = async (platform, { expect }) => {
+  await runLoad(platform, 500);
+  platform.proxy.choose = (method) => (method === "PUT" ? "fail" : undefined);
+  await sleep(MAY_LOSE_MS.faulty + 3000);
+  const at = await platform.killAll();
+  platform.proxy.choose = undefined;
+  await platform.recoverFromBucket();
+  const { lostMs } = await platform.audit(crashAt(at, platform));
+  // This is the negative control with real processes: the audit sees what the default mode loses.
+  if (!platform.deployment.isSynchronous) expect(lostMs).toBeGreaterThan(MAY_LOSE_MS.healthy);
+};
+
+const deployments =
+  (rounds: number): Scenario =>
+  async (platform) => {
+    const { rollouts } = platform.deployment;
+    for (let round = 0; round < rounds; round++) {
+      await runLoad(platform, 1000);
+      await platform.deploy(rollouts[round % rollouts.length]);
+      await platform.clients.nextAcknowledgement();
+      await platform.audit();
+    }
+    await stopAndRecover(platform);
+  };
+
+const frozenOwner: Scenario = async (platform, { expect }) => {
+  const { clients, proxy } = platform;
+  proxy.faults = { delay: 0.1, dropReply: 0.15, failAfter: 0.1 };
+  for (let round = 0; round < Math.ceil(ROUNDS / 3); round++) {
+    await clients.require("SET", "owner", "frozen");
+    const frozen = platform.serving;
+    const connect = () => Promise.all(frozen.map(({ port }) => connectTo(port)));
+    const [readers, writers] = [await connect(), await connect()];
+    await runLoad(platform, 1500);
+    for (const instance of frozen) {
+      instance.process.kill("SIGSTOP");
+      instance.state = "frozen";
+    }
+    const at = performance.now();
+    await platform.startAll();
+    await clients.require("SET", "owner", "successor");
+    await runLoad(platform, 0);
+
+    // These requests are the first thing that the frozen processes see.
+    const reads = Promise.all(readers.map((client) => ask(client, ["GET", "owner"])));
+    const writes = Promise.all(writers.map((client) => clients.write(client)));
+    for (const { process } of frozen) process.kill("SIGCONT");
+    expect(await reads).not.toContain("frozen");
+    await writes;
+    await clients.nextAcknowledgement();
+    await platform.audit(crashAt(at, platform));
+    for (const client of [...readers, ...writers]) client.close();
+    for (const { process } of frozen) process.kill("SIGKILL");
+  }
+};
+
+/** The bad release crashes soon after its first reply, and in every other start before it is ready. */
+const crashLoop: Scenario = async (platform) => {
+  await runLoad(platform, 1000);
+  await platform.deploy(platform.deployment.rollouts[0]);
+  for (let round = 0; round < Math.ceil(ROUNDS / 3); round++) {
+    await runLoad(platform, 0);
+    const at = await platform.killAll();
+    await platform.launch();
+    await sleep(platform.random.between(300, 3000));
+    await platform.killAll();
+    // The last of these starts is the rollback.
+    await platform.startAll();
+    await platform.audit(crashAt(at, platform));
+  }
+  await stopAndRecover(platform);
+};
+
+const uploads: Scenario = async (platform, { expect }) => {
+  const { clients, deployment, proxy } = platform;
+  const before = { uploads: proxy.counts.PUT, at: performance.now() };
+  await runLoad(platform, 8000);
+  await clients.stop();
+  await platform.untilCurrent("bucket_pending_bytes:0\r");
+  const count = proxy.counts.PUT - before.uploads;
+  const seconds = (performance.now() - before.at) / 1000;
+  expect(count).toBeGreaterThan(seconds / 2);
+  expect(count).toBeLessThanOrEqual(deployment.isSynchronous ? clients.requests : seconds + 2);
+
+  // The lease is renewed meanwhile, and reads change nothing.
+  await sleep(12_000);
+  await platform.audit();
+  expect(proxy.counts.PUT - before.uploads).toBe(count);
+};
+
+function testDeployment(deployment: Deployment): void {
+  const test = (
+    title: string,
+    scenario: Scenario,
+    { store = "minio" as keyof typeof SERVERS, isFaulty = true } = {},
+  ) =>
+    it(title, async (context) => {
+      const platform = await Platform.open(context, await SERVERS[store](context), deployment);
+      const { proxy, clients, audits } = platform;
+      if (isFaulty) proxy.faults = FAULTS;
+      await platform.startAll();
+      await platform.untilCurrent();
+      await scenario(platform, context);
+      context.expect(proxy.injected > 0 || !isFaulty, "the proxy has injected a fault").toBe(true);
+      const lost = audits.reduce((sum, { lost }) => sum + lost, 0);
+      const lostMs = Math.max(...audits.map(({ lostMs }) => lostMs));
+      await context.annotate(
+        `${clients.requests} requests, ${proxy.injected} faults, ${lost} lost writes, at most ${lostMs} ms at a time`,
+      );
+    });
+
+  test("keeps its promise when all instances are killed", kills(ROUNDS), { isFaulty: false });
+  test("keeps its promise when all instances are killed, with a faulty bucket", kills(ROUNDS));
+  test("keeps its promise when all instances are killed, on SeaweedFS", kills(1), {
+    store: "seaweedfs",
+  });
+  test("loses nothing in deployments", deployments(ROUNDS));
+  test("loses nothing in a deployment, on SeaweedFS", deployments(1), { store: "seaweedfs" });
+  test("gets its data back after a release that crashes in a loop", crashLoop);
+  test("uploads regularly under writes, and not while idle", uploads, { isFaulty: false });
+  // A backup has no lease, and no limit on its lag.
+  if (deployment.isBackup) return;
+  test("keeps its promise when it is killed while uploads fail", killDuringOutage, {
+    isFaulty: false,
+  });
+  test("never has two writers when a frozen owner wakes", frozenOwner);
+}
+
+// describe.concurrent.for() would run the tests one at a time.
+for (const each of DEPLOYMENTS) describe.concurrent(each.name, () => testDeployment(each));
+
+describe("the audit", () => {
+  /** Five transfers of 1 from account 0 to account 1, one each second. */
+  const history = (): Write[] =>
+    [0, 1, 2, 3, 4].map((number) => ({
+      number,
+      transfer: { from: 0, to: 1, amount: 1 },
+      sentAt: 1000 * number,
+      acknowledgedAt: 1000 * number + 10,
+    }));
+  const found = (...numbers: number[]) => ({
+    numbers: new Set(numbers),
+    balances: [-numbers.length, numbers.length],
+  });
+  const crash = { at: 4500, mayLoseMs: 2000 };
+  const withLast = (change: Partial<Write>) => history().with(4, { ...history()[4], ...change });
+
+  it("accepts a loss of the last writes, and either outcome of an unanswered write", () => {
+    expect(audit(history(), found(0, 1), crash)).toEqual({ violations: [], lost: 3, lostMs: 1990 });
+    for (const data of [found(0, 1, 2, 3), found(0, 1, 2, 3, 4)]) {
+      expect(audit(withLast({ acknowledgedAt: undefined }), data).violations).toEqual([]);
+    }
+  });
+
+  it.for<[string, ...Parameters<typeof audit>]>([
+    ["a transaction is split", history(), { ...found(0, 1, 2, 3), balances: [-5, 4] }, crash],
+    ["acknowledged writes are lost", history(), found(0, 1, 2, 3), undefined],
+    ["acknowledged writes are lost", history(), found(0, 1, 2, 3), { ...crash, mayLoseMs: 0 }],
+    ["the writes of 2990 ms are lost", history(), found(0), crash],
+    ["survived an earlier write", history(), found(0, 1, 2, 4), crash],
+    ["after the crash are lost", history(), found(0, 1, 2, 3), { ...crash, at: 3500 }],
+    ["refused writes exist", withLast({ isRefused: true }), found(0, 1, 2, 3, 4), crash],
+    ["since the previous audit", withLast({ wasFound: true }), found(0, 1, 2, 3), crash],
+    ["since the previous audit", withLast({ wasFound: false }), found(0, 1, 2, 3, 4), crash],
+  ])("reports: %s", ([text, ...input]) => {
+    expect(audit(...input).violations).toEqual([expect.stringContaining(text)]);
+  });
+});
