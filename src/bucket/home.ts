@@ -18,7 +18,7 @@ import {
   type WriterStatistics,
 } from "./log-writer.ts";
 import { withSession } from "./session.ts";
-import { Takeover, type TakeoverWait, type Term } from "./takeover.ts";
+import { type Rank, Takeover, type TakeoverWait, type Term } from "./takeover.ts";
 
 export interface HomeOptions {
   readonly writer: WriterInfo;
@@ -45,6 +45,7 @@ export interface HomeOptions {
    * standby uses it to load before the owner stops.
    */
   readonly mayAsk?: (() => boolean) | undefined;
+  readonly rank?: (() => Rank) | undefined;
   /** Sees the last record before each ask and before the start. Throw to refuse the log. */
   readonly check?: ((head: RecordHeader) => void) | undefined;
   /** Called when the data is loaded but the process must wait, and when the writer changes. */
@@ -77,6 +78,7 @@ export function openHome(bucket: Bucket, options: HomeOptions): Promise<Home> {
       }),
       mayContinue,
       mayAsk: options.mayAsk,
+      rank: options.rank,
       wantsHandover: options.wantsHandover,
       onWait: options.onWait,
     });
@@ -132,7 +134,7 @@ interface Round {
 export class Home implements Settling {
   readonly #bucket: Bucket;
   readonly #writer: LogWriter;
-  readonly #isSynchronous: boolean;
+  #isSynchronous: boolean;
   readonly #listeners = new Set<() => void>();
   readonly #rounds: Round[] = [];
   readonly #storing = new Map<number, { result: Promise<boolean>; settle(is: boolean): void }>();
@@ -149,11 +151,14 @@ export class Home implements Settling {
   ) {
     this.#bucket = bucket;
     this.#isSynchronous = options.isSynchronous;
+    const home = this;
     this.#writer = new LogWriter(bucket, term, {
       table: options.table,
       schedule: options.schedule,
       retentionMs: options.retentionMs,
-      isSynchronous: options.isSynchronous,
+      get isSynchronous() {
+        return home.isSynchronous;
+      },
       refusesHandover: options.refusesHandover ?? (() => false),
       onStep: () => this.#update(),
     });
@@ -183,6 +188,16 @@ export class Home implements Settling {
 
   get ended(): Promise<WriterEnd> {
     return this.#writer.ended;
+  }
+
+  get isSynchronous(): boolean {
+    return this.#isSynchronous;
+  }
+
+  /** Switches to the synchronous mode for the rest of the term. */
+  makeSynchronous(): void {
+    this.#isSynchronous = true;
+    this.#writer.wake();
   }
 
   /** Calls `listener` when `state` or `refusesWrites` has changed. */
@@ -248,9 +263,10 @@ export class Home implements Settling {
   /**
    * Stores the remaining changes and ends the term. Output that is already held is sent when they are
    * stored, and later output is dropped. This waits for the bucket until close() is called.
+   * `hasSuccessor` reserves the bucket for the process with that Rank.
    */
-  release(): Promise<WriterEnd> {
-    this.#writer.release();
+  release(hasSuccessor = false): Promise<WriterEnd> {
+    this.#writer.release(hasSuccessor ? "handed over" : "released");
     return this.ended;
   }
 

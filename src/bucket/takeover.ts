@@ -26,11 +26,18 @@ export interface TakeoverRules {
   /** While this returns false, the process continues only after a release. */
   readonly mayAsk?: (() => boolean) | undefined;
   readonly wantsHandover?: boolean | undefined;
+  readonly rank?: (() => Rank) | undefined;
   /** How long the first ask must stay unanswered, in ms. Only a backup may shorten it. */
   readonly firstWaitMs?: number | undefined;
   /** Called when the process begins to wait, and when it learns more about the writer. */
   readonly onWait?: ((wait: TakeoverWait) => void) | undefined;
 }
+
+/**
+ * Decides which process continues a home whose writer has standbys. The successor expects a release,
+ * which may be reserved for it. An outsider that has seen the writer alive lets the standbys go first.
+ */
+export type Rank = "successor" | "standby" | "outsider";
 
 export interface TakeoverWait {
   /** The last record, which names the writer. */
@@ -46,6 +53,8 @@ const HANDOVER_POLL_MS = 100;
 const HANDOVER_REPEAT_MS = 2500;
 /** How long a handover is reserved for the process that has requested it. */
 const HANDOVER_RESERVED_MS = 5000;
+/** An outsider waits this much longer, because standbys need about 6 s to notice a frozen writer. */
+const STANDBYS_FIRST_MS = 10_000;
 /**
  * A process asks again only after the log has been still for a while, because each answer is an
  * upload. This time doubles with every answer.
@@ -124,11 +133,14 @@ export class Takeover {
   #isFree(head: RecordHeader | undefined): boolean {
     if (head === undefined) return true;
     if (!this.#observe(head)) return false;
+    const rank = this.#rules.rank?.();
     if (head.kind === "release") {
-      if (!head.isHandover || this.#rules.wantsHandover) return true;
+      if (!head.isHandover || this.#rules.wantsHandover || rank === "successor") return true;
       return this.#now - this.#seen!.at >= HANDOVER_RESERVED_MS;
     }
-    return this.#askedAt !== undefined && this.#now - this.#askedAt >= this.#waitMs && this.#mayAsk;
+    const defers = rank === "outsider" && this.#isAlive && head.refusesHandover;
+    const waitMs = this.#waitMs + (defers ? STANDBYS_FIRST_MS : 0);
+    return this.#askedAt !== undefined && this.#now - this.#askedAt >= waitMs && this.#mayAsk;
   }
 
   /** Asks if it is time to. Returns true if the writer is expected to hand over. */
@@ -137,7 +149,8 @@ export class Takeover {
     this.#report(head);
     // A standby is allowed to ask when it loses the writer, and must not delay that ask.
     if (!this.#mayAsk) this.#stillMs = 0;
-    if (!mayContinue || head.kind === "release" || !this.#mayAsk) return false;
+    if (!mayContinue || head.kind === "release") return false;
+    if (!this.#mayAsk) return this.#rules.rank?.() === "successor";
     if (this.#rules.wantsHandover && !head.refusesHandover) {
       if (this.#now - this.#handoverAskedAt >= HANDOVER_REPEAT_MS) await this.#ask(head, true);
       return true;

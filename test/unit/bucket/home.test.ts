@@ -283,6 +283,28 @@ describe("takeover", () => {
     await site.result(standby.opened);
   });
 
+  it("reserves a release for the successor", async () => {
+    const site = new Site();
+    const { home } = await site.home();
+    const outsider = site.candidate({ rank: () => "outsider" });
+    await site.world.advance(5000);
+    await site.result(home.release(true));
+    await site.world.advance(2000);
+    await site.result(site.candidate({ rank: () => "successor" }).opened, 1000);
+    expect(outsider.home).toBeUndefined();
+  });
+
+  it("lets standbys replace a silent writer before a process that was waiting", async () => {
+    const site = new Site();
+    const owner = await site.home({ refusesHandover: () => true });
+    const outsider = site.candidate({ rank: () => "outsider" });
+    for (let value = 1; value <= 5; value++) await owner.store(value);
+    owner.machine.process.kill();
+    await site.world.advance(7000);
+    await site.result(site.candidate({ rank: () => "standby" }).opened, 13_000);
+    expect(outsider.home).toBeUndefined();
+  });
+
   it("writes nothing if the caller's check refuses the log, or after an abort", async () => {
     const site = new Site();
     (await site.home()).machine.process.kill();
