@@ -22,12 +22,16 @@ interface Instance {
 
 const PURPOSE = "health";
 
-/** Answers each session with one message, and closes it. */
 export function serveHealth(instance: Instance): void {
-  instance.links.serve(PURPOSE, (session) => {
-    const { owner } = instance;
-    if (owner !== undefined) sendMessage(session, encodeMessage(healthAt(owner)));
-    session.close(owner === undefined ? "it is no longer an owner" : "done");
+  answerHealth(instance.links, () => instance.owner && healthAt(instance.owner));
+}
+
+/** Answers each session with one message, and closes it. Only an owner has a result of `read`. */
+export function answerHealth(links: InstanceLinks, read: () => InstanceHealth | undefined): void {
+  links.serve(PURPOSE, (session) => {
+    const health = read();
+    if (health !== undefined) sendMessage(session, encodeMessage(health));
+    session.close(health === undefined ? "it is no longer an owner" : "done");
     return { received() {}, closed() {} };
   });
 }
@@ -38,7 +42,7 @@ export async function readHealth(instance: Instance): Promise<InstanceHealth> {
   let reason = instance.state.reason ?? "no owner accepts clients";
   for (const address of instance.owners) {
     try {
-      return await ask(instance.links, address);
+      return await askHealth(instance.links, address);
     } catch (error) {
       reason = `the owner ${formatHostPort(address)} did not answer (${messageOf(error)})`;
     }
@@ -51,7 +55,7 @@ const healthAt = ({ served }: Owner): InstanceHealth => ({
   standbys: served.ring!.autopilot?.standbys.length ?? 0,
 });
 
-function ask(links: InstanceLinks, address: HostPort): Promise<InstanceHealth> {
+export function askHealth(links: InstanceLinks, address: HostPort): Promise<InstanceHealth> {
   return new Promise((resolve, reject) => {
     const received = (body: Uint8Array) => {
       const health: unknown = parseObject(body);

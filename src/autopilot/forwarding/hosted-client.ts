@@ -22,6 +22,7 @@ export class HostedClient implements ByteStream {
   localAddress = "";
   readonly #served: ServedNode;
   readonly #channel: Channel;
+  readonly #mayBegin: Promise<void> | undefined;
   #handler: StreamHandler | undefined;
   #connection: RespConnection | undefined;
   #phase: "opening" | "serving" | "halted" | "has-all-input" | "moved" = "opening";
@@ -34,8 +35,15 @@ export class HostedClient implements ByteStream {
   /** The last blocking command that had to wait. `args` has the IDs that XREAD found for "$". */
   #wait: { args: readonly Uint8Array[] | undefined; endsAt: number | undefined } | undefined;
 
-  constructor(served: ServedNode, stream: ByteStream, closed: () => void) {
+  /** The connection's state is restored at once, but its input waits for `mayBegin`. */
+  constructor(
+    served: ServedNode,
+    stream: ByteStream,
+    mayBegin: Promise<void> | undefined,
+    closed: () => void,
+  ) {
     this.#served = served;
+    this.#mayBegin = mayBegin;
     this.#channel = new Channel(stream, {
       received: (type, body) => this.#received(type, body),
       drained: () => this.#handler?.drained(),
@@ -49,6 +57,10 @@ export class HostedClient implements ByteStream {
 
   get hasMoved(): boolean {
     return this.#phase === "moved";
+  }
+
+  get isSubscribed(): boolean {
+    return this.#connection?.session.subscriber?.isActive === true;
   }
 
   /** Returns the connection to its relay. Unless `isRequired`, only when the client cannot notice. */
@@ -118,6 +130,7 @@ export class HostedClient implements ByteStream {
     const { dispatcher } = this.#served;
     if (state && !(await restoreState(dispatcher, connection, unpack(state))))
       return this.#refuse();
+    if (this.#mayBegin !== undefined) await this.#mayBegin;
     this.#phase = "serving";
     this.#channel.send(MESSAGE.accepted);
     if (this.#wantsToMove) this.#checkSoon();
@@ -181,7 +194,7 @@ export class HostedClient implements ByteStream {
     const moved: Moved = {
       state: pack(takeState(this.#served.dispatcher, connection)),
       input: concat([connection.takeInput(), ...this.#lateInput.splice(0)]),
-      isSubscribed: connection.session.subscriber?.isActive === true,
+      isSubscribed: this.isSubscribed,
     };
     this.#channel.send(MESSAGE.moved, pack(moved));
   }

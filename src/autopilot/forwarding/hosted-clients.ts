@@ -10,11 +10,14 @@ import { pollUntil } from "./poll-until.ts";
 export const MOVE_TIMEOUT_MS = 5000;
 /** How long a node that has returned all connections waits for the relays to close them, in ms. */
 const LINGER_MS = 1500;
+/** How long a new owner waits for the subscribers of its predecessor, in ms. */
+const GATHER_MS = 2000;
 
 export class HostedClients {
   readonly #served: ServedNode;
   readonly #clients = new Set<HostedClient>();
   #movedAway: Promise<void> | undefined;
+  #gathering: Promise<void> | undefined;
 
   constructor(served: ServedNode) {
     this.#served = served;
@@ -24,9 +27,20 @@ export class HostedClients {
     return this.#movedAway === undefined && !this.#served.isDraining;
   }
 
+  get subscriberCount(): number {
+    return [...this.#clients].filter(({ isSubscribed }) => isSubscribed).length;
+  }
+
+  /** Runs no command until that many subscribers have moved here, so that they miss no message. */
+  expectSubscribers(count: number): void {
+    if (count === 0) return;
+    const haveArrived = () => this.subscriberCount >= count || !this.isAccepting;
+    this.#gathering = pollUntil(this.#served.node.runtime, GATHER_MS, haveArrived);
+  }
+
   /** Serves the channel of a relay, or closes it if the node takes no more clients. */
   accept(stream: ByteStream): void {
-    const client: HostedClient = new HostedClient(this.#served, stream, () =>
+    const client: HostedClient = new HostedClient(this.#served, stream, this.#gathering, () =>
       this.#clients.delete(client),
     );
     if (this.isAccepting) this.#clients.add(client);

@@ -2,7 +2,7 @@
 import { isIP } from "node:net";
 import { Autopilot, type Departure } from "../../../autopilot/autopilot.ts";
 import { discoveryTimeout, PartialDiscoveryError } from "../../../autopilot/discovery.ts";
-import { SessionStream } from "../../../autopilot/forwarding/session-stream.ts";
+import { acceptClients, dialClient } from "../../../autopilot/forwarding/client-sessions.ts";
 import { serveOperators } from "../../../autopilot/operators.ts";
 import { messageOf } from "../../../base/errors.ts";
 import { addressKey, type HostPort, isAnywhere, isLoopback } from "../../../base/host-port.ts";
@@ -25,8 +25,6 @@ import type { AutopilotOptions } from "./instance-options.ts";
 import { discardMember, readMembership } from "./member-folder.ts";
 import { notHandedOver, notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";
 
-/** The kind of the sessions that carry a client's channel. */
-const CLIENT = "client";
 /** The interval between attempts to find this instance's own address, in ms. */
 const RETRY_MS = 1000;
 /** How long start() waits for discovery, in ms. */
@@ -101,12 +99,7 @@ export class ClusterSource implements Source {
     const { owner, owners = [], links } = this.#pilot ?? {};
     if (owner?.clients.isAccepting) return owner.clients.connect();
     if (owners.length === 0) throw notReady(this.status);
-    let stream!: SessionStream;
-    await links!.dial(owners[attempt % owners.length]!, CLIENT, (session) => {
-      stream = new SessionStream(session);
-      return stream;
-    });
-    return stream;
+    return dialClient(links!, owners[attempt % owners.length]!);
   }
 
   async close(handoverMs: number | undefined): Promise<Departure> {
@@ -217,12 +210,7 @@ export class ClusterSource implements Source {
         },
       },
     });
-    pilot.links.serve(CLIENT, (session) => {
-      const stream = new SessionStream(session);
-      if (pilot.owner === undefined) session.close("this instance is not an owner");
-      else pilot.owner.clients.accept(stream);
-      return stream;
-    });
+    acceptClients(pilot.links, () => pilot.owner?.clients);
     serveOperators({
       runtime: nodeRuntime,
       log,
