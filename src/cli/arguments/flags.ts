@@ -121,7 +121,7 @@ export const INSTANCE_FLAGS = [
     name: "instance",
     value: "address",
     description:
-      "Connect to the peer address of an instance of joinCluster() or --discover, instead of --node: host or host:port, with the default port 8101. It needs the cluster secret in RINGLET_CLUSTER_SECRET or a file, and grants full access.",
+      "Connect to the peer address of an instance of joinCluster(), --discover or a shared --bucket, instead of --node: host or host:port, with the default port 8101. It needs the cluster secret in RINGLET_CLUSTER_SECRET or a file, and grants full access.",
     default: "none",
     flagOnly: true,
     alsoCalled: ["peer", "dyn-listen"],

@@ -29,7 +29,8 @@ export async function checkFiles(options: ServeOptions): Promise<void> {
     const hasBackend = options.backend !== undefined;
     if (usesBucket(settings)) {
       const { readBucketSettings } = await import("../../runtime/node/bucket/bucket-settings.ts");
-      readBucketSettings(settings, { isMember: cluster !== undefined, hasBackend });
+      const isHome = options.autopilot !== undefined && options.autopilot.discover === undefined;
+      readBucketSettings(settings, { isMember: cluster !== undefined && !isHome, hasBackend });
     }
     await checkClientFiles(all, clientListenersOf(listeners), hasBackend);
     if (entropy !== undefined || all.get("entropyPeers") !== "") {

@@ -43,14 +43,15 @@ export const SECRET_VARIABLE = "RINGLET_CLUSTER_SECRET";
 
 /**
  * Reads the cluster options from flags, environment variables and the configuration file. Returns
- * undefined for a standalone node, which a server with `--members` never is. The combination of
- * options is validated when the node starts. Throws UsageError.
+ * undefined for a standalone node, which a server with `--members` never is. For `isHome`, see
+ * sharesBucket(). The combination of options is validated when the node starts. Throws UsageError.
  */
 export function readCluster(
   given: GivenFlags,
   conf: Configuration | undefined = undefined,
   bind: readonly string[] | undefined = undefined,
   hasMembers = false,
+  isHome = false,
 ): IncompleteCluster | undefined {
   const flag = (name: ClusterFlag) => CLUSTER_FLAGS.find((known) => known.name === name)!;
   const last = (name: ClusterFlag): Given | undefined => given.last(flag(name));
@@ -65,14 +66,15 @@ export function readCluster(
       `${discover.from} and ${placement.from} cannot be combined; leave one out`,
     );
   }
+  const isInstance = isHome || discover !== undefined;
   const replicas = last("replicas");
-  if (replicas !== undefined && !hasPeers && !discover) {
+  if (replicas !== undefined && !hasPeers && !isInstance) {
     throw new UsageError(`${replicas.from} applies only with --peers: give --peers too`);
   }
   // Tokens are derived from --peers, or assigned by the cluster that the node joins.
   const placeholder = hasPeers
     ? []
-    : join.length > 0 || discover
+    : join.length > 0 || isInstance
       ? "0"
       : hasMembers
         ? []
@@ -143,7 +145,7 @@ export function readCluster(
   const hasListen = last("dyn-listen") !== undefined || member.listen !== undefined;
   return {
     options,
-    ...((hasPeers || hasMembers || discover) && {
+    ...((hasPeers || hasMembers || isInstance) && {
       listenSource: hasListen ? "dyn-listen" : host ? "bind" : "default",
     }),
     secretFile: secretFile?.value ?? (secret === undefined ? member.secretFile : undefined),

@@ -1,12 +1,12 @@
-// Implements `ringlet serve --discover`, which runs an instance of a cluster with the autopilot.
+// Implements `ringlet serve` for an instance: with --discover, or with --bucket and the cluster secret.
 
-import { capitalised } from "../../base/capitalised.ts";
 import { RingletError } from "../../base/errors.ts";
 import type { Logger } from "../../base/logger.ts";
 import { DEFAULT_PORT } from "../../conf/client-listeners.ts";
 import { logDiagnostic } from "../../conf/diagnostic.ts";
 import { startInstance } from "../../runtime/node/instance/instance.ts";
 import type { ClusterInstance } from "../../runtime/node/instance/instance-api.ts";
+import { sentence } from "../../runtime/node/instance/source.ts";
 import { StopRequest } from "../../runtime/node/stop-request.ts";
 import { unknownVariables } from "../arguments/environment.ts";
 import { cannotServe } from "./cannot-serve.ts";
@@ -21,18 +21,18 @@ export async function serveInstance(options: ServeOptions): Promise<number> {
   const log = openLog(options.logLevel, options.logFile);
   const stop = new StopRequest();
   process.on("SIGHUP", () =>
-    log.warn("SIGHUP has no effect with --discover. Deploy new instances to apply changed files."),
+    log.warn("SIGHUP has no effect on an instance. Deploy new instances to apply changed files."),
   );
-  for (const sentence of unknownVariables(process.env, "serve")) log.warn(sentence);
+  for (const warning of unknownVariables(process.env, "serve")) log.warn(warning);
   for (const warning of options.warnings) logDiagnostic(log, options.confFile?.path ?? "", warning);
   const instance = await start(options, log).catch((error) => {
     throw cannotServe(error);
   });
   allowHeapGrowth();
   warnOfOpenListeners(options, log);
+  const mode = options.autopilot?.discover === undefined ? "home in a bucket" : "autopilot";
   instance.ready().then(
-    () =>
-      process.stdout.write(readyLine(instance, options, `autopilot (${instance.status().role})`)),
+    () => process.stdout.write(readyLine(instance, options, `${mode} (${instance.status().role})`)),
     () => {},
   );
   const reason = await Promise.race([stop.requested, instance.closed]);
@@ -43,7 +43,7 @@ export async function serveInstance(options: ServeOptions): Promise<number> {
     await instance.close();
   } catch (error) {
     if (!(error instanceof RingletError)) throw error;
-    log.error(`${capitalised(error.message)}.`, { code: error.code });
+    log.error(sentence(error.message), { code: error.code });
     return 1;
   }
   log.info("Stopped.");
@@ -68,7 +68,7 @@ function start(options: ServeOptions, log: Logger): Promise<ClusterInstance> {
       redisFiles: options.redisFiles,
       cluster: {
         ...member,
-        listen: cluster!.listenSource === "default" ? undefined : listen,
+        listen: cluster!.listenSource === "dyn-listen" ? listen : undefined,
         secretFile: cluster!.secretFile,
       },
       log,

@@ -32,7 +32,7 @@ import {
   readHostPort,
   UsageError,
 } from "../arguments/given.ts";
-import { type AutopilotFlags, readAutopilot } from "./autopilot-flags.ts";
+import { type AutopilotFlags, readAutopilot, sharesBucket } from "./autopilot-flags.ts";
 import { readCluster } from "./cluster-flags.ts";
 import { ConfFileError, loadConfiguration, type ReadFile } from "./conf-file.ts";
 import { readListeners } from "./listener-flags.ts";
@@ -60,7 +60,7 @@ export interface ServeOptions {
   readonly warnings: readonly Diagnostic[];
   /** The node's cluster. Undefined for a standalone node. */
   readonly cluster: IncompleteCluster | undefined;
-  /** Set with --discover. */
+  /** Set for an instance: with --discover, or with --bucket and the cluster secret. */
   readonly autopilot?: AutopilotFlags | undefined;
   /** The backend in proxy mode. Undefined if the node stores the data itself. */
   readonly backend: BackendOptions | undefined;
@@ -120,8 +120,10 @@ export function readServe(given: GivenFlags, readFile: ReadFile): ServeOptions {
   // In a YAML file, `dyn_listen` takes precedence over `bind`.
   const isPeerHostSet = conf?.member.listen !== undefined && !overridden.has("bind");
   const bind = isPeerHostSet ? undefined : listeners.bind;
-  const autopilot = readAutopilot(given);
-  const cluster = readCluster(given, conf, bind, Boolean(settings.members));
+  const hasMembers = Boolean(settings.members);
+  const isHome = Boolean(settings.bucket) && !hasMembers && sharesBucket(given, conf);
+  const autopilot = readAutopilot(given, isHome);
+  const cluster = readCluster(given, conf, bind, hasMembers, isHome);
   if (conf !== undefined && cluster !== undefined) checkCluster(cluster, path!, conf, overridden);
   const logLevel = isFromFlag(loaded, "log_level")
     ? loaded.logLevel!

@@ -83,7 +83,11 @@ export function clusterHealth(ring: RingDescription): Health {
 export const isObject = (info: Info): boolean => info.get("os") === "Workers";
 
 export function standaloneHealth({ at, info }: { at?: string; info: Info }): Health {
-  const node = `the ${isObject(info) ? "Durable Object" : "standalone node"}${at ? ` at ${at}` : ""}`;
+  const owner = info.get("bucket_owner");
+  const kind = isObject(info) ? "Durable Object" : "standalone node";
+  const node = owner ? `the owner at ${owner}` : `the ${kind}${at ? ` at ${at}` : ""}`;
+  const standbys = info.get("bucket_standbys");
+  const up = standbys ? `up, and has ${standbys} standby${standbys === "1" ? "" : "s"}` : "up";
   const backendError = info.get("server_error") ?? "";
   if (backendError !== "")
     return ["Unavailable", `${node} cannot use its backend (${backendError})`];
@@ -114,7 +118,7 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
   }
   return info.get("rdb_last_bgsave_status") === "err"
     ? ["Degraded", `${node} ${SAVE_FAILED}`]
-    : (ofBucket ?? ["Healthy", `${node} is up`]);
+    : (ofBucket ?? ["Healthy", `${node} is ${up}`]);
 }
 
 /** Returns true if some databases are known to be ring databases, whose keys need a quorum. */

@@ -107,9 +107,29 @@ it.for<[object, string | RegExp]>([
   expect(readdirSync(site.folder)).toEqual([]);
 });
 
+it.for<[object, RegExp]>([
+  [{ secret: undefined }, /^secret: instances that share a bucket need a secret/],
+  [{ bootstrap: false }, /^bootstrap: .* exactly one owner/],
+  [{ replicas: 1 }, /^replicas: .* exactly one owner/],
+  [{ strict: "all" }, /^strict: .*bucketSync/],
+  [{ data: "data" }, /^data: .* only in the bucket/],
+  [{ dir: "." }, /^dir: .* only in the bucket/],
+  [{ bucket: undefined, bucketSync: "always" }, /^bucket: another bucket option is set/],
+  [{ aclfile: "missing.acl" }, /missing.acl cannot be read/],
+])("refuses %j in an instance before it touches the bucket", async ([options, text], context) => {
+  const site = new Site(context);
+  await expect(site.instance(options)).rejects.toThrow(text);
+  expect(readdirSync(site.folder)).toEqual([]);
+});
+
+it("fails the start of an instance that has the wrong key", async (context) => {
+  const site = new Site(context);
+  await site.node({ bucketKey: KEY });
+  await expect(site.instance()).rejects.toMatchObject({ code: "BUCKET_KEY" });
+});
+
 it("is refused by name in the other modes", async () => {
   const bucket = "s3://name/prefix";
-  await expect(built.joinCluster({ bucket })).rejects.toThrow(/^bucket: an instance cannot/);
   const edge = { role: "edge", connect: "ws://127.0.0.1:1", bucket } as const;
   await expect(built.createNode(edge)).rejects.toThrow('does not support "bucket"');
   expect(() => readObjectOptions({ bucket })).toThrow(/^bucket: a Durable Object cannot/);
@@ -122,8 +142,12 @@ it("is left alone by a build of Next.js, and opened once by its server", async (
   context.onTestFinished(() => void vi.unstubAllEnvs());
   vi.stubEnv("NEXT_PHASE", "phase-production-build");
   await (await site.node({ bucketTakeover: true })).set("key", "value");
+  await (await site.instance()).set("key", "value");
   expect(readdirSync(site.folder)).toEqual([]);
   vi.unstubAllEnvs();
   vi.stubEnv("NEXT_RUNTIME", "nodejs");
   expect(await site.node()).toBe(await site.node());
+  vi.stubEnv("NODE_ENV", "development");
+  const bucket = site.urlOf("shared");
+  expect(await site.instance({ bucket })).toBe(await site.instance({ bucket }));
 });

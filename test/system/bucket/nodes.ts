@@ -7,7 +7,11 @@ import { pathToFileURL } from "node:url";
 import { Redis } from "ioredis";
 import type { TestContext } from "vitest";
 import { parseBucketUrl } from "../../../src/runtime/node/bucket/bucket-options.ts";
-import type { CreateNodeOptions, Node } from "../../../src/runtime/node/exports.ts";
+import type {
+  CreateNodeOptions,
+  JoinClusterOptions,
+  Node,
+} from "../../../src/runtime/node/exports.ts";
 import { type RunOptions, startRinglet } from "../harness.ts";
 import { until } from "../until.ts";
 
@@ -16,6 +20,7 @@ export const built: typeof import("../../../src/runtime/node/exports.ts") = awai
 
 export const FREE = "127.0.0.1:0";
 export const KEY = "a key of the test, which is long enough";
+export const SECRET = "the secret of the instances";
 export const TEXT = { as: "text" } as const;
 
 export class Site {
@@ -47,12 +52,18 @@ export class Site {
 
   /** Starts a node in this process. Its log messages are appended to `lines`. */
   async node(options: CreateNodeOptions = {}, lines: string[] = []): Promise<Node> {
-    const say = (message: string, fields = {}) =>
-      void lines.push([message, ...Object.values(fields)].join(" "));
-    const log = { debug() {}, info: say, warn: say, error: say };
+    const log = loggerInto(lines);
     const node = await built.createNode({ listen: false, bucket: this.url, log, ...options });
     this.#cleanups.push(() => node.close().catch(() => {}));
     return node;
+  }
+
+  /** Like node(), for an instance. */
+  async instance(options: JoinClusterOptions = {}, lines: string[] = []) {
+    const common = { bucket: this.url, secret: SECRET, dynListen: FREE, log: loggerInto(lines) };
+    const instance = await built.joinCluster({ ...common, ...options });
+    this.#cleanups.push(() => instance.close({ timeoutMs: 300 }).catch(() => {}));
+    return instance;
   }
 
   /** Starts `ringlet` or, with `main`, another program. */
@@ -88,9 +99,15 @@ export class Site {
   }
 }
 
+function loggerInto(lines: string[]) {
+  const say = (message: string, fields = {}) =>
+    void lines.push([message, ...Object.values(fields)].join(" "));
+  return { debug() {}, info: say, warn: say, error: say };
+}
+
 export const statsOf = async ({ port }: { port: number }, path: string) => {
   const response = await fetch(`http://127.0.0.1:${port}${path}`);
   return `${response.status} ${await response.text()}`;
 };
 
-export const healthOf = async (node: Node) => (await node.health()).summary;
+export const healthOf = async (node: Pick<Node, "health">) => (await node.health()).summary;

@@ -11,6 +11,8 @@ import { openBucket } from "./open-bucket.ts";
 
 export interface BucketLink extends Omit<BucketSettings, "key"> {
   readonly bucket: Bucket;
+  /** The HTTP URL of an S3 bucket, or undefined for a directory. */
+  readonly address: URL | undefined;
   /** For messages about the bucket, which the user sees even if the application has no logger. */
   readonly log: Logger;
   readonly writer: WriterInfo;
@@ -21,7 +23,7 @@ export interface BucketLink extends Omit<BucketSettings, "key"> {
 /** Logs the bucket's role, and sends no request. Rejects like openBucket(). */
 export async function linkBucket(settings: BucketSettings, given: Logger): Promise<BucketLink> {
   const { key, ...use } = settings;
-  const { store, sealer, close } = await openBucket({
+  const { store, sealer, address, close } = await openBucket({
     url: use.url,
     key,
     environment: process.env,
@@ -32,6 +34,7 @@ export async function linkBucket(settings: BucketSettings, given: Logger): Promi
   return {
     ...use,
     bucket,
+    address,
     log,
     writer: { description: `${PROCESS_FACTS.host} (pid ${process.pid})` },
     status: (writer) => bucketStatus(bucket, use, writer),

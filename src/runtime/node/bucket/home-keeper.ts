@@ -11,6 +11,7 @@ import type { Logger } from "../../../base/logger.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import { timeText } from "../../../bucket/errors.ts";
+import type { RecordHeader } from "../../../bucket/format.ts";
 import type { HomeOptions } from "../../../bucket/home.ts";
 import { TAKEOVER_MS } from "../../../bucket/lease.ts";
 import type { WriterEnd } from "../../../bucket/log-writer.ts";
@@ -32,8 +33,21 @@ export interface HomeKeeperParts<Started extends KeptNode> {
   start(options: { settings: Partial<SettingValues>; bucket: BucketHooks }): Promise<Started>;
   /** Called when `node` has changed. */
   changed(): void;
-  /** Replace the defaults of openHome() in every term. */
-  readonly rules?: Partial<Pick<HomeOptions, "writer" | "mayAsk" | "refusesHandover" | "check">>;
+  /** Set in an instance. Without it, the process competes for the bucket all the time. */
+  readonly standby?: KeeperStandby;
+}
+
+export type TermRules = Pick<
+  HomeOptions,
+  "writer" | "signal" | "mayAsk" | "rank" | "refusesHandover" | "check" | "onWait"
+>;
+
+/** Decides when a process loads the data and competes for the bucket. */
+export interface KeeperStandby {
+  /** True if the process has served clients, also through another process. */
+  readonly hasServed: boolean;
+  /** Calls `open` whenever the process is to compete. Resolves to the term that it has won. */
+  untilWriter(open: (rules: TermRules) => Promise<HomeTerm>): Promise<HomeTerm>;
 }
 
 /** The pause after a former writer has failed to load the data or to start a node, in ms. */
@@ -50,6 +64,7 @@ export class HomeKeeper<Started extends KeptNode> {
   #values: Partial<SettingValues>;
   #hasServed = false;
   #stopTimeoutMs: number | undefined;
+  #hasSuccessor = false;
   /** Ends the current term. */
   #stop: (() => void) | undefined;
   /**
@@ -72,6 +87,10 @@ export class HomeKeeper<Started extends KeptNode> {
     return this.#current?.node;
   }
 
+  get term(): HomeTerm | undefined {
+    return this.#current?.term;
+  }
+
   get isServing(): boolean {
     return this.#current?.node !== undefined && this.#current.term.isServing;
   }
@@ -90,8 +109,12 @@ export class HomeKeeper<Started extends KeptNode> {
     this.#finishing.abort();
   }
 
-  /** Uploads the last changes, releases the home, and closes the node. Resolves like `closed`. */
-  close(timeoutMs = this.#parts.link.stopTimeoutMs): Promise<unknown> {
+  /**
+   * Uploads the last changes, releases the home, and closes the node. Resolves like `closed`. For
+   * `hasSuccessor`, see Home.release().
+   */
+  close(timeoutMs = this.#parts.link.stopTimeoutMs, hasSuccessor = false): Promise<unknown> {
+    this.#hasSuccessor ||= hasSuccessor;
     this.#stopTimeoutMs ??= timeoutMs;
     this.finish();
     this.#stop?.();
@@ -107,7 +130,7 @@ export class HomeKeeper<Started extends KeptNode> {
         logged = undefined;
       } catch (error) {
         if (signal.aborted) break;
-        if (!this.#hasServed) return error;
+        if (!this.#isInService) return error;
         const reason = messageOf(error);
         this.#idle = { state: "refused", detail: reason };
         if (reason !== logged) this.#parts.link.log.error(CANNOT_RETURN, { reason });
@@ -118,22 +141,48 @@ export class HomeKeeper<Started extends KeptNode> {
     return undefined;
   }
 
-  /** Resolves when the term has ended: to a failure that stops the keeper, or to undefined. */
-  async #serveTerm(): Promise<RingletError | undefined> {
-    const { link, log, start, changed, rules } = this.#parts;
+  get #isInService(): boolean {
+    return this.#hasServed || this.#parts.standby?.hasServed === true;
+  }
+
+  /** If a former writer asked for a handover, two processes could take turns for ever. */
+  get #wantsHandover(): boolean {
+    return this.#parts.link.wantsHandover && !this.#isInService;
+  }
+
+  #open(rules: TermRules): Promise<HomeTerm> {
+    const { link, log } = this.#parts;
     const { signal } = this.#finishing;
-    // If a former writer asked for a handover, two processes could take turns for ever.
-    const wantsHandover = link.wantsHandover && !this.#hasServed;
-    const term = await HomeTerm.open(link, {
-      writer: link.writer,
+    return HomeTerm.open(link, {
       ...rules,
       settings: this.#settings,
       log,
-      signal,
-      wantsHandover,
-      onWait: (wait) => this.#wait(wait, wantsHandover),
+      signal: rules.signal ? AbortSignal.any([signal, rules.signal]) : signal,
+      wantsHandover: this.#wantsHandover,
     });
-    const release = () => term.release(this.#stopTimeoutMs ?? link.stopTimeoutMs);
+  }
+
+  async #openStandalone(): Promise<HomeTerm> {
+    const { link } = this.#parts;
+    let last: RecordHeader | undefined;
+    const term = await this.#open({
+      writer: link.writer,
+      rank: () => "outsider",
+      check: (head) => (last = head),
+      onWait: (wait) => this.#wait(wait),
+    });
+    if (last?.writer.proof !== undefined) link.log.warn(WAS_SHARED);
+    return term;
+  }
+
+  /** Resolves when the term has ended: to a failure that stops the keeper, or to undefined. */
+  async #serveTerm(): Promise<RingletError | undefined> {
+    const { link, start, changed, standby } = this.#parts;
+    const { signal } = this.#finishing;
+    const term = await (standby?.untilWriter((rules) => this.#open(rules)) ??
+      this.#openStandalone());
+    const release = () =>
+      term.release(this.#stopTimeoutMs ?? link.stopTimeoutMs, this.#hasSuccessor);
     const stopped = new Promise<void>((resolve) => (this.#stop = resolve));
     const waited = this.#idle.state === "waiting";
     this.#idle = { state: "starting" };
@@ -147,7 +196,9 @@ export class HomeKeeper<Started extends KeptNode> {
       this.#current = undefined;
       throw error;
     }
-    if (waited || this.#hasServed) link.log.info("This process is now the writer of the bucket.");
+    if (standby === undefined && (waited || this.#hasServed)) {
+      link.log.info("This process is now the writer of the bucket.");
+    }
     this.#hasServed = true;
     this.#current.node = node;
     changed();
@@ -176,7 +227,8 @@ export class HomeKeeper<Started extends KeptNode> {
     return this.#values;
   }
 
-  #wait({ head, isAlive }: TakeoverWait, wantsHandover: boolean): void {
+  #wait({ head, isAlive }: TakeoverWait): void {
+    const wantsHandover = this.#wantsHandover;
     const { log, writer, url } = this.#parts.link;
     const other = head.writer.description;
     this.#idle = { state: "waiting", detail: other };
@@ -190,7 +242,9 @@ export class HomeKeeper<Started extends KeptNode> {
           ? " That is this process: if it reloads its modules, use sharedNode()."
           : isFormer || wantsHandover
             ? ""
-            : " If this process is meant to replace it, set bucketTakeover (--bucket-takeover yes).";
+            : head.writer.proof === undefined
+              ? " If this process is meant to replace it, set bucketTakeover (--bucket-takeover yes)."
+              : ` ${HOW_TO_JOIN}`;
       log[isFormer ? "info" : "warn"](
         `${url} is in use by ${other}. This node waits, and takes over when that writer stops.${advice}`,
       );
@@ -203,8 +257,9 @@ export class HomeKeeper<Started extends KeptNode> {
 
   #logEnd(end: WriterEnd): void {
     const { log } = this.#parts.link;
-    const next =
-      "The node has closed its connections, and serves again when the bucket has no other writer";
+    const next = this.#parts.standby
+      ? "The instance has closed its connections, and looks for the new owner"
+      : "The node has closed its connections, and serves again when the bucket has no other writer";
     if (end === "handed over") log.warn(`Another process has asked for the bucket. ${next}.`);
     else {
       const what =
@@ -233,3 +288,6 @@ export class HomeKeeper<Started extends KeptNode> {
 }
 
 const CANNOT_RETURN = "The node cannot take over the bucket again. It will keep trying.";
+const HOW_TO_JOIN =
+  "To join the instances, use joinCluster() with their secret (RINGLET_CLUSTER_SECRET for ringlet serve).";
+const WAS_SHARED = `This standalone node has taken over a home that instances have shared. They cannot use it while the node runs, and it accepts any secret afterwards. ${HOW_TO_JOIN}`;

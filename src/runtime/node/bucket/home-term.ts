@@ -7,6 +7,7 @@ import { latin1 } from "../../../base/latin1.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { Settings } from "../../../base/settings/settings.ts";
 import type { ArchivedTable } from "../../../bucket/archived-table.ts";
+import type { RecordHeader } from "../../../bucket/format.ts";
 import { type Home, type HomeOptions, openHome } from "../../../bucket/home.ts";
 import type { WriterEnd } from "../../../bucket/log-writer.ts";
 import type { BucketState, WriterStatus } from "../../../bucket/status.ts";
@@ -88,7 +89,8 @@ export class HomeTerm implements BucketHooks {
       },
       sync: () => home.whenStored(),
     };
-    attachBucket(served, () => link.status(this.status), { output: home, disk });
+    const status = () => ({ ...link.status(this.status), isSynchronous: home.isSynchronous });
+    attachBucket(served, status, { output: home, disk });
     logUndoOfFlushes(link, dispatcher, (mayCut) => home.markRestorePoint(mayCut));
     this.#follow(home, served);
   }
@@ -120,6 +122,20 @@ export class HomeTerm implements BucketHooks {
     return { ...(isReadable && this.#home?.statistics), state: this.state };
   }
 
+  /** The last record of this term, once its node has begun. */
+  get head(): RecordHeader | undefined {
+    return this.#home?.head;
+  }
+
+  get isSynchronous(): boolean {
+    return (this.#home ?? this.#link).isSynchronous;
+  }
+
+  /** See Home.makeSynchronous(). The node must have begun. */
+  makeSynchronous(): void {
+    this.#home!.makeSynchronous();
+  }
+
   get ended(): Promise<WriterEnd> {
     return this.#opened.then((home) => home.ended);
   }
@@ -128,7 +144,7 @@ export class HomeTerm implements BucketHooks {
    * Uploads the last changes and ends the term, also if no node has started. Resolves to true if the
    * bucket has all changes that clients may have seen.
    */
-  async release(timeoutMs: number): Promise<boolean> {
+  async release(timeoutMs: number, hasSuccessor: boolean): Promise<boolean> {
     const home = await this.#write(() => archiveOfLoaded(this.#loaded, nodeRuntime));
     const giveUp = () => home.close();
     const timers = [nodeRuntime.after(timeoutMs, giveUp)];
@@ -140,7 +156,7 @@ export class HomeTerm implements BucketHooks {
         if (is) timers.push(nodeRuntime.after(BARE_RELEASE_MS, giveUp));
       });
     }
-    const end = await home.release();
+    const end = await home.release(hasSuccessor);
     for (const timer of timers) timer.cancel();
     return isStored || end === "released" || end === "handed over";
   }

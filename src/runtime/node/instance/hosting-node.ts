@@ -4,7 +4,7 @@ import { type Node, startNode } from "../create-node.ts";
 import type { NodeOptions } from "../node-options.ts";
 import type { Source, SourceEvents } from "./source.ts";
 
-export interface HostingNode extends Pick<Node, "served" | "close"> {
+export interface HostingNode extends Pick<Node, "served" | "close" | "closed"> {
   readonly node: Node;
   readonly clients: HostedClients;
   /** Moves all clients to other nodes. */
@@ -22,10 +22,10 @@ export async function startHostingNode(
     hasInstanceStats: options.statsListen !== undefined,
   });
   void node.closed.then((failure) => failure && events.failed(failure));
-  const { served, close } = node;
+  const { served, close, closed } = node;
   served.dispatcher.clustering.ports.hasPlainReadOnly = true;
   const clients = new HostedClients(served);
-  return { node, served, clients, close, drain: () => clients.moveAway() };
+  return { node, served, clients, close, closed, drain: () => clients.moveAway() };
 }
 
 /** Starts a standalone node, for an instance without `discover`. */

@@ -15,11 +15,17 @@ export type Discovered = string | readonly (string | HostPort)[];
 export interface JoinClusterOptions extends CreateNodeOptions {
   /**
    * A DNS name that resolves to all instances, including those that are not ready, or a function
-   * that returns their addresses. The port defaults to that of `dynListen`. Without this option, the
-   * processes that have the same `data` directory share a standalone node.
+   * that returns their addresses. The port defaults to that of `dynListen`.
+   *
+   * Without this option, `bucket` makes the bucket the data's home. One instance is the owner, and the
+   * others find it through the bucket. `bootstrap`, `replicas`, `data` and `dir` are then refused.
+   * Without either option, the processes that have the same `data` directory share a standalone node.
    */
   readonly discover?: Discovered | (() => Discovered | Promise<Discovered>) | undefined;
-  /** The cluster secret: at least 16 random characters. */
+  /**
+   * The cluster secret: at least 16 random characters. A home stores a slow hash of it, and an instance
+   * with another secret waits.
+   */
   readonly secret?: string | undefined;
   /**
    * When instances that find no cluster may create one. Required with `discover`.
@@ -97,7 +103,8 @@ export interface ClusterInstance
   /**
    * Closes this instance's connections, and hands its data and vote over to other instances. Also
    * resolves if all instances are stopping, or if another process continues with the data directory.
-   * Rejects with RingletError HANDOVER_TIMEOUT or HANDOVER_FAILED. The instance closes in any case.
+   * Rejects with RingletError HANDOVER_TIMEOUT or HANDOVER_FAILED, or with BUCKET_UNSAVED if a home may
+   * lack the last writes. The instance closes in any case.
    */
   close(options?: InstanceCloseOptions): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -8,16 +8,24 @@ import { MIN_SECRET_LENGTH } from "../../../ring/placement/topology.ts";
 import { readClusterFiles } from "../cluster/complete-cluster.ts";
 import { readWithConfFile } from "../files/conf-file-options.ts";
 import { secretCommand } from "../local-shell.ts";
-import { NODE_OPTION_NAMES, type NodeOptions, readNodeOptions } from "../node-options.ts";
+import {
+  NODE_OPTION_NAMES,
+  type NodeOptions,
+  readNodeOptions,
+  usesBucket,
+} from "../node-options.ts";
 import { hasRedisOptions } from "../redis-options.ts";
 import { warnVisibly } from "../visible-warning.ts";
 import { type Discover, discoveryOf } from "./discovery.ts";
+import { type HomeInstanceOptions, readHomeOptions } from "./home/home-options.ts";
 import type { JoinClusterOptions } from "./instance-api.ts";
 
 export interface InstanceOptions {
   readonly node: NodeOptions;
-  /** Undefined for a standalone node. */
+  /** Undefined without `discover`. */
   readonly autopilot: AutopilotOptions | undefined;
+  /** Set if the data has its home in a bucket. */
+  readonly home?: HomeInstanceOptions;
   readonly closeTimeoutMs: number;
 }
 
@@ -35,11 +43,18 @@ export function readInstanceOptions(given: JoinClusterOptions): InstanceOptions 
   const others = Object.fromEntries(NODE_OPTION_NAMES.map((name) => [name, unchanged]));
   const found = readOptions({ ...others, ...READERS }, given, NAMING) as JoinClusterOptions;
   const { discover, secret, bootstrap, replaceAfterMs, machine, ...rest } = found;
-  refuse(rest, BUCKET_OPTIONS, "an instance cannot use a bucket yet: use createNode()");
+  if (discover !== undefined)
+    refuse(rest, BUCKET_OPTIONS, "an instance cannot use a bucket yet: use createNode()");
   refuse(rest, NOT_FORWARDED, "an instance serves only Redis clients: remove this option");
   refuse(rest, ["tokens", "peers", "join", "dynSeedProvider"], PLACED);
   const hasPort = (rest.port ?? rest.tlsPort) !== undefined;
   const options = { ...(!hasPort && { listen: false as const }), ...rest };
+  if (discover === undefined && usesBucket(rest as NodeOptions["settings"])) {
+    // The tokens only make the cluster options valid.
+    const cluster = { ...rest.cluster, tokens: "0", ...(secret !== undefined && { secret }) };
+    const read = readNode({ ...options, cluster });
+    return { ...read, autopilot: undefined, home: readHomeOptions(found, read.node) };
+  }
   if (discover === undefined) {
     const isForCluster = [secret, bootstrap, replaceAfterMs, machine, rest.cluster].some(isSet);
     const standalone = isForCluster ? undefined : readNode(options);
@@ -161,7 +176,7 @@ const PLAIN =
   "an instance always answers as a plain master. Remove this option, and connect plain clients to any instance";
 const PLACED = "the autopilot finds and places the members itself: remove this option";
 const NO_DISCOVER =
-  "set it to a DNS name that resolves to all instances. To share a node between the processes of one machine instead, set data, and omit secret and bootstrap";
+  "set it to a DNS name that resolves to all instances. To share a node between the processes of one machine instead, set data, and omit secret and bootstrap. For one owner whose data is in a bucket, set bucket and secret";
 const NO_BOOTSTRAP =
   "required with discover: set { expect: 3 } for the first deployment of three instances, and false afterwards, so that no second cluster can be created";
 const NO_SECRET = `discover needs a secret of at least ${MIN_SECRET_LENGTH} characters, because anyone who reaches an instance could otherwise read and change the data. Create it with \`${secretCommand()}\`, and give it to all instances (for ringlet serve, in RINGLET_CLUSTER_SECRET)`;

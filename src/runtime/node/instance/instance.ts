@@ -1,8 +1,7 @@
-/** Assembles an instance for joinCluster() and `ringlet serve --discover`. */
+/** Assembles an instance for joinCluster() and `ringlet serve`. */
 import cluster from "node:cluster";
 import { setTimeout as sleep } from "node:timers/promises";
 import { InstanceClients } from "../../../autopilot/forwarding/instance-clients.ts";
-import { capitalised } from "../../../base/capitalised.ts";
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import { SILENT } from "../../../base/logger.ts";
 import { SettingError, Settings } from "../../../base/settings/settings.ts";
@@ -33,7 +32,7 @@ import {
 } from "./instance-options.ts";
 import { SharedSource, type StartSource } from "./shared-source.ts";
 import { EXIT_CODE, type Stoppable, signalStop } from "./signal-stop.ts";
-import { notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";
+import { notReady, type Source, type SourceEvents, sentence, waitingFor } from "./source.ts";
 
 /** The interval at which ready() checks the status, in ms. */
 const CHECK_MS = 25;
@@ -107,6 +106,9 @@ class Instance implements Stoppable {
     this.#source = source;
     if (this.#options.autopilot !== undefined) {
       this.#unwatchExit = watchExit(() => this.holdsData && this.#report(EXITS_AS_OWNER));
+    } else if (this.#options.home !== undefined) {
+      const report = () => this.holdsData && this.#report(EXITS_WITH_HOME);
+      this.#unwatchExit = watchExit(report, () => this.close());
     }
     const { client } = this.#clients;
     // This connection brings the cached scripts along at a promotion, even without other clients.
@@ -147,6 +149,7 @@ class Instance implements Stoppable {
 
   prepareExit(): void {
     this.#exiting = { wasReady: this.#status.isReady };
+    this.#source?.prepareStop?.();
   }
 
   async closeForExit(timeoutMs: number): Promise<number> {
@@ -189,8 +192,11 @@ class Instance implements Stoppable {
     return { scheme, redis, stats };
   }
 
-  #startSource(events: SourceEvents): Promise<Source> {
-    const { node, autopilot } = this.#options;
+  async #startSource(events: SourceEvents): Promise<Source> {
+    const { node, autopilot, home } = this.#options;
+    if (home !== undefined) {
+      return (await import("./home/home-source.ts")).startHomeSource(node, home, events);
+    }
     const data = this.#settings.get("dataFolder");
     const startOwn: StartSource = (own) =>
       autopilot ? new ClusterSource(node, autopilot, own).start() : startStandalone(node, own);
@@ -238,7 +244,11 @@ class Instance implements Stoppable {
     const reason = messageOf(cause);
     this.#failure ??=
       cause instanceof RingletError ? cause : new RingletError("CLOSED", reason, { cause });
-    warnVisibly(this.#options.node.log, "RINGLET_FAILED", `The instance has stopped: ${reason}.`);
+    warnVisibly(
+      this.#options.node.log,
+      "RINGLET_FAILED",
+      sentence(`the instance has stopped: ${reason}`),
+    );
     this.close().catch(() => {});
   }
 
@@ -247,6 +257,7 @@ class Instance implements Stoppable {
     const drainMs = Math.min(this.#settings.get("drainTimeoutMs"), timeoutMs * DRAIN_SHARE);
     let exitCode: number = EXIT_CODE.notHandedOver;
     try {
+      this.#source?.prepareStop?.();
       await this.#clients.close(this.#source?.status.role === "waiting" ? 0 : drainMs);
       const leftMs = Math.max(0, Math.round(startedAt + timeoutMs - performance.now()));
       const departure = await this.#source?.close(this.#failure === undefined ? leftMs : undefined);
@@ -256,7 +267,7 @@ class Instance implements Stoppable {
         exitCode = departure === "last" && !isStored ? EXIT_CODE.lost : EXIT_CODE.safe;
       }
     } catch (error) {
-      this.#reportOfClose(`${capitalised(messageOf(error))}.`);
+      this.#reportOfClose(sentence(messageOf(error)));
       throw error;
     } finally {
       this.#exitCode = exitCode;
@@ -281,6 +292,8 @@ class Instance implements Stoppable {
 
 const EXITS_AS_OWNER =
   "This owner is exiting without a handover. The cluster treats this as a crash, and can lose data if other owners exit before this one has been replaced. To hand over, call handleSignals() after joinCluster(), and let it end the process.";
+const EXITS_WITH_HOME =
+  "This owner is exiting without releasing its bucket. Writes that it has not uploaded are lost, and the next owner must wait for the lease to expire. Call handleSignals() after joinCluster(), or await close().";
 const LAST_ON_DISK =
   "This owner has stopped without a handover, because no other instance stays. The data is in its data directory.";
 const LAST_IN_MEMORY =

@@ -7,6 +7,10 @@ import type { ClusterInstance, JoinClusterOptions } from "./instance-api.ts";
  * instances store the data, and the others forward commands to them. Call `handleSignals()` at
  * once, and await `ready()` before you take traffic. There is no client port unless you set `listen`.
  *
+ * With `bucket` and `secret` instead of `discover`, the data has its home in the bucket, and survives
+ * the loss of all instances. One instance is the owner. After its crash, commands wait for about 11 s,
+ * and the last second of writes can be lost unless `bucketSync` is "always".
+ *
  * Under Next.js, later calls return the instance of the first, and a build gets an empty standalone
  * node. See docs/cluster/frameworks.md.
  *
@@ -17,6 +21,9 @@ import type { ClusterInstance, JoinClusterOptions } from "./instance-api.ts";
  * const node = await joinCluster({ discover: "app.internal", secret, bootstrap, strict: "all" });
  * node.handleSignals();
  * await node.ready();
+ *
+ * @example
+ * const node = await joinCluster({ bucket: "s3://my-app/ringlet", secret });
  */
 export async function joinCluster(options: JoinClusterOptions): Promise<ClusterInstance> {
   if (isNext() && typeof options === "object" && options !== null) {

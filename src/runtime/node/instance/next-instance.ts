@@ -12,11 +12,11 @@ import type { ClusterInstance, JoinClusterOptions } from "./instance-api.ts";
 import { signalStop } from "./signal-stop.ts";
 
 export function joinInNext(options: JoinClusterOptions): Promise<ClusterInstance> {
-  const { dynListen, cluster, data, discover } = options;
+  const { dynListen, cluster, data, discover, bucket } = options;
   return startOnce({
     kind: "nextInstances",
-    // Two instances of a process differ in their peer address or their directory.
-    name: JSON.stringify([dynListen ?? cluster?.listen, data, discover === undefined]),
+    // Two instances of a process differ in their peer address, their directory or their bucket.
+    name: JSON.stringify([dynListen ?? cluster?.listen, data, discover === undefined, bucket]),
     options,
     whenChanged:
       "the instance is already running with a different value: restart Next.js to apply the change",
@@ -26,7 +26,9 @@ export function joinInNext(options: JoinClusterOptions): Promise<ClusterInstance
 
 async function start(options: JoinClusterOptions): Promise<ClusterInstance> {
   const isLocal = process.env.NODE_ENV === "development" && options.discover === undefined;
-  if (isNextHelper() || (isLocal && options.bootstrap !== undefined)) {
+  // In development, the variables that name the cluster or the bucket are usually not set.
+  const lacksBucket = "bucket" in options && !(options.bucket || options.data || options.dir);
+  if (isNextHelper() || (isLocal && (options.bootstrap !== undefined || lacksBucket))) {
     const hasPort = Boolean(options.listen) || options.port !== undefined;
     const standIn = await startStandIn(standInOptions(options, hasPort));
     // It has nothing to hand over, so Next.js stays in charge of the signals.

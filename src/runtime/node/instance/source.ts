@@ -1,6 +1,7 @@
 /** The interface between an instance's clients and whatever provides their data. */
 import type { Departure } from "../../../autopilot/autopilot.ts";
 import type { Route } from "../../../autopilot/forwarding/relay.ts";
+import { capitalised } from "../../../base/capitalised.ts";
 import { RingletError } from "../../../base/errors.ts";
 import type { Node } from "../create-node.ts";
 import type { InstanceHealth, InstanceStatus } from "./instance-api.ts";
@@ -12,6 +13,8 @@ export interface Source extends Pick<Route, "open"> {
   /** True if the cluster would treat an exit of this process as the crash of an owner. */
   readonly holdsData: boolean;
   health(): Promise<InstanceHealth>;
+  /** Called as soon as the instance knows that it will close. Its clients still need the source. */
+  prepareStop?(): void;
   /** `handoverMs` is undefined if another process will continue with the data directory. */
   close(handoverMs: number | undefined): Promise<Departure>;
 }
@@ -31,6 +34,9 @@ export const waitingFor = (reason: string): InstanceStatus => ({
 
 export const notReady = ({ reason = "no owner accepts clients" }: InstanceStatus): RingletError =>
   new RingletError("NOT_READY", `the instance is not ready: ${reason}`);
+
+/** Turns an error's message into a sentence. Those about buckets already end with a period. */
+export const sentence = (message: string): string => `${capitalised(message).replace(/\.$/, "")}.`;
 
 /** Returns the error of close() for data that is in a directory, and whose node never ran. */
 export const notHandedOver = (
