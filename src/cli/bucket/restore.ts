@@ -13,6 +13,14 @@ import { archiveOfLoaded, type LoadedData } from "../../bucket/table/table-loade
 import { ExportFile } from "../../migration/rdb/export-file.ts";
 import { withAdvice } from "../../migration/rdb/import-rdb.ts";
 import { openSource } from "../../migration/rdb/import-source.ts";
+import {
+  countKeys,
+  deleteExpired,
+  newLoader,
+  readRdb,
+  withProgress,
+  writeRdb,
+} from "../../migration/staged-data.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import { TYPE, versionOf } from "../../rdb/value-types.ts";
 import { loadCodec } from "../../runtime/node/codec.ts";
@@ -26,14 +34,6 @@ import { CannotSnapshotError } from "../refusals.ts";
 import { count } from "../status/member-cells.ts";
 import { isUrl, type RestoreOptions } from "./bucket-options.ts";
 import { type Job, type Place, readSource, readTarget, withBucket } from "./places.ts";
-import {
-  countKeys,
-  deleteExpired,
-  newLoader,
-  readRdb,
-  withProgress,
-  writeRdb,
-} from "./staged-data.ts";
 import { parseTime } from "./time.ts";
 
 /** Resolves to the summary. Rejects with RingletError, UsageError or CannotSnapshotError. */

@@ -10,12 +10,12 @@ import { type BucketReport, inspectBucket, type Period } from "../../bucket/insp
 import { probeStore } from "../../bucket/probe.ts";
 import { isUnfinishedRestore } from "../../bucket/restore.ts";
 import { type UnrestorablePeriod, verifyBucket } from "../../bucket/verify.ts";
+import { newLoader, withProgress } from "../../migration/staged-data.ts";
 import type { Colour, Paint } from "../output/colours.ts";
 import { wrap } from "../output/wrap.ts";
 import { count } from "../status/member-cells.ts";
 import type { StatusOptions } from "./bucket-options.ts";
 import { type Job, readSource, withBucket } from "./places.ts";
-import { newLoader, withProgress } from "./staged-data.ts";
 
 interface Findings {
   readonly url: string;

@@ -1,25 +1,30 @@
 // Holds the data of a bucket in this process, and converts it from and to RDB files.
 
-import { FieldWriter } from "../../base/fields.ts";
-import { SILENT } from "../../base/logger.ts";
-import { Settings } from "../../base/settings/settings.ts";
-import type { LoadedTable } from "../../bucket/archived-table.ts";
-import { type LoadedData, TableLoader } from "../../bucket/table/table-loader.ts";
-import { StagingNode } from "../../migration/aof/staging-node.ts";
-import { hasPassed } from "../../migration/rdb/commands-of.ts";
-import { saveKeys } from "../../migration/rdb/export-rdb.ts";
-import type { WritableFile } from "../../migration/rdb/files.ts";
-import type { ExportTarget } from "../../migration/rdb/for-server.ts";
-import { checkRdb, importRdb } from "../../migration/rdb/import-rdb.ts";
-import type { ImportSource } from "../../migration/rdb/import-source.ts";
-import { TYPE } from "../../rdb/value-types.ts";
-import { loadCodec } from "../../runtime/node/codec.ts";
-import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
-import { loadTypes } from "../../runtime/node/wasm/kernel.ts";
-import type { Scripts } from "../../scripts/scripts.ts";
-import type { Database, Entry } from "../../store/database.ts";
-import type { EmbeddedStore } from "../../store/embedded-store.ts";
-import type { Job } from "./places.ts";
+import { FieldWriter } from "../base/fields.ts";
+import { SILENT } from "../base/logger.ts";
+import { Settings } from "../base/settings/settings.ts";
+import type { LoadedTable } from "../bucket/archived-table.ts";
+import { type LoadedData, TableLoader } from "../bucket/table/table-loader.ts";
+import { TYPE } from "../rdb/value-types.ts";
+import { loadCodec } from "../runtime/node/codec.ts";
+import { nodeRuntime } from "../runtime/node/node-runtime.ts";
+import { loadTypes } from "../runtime/node/wasm/kernel.ts";
+import type { Scripts } from "../scripts/scripts.ts";
+import type { Database, Entry } from "../store/database.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { StagingNode } from "./aof/staging-node.ts";
+import type { Progress } from "./progress.ts";
+import { hasPassed } from "./rdb/commands-of.ts";
+import { saveKeys } from "./rdb/export-rdb.ts";
+import type { WritableFile } from "./rdb/files.ts";
+import type { ExportTarget } from "./rdb/for-server.ts";
+import { checkRdb, importRdb } from "./rdb/import-rdb.ts";
+import type { ImportSource } from "./rdb/import-source.ts";
+
+interface Job {
+  readonly progress: Progress;
+  readonly signal: AbortSignal;
+}
 
 const BEFORE_ALL_EXPIRY = 1;
 
@@ -79,7 +84,7 @@ function walk(store: EmbeddedStore, visit: (database: Database, entries: Entry[]
 export async function writeRdb(
   data: LoadedData,
   file: WritableFile,
-  server: ExportTarget,
+  server: ExportTarget | undefined,
   job: Job,
 ): Promise<{ readonly keys: number; readonly size: number; readonly version: number }> {
   // A node builds the indexes that it knows, so the definitions go to a node without keys.
@@ -117,11 +122,17 @@ export async function readRdb(
   }
 }
 
-function stage(data: LoadedData, { progress, signal }: Job): StagingNode {
+function stage(data: LoadedData, { progress, signal }: Job) {
   signal.throwIfAborted();
   const node = new StagingNode(loadCodec(), TYPE.stream2, progress, data);
   // Nothing is replayed here, so keys and fields expire as on any node.
   data.store.setLoading(false);
-  signal.addEventListener("abort", () => node.connection.close());
-  return node;
+  const abort = () => node.connection.close();
+  signal.addEventListener("abort", abort);
+  const close = () => {
+    // The listener would keep the node's memory from being freed.
+    signal.removeEventListener("abort", abort);
+    return node.close();
+  };
+  return { connection: node.connection, close };
 }
