@@ -389,6 +389,7 @@ export class Autopilot<Node extends Owner = Owner> {
       origin: this.#document?.origin,
       proposes: this.#bootstrapper.proposal,
       pledge: this.#bootstrapper.pledge,
+      hasVeto: this.#bootstrapper.veto && true,
       member: this.#member?.id ?? this.#stored,
       view,
     };

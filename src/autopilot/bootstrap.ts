@@ -4,6 +4,9 @@
  * With `expect`, the instance with the lowest id proposes an origin, and needs pledges from enough
  * others. An instance pledges to one proposal at a time, and only the proposer can release it. Two
  * clusters therefore need two disjoint sets of `expect` processes.
+ *
+ * An instance with a veto proposes nothing, but pledges. A deployment that corrects the options can
+ * therefore create the cluster with its first instance.
  */
 
 import { messageOf } from "../base/errors.ts";
@@ -27,6 +30,8 @@ const RECENT_MS = 1000;
 export class Bootstrapper {
   /** The origin for which this instance is collecting pledges. */
   proposal: string | undefined;
+  /** The last result of AutopilotParts.veto. */
+  veto: Wait | undefined;
   readonly #parts: AutopilotParts;
   readonly #id: string;
   readonly #discovery: Pick<Discovery, "askedAt">;
@@ -59,6 +64,8 @@ export class Bootstrapper {
     const { bootstrap } = this.#parts;
     const unanswered = silent.length === 0 ? "" : ` No answer from ${describeSilent(silent)}.`;
     if (bootstrap === false) {
+      const veto = silent.every(({ failure }) => failure) ? this.#parts.veto?.() : undefined;
+      if (veto?.code === "BUCKET_DATASET") return veto;
       const reason = `no running cluster was found, and bootstrap is false.${unanswered} For a first deployment, or after all data was lost, set bootstrap to { expect } or { claim }`;
       return { code: "NO_CLUSTER", reason };
     }
@@ -69,7 +76,9 @@ export class Bootstrapper {
       const reason = `a cluster may exist at an address that discovery returns.${unanswered} Start those instances, or remove them from discovery`;
       return { code: "UNREACHABLE", reason };
     }
+    this.veto = this.#parts.veto?.();
     if (!("claim" in bootstrap)) return this.#collect(reports, bootstrap.expect);
+    if (this.veto !== undefined) return this.veto;
     // Every attempt claims the same origin, because a failed call may have stored it.
     void this.#claim(this.#id);
     return this.#claimed;
@@ -103,11 +112,15 @@ export class Bootstrapper {
     if (pledged !== undefined) return pledged;
     const others = reports.filter(({ isStopping }) => !isStopping);
     const ids = [this.#id, ...others.map(({ id }) => id)].sort();
-    if (ids.join() !== this.#seen) {
+    const own = { id: this.#id, hasVeto: this.veto !== undefined };
+    const [founder] = [own, ...others].flatMap(({ id, hasVeto }) => (hasVeto ? [] : id)).sort();
+    const seen = [founder, ...ids].join();
+    if (seen !== this.#seen) {
       this.proposal = undefined;
-      this.#seen = ids.join();
+      this.#seen = seen;
       this.#seenSince = runtime.monotonic();
     }
+    if (founder === undefined) return this.veto!;
     if (ids.length < expect) {
       const reason = `no running cluster was found. A new one needs ${expect} instances (bootstrap.expect), and ${ids.length} ${ids.length === 1 ? "is" : "are"} running. Start more instances, and check that discovery also returns those that are not ready`;
       return { code: "TOO_FEW_INSTANCES", reason };
@@ -115,7 +128,7 @@ export class Bootstrapper {
     if (runtime.monotonic() - this.#seenSince < stableMs) return AGREEING;
     // The wait gives discovery time to list a running cluster, so an earlier answer proves nothing.
     if (this.#discovery.askedAt - this.#seenSince < stableMs - RECENT_MS) return AGREEING;
-    const first = others.find(({ id }) => id === ids[0]);
+    const first = others.find(({ id }) => id === founder);
     if (first !== undefined) {
       if (first.proposes !== undefined) this.#pledgedTo = first;
       return AGREEING;

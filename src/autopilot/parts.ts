@@ -60,6 +60,8 @@ export interface AutopilotParts<Node extends Owner = Owner>
   /** Returns the peer addresses of the instances, including those that are not ready. */
   discover(): Promise<readonly HostPort[]>;
   readonly bootstrap: Bootstrap;
+  /** Called while no cluster is found. Returns the reason if this instance must not create one. */
+  readonly veto?: (() => Wait | undefined) | undefined;
   readonly cluster?: Pick<ClusterOptions, "name" | "hash" | "hashTag"> | undefined;
   /** The number of instances that hold the data. Default: 3. */
   readonly replicas?: number | undefined;

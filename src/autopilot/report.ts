@@ -24,6 +24,8 @@ export interface Report {
   readonly proposes?: string | undefined;
   /** The origin of the proposal that the instance supports, to the exclusion of all others. */
   readonly pledge?: string | undefined;
+  /** True if the instance must not create a cluster. It still supports the proposal of another. */
+  readonly hasVeto?: true | undefined;
   /** The id of the member that the instance runs, or is about to run. */
   readonly member?: string | undefined;
   /** Omitted unless the member is running. */
