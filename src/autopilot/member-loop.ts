@@ -252,7 +252,8 @@ export class MemberLoop {
 
   get #isReady(): boolean {
     const { topology, refusal, isFenced } = this.#ring;
-    const { strict, access } = this.#served.dispatcher;
+    const { strict, access, state } = this.#served.dispatcher;
+    if (state.loading?.isChecking) return false;
     if (topology.self.tokens.length === 0 || refusal !== undefined || isFenced) return false;
     return this.#hasMajority && strict?.group.isReady !== false && !access.isPending;
   }
@@ -273,6 +274,9 @@ export class MemberLoop {
         .flat()
         .join(": ");
     }
+    const { loading } = this.#served.dispatcher.state;
+    if (loading !== undefined && this.#served.dispatcher.strict!.group.isReady)
+      return loading.reason;
     if (!this.#isReady) {
       const reason = this.#ring.refusal ?? this.#served.dispatcher.strict?.group.unavailableReason;
       return reason ?? "an owner is still copying data";

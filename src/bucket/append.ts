@@ -45,7 +45,10 @@ export function nextHeader(
 export function startHeader(
   session: Session,
   last: RecordHeader | undefined,
-  own: Pick<RecordHeader, "role" | "dataset" | "writer" | "refusesHandover">,
+  own: Pick<RecordHeader, "role" | "dataset" | "writer" | "refusesHandover"> & {
+    /** Lowers the log's Raft index, after the cluster has lost its last entries. */
+    readonly raftIndex?: number | undefined;
+  },
 ): RecordHeader {
   const slot = (last?.slot ?? 0) + 1;
   const { description, address, proof } = own.writer;
@@ -62,7 +65,7 @@ export function startHeader(
     // Only a home has loaded its table from the log.
     gap: own.role === "home" ? (last?.gap ?? 0) : slot,
     snapshot: last?.snapshot ?? 0,
-    raftIndex: last?.raftIndex ?? 0,
+    raftIndex: own.raftIndex ?? last?.raftIndex ?? 0,
     refusesHandover: own.refusesHandover,
     isHandover: false,
   };

@@ -26,6 +26,8 @@ export interface BackupOptions {
   readonly retentionMs: number;
   /** Returns the index that a strict member has applied. It waits until it has reached the log's. */
   readonly raftIndex?: (() => number) | undefined;
+  /** Returns true if the cluster has lost the last entries in the log, and will never reach them. */
+  readonly hasLost?: ((head: RecordHeader) => boolean) | undefined;
   /**
    * True if no other process should have this dataset, as with a locked data directory. After a
    * crash, the backup then resumes after 3 s instead of 11 s.
@@ -145,9 +147,15 @@ export class Backup {
 
   #takeOver(isFirstTerm: boolean): Promise<Term> {
     const session = this.#session;
-    const { dataset, writer, isSoleWriter } = this.#options;
+    const { dataset, writer, isSoleWriter, raftIndex, hasLost } = this.#options;
     const takeover = new Takeover(session, {
-      identity: () => ({ role: "backup", dataset, writer, refusesHandover: true }),
+      identity: (last) => ({
+        role: "backup",
+        dataset,
+        writer,
+        refusesHandover: true,
+        raftIndex: last && hasLost?.(last) ? raftIndex?.() : undefined,
+      }),
       mayContinue: (head) => this.#mayContinue(head),
       firstWaitMs: isSoleWriter && isFirstTerm ? SOLE_WRITER_WAIT_MS : undefined,
       onWait: ({ head }) => {
@@ -161,14 +169,14 @@ export class Backup {
 
   #mayContinue(head: RecordHeader): boolean {
     const { url } = this.#session;
-    const { dataset, adopts, raftIndex } = this.#options;
+    const { dataset, adopts, raftIndex, hasLost } = this.#options;
     if (head.role === "home") throw notABackup(url, head);
     if (head.role === "restore" && head.kind !== "release") throw unfinishedRestore(url, head);
     const isAdopted = head.role === "restore" && head.dataset === adopts;
     if (head.role === "restore" && !isAdopted) throw notAdopted(url);
     if (head.dataset !== dataset && !isAdopted) throw otherDataset(url, head);
     // A member that lags would replace the backup's newest state with an older one.
-    return raftIndex === undefined || raftIndex() >= head.raftIndex;
+    return raftIndex === undefined || raftIndex() >= head.raftIndex || hasLost?.(head) === true;
   }
 
   /** Writes for one term. Returns true if it has ended with a release. */
@@ -213,7 +221,7 @@ export class Backup {
 const notAdopted = (url: string): RingletError =>
   new RingletError(
     "BUCKET_DATASET",
-    `${url} holds restored data, which was not loaded, because the node has data of its own. Nothing was written. To use the restored data, start with an empty data directory. To back up the node's own data, use a new prefix.`,
+    `${url} holds restored data, which was not loaded, because the node has data of its own. Nothing was written. To use the restored data, start with an empty data directory, in a cluster on every member. To back up the node's own data, use a new prefix.`,
   );
 
 /** Follows only the last record, because a backup loads nothing. */

@@ -50,6 +50,8 @@ export interface BucketStatus extends BucketUse, WriterStatistics {
   readonly problem: string;
   /** The age of the newest snapshot, in ms, if the process knows of one. */
   readonly snapshotAgeMs: number | undefined;
+  /** In a cluster, the peer address of the member that runs the backup, or "" if none does. */
+  readonly member?: string | undefined;
 }
 
 /** Changes normally wait for a second plus one upload. In ms. */
@@ -121,6 +123,7 @@ export function bucketInfo(status: BucketStatus): [name: string, value: string |
     ["bucket_state", status.state],
     ["bucket_health", status.verdict],
     ["bucket_problem", status.problem],
+    ...(status.member === undefined ? [] : [["bucket_member", status.member] as [string, string]]),
     ["bucket_lag_seconds", Math.round(status.lagMs) / 1000],
     ["bucket_pending_bytes", status.pendingBytes],
     ["bucket_requests", counters.requests],

@@ -127,6 +127,11 @@ function requireState(
   if (busyText !== undefined && !row.facts.flags.includes("allow_busy")) {
     throw new CommandError(busyText);
   }
+  const { loading } = state;
+  if (loading !== undefined) {
+    if (loading.clientId === facts.id || !loading.blocks(row)) return;
+    throw new CommandError(`LOADING ${loading.replyText}`);
+  }
   const isExec = row.fullName === "exec" && transaction !== undefined;
   const { primary } = state;
   if (primary !== undefined && (row.keyspace !== undefined || row.write || isExec)) {

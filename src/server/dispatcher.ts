@@ -302,6 +302,7 @@ export class Dispatcher implements CommandHost {
     const missing =
       this.#late?.awaits(args) ??
       this.#untilInformed(session, args) ??
+      this.#untilChecked(args) ??
       this.#untilLogVersion(session, args) ??
       (session.isTrusted ? undefined : this.access.untilCurrent()) ??
       this.fence?.hold(session, this.#rowOf(args), args) ??
@@ -329,6 +330,13 @@ export class Dispatcher implements CommandHost {
     const isQueued = session.transaction !== undefined && row?.facts.isRunInMulti !== true;
     const needsRing = row?.keyspace !== undefined || row?.fullName === "exec";
     return needsRing && !isQueued ? ring.commands.untilStarted() : undefined;
+  }
+
+  /** Returns a promise while a starting member finds out whether it must import its data. */
+  #untilChecked(args: Arguments): Promise<void> | undefined {
+    const { loading } = this.state;
+    const row = loading?.wait && this.#rowOf(args);
+    return row !== undefined && loading!.blocks(row) ? loading!.wait : undefined;
   }
 
   #untilLogVersion(session: ClientState, args: Arguments): Promise<void> | undefined {

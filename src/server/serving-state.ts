@@ -2,7 +2,9 @@
 // are those of Dynomite's /state endpoint. They affect only clients: the node continues to act as a
 // replica for other members.
 
+import type { RingletError } from "../base/errors.ts";
 import type { HostPort } from "../base/host-port.ts";
+import type { CommandRow } from "../engine/command-table.ts";
 import type { SettableParameter } from "./config-parameters.ts";
 import type { Machine } from "./machine.ts";
 import type { NodeBucket } from "./node-bucket.ts";
@@ -35,6 +37,26 @@ export interface Primary {
   refusal(writes: boolean): string | undefined;
 }
 
+/** Keeps clients away from strict databases that may have to be restored from a bucket first. */
+export interface Loading {
+  /** Why clients are refused, on one line. */
+  readonly reason: string;
+  /** The reason for an error reply, which has one character per byte. */
+  readonly replyText: string;
+  /** Set if only an operator can end the wait. */
+  readonly error: RingletError | undefined;
+  /** True until the node has found that it must import data, or that it cannot start. */
+  readonly isChecking: boolean;
+  /** If set, commands wait for it instead of being refused. */
+  readonly wait: Promise<void> | undefined;
+  /** Resolves when clients are admitted. */
+  readonly ended: Promise<void>;
+  /** The ID of the connection that imports the data. Nothing is refused to it. */
+  readonly clientId: number | undefined;
+  /** Returns true for a command that cannot run without the data. */
+  blocks(row: CommandRow): boolean;
+}
+
 export class ServingState {
   /** Undefined without `--members`. */
   machine: Machine | undefined;
@@ -51,6 +73,7 @@ export class ServingState {
   /** Undefined without a bucket. A home sets it before the first client connects. */
   bucket: NodeBucket | undefined;
   #primary: Primary | undefined;
+  #loading: Loading | undefined;
   /** Resolves when a REPLICAOF that has already been confirmed takes effect. */
   #switching: Promise<void> | undefined;
   readonly #listeners: ((state: ServingStateName) => void)[] = [];
@@ -78,6 +101,16 @@ export class ServingState {
     this.set(this.#name);
   }
 
+  get loading(): Loading | undefined {
+    return this.#loading;
+  }
+
+  /** Call it again when the `clientId` has changed. */
+  setLoading(loading: Loading | undefined): void {
+    this.#loading = loading;
+    this.set(this.#name);
+  }
+
   /** Makes the commands of clients wait until the node has changed its role. */
   awaitSwitch(switched: Promise<void>): void {
     const end = () => {
@@ -99,6 +132,7 @@ export class ServingState {
   /** Returns true if some commands on keys may be refused to a client, or delayed. */
   restricts(clientId: number): boolean {
     if (this.#switching !== undefined) return true;
+    if (this.#loading !== undefined) return this.#loading.clientId !== clientId;
     const primary = this.#primary;
     return primary === undefined ? this.#name !== "normal" : primary.clientId !== clientId;
   }
@@ -111,6 +145,7 @@ export class ServingState {
   /** Returns the error text (without a code) if a command on keys may not run now. */
   refusal(writes: boolean): string | undefined {
     if (this.busyText !== undefined) return this.busyText;
+    if (this.#loading !== undefined) return this.#loading.replyText;
     if (this.#name === "normal" || (writes && this.#name !== "standby")) {
       return this.#primary?.refusal(writes);
     }

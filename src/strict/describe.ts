@@ -9,6 +9,7 @@ import type { Runtime } from "../base/runtime.ts";
 import type { AgreedDatabases } from "../engine/group-view.ts";
 import type { DescribedGroup } from "../group/status/described-group.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
+import type { BackupReports } from "./backup-reports.ts";
 import type { Shards } from "./shards/shards.ts";
 
 /** The parts of the server that a description needs. */
@@ -27,6 +28,7 @@ export function describeStrict(
   strict: AgreedDatabases & {
     readonly staleMs: number | undefined;
     readonly shards?: Shards | undefined;
+    readonly backups?: BackupReports | undefined;
   },
   { clustering, runtime }: DescribingHost,
 ): DescribedGroup | undefined {
@@ -41,6 +43,7 @@ export function describeStrict(
     clustering.serving.peers().map(({ place, address }) => [place, formatHostPort(address)]),
   );
   const { all, present, needed } = status.votes;
+  const backup = strict.backups?.describe();
   return {
     group: strict.shards?.map.followed?.number ?? 0,
     databases: numbers.length === DATABASES ? "all" : numbers.join(","),
@@ -68,5 +71,6 @@ export function describeStrict(
     matchedSlices: group.checks?.matches ?? 0,
     fullScanMs: group.checks?.fullScanMs ?? null,
     staleMs: staleMs ?? null,
+    ...(backup && { backup }),
   };
 }

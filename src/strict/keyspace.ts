@@ -29,6 +29,7 @@ import { CommandError } from "../store/command.ts";
 import type { CommandWatch } from "../store/command-watch.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES } from "../store/kernel/kernel.ts";
+import type { BackupReports } from "./backup-reports.ts";
 import { BlockedClient } from "./clients/blocked-client.ts";
 import { ClientTransactions, MIXED_KINDS } from "./clients/client-transactions.ts";
 import { FramedRuns } from "./clients/framed-runs.ts";
@@ -72,6 +73,7 @@ export interface DatabasesParts {
   /** Where the log is stored. Undefined if it is only in memory. */
   readonly disk?: { sync(): Promise<void> } | undefined;
   readonly shards?: Shards | undefined;
+  readonly backups?: BackupReports | undefined;
 }
 
 /** The parts of the server that strict databases report to. */
@@ -202,6 +204,11 @@ export class StrictKeyspace implements Keyspace {
 
   covers(database: number): boolean {
     return this.#parts.databases.has(database);
+  }
+
+  /** What the members report about their backups. Undefined with shards. */
+  get backups(): BackupReports | undefined {
+    return this.#parts.backups;
   }
 
   get machine(): DatabasesParts["machine"] {

@@ -77,6 +77,8 @@ export class StrictMember {
   hasDiskFailure = false;
   /** Whether this member has the group's state, possibly stale. A new member must copy it first. */
   hasState = false;
+  /** True while this member imports a backup, whose load says nothing about its machine. */
+  isImporting = false;
   /** Called after entries are applied. */
   onApplied = (): void => {};
   /** The last index loaded from disk. The age of the entries up to here is unknown. */
@@ -185,6 +187,7 @@ export class StrictMember {
         },
         isOccupied: () =>
           this.#isHeldUp ||
+          this.isImporting ||
           this.#stream.isTaking ||
           !this.hasState ||
           this.#checks?.isWrong === true,

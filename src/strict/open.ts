@@ -18,6 +18,7 @@ import type { EmbeddedStore } from "../store/embedded-store.ts";
 import type { KernelExports } from "../store/kernel/kernel.ts";
 import type { Persistence } from "../store/persistence.ts";
 import { strictDatabasesIn } from "../store/strict-setting.ts";
+import { BackupReports } from "./backup-reports.ts";
 import { Freshness } from "./clients/freshness.ts";
 import { StrictStore } from "./disk/strict-store.ts";
 import { StrictKeyspace } from "./keyspace.ts";
@@ -155,6 +156,7 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     freshness,
     disk: store,
     shards,
+    backups: shards === undefined ? new BackupReports(links, runtime) : undefined,
   });
   opened = all;
   const eviction = new Eviction({

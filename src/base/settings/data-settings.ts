@@ -46,7 +46,7 @@ export const DATA_SETTINGS = {
     flag: "bucket",
     atRunTime: false,
     description:
-      "Object store for the data: s3://name/prefix, optionally with ?endpoint=https://host&region=name, or file:///path. With --data it is a continuous backup. Without --data it is the data's home, from which the node loads at each start. With a cluster secret, any number of instances share a home. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. To encrypt the data, set RINGLET_BUCKET_KEY or the option bucketKey.",
+      "Object store for the data: s3://name/prefix, optionally with ?endpoint=https://host&region=name, or file:///path. With --data, or in a cluster with --strict all, it is a continuous backup. Otherwise it is the data's home, from which the node loads at each start. With a cluster secret, any number of instances share a home. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. To encrypt the data, set RINGLET_BUCKET_KEY or the option bucketKey.",
   },
   bucketSync: {
     type: "choice",

@@ -17,6 +17,7 @@ import type { MemberReport, NodeReport } from "../connect/node-report.ts";
 import { type Paint, PLAIN } from "../output/colours.ts";
 import { textTable } from "../output/text-table.ts";
 import { wrap } from "../output/wrap.ts";
+import { backupText } from "./backup.ts";
 import { LAG_LEGEND, lagNotes, membersUp } from "./datacenters.ts";
 import { healthText, toleranceTexts } from "./health.ts";
 import { nameOf, painted } from "./member-cells.ts";
@@ -74,6 +75,7 @@ export function statusText(
     tombstonesText(ring),
     shardsText(ring, now, paint),
     strictText(ring.strict, now, paint, shardOf(addressOf(ring, ring.self), ring.shards), ring),
+    backupText(ring, now),
     ring.strictPending === undefined ? "" : `\n${wrap(`${capitalised(ring.strictPending)}.`)}\n`,
   ].join("");
 }

@@ -95,6 +95,7 @@ function whyRaftIsNotReady(source: StatsSource): string | undefined {
   if (source.strict?.isReady === false) {
     return `strict databases: ${source.strict.unavailableReason ?? "the node is copying their state"}`;
   }
+  if (source.state.loading !== undefined) return `loading: ${source.state.loading.reason}`;
   const group = groupWithoutVote(source);
   return group === undefined
     ? undefined

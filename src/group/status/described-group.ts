@@ -45,6 +45,27 @@ export interface DescribedGroup {
   readonly fullScanMs: number | null;
   /** The maximum staleness of this member's local reads, in ms. Null if unknown. */
   readonly staleMs: number | null;
+  /** Omitted if no connected member has a bucket, and by older releases. */
+  readonly backup?: DescribedBackup | undefined;
+}
+
+/** The backup of a strict cluster in a bucket. */
+export interface DescribedBackup {
+  readonly url: string;
+  /** The peer address of the member that runs the backup. Null if there is none. */
+  readonly member: string | null;
+  readonly state: "starting" | "waiting" | "refused" | "current" | "gap" | "stopped";
+  /** The best verdict that the cluster can have. */
+  readonly verdict: "Healthy" | "Catching up" | "Degraded" | "Unavailable";
+  /** Unless the verdict is "Healthy", a clause about `member`, or else about the cluster. */
+  readonly problem: string;
+  /** The age of the oldest write that cannot be restored yet, in ms. */
+  readonly lagMs: number;
+  readonly pendingBytes: number;
+  /** The number of gaps that the reporting member knows of. Each change of writer causes one. */
+  readonly gaps: number;
+  /** The time of the writer's newest snapshot, in ms since the epoch. Null if it has none. */
+  readonly snapshotAt: number | null;
 }
 
 export interface DescribedGroupMember {

@@ -2,7 +2,7 @@
 // console begin. The metrics and node.health() report the same verdict.
 
 import { percent } from "../../base/quantity-texts.ts";
-import type { DescribedGroup } from "../../group/status/described-group.ts";
+import type { DescribedBackup, DescribedGroup } from "../../group/status/described-group.ts";
 import type { DescribedShards } from "../../group/status/described-shards.ts";
 import { isLagging, lagClause } from "./lag-texts.ts";
 import { isInTransit } from "./quorums.ts";
@@ -24,6 +24,8 @@ export interface ClusterHealth extends Tolerances {
   readonly status: (typeof VERDICTS)[keyof typeof VERDICTS];
   /** The sentence with which `ringlet status` begins. The wording may change in any release. */
   readonly summary: string;
+  /** The backup of a strict cluster. Omitted without a bucket. */
+  readonly backup?: DescribedBackup | undefined;
 }
 
 /** The fields of INFO. */
@@ -42,8 +44,10 @@ const FULL_CEILING_SHARE = 0.7;
 
 const SAVE_FAILED = "could not write its RDB file (its log has the reason)";
 
-export const healthOf = (ring: RingDescription): ClusterHealth =>
-  summarized(clusterHealth(ring), toleranceIn(ring));
+export function healthOf(ring: RingDescription): ClusterHealth {
+  const backup = ring.strict?.backup;
+  return { ...summarized(clusterHealth(ring), toleranceIn(ring)), ...(backup && { backup }) };
+}
 
 export function summarized(
   [verdict, explanation]: Health,
@@ -74,6 +78,7 @@ export function clusterHealth(ring: RingDescription): Health {
     degraded(ring) ??
     handingOver(ring) ??
     catchingUp(ring) ??
+    startingBackup(ring) ??
     unprotected(ring) ??
     healthy(ring)
   );
@@ -142,12 +147,21 @@ function unavailable(ring: RingDescription): Health | undefined {
     ring.strictPending !== undefined && "the strict databases have not started yet",
     members.every(({ refuses }) => refuses !== undefined) && "every backend is refusing commands",
   ].filter(Boolean);
+  if (effects.length === 0) effects.push(...backupProblems(ring, "Unavailable"));
   if (effects.length === 0 && !coordinating)
     effects.push(`this ${nounOf(ring)} is not accepting requests`);
   if (servingState === "standby") effects.push("an operator has put this member on standby");
   return effects.length === 0
     ? undefined
     : ["Unavailable", listed([...absences(ring), ...effects])];
+}
+
+/** Returns the clause about the backup, if the backup has the given verdict. */
+function backupProblems(ring: RingDescription, verdict: Health[0]): string[] {
+  const backup = ring.strict?.backup;
+  if (backup?.verdict !== verdict) return [];
+  const subject = backup.member === null ? "the cluster" : clientAddressOf(ring, backup.member);
+  return [`${subject} ${backup.problem}`];
 }
 
 function strictOutage({ leader, waits, votersPresent, votersNeeded }: DescribedGroup) {
@@ -180,6 +194,7 @@ function degraded(ring: RingDescription): Health | undefined {
     unsaved !== undefined && `${clientAddressOf(ring, unsaved.address)} ${SAVE_FAILED}`,
     writeRefusal !== "" && `this ${nounOf(ring)} is not accepting writes`,
     servingState !== "normal" && "an operator has restricted this member to writes",
+    ...backupProblems(ring, "Degraded"),
   ].filter(Boolean);
   if (others.length > 0) return ["Degraded", listed([...absent, ...others])];
   if (absent.length === 0) return undefined;
@@ -219,6 +234,11 @@ function catchingUp(ring: RingDescription): Health | undefined {
   if (behind.size === 0) return undefined;
   const who = behind.size === 1 ? `${[...behind][0]} is` : `${behind.size} of them are`;
   return ["Catching up", `${allUp(ring)}, and ${who} copying data`];
+}
+
+function startingBackup(ring: RingDescription): Health | undefined {
+  const [problem] = backupProblems(ring, "Catching up");
+  return problem === undefined ? undefined : ["Catching up", `${allUp(ring)}, and ${problem}`];
 }
 
 /**

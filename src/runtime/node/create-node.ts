@@ -74,9 +74,12 @@ export async function createNode(
       "only `ringlet serve --members` can run several members, because each is a process",
     );
   }
-  if (usesBucket(given.settings)) {
-    return (await import("./bucket/start-with-bucket.ts")).startWithBucket(given, startNode);
-  }
+  if (!usesBucket(given.settings)) return startInCluster(given, supervised);
+  return (await import("./bucket/start-with-bucket.ts")).startWithBucket(given, startInCluster);
+}
+
+/** Like startNode(), but a node with `peers` may restart to join its cluster. */
+async function startInCluster(given: NodeOptions, supervised?: Supervised): Promise<Node> {
   const cluster = given.cluster && {
     ...given.cluster,
     options: { ...given.cluster.options, ...(supervised && { machine: supervised.machine }) },
@@ -182,7 +185,9 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
             source: given.snapshotSource,
             sink: given.snapshotSink,
             strict: () => served.dispatcher.strict,
-            isFenced: (database) => served.dispatcher.fence?.databases.has(database) === true,
+            isFenced: (database) =>
+              served.dispatcher.fence?.databases.has(database) === true ||
+              served.dispatcher.state.loading !== undefined,
             home: () => served.dispatcher.state.bucket?.home,
           }),
   };
@@ -396,7 +401,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
         transaction: client.transaction.bind(client),
         changes: client.changes.bind(client),
         subscribe: client.subscribe.bind(client),
-        ready: readyMethod({ node, strict: first?.group, closed }),
+        ready: readyMethod({ node, strict: first?.group, state: dispatcher.state, closed }),
         health: async () => {
           if (closing !== undefined) throw new RingletError("CLOSED", "the node is closed");
           if (served.clusterHealth !== undefined) return served.clusterHealth();

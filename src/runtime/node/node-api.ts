@@ -61,12 +61,13 @@ export interface Node extends CommandMethods, Pick<FollowingClient, "changes" | 
   /**
    * Resolves when the node is ready to serve requests. A standalone node is ready immediately. A
    * member is ready when it has reached a majority of its datacenter and copied its ranges. A node
-   * whose home is a bucket is ready while it is the bucket's writer.
+   * whose home is a bucket is ready while it is the bucket's writer. A new strict cluster with a
+   * bucket is ready once it has found the bucket empty, or has imported the restored data in it.
    *
    * After 5 s of waiting, the node logs the reason, or emits a process warning if it has no logger.
    * Rejects with the reason of `signal` if it is aborted, and with RingletError NOT_READY after
    * `timeoutMs`. If waiting cannot help, rejects with STRICT_NO_MAJORITY, STRICT_FAILED,
-   * LEFT_CLUSTER or CLOSED, and the message says what to do.
+   * LEFT_CLUSTER, BUCKET_* or CLOSED, and the message says what to do.
    */
   ready(options?: NodeReadyOptions): Promise<void>;
   /**

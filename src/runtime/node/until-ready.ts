@@ -14,6 +14,7 @@ import {
 import type { RingletNode } from "../../node/node.ts";
 import { HOW_TO_JOIN } from "../../ring/membership/agreed-members.ts";
 import type { Ring } from "../../ring/ring.ts";
+import type { ServingState } from "../../server/serving-state.ts";
 import type { StrictMember } from "../../strict/member.ts";
 import { warnVisibly } from "./visible-warning.ts";
 
@@ -29,6 +30,7 @@ export interface NodeReadyOptions extends ReadyOptions {
 export interface ReadyParts {
   readonly node: RingletNode;
   readonly strict: StrictMember | undefined;
+  readonly state: Pick<ServingState, "loading">;
   /** Resolves when the node has closed. */
   readonly closed: Promise<unknown>;
 }
@@ -36,7 +38,7 @@ export interface ReadyParts {
 /** Why a node is not ready yet. */
 interface Delay {
   /** A node warns once for each kind. */
-  readonly kind: "unreachable" | "refused" | "ring" | "copying" | "strict";
+  readonly kind: "unreachable" | "refused" | "ring" | "copying" | "strict" | "bucket";
   readonly reason: string;
 }
 
@@ -54,7 +56,7 @@ const MAX_LISTED = 5;
 
 /** Returns the ready() method of a node. */
 export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => Promise<void> {
-  const { node, strict, closed } = parts;
+  const { node, strict, state, closed } = parts;
   const warned = new Set<Delay["kind"]>();
   /** The functions that reject the pending calls. */
   const pending = new Set<(error: unknown) => void>();
@@ -73,6 +75,10 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
   const whenReady = async () => {
     await node.ring?.whenReady();
     await strict?.whenReady();
+    if (state.loading !== undefined && strict!.isReady) {
+      await state.loading.ended;
+      await strict!.whenReady();
+    }
     if (node.traps.failure !== undefined) throw node.traps.failure;
     if (strict?.isReady === false) throw permanentFailure(parts) ?? closedError();
   };
@@ -139,12 +145,12 @@ const lostMajority = ({ strict }: ReadyParts): RingletError =>
   );
 
 /** Returns the error for a node that cannot become ready without a restart, if this is one. */
-function permanentFailure({ node, strict }: ReadyParts): RingletError | undefined {
+function permanentFailure({ node, strict, state }: ReadyParts): RingletError | undefined {
   if (node.ring?.keeper.isOut === true) {
     return new RingletError("LEFT_CLUSTER", `the node has left the cluster: ${HOW_TO_JOIN}`);
   }
   const failure = strict?.own.failure;
-  return failure === undefined ? undefined : new RingletError("STRICT_FAILED", failure);
+  return failure === undefined ? state.loading?.error : new RingletError("STRICT_FAILED", failure);
 }
 
 function delayOf(parts: ReadyParts): Delay {
@@ -152,7 +158,10 @@ function delayOf(parts: ReadyParts): Delay {
   const { ring } = parts.node;
   const delay = ring && ringDelayOf(ring);
   if (delay !== undefined) return delay;
-  if (strict?.isReady !== false) return { kind: "ring", reason: "the node is starting" };
+  if (strict?.isReady !== false) {
+    const { loading } = parts.state;
+    return { kind: loading ? "bucket" : "ring", reason: loading?.reason ?? "the node is starting" };
+  }
   const reason = strict.unavailableReason;
   return reason === undefined
     ? { kind: "copying", reason: "the node is copying the strict databases from the other members" }

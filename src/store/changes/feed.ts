@@ -16,7 +16,7 @@ export interface FeedListener {
   readonly recorded?: (frame: Uint8Array) => void;
   /** Called between two commands, if the second is a script, which may hold the changes. */
   readonly beforeScript?: () => void;
-  /** Called before the first command of a transaction runs on a standalone node. */
+  /** Called before the first command of a transaction on a standalone node, or of a Raft entry. */
   readonly beforeTransaction?: () => void;
 }
 

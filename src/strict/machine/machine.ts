@@ -290,6 +290,7 @@ export class StrictMachine {
     isSliceOver?: () => boolean,
   ): RunSteps<Applied> {
     const entry = decodeEntry(bytes);
+    this.#live?.store.changes.beforeTransaction();
     this.#isSettled = false;
     const differs = this.#differs(entry.of);
     this.#time = Math.max(this.#time, entry.time);

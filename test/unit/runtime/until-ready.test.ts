@@ -14,7 +14,7 @@ it("ready() warns about a second reason for waiting only if that reason also per
     whenReady: () => never,
     unavailableReason: "no leader",
   };
-  void readyMethod({ node, strict, closed: never })();
+  void readyMethod({ node, strict, state: {}, closed: never })();
   await vi.advanceTimersByTimeAsync(20_000);
   expect(warnings).toEqual([expect.stringContaining("no leader")]);
 

@@ -26,7 +26,6 @@ import type { Disk } from "../../../store/disk/disk.ts";
 import { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { AREA, type Persistence } from "../../../store/persistence.ts";
 import { watchExit } from "../instance/exit-watch.ts";
-import { localWord } from "../local-shell.ts";
 import { listenAcrossNodes } from "../net/lasting-stats.ts";
 import type { Node } from "../node-api.ts";
 import type { NodeOptions } from "../node-options.ts";
@@ -36,7 +35,9 @@ import { loadTypes } from "../wasm/types-kernel.ts";
 import type { BucketHooks } from "./bucket-hooks.ts";
 import type { BucketLink } from "./bucket-link.ts";
 import { NodeBackup } from "./node-backup.ts";
-import { probeRoutes } from "./observe.ts";
+import { attachBucket, probeRoutes } from "./observe.ts";
+import { restoreCommand } from "./restore-command.ts";
+import { logUndoOfFlushes } from "./undo-flush.ts";
 
 /** Rejects like createNode(). */
 export async function startWithBackup(
@@ -50,7 +51,7 @@ export async function startWithBackup(
     if (error === RESTART) return attempt();
     if (error instanceof DataDamage) {
       link.log.error(
-        `The data directory is damaged. To get the data from the backup, run ${restoreAdvice(link.url)} and an empty data directory.`,
+        `The data directory is damaged. To get the data from the backup, run ${restoreCommand(link.url, nodeRuntime.now())}, and start the node with that new bucket and an empty data directory.`,
       );
     }
     throw error;
@@ -133,7 +134,10 @@ class BackupStart implements BucketHooks {
       await this.#store(persistence, { dataset: newDataset(), ...this.#record, url });
     }
     this.#restored = undefined;
-    this.#backup = new NodeBackup(this.#link, served);
+    const backup = new NodeBackup(this.#link, served);
+    this.#backup = backup;
+    attachBucket(served, () => backup.status);
+    logUndoOfFlushes(this.#link, served.dispatcher, (mayCut) => backup.markRestorePoint(mayCut));
   }
 
   /** Call it when the node has started, so that the backup contains no part of an import. */
@@ -213,13 +217,5 @@ const newDataset = (): string => toHex(nodeRuntime.randomBytes(ID_BYTES));
 const lostDisk = (folder: string, url: string, { writer, time }: RecordHeader): RingletError =>
   new RingletError(
     "BUCKET_DATASET",
-    `The data directory ${folder} has no keys, but ${url} holds a backup that ${writer.description} last wrote at ${timeText(time)}. The node did not start, and the backup is unchanged. If the directory's volume is not mounted, mount it. If its data is lost, run ${restoreAdvice(url, time)}. To start empty instead, use a new prefix.`,
+    `The data directory ${folder} has no keys, but ${url} holds a backup that ${writer.description} last wrote at ${timeText(time)}. The node did not start, and the backup is unchanged. If the directory's volume is not mounted, mount it. If its data is lost, run ${restoreCommand(url, time)}, and start the node with that new bucket. To start empty instead, use a new prefix.`,
   );
-
-/** Names a new prefix beside the backup's, so that the command can be pasted. */
-function restoreAdvice(url: string, time = nodeRuntime.now()): string {
-  const name = `restored-${timeText(time).replace(/\D/g, "").slice(0, 14)}`;
-  const hasPrefix = !/^s3:\/\/[^/?]*(\?|$)/.test(url);
-  const target = url.replace(/(?=\?)|$/, `${hasPrefix ? "-" : "/"}${name}`);
-  return `\`ringlet bucket restore ${localWord(url)} --to ${localWord(target)}\`, and start the node with that new bucket`;
-}

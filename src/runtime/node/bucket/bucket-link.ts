@@ -43,7 +43,7 @@ export async function linkBucket(settings: BucketSettings, given: Logger): Promi
 }
 
 function roleText({ role, url, isSynchronous }: Omit<BucketSettings, "key">): string {
-  if (role === "backup") return `The bucket ${url} is the backup of the node's data.`;
+  if (role === "backup") return `The bucket ${url} is the backup of the data.`;
   const promise = isSynchronous
     ? "Each write is uploaded before its reply"
     : "Writes are uploaded once a second, so a crash can lose the last ones";

@@ -2,6 +2,8 @@
 import { SettingError } from "../../../base/settings/setting-error.ts";
 import { SETTINGS, type SettingValues } from "../../../base/settings/setting-table.ts";
 import type { BucketUse } from "../../../bucket/status.ts";
+import { DATABASES } from "../../../store/kernel/kernel.ts";
+import { strictDatabasesIn } from "../../../store/strict-setting.ts";
 import { parseBucketKey, parseBucketUrl } from "./bucket-options.ts";
 
 export interface BucketSettings extends BucketUse {
@@ -19,6 +21,9 @@ export interface ReadBucketSettings {
   /** The settings for the node. They lack the key, so that no command can reveal it. */
   readonly settings: Partial<SettingValues>;
 }
+
+export const NOT_FOR_RINGS =
+  "a ring cannot use a bucket, because no member has every acknowledged write: remove the bucket, or make all databases strict (--strict all, or the option strict)";
 
 const DAY_MS = 86_400_000;
 /** A home has the only copy, so it waits for as long as Kubernetes' default grace period allows. */
@@ -40,29 +45,26 @@ export function readBucketSettings(
     throw refuse(`with ${what}, no member has all the data: remove one of the two options`);
   }
   const role = isMember || given.dataFolder ? "backup" : "home";
-  if (role === "backup" && strictDatabases.trim().toLowerCase() === "all") {
-    throw refuse("strict databases cannot be backed up yet: remove the bucket");
-  }
-  if (isMember) {
-    throw refuse(
-      "a ring cannot use a bucket, because no member has every acknowledged write: remove the bucket, or run a standalone node",
-    );
-  }
+  const strictCount = strictDatabasesIn(strictDatabases).size;
+  const isStrict = role === "backup" && strictCount === DATABASES;
+  if (isMember && !isStrict) throw refuse(NOT_FOR_RINGS);
   const isSynchronous = given.bucketSync === "always";
   const wantsHandover = given.bucketTakeover === true;
-  if (role === "backup" && strictDatabases !== "") {
+  if (role === "backup" && strictCount > 0 && !isStrict) {
     throw refuse(
-      "a node with some strict databases cannot be backed up: remove the bucket or strict",
+      "a node with some strict databases cannot be backed up: remove the bucket or strict, or set strict to all",
     );
   }
   if (role === "backup" && (isSynchronous || wantsHandover)) {
     throw new SettingError(
       isSynchronous ? "bucketSync" : "bucketTakeover",
-      `the node has the data directory ${given.dataFolder}, so the bucket is only its backup, which ${isSynchronous ? "never delays a reply" : "is never handed over"}: remove this option. To make the bucket the data's home, remove data and dir instead`,
+      isMember
+        ? `the bucket is only the backup of a cluster, which ${isSynchronous ? "never delays a reply" : "chooses its writer itself"}: remove this option`
+        : `the node has the data directory ${given.dataFolder}, so the bucket is only its backup, which ${isSynchronous ? "never delays a reply" : "is never handed over"}: remove this option. To make the bucket the data's home, remove data and dir instead`,
     );
   }
   // A synchronous home is linearizable without Raft, so the node gets no strict databases.
-  if (strictDatabases !== "" && !isSynchronous) {
+  if (role === "home" && strictCount > 0 && !isSynchronous) {
     throw new SettingError(
       "strict",
       "a home can lose the last writes in a crash, which strict databases must not: also set bucketSync (--bucket-sync) to always, or remove strict",
@@ -80,9 +82,15 @@ export function readBucketSettings(
       isSynchronous,
       wantsHandover,
       retentionMs: bucketRetentionDays * DAY_MS,
-      stopTimeoutMs: leaveTimeoutMs ?? STOP_TIMEOUT_MS[role],
+      // A member needs `leaveTimeoutMs` for leaving, which takes much longer.
+      stopTimeoutMs: (isMember ? undefined : leaveTimeoutMs) ?? STOP_TIMEOUT_MS[role],
     },
-    settings: { ...settings, bucket: url },
+    settings: {
+      ...settings,
+      ...(isStrict && { strictDatabases }),
+      ...(isMember && leaveTimeoutMs !== undefined && { leaveTimeoutMs }),
+      bucket: url,
+    },
   };
 }
 

@@ -5,10 +5,7 @@ import type { BucketStatus, WriterStatus } from "../../../bucket/status.ts";
 import type { TableArchive } from "../../../bucket/table/table-archive.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
 import { archiveOf } from "../../../server/archived-values.ts";
-import { nodeRuntime } from "../node-runtime.ts";
 import type { BucketLink } from "./bucket-link.ts";
-import { attachBucket } from "./observe.ts";
-import { logUndoOfFlushes } from "./undo-flush.ts";
 
 export type BackupRules = Omit<BackupOptions, "archive" | "retentionMs" | "writer"> &
   Partial<Pick<BackupOptions, "writer">>;
@@ -25,23 +22,31 @@ export class NodeBackup {
   constructor(link: BucketLink, served: ServedNode) {
     this.#link = link;
     this.#served = served;
-    attachBucket(served, () => this.status);
-    logUndoOfFlushes(link, served.dispatcher, async (mayCut) =>
-      this.#backup?.markRestorePoint(mayCut),
-    );
   }
 
   get status(): BucketStatus {
-    return this.#link.status(this.#writerStatus);
+    return this.#link.status(this.writerStatus);
   }
 
-  get #writerStatus(): WriterStatus {
+  /** True while this node has the right to append to the log. */
+  get isWriter(): boolean {
+    return this.#backup?.state === "current" || this.#backup?.state === "gap";
+  }
+
+  get writerStatus(): WriterStatus {
     const backup = this.#backup;
     if (backup === undefined) return { state: "starting" };
     const { state, statistics, waitingFor, error } = backup;
     const detail = state === "refused" ? messageOf(error) : waitingFor?.writer.description;
     const isFirstGap = state === "gap" && !this.#wasCurrent;
-    return { ...statistics, state: isFirstGap ? "starting" : state, detail };
+    // After a release, a strict member waits only for the Raft entries that it lacks.
+    const isStarting = isFirstGap || waitingFor?.kind === "release";
+    return { ...statistics, state: isStarting ? "starting" : state, detail };
+  }
+
+  /** See Backup.markRestorePoint(). */
+  async markRestorePoint(mayCut: boolean): Promise<number | undefined> {
+    return this.#backup?.markRestorePoint(mayCut);
   }
 
   /** Starts the backup in the background. It keeps trying, whatever the bucket does. */
@@ -60,7 +65,7 @@ export class NodeBackup {
       if (state === "current") {
         this.#wasCurrent = true;
         log.info("The backup is up to date.");
-      } else if (state === "waiting") {
+      } else if (state === "waiting" && waitingFor!.kind !== "release") {
         log.warn(
           `The backup waits for ${waitingFor!.writer.description}, which has not released the bucket. It continues unless that writer is still running.`,
         );
@@ -68,20 +73,29 @@ export class NodeBackup {
     });
   }
 
+  /** Stops at once, without a last upload. */
+  cancel(): void {
+    this.#backup?.close();
+  }
+
   /** Uploads the last changes, and logs a warning if the bucket does not get them. Never rejects. */
   async stop(): Promise<void> {
     const backup = this.#backup;
     if (backup === undefined || backup.state === "stopped") return;
-    const { url, log, stopTimeoutMs } = this.#link;
+    const { bucket, url, log, stopTimeoutMs } = this.#link;
     const hasTrapped = this.#served.node.traps.failure !== undefined;
     // A bucket that has been unreachable since the start must not delay every restart.
     if (hasTrapped || (backup.state === "starting" && this.status.verdict === "Degraded")) {
       backup.close();
     }
-    const timer = nodeRuntime.after(stopTimeoutMs, () => backup.close());
+    const timer = bucket.runtime.after(stopTimeoutMs, () => backup.close());
     const isStored = await backup.release();
     timer.cancel();
     if (isStored) return;
-    log.warn(`The backup in ${url} may lack the last writes. They are in the data directory.`);
+    const remedy =
+      this.#served.node.ring === undefined
+        ? "They are in the data directory"
+        : "It gets them when another member continues it";
+    log.warn(`The backup in ${url} may lack the last writes. ${remedy}.`);
   }
 }

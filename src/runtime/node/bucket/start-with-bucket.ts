@@ -21,7 +21,10 @@ export function startWithBucket(
     given.signal?.throwIfAborted();
     const link = await linkBucket(bucket, given.log);
     try {
-      const startInRole = bucket.role === "home" ? startHome : startWithBackup;
+      let startInRole = bucket.role === "home" ? startHome : startWithBackup;
+      if (settings.strictDatabases !== undefined) {
+        startInRole = (await import("./strict-node.ts")).startStrictWithBackup;
+      }
       return await startInRole(link, { ...given, settings }, startNode);
     } catch (error) {
       link.close();

@@ -8,13 +8,15 @@ import { messageOf } from "../../../base/errors.ts";
 import { addressKey, type HostPort, isAnywhere, isLoopback } from "../../../base/host-port.ts";
 import type { Timer } from "../../../base/runtime.ts";
 import { Settings } from "../../../base/settings/settings.ts";
+import type { BucketStatus } from "../../../bucket/status.ts";
 import type { PersistedTopology } from "../../../ring/membership/persisted.ts";
 import type { ByteStream } from "../../../transport/stream.ts";
+import type { InstanceBackup } from "../bucket/instance-backup.ts";
 import { nodeLinkCrypto } from "../cluster/link-crypto.ts";
 import { transportOf } from "../cluster/member.ts";
 import type { Node } from "../create-node.ts";
 import { localHostTowards } from "../net/own-address.ts";
-import type { NodeOptions } from "../node-options.ts";
+import { type NodeOptions, usesBucket } from "../node-options.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 import { peerTls } from "../tls/settings.ts";
 import { warnVisibly } from "../visible-warning.ts";
@@ -31,10 +33,12 @@ const RETRY_MS = 1000;
 const START_MS = 3000;
 
 export class ClusterSource implements Source {
-  readonly #options: NodeOptions;
+  #options: NodeOptions;
   readonly #autopilot: AutopilotOptions;
   readonly #events: SourceEvents;
   #pilot: Autopilot<HostingNode> | undefined;
+  /** Undefined without a bucket. */
+  #backup: InstanceBackup | undefined;
   /** The membership that was in the data directory at the start. */
   #stored: PersistedTopology | undefined;
   /** Why the autopilot has not started yet. */
@@ -51,6 +55,11 @@ export class ClusterSource implements Source {
 
   /** Starts the autopilot. If the own address is still unknown, continues in the background. */
   async start(): Promise<this> {
+    if (usesBucket(this.#options.settings)) {
+      const { InstanceBackup } = await import("../bucket/instance-backup.ts");
+      this.#backup = await InstanceBackup.open(this.#options);
+      this.#options = { ...this.#options, settings: this.#backup.settings };
+    }
     const settings = new Settings(this.#options.settings);
     const folder = settings.get("dataFolder");
     if (folder !== "") {
@@ -86,13 +95,18 @@ export class ClusterSource implements Source {
     return { role, isReady, reason: conflict ?? reason };
   }
 
+  /** The status of the cluster's backup, for the metrics of an instance without a node. */
+  get bucket(): BucketStatus | undefined {
+    return this.#backup?.status;
+  }
+
   get holdsData(): boolean {
     return this.#pilot?.holdsData ?? this.#stored !== undefined;
   }
 
   async health(): Promise<InstanceHealth> {
     if (this.#pilot === undefined) throw notReady(this.status);
-    return this.#pilot.health();
+    return this.#backup?.health(this.#pilot) ?? this.#pilot.health();
   }
 
   async open(attempt: number): Promise<ByteStream> {
@@ -102,7 +116,11 @@ export class ClusterSource implements Source {
     return dialClient(links!, owners[attempt % owners.length]!);
   }
 
-  async close(handoverMs: number | undefined): Promise<Departure> {
+  close(handoverMs: number | undefined): Promise<Departure> {
+    return this.#leave(handoverMs).finally(() => this.#backup?.close());
+  }
+
+  async #leave(handoverMs: number | undefined): Promise<Departure> {
     const startedAt = performance.now();
     this.#isClosed = true;
     this.#retry?.cancel();
@@ -192,6 +210,7 @@ export class ClusterSource implements Source {
       cluster,
       replicas,
       given,
+      veto: this.#backup?.veto,
       host: {
         stored: async () => this.#stored,
         start: ({ transport, address, joined }) => {
@@ -203,7 +222,8 @@ export class ClusterSource implements Source {
             seedSource: undefined,
             piloted: { transport, joined, hasOthers },
           };
-          return startHostingNode({ ...this.#options, cluster: piloted }, this.#events);
+          const bucket = this.#backup?.newHooks();
+          return startHostingNode({ ...this.#options, cluster: piloted, bucket }, this.#events);
         },
         discard: async (why) => {
           if (folder !== "") discardMember(folder, why);
@@ -237,6 +257,7 @@ export class ClusterSource implements Source {
       throw error;
     }
     this.#pilot = pilot;
+    if (this.#options.statsListen !== undefined) this.#backup?.watch(pilot);
   }
 
   /** Retires the instance's RDB file whenever its clients begin to use another instance. */

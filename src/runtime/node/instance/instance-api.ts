@@ -33,6 +33,8 @@ export interface JoinClusterOptions extends CreateNodeOptions {
    * - `{ claim }`: if the function returns true. It must atomically store `origin` outside Ringlet
    *   unless a value is stored, and return whether the stored value equals `origin`.
    * - `false`: never.
+   *
+   * With `bucket`, they create one only if the bucket is empty or holds the output of a restore.
    */
   readonly bootstrap?:
     | { readonly expect: number }

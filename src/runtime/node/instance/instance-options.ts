@@ -43,8 +43,6 @@ export function readInstanceOptions(given: JoinClusterOptions): InstanceOptions 
   const others = Object.fromEntries(NODE_OPTION_NAMES.map((name) => [name, unchanged]));
   const found = readOptions({ ...others, ...READERS }, given, NAMING) as JoinClusterOptions;
   const { discover, secret, bootstrap, replaceAfterMs, machine, ...rest } = found;
-  if (discover !== undefined)
-    refuse(rest, BUCKET_OPTIONS, "an instance cannot use a bucket yet: use createNode()");
   refuse(rest, NOT_FORWARDED, "an instance serves only Redis clients: remove this option");
   refuse(rest, ["tokens", "peers", "join", "dynSeedProvider"], PLACED);
   const hasPort = (rest.port ?? rest.tlsPort) !== undefined;
@@ -157,13 +155,6 @@ const READERS = {
 };
 
 const NAMING = { hint: "see docs/cluster/autopilot.md for the options" };
-const BUCKET_OPTIONS = [
-  "bucket",
-  "bucketSync",
-  "bucketRetentionDays",
-  "bucketTakeover",
-  "bucketKey",
-] as const;
 const NOT_FORWARDED = [
   "memcachedListen",
   "gossipJsonListen",

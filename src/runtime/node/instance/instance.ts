@@ -185,7 +185,13 @@ class Instance implements Stoppable {
     });
     const redis = ports.length === 0 ? undefined : add(await listen(accept, refused));
     if (unixSocket !== undefined) add(await listenUnix(unixSocket, accept));
-    const parts = { settings, tls, status: () => this.#status, node: () => this.#source?.node };
+    const parts = {
+      settings,
+      tls,
+      status: () => this.#status,
+      node: () => this.#source?.node,
+      bucket: () => this.#source?.bucket,
+    };
     const stats =
       statsListen && add(await (await import("./probes.ts")).listenForProbes(statsListen, parts));
     const scheme = tls === undefined || ports[0]?.tls === false ? "redis" : "rediss";
@@ -262,7 +268,8 @@ class Instance implements Stoppable {
       const leftMs = Math.max(0, Math.round(startedAt + timeoutMs - performance.now()));
       const departure = await this.#source?.close(this.#failure === undefined ? leftMs : undefined);
       const isStored = this.#settings.get("dataFolder") !== "";
-      if (departure === "last") this.#reportOfClose(isStored ? LAST_ON_DISK : LAST_IN_MEMORY);
+      const inMemory = this.#settings.get("bucket") === "" ? LAST_IN_MEMORY : LAST_WITH_BACKUP;
+      if (departure === "last") this.#reportOfClose(isStored ? LAST_ON_DISK : inMemory);
       if (this.#failure === undefined) {
         exitCode = departure === "last" && !isStored ? EXIT_CODE.lost : EXIT_CODE.safe;
       }
@@ -296,5 +303,7 @@ const EXITS_WITH_HOME =
   "This owner is exiting without releasing its bucket. Writes that it has not uploaded are lost, and the next owner must wait for the lease to expire. Call handleSignals() after joinCluster(), or await close().";
 const LAST_ON_DISK =
   "This owner has stopped without a handover, because no other instance stays. The data is in its data directory.";
+const LAST_WITH_BACKUP =
+  "This owner has stopped without a handover, because no other instance stays. The data is now only in the backup. The next start prints the command that restores it.";
 const LAST_IN_MEMORY =
   "This owner has stopped without a handover, because no other instance stays. It has no data directory, so its data is lost.";

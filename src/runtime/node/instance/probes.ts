@@ -1,7 +1,9 @@
 /** The HTTP endpoints of an instance. The probes and /metrics work in every role, the rest on an owner. */
 import { MetricRegistry } from "../../../base/metrics.ts";
+import type { BucketStatus } from "../../../bucket/status.ts";
 import { OPEN_METRICS_TYPE, openMetrics } from "../../../doors/http/open-metrics.ts";
 import { respond, text } from "../../../doors/http/responses.ts";
+import { addBucketMetrics } from "../../../doors/metrics/bucket-metrics.ts";
 import { addInstanceMetrics } from "../../../doors/metrics/instance-metrics.ts";
 import type { Listener } from "../../../transport/stream.ts";
 import type { Node } from "../create-node.ts";
@@ -12,12 +14,18 @@ import type { InstanceStatus } from "./instance-api.ts";
 export interface ProbeParts extends Pick<LastingStatsParts, "settings" | "tls"> {
   status(): InstanceStatus;
   node(): Node | undefined;
+  bucket(): BucketStatus | undefined;
 }
 
 /** Rejects with SettingError or ListenError. */
 export function listenForProbes(address: ListenAddress, parts: ProbeParts): Promise<Listener> {
-  const withoutNode = new MetricRegistry();
-  addInstanceMetrics(withoutNode, parts.status);
+  const metricsWithoutNode = () => {
+    const metrics = new MetricRegistry();
+    const bucket = parts.bucket();
+    addInstanceMetrics(metrics, parts.status);
+    if (bucket !== undefined) addBucketMetrics(metrics, () => bucket);
+    return openMetrics(metrics);
+  };
   return listenAcrossNodes(address, {
     settings: parts.settings,
     tls: parts.tls,
@@ -31,7 +39,7 @@ export function listenForProbes(address: ListenAddress, parts: ProbeParts): Prom
       }
       const node = parts.node();
       if (node !== undefined) return node;
-      if (path === "/metrics") return respond(200, OPEN_METRICS_TYPE, openMetrics(withoutNode));
+      if (path === "/metrics") return respond(200, OPEN_METRICS_TYPE, metricsWithoutNode());
       return text(503, `Only owners have this endpoint. The role of this instance is "${role}".\n`);
     },
   });

@@ -93,6 +93,10 @@ export class SharedSource implements Source {
     return this.#own?.status ?? this.#status;
   }
 
+  get bucket(): Source["bucket"] {
+    return this.#own?.bucket;
+  }
+
   get holdsData(): boolean {
     if (this.#own !== undefined) return this.#own.holdsData;
     return this.#isInCluster && this.#isSuccessor && this.#status.role === "owner";

@@ -3,6 +3,7 @@ import type { Departure } from "../../../autopilot/autopilot.ts";
 import type { Route } from "../../../autopilot/forwarding/relay.ts";
 import { capitalised } from "../../../base/capitalised.ts";
 import { RingletError } from "../../../base/errors.ts";
+import type { BucketStatus } from "../../../bucket/status.ts";
 import type { Node } from "../create-node.ts";
 import type { InstanceHealth, InstanceStatus } from "./instance-api.ts";
 
@@ -12,6 +13,8 @@ export interface Source extends Pick<Route, "open"> {
   readonly status: InstanceStatus;
   /** True if the cluster would treat an exit of this process as the crash of an owner. */
   readonly holdsData: boolean;
+  /** For the metrics of an instance without a node. Undefined without a bucket. */
+  readonly bucket?: BucketStatus | undefined;
   health(): Promise<InstanceHealth>;
   /** Called as soon as the instance knows that it will close. Its clients still need the source. */
   prepareStop?(): void;

@@ -22,7 +22,7 @@ export const persistence: Section = {
 function loadingLines({ ring, runtime, startedAt, state }: CommandHost): readonly Line[] {
   // A member waits for other members or their backends, and does not load a file.
   const load =
-    ring !== undefined && isLoading(ring.ring)
+    state.loading !== undefined || (ring !== undefined && isLoading(ring.ring))
       ? { ms: runtime.monotonic() - startedAt, loadedBytes: 0, totalBytes: 0 }
       : state.primary?.load;
   const flags: Line[] = [

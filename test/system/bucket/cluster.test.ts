@@ -1,0 +1,196 @@
+// The backup of strict clusters, with real processes and a directory as the bucket. Runs alone.
+import { readdirSync, rmSync } from "node:fs";
+import type { Redis } from "ioredis";
+import { describe, it } from "vitest";
+import { breadth } from "../../breadth.ts";
+import { Fleet } from "../autopilot/fleet.ts";
+import { freePorts } from "../cluster-harness.ts";
+import { runRinglet } from "../harness.ts";
+import { until } from "../until.ts";
+import { built, healthOf, Site, statsOf, TEXT } from "./nodes.ts";
+
+const ACCOUNTS = Array.from({ length: 10 }, (_, i) => `account:${i}`);
+const TOTAL = 100 * ACCOUNTS.length;
+const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+/** Matches the printed command. The URLs are quoted, because they contain a space. */
+const RESTORE = /`ringlet bucket restore '(.*?)' --to '(.*?)'`/;
+
+const sum = (balances: unknown) =>
+  (balances as string[]).reduce((all, one) => all + Number(one), 0);
+const fieldOf = async (redis: Redis, name: string) =>
+  new RegExp(`^bucket_${name}:(.*)\r$`, "m").exec(await redis.info("persistence"))?.[1];
+
+async function restore(from: string, to: string): Promise<string> {
+  const { code, stderr } = await runRinglet(["bucket", "restore", from, "--to", to]);
+  if (code !== 0) throw new Error(stderr);
+  return to;
+}
+
+describe.concurrent("a strict cluster", () => {
+  it("is backed up through a crash, and is restored after losing all disks", async (context) => {
+    const { expect } = context;
+    const site = new Site(context);
+    const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    const startAll = (bucket: string) =>
+      peers.map((peer, i) =>
+        site.serve([
+          ...["--strict", "all", "--peers", peers.join(), "--dyn-listen", peer],
+          ...["--data", site.path(`data/${i}`), "--bucket", bucket],
+        ]),
+      );
+    const killAll = (members: ReturnType<typeof startAll>) =>
+      Promise.all(members.map(({ process, ended }) => process.kill("SIGKILL") && ended));
+    const untilHealthy = (redis: Redis) =>
+      until(async () => (await fieldOf(redis, "health")) === "Healthy");
+
+    const members = startAll(site.url);
+    const clients = await Promise.all(members.map((member) => member.client()));
+    await untilHealthy(clients[0]!);
+    const writer = peers.indexOf((await fieldOf(clients[0]!, "member"))!);
+    const other = (writer + 1) % 3;
+    const redis = clients[other]!;
+    await redis.mset(ACCOUNTS.flatMap((account) => [account, 100]));
+    await redis.set("session", "value", "EX", 3600);
+    await redis.call("FUNCTION", "LOAD", LIBRARY);
+    await redis.call("FT.CREATE", "names", "SCHEMA", "name", "TAG");
+    await redis.hset("user", "name", "Ada");
+    await redis.call("ACL", "SETUSER", "ada", "on");
+    await redis.config("SET", "set-max-intset-entries", 7);
+    let transfers = 0;
+    const transfer = () =>
+      redis
+        .multi()
+        .decrby(ACCOUNTS[transfers % 10]!, 7)
+        .incrby(ACCOUNTS[(transfers++ * 3 + 1) % 10]!, 7)
+        .exec()
+        .catch(() => {});
+    const timer = setInterval(transfer, 50);
+    context.onTestFinished(() => clearInterval(timer));
+    const records = () => readdirSync(site.path("my bucket/log"));
+    const atFirst = records().length;
+    await until(() => records().length > atFirst + 1);
+
+    await killAll([members[writer]!]);
+    await until(async () => (await fieldOf(redis, "state")) === "waiting");
+    const status = await runRinglet([
+      "status",
+      "--node",
+      `127.0.0.1:${await members[other]!.port()}`,
+    ]);
+    expect(status.stdout.replace(/\s+/g, " ")).toMatch(
+      /^Degraded: .*is waiting for .*State waiting on \S+, lag [\d.]+ s/,
+    );
+    const inGap = await site.node({ bucket: await restore(site.url, site.urlOf("in gap")) });
+    expect(sum(await inGap.execute(["MGET", ...ACCOUNTS], TEXT))).toBe(TOTAL);
+    await untilHealthy(redis);
+    clearInterval(timer);
+    await redis.incr("last");
+    const balances = await redis.mget(ACCOUNTS);
+    for (const { process } of members) process.kill("SIGTERM");
+    await Promise.all(members.map(({ ended }) => ended));
+
+    rmSync(site.path("data"), { recursive: true });
+    const before = records();
+    const empty = startAll(site.url);
+    const [, from, to] = await empty[0]!.find(RESTORE);
+    const refused = await runRinglet(["cli", "-p", `${await empty[0]!.port()}`, "set", "key", "1"]);
+    expect(refused.stdout + refused.stderr).toMatch(/LOADING the cluster serves no clients/);
+    await killAll(empty);
+    expect(records()).toEqual(before);
+
+    const restored = await startAll(await restore(from!, to!))[1]!.client();
+    expect(await restored.mget(ACCOUNTS)).toEqual(balances);
+    expect([sum(balances), await restored.get("last")]).toEqual([TOTAL, "1"]);
+    expect(await restored.ttl("session")).toBeGreaterThan(3000);
+    expect(await restored.call("FUNCTION", "LIST")).toHaveLength(1);
+    expect(await restored.call("FCALL", "one", 0)).toBe(1);
+    const found = await restored.call("FT.SEARCH", "names", "@name:{Ada}", "NOCONTENT");
+    expect(JSON.stringify(found)).toContain('"user"');
+    expect(await restored.call("ACL", "USERS")).toContain("ada");
+    expect(await restored.config("GET", "set-max-intset-entries")).toContain("7");
+    await untilHealthy(restored);
+  });
+
+  it("under discover gets its backup in a deployment, and never starts empty", async (context) => {
+    const { expect } = context;
+    const site = new Site(context);
+    const [peerPort, port] = await freePorts(2);
+    const replicas = breadth(1, 3);
+    const fleet = new Fleet(peerPort, { strict: "all", replicas });
+    context.onTestFinished(() => fleet.close());
+    await fleet.scaleTo(replicas);
+    await fleet.fill(1000);
+    const old = [...fleet.running];
+    const bucket = site.url;
+    const standby = await fleet.start({ bucket, statsListen: `127.0.0.1:${port}` });
+    const health = async () => (await fleet.statusOf(fleet.running.at(-1)!)).health;
+    expect((await health()).summary).toMatch(/^Degraded: .*is not being backed up/);
+    expect(await statsOf({ port }, "/metrics")).toMatch(/^ringlet_bucket_healthy 0$/m);
+    await Promise.all(old.map(() => fleet.start({ bucket })));
+    await Promise.all(old.map((writer) => fleet.stop(writer)));
+    await until(async () => (await health()).backup?.verdict === "Healthy");
+    await until(async () =>
+      /^ringlet_bucket_healthy 1$/m.test(await statsOf({ port }, "/metrics")),
+    );
+
+    const { member } = (await health()).backup!;
+    const writer = fleet.running.find(({ host }) => member!.startsWith(`${host}:`))!;
+    await fleet.stop(writer);
+    await until(async () => {
+      const { backup } = await health();
+      return backup?.member !== member && backup?.verdict === "Healthy";
+    });
+    // A successor that had to wait for a crashed writer would have said so.
+    expect([standby, ...fleet.running].map(({ log }) => log).join()).not.toContain("backup waits");
+    expect(fleet.errors).toEqual([]);
+
+    await Promise.all(fleet.running.map((one) => fleet.stop(one, "SIGKILL")));
+    fleet.start({ bucket, bootstrap: true }).catch(() => {});
+    const [lost] = fleet.running;
+    await until(() => RESTORE.test(lost!.log));
+    expect(await fleet.statusOf(lost!)).toMatchObject({ role: "waiting", isReady: false });
+    const [, from, to] = RESTORE.exec(lost!.log)!;
+    await fleet.start({ bucket: await restore(from!, to!), bootstrap: true });
+    expect(await fleet.run("EXISTS", "key:0", "key:999", "total")).toBe(3);
+    await until(async () => (await health()).backup?.verdict === "Healthy");
+  });
+
+  it("of one node is backed up and restored too", async (context) => {
+    const { expect } = context;
+    const site = new Site(context);
+    const options = { strict: "all", data: site.path("data") };
+    const first = await site.node(options);
+    await first.set("key", "value");
+    await first.close();
+    rmSync(options.data, { recursive: true });
+    const empty = await site.node(options);
+    await expect(empty.ready()).rejects.toMatchObject({ code: "BUCKET_DATASET" });
+    await empty.close();
+    const node = await site.node({
+      ...options,
+      bucket: await restore(site.url, site.urlOf("new")),
+    });
+    await node.ready();
+    expect(await node.get("key", TEXT)).toBe("value");
+    await until(async () => /^Healthy/.test(await healthOf(node)));
+  });
+
+  it("needs all databases strict, also under discover", async (context) => {
+    const { url: bucket } = new Site(context);
+    const secret = "a secret of the test cluster";
+    const dynListen = "127.0.0.1:0";
+    const options = {
+      discover: "127.0.0.1:1",
+      bootstrap: false,
+      secret,
+      dynListen,
+      bucket,
+    } as const;
+    await context
+      .expect(built.joinCluster({ ...options, strict: "1" }))
+      .rejects.toThrow(/^bucket: a ring cannot/);
+    await context
+      .expect(built.joinCluster({ ...options, strict: "all", bucketSync: "always" }))
+      .rejects.toThrow(/^bucketSync: .*backup of a cluster/);
+  });
+});
