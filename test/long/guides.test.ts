@@ -1,6 +1,7 @@
-// Runs the code blocks of the guides for BullMQ, sessions and bundlers against the real packages.
+// Runs the code blocks of the guides for BullMQ, sessions, buckets and bundlers against the real packages.
 import { readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { expect, it, type TestContext } from "vitest";
 import { blocksOf, PageShell } from "../system/page-shell.ts";
 import { requirePackages, requireProgram } from "../system/programs.ts";
@@ -73,6 +74,40 @@ it("docs/features/sessions.md: sessions and rate limits are stored in the node",
 
   await expectDocumentedOutput(shell, block("Rate limits with rate-limiter-flexible"));
   await expectDocumentedOutput(shell, block("Rate limits over HTTP with @upstash/ratelimit"));
+});
+
+it("docs/operations/bucket.md: sessions and jobs continue when the owner stops", async (context) => {
+  const shell = projectWith(context, "packages");
+  const [application] = blocksOf("docs/operations/bucket.md", "Several instances");
+  writeFileSync(join(shell.folder, "app.mjs"), application!.text);
+  shell.set("BUCKET", pathToFileURL(join(shell.folder, "bucket")).href);
+  shell.set("HOST", "127.0.0.1");
+  for (const name of ["CLUSTER_SECRET", "SESSION_SECRET"])
+    shell.set(name, "a secret for this test");
+  const start = async (onPage: number) => {
+    const port = await shell.port(onPage);
+    const output = await shell.start(
+      `PORT=${port} node app.mjs & echo $! > ${onPage}.pid; wait $!; echo "exit code $?"`,
+    );
+    const url = `http://127.0.0.1:${port}`;
+    await until(async () => (await fetch(`${url}/readyz`).catch(() => {}))?.ok === true, output);
+    return { url, output };
+  };
+  const owner = await start(3001);
+  const standby = await start(3002);
+  const first = await fetch(owner.url);
+  expect(await first.text()).toBe("Visit 1\n");
+  const headers = { cookie: first.headers.getSetCookie()[0]!.split(";")[0]! };
+  const visit = async () => (await fetch(standby.url, { headers })).text();
+  expect(await visit()).toBe("Visit 2\n");
+
+  await shell.run("kill $(cat 3001.pid)");
+  await until(() => owner.output().includes("exit code"), owner.output);
+  expect(owner.output()).toContain("exit code 0");
+  expect(await visit()).toBe("Visit 3\n");
+  const queued = await (await fetch(standby.url, { method: "POST" })).text();
+  expect(queued).toMatch(/^Queued /);
+  await until(() => standby.output().includes(queued.replace("Queued", "sent")), standby.output);
 });
 
 it("docs/library/bundlers.md: esbuild bundles an application with an embedded node", async (context) => {

@@ -1,4 +1,6 @@
 // Tests that the shell commands in the README and the docs work as described.
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { blocksOf, PageShell } from "./page-shell.ts";
 import { requireProgram } from "./programs.ts";
@@ -35,6 +37,32 @@ it.for([
   const { text } = blocksOf(page, heading).find(({ language }) => language === "js")!;
   const comments = [...text.matchAll(/^console\.log.*; \/\/ (.*)$/gm)].map(([, line]) => line);
   expect((await shell.program(text)).trimEnd().split("\n")).toEqual(comments);
+});
+
+it.for([
+  ["README.md", "Ringlet"],
+  ["docs/operations/bucket.md", "A first home"],
+] as const)(
+  "%s: the second run of a program continues from its bucket",
+  async ([page, heading]) => {
+    const shell = new PageShell();
+    const { text } = blocksOf(page, heading).find(({ text }) => text.includes("bucket"))!;
+    for (const runs of ["1", "2"]) expect((await shell.program(text)).split("\n")).toContain(runs);
+  },
+);
+
+it("docs/operations/bucket.md: data is restored, and moves into a home and back", async () => {
+  const shell = new PageShell();
+  const block = (heading: string) => blocksOf("docs/operations/bucket.md", heading)[0]!.text;
+  const urlOf = (name: string) => pathToFileURL(join(shell.folder, name)).href;
+  await shell.program(block("A first home"));
+  shell.set("BUCKET", urlOf("bucket"));
+  shell.set("NEW_BUCKET", urlOf("restored"));
+  const restored = await shell.run(`set -e\n${block("Restore")}`);
+  expect(restored.match(/^Restored 1 key /gm)).toHaveLength(2);
+  shell.set("BUCKET", urlOf("moved"));
+  const moves = `set -e\nmv latest.rdb dump.rdb\n${block("Move data into a home and back")}`;
+  expect(await shell.run(moves)).toMatch(/^Restored 1 key .* to back\.rdb/m);
 });
 
 it.for([
