@@ -1,6 +1,6 @@
 // Instances that share a directory as their home. Most tests wait for a lease or a timeout, so they
 // run concurrently.
-import { cpSync, readdirSync, readFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { describe, it } from "vitest";
@@ -146,6 +146,31 @@ describe.concurrent("instances with a home", () => {
     expect(await again.get("key")).toBe("new");
     await standby.close();
     expect(await again.get("key")).toBe("new");
+  });
+
+  it("move their idle clients away from an owner that has lost the bucket", async (context) => {
+    const { expect } = context;
+    const site = new Site(context);
+    const CUT_OFF = site.path("cut off");
+    const NODE_OPTIONS = `--import=${new URL("cut-off.mjs", import.meta.url)}`;
+    await site.serve(["--dyn-listen", FREE], { env: { ...env, CUT_OFF, NODE_OPTIONS } }).port();
+    const standbys = [await ready(site, { listen: FREE }), await ready(site, { listen: FREE })];
+    const clients = standbys.map(({ address }) => site.client(address.port));
+    const subscribers = standbys.map(({ address }) => site.client(address.port));
+    const messages: string[] = [];
+    for (const client of clients) await client.ping();
+    for (const one of subscribers) {
+      await one.on("message", (_, text) => messages.push(text)).subscribe("news");
+    }
+
+    // The former owner keeps running, and never learns that it has been replaced.
+    writeFileSync(CUT_OFF, "");
+    const roles = () => standbys.map((one) => one.status().role).sort();
+    await until(() => roles().join() === "owner,standby");
+    const fresh = site.client(standbys[0]!.address.port);
+    await until(async () => (await fresh.pubsub("NUMSUB", "news"))[1] === 2);
+    for (const client of clients) expect(await client.publish("news", "hello")).toBe(2);
+    await until(() => messages.length === 4);
   });
 
   it("never let another secret take over, until a standalone node has run", async (context) => {

@@ -156,7 +156,7 @@ class HomeSource implements Source {
       failures.push(error);
       this.#conditions.check();
     };
-    this.#run(listening).catch((error) => this.#failed(error));
+    this.#run(listening, events).catch((error) => this.#failed(error));
     await this.#conditions.until(
       () => failures.length > 0 || this.#hasOwner || this.#standby?.isWaiting === true,
       START_MS,
@@ -249,21 +249,26 @@ class HomeSource implements Source {
     if (node === undefined) return false;
     const hasSuccessor = await this.#standbys.handOver(Math.min(SUCCESSOR_MS, stepMs));
     let hasMoved = false;
-    void node.clients.moveAway().finally(() => {
+    const moved = () => {
       hasMoved = true;
       this.#conditions.check();
-    });
+    };
+    // The keeper reports a failure of the node.
+    node.clients.moveAway().then(moved, moved);
     await this.#conditions.until(() => hasMoved, stepMs);
     return hasSuccessor;
   }
 
   /** Finds this instance's address, and then alternates between the roles until the instance stops. */
-  async #run(listening: HostPort): Promise<void> {
+  async #run(listening: HostPort, events: SourceEvents): Promise<void> {
     const { options, home, link } = this.#parts;
     const { log } = options;
     const address = await this.#ownAddress(listening);
     if (address === undefined || this.#isClosed) return;
     log.info("The instance accepts standbys and operators.", { address });
+    // A former owner that cannot reach the bucket never learns that it has been replaced, so it
+    // would keep its idle clients and subscribers.
+    const ownerChanged = () => events.routeChanged();
     const standby = new Standby({
       link,
       log,
@@ -272,6 +277,7 @@ class HomeSource implements Source {
       conditions: this.#conditions,
       proof: new SecretProof(home.secret),
       refusesHandover: () => this.#standbys.count > 0 || this.#isClosed,
+      ownerChanged,
       failed: (error) => this.#failed(error),
     });
     this.#standby = standby;
@@ -286,6 +292,7 @@ class HomeSource implements Source {
         if (keeper.node !== undefined) {
           log.info("This instance is the owner.");
           standby.noteServing();
+          ownerChanged();
           if (this.#isStopSlow) this.#makeSynchronous(SLOW_STOP);
         }
         this.#standbys.update();

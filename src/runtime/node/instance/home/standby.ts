@@ -36,6 +36,8 @@ export interface StandbyParts {
   /** This instance's peer address. */
   readonly address: string;
   refusesHandover(): boolean;
+  /** Called when another instance has become the owner, before any client is forwarded to it. */
+  ownerChanged(): void;
   /** Called if the bucket is unusable before the instance has served any client. */
   failed(error: unknown): void;
 }
@@ -74,6 +76,8 @@ export class Standby implements KeeperStandby {
   #isWriter = false;
   #isLeaving = false;
   #owner: OwnerSession | undefined;
+  /** The term of the last owner to which clients were forwarded. */
+  #forwardedTerm: number | undefined;
   #attempt: Attempt | undefined;
   /** True if the bucket has no writer that serves this instance. */
   #mustLoad = false;
@@ -338,6 +342,8 @@ export class Standby implements KeeperStandby {
     }
     owner.report = report;
     if (report.hasLease) {
+      if (this.#forwardedTerm !== head.term) this.#parts.ownerChanged();
+      this.#forwardedTerm = head.term;
       this.hasServed = true;
       this.#handover = this.#unreachable = this.#refusal = this.#logged = undefined;
       this.subscribers = report.succession?.subscribers ?? 0;
