@@ -23,6 +23,7 @@ it("histories of homes and backups pass, and meet the situations that matter", a
   expect(met.entries().map(([situation]) => situation)).toEqual(
     expect.arrayContaining([
       "backup: current",
+      "became synchronous",
       "fenced",
       "gap between periods",
       "gap in a home",

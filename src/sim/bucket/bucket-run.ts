@@ -15,10 +15,14 @@ export interface BucketRunReport {
   readonly sometimes: Sometimes;
 }
 
+/** From this seed on, homes also have ranked successors, and become synchronous during a term. */
+const FIRST_SEED_WITH_STANDBYS = 1000;
+
 export async function runBucket(options: WorldOptions): Promise<BucketRunReport> {
   const scene = new Scene(options);
   const mode = Number(options.seed) % 3;
-  await (mode === 2 ? new BackupRun(scene) : new HomeRun(scene, mode === 1)).run();
+  const hasStandbys = Number(options.seed) >= FIRST_SEED_WITH_STANDBYS;
+  await (mode === 2 ? new BackupRun(scene) : new HomeRun(scene, mode === 1, hasStandbys)).run();
   const problems = await scene.finish();
   return { problems, writes: scene.history.writes.length, sometimes: scene.world.sometimes };
 }

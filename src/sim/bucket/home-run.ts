@@ -1,11 +1,13 @@
 // Processes compete for one home, while they are deployed, stopped, killed, paused and cut off.
 import { type Home, openHome } from "../../bucket/home.ts";
+import type { Rank } from "../../bucket/takeover.ts";
 import type { Machine } from "./machine.ts";
 import { RETENTION_MS, type Scene } from "./scene.ts";
 import { SimTable } from "./table.ts";
 
 const MAX_PROCESSES = 4;
 const GRACE_MS = 10_000;
+const RANKS: readonly Rank[] = ["successor", "standby", "outsider"];
 
 interface Instance {
   readonly machine: Machine;
@@ -16,12 +18,14 @@ interface Instance {
 export class HomeRun {
   readonly #scene: Scene;
   readonly #isSynchronous: boolean;
+  readonly #hasStandbys: boolean;
   #instances: Instance[] = [];
   #lastReplyAt = 0;
 
-  constructor(scene: Scene, isSynchronous: boolean) {
+  constructor(scene: Scene, isSynchronous: boolean, hasStandbys: boolean) {
     this.#scene = scene;
     this.#isSynchronous = isSynchronous;
+    this.#hasStandbys = hasStandbys;
   }
 
   async run(): Promise<void> {
@@ -59,7 +63,8 @@ export class HomeRun {
     else if (luck < 0.43) {
       const { machine } = target;
       target.isStopping = true;
-      machine.after(0, () => void (target.home?.release() ?? machine.process.kill()));
+      const hasSuccessor = this.#hasStandbys && random.chance(0.7);
+      machine.after(0, () => void (target.home?.release(hasSuccessor) ?? machine.process.kill()));
       world.schedule(GRACE_MS, "end of grace", () => machine.process.kill());
     } else scene.harm(target.machine);
   }
@@ -79,6 +84,8 @@ export class HomeRun {
       table.pagePauseMs = random.pick([1, 300]);
       const refusesUntil = world.nowMs + random.pick([0, 0, 30_000]);
       const asksFrom = world.nowMs + random.pick([0, 0, 15_000]);
+      // Several processes may believe that they are the successor.
+      const rank = this.#hasStandbys ? random.pick(RANKS) : "standby";
       const home = await openHome(machine.bucket, {
         writer: { description: name },
         loaded: table,
@@ -88,6 +95,7 @@ export class HomeRun {
         wantsHandover: wantsHandover && isFirst,
         refusesHandover: () => world.nowMs < refusesUntil,
         mayAsk: () => world.nowMs >= asksFrom,
+        rank: () => rank,
       });
       instance.home = home;
       world.sometimes.hit("takeover");
@@ -123,20 +131,27 @@ export class HomeRun {
     const { world, random, history } = scene;
     const writer = home.head.term;
     const startedAt = world.nowMs;
+    let isSynchronous = this.#isSynchronous;
     let isOver = false;
     void home.ended.then(() => (isOver = true));
     while (!isOver) {
       await machine.sleep(random.between(0, random.chance(0.03) ? 9000 : 400));
       if (random.chance(0.02)) scene.checkMark(home.markRestorePoint(), table.values[0]);
+      if (this.#hasStandbys && !isSynchronous && random.chance(0.01)) {
+        world.sometimes.hit("became synchronous");
+        home.makeSynchronous();
+        isSynchronous = true;
+      }
       const isWrite = !home.refusesWrites && random.chance(0.6);
       const write = isWrite ? await this.#write(machine, home, table) : undefined;
       const last = table.values[0]!;
       const ranAt = world.nowMs;
+      const mustBeStored = isSynchronous;
       const reply = () => {
         history.replies.push({ writer, ranAt, repliedAt: world.nowMs, write });
         this.#lastReplyAt = ranAt;
         onReply(last, startedAt);
-        if (this.#isSynchronous) scene.noteStored(last);
+        if (mustBeStored) scene.noteStored(last);
       };
       if (home.isSettled) reply();
       else
