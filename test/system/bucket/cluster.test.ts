@@ -31,13 +31,15 @@ describe.concurrent("a strict cluster", () => {
     const { expect } = context;
     const site = new Site(context);
     const peers = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
-    const startAll = (bucket: string) =>
-      peers.map((peer, i) =>
-        site.serve([
-          ...["--strict", "all", "--peers", peers.join(), "--dyn-listen", peer],
-          ...["--data", site.path(`data/${i}`), "--bucket", bucket],
-        ]),
-      );
+    const startAll = (bucket: string, count = peers.length) =>
+      peers
+        .slice(0, count)
+        .map((peer, i, all) =>
+          site.serve([
+            ...["--strict", "all", "--peers", all.join(), "--dyn-listen", peer],
+            ...["--data", site.path(`data/${i}`), "--bucket", bucket],
+          ]),
+        );
     const killAll = (members: ReturnType<typeof startAll>) =>
       Promise.all(members.map(({ process, ended }) => process.kill("SIGKILL") && ended));
     const untilHealthy = (redis: Redis) =>
@@ -80,8 +82,10 @@ describe.concurrent("a strict cluster", () => {
     expect(status.stdout.replace(/\s+/g, " ")).toMatch(
       /^Degraded: .*is waiting for .*State waiting on \S+, lag [\d.]+ s/,
     );
-    const inGap = await site.node({ bucket: await restore(site.url, site.urlOf("in gap")) });
-    expect(sum(await inGap.execute(["MGET", ...ACCOUNTS], TEXT))).toBe(TOTAL);
+    if (breadth(false, true)) {
+      const inGap = await site.node({ bucket: await restore(site.url, site.urlOf("in gap")) });
+      expect(sum(await inGap.execute(["MGET", ...ACCOUNTS], TEXT))).toBe(TOTAL);
+    }
     await untilHealthy(redis);
     clearInterval(timer);
     await redis.incr("last");
@@ -91,14 +95,18 @@ describe.concurrent("a strict cluster", () => {
 
     rmSync(site.path("data"), { recursive: true });
     const before = records();
-    const empty = startAll(site.url);
+    // test/unit/bucket/cluster.test.ts takes the following steps with three members.
+    const count = breadth(1, 3);
+    const empty = startAll(site.url, count);
     const [, from, to] = await empty[0]!.find(RESTORE);
     const refused = await runRinglet(["cli", "-p", `${await empty[0]!.port()}`, "set", "key", "1"]);
     expect(refused.stdout + refused.stderr).toMatch(/LOADING the cluster serves no clients/);
     await killAll(empty);
     expect(records()).toEqual(before);
 
-    const restored = await startAll(await restore(from!, to!))[1]!.client();
+    const restored = await startAll(await restore(from!, to!), count)
+      .at(-1)!
+      .client();
     expect(await restored.mget(ACCOUNTS)).toEqual(balances);
     expect([sum(balances), await restored.get("last")]).toEqual([TOTAL, "1"]);
     expect(await restored.ttl("session")).toBeGreaterThan(3000);
