@@ -24,12 +24,14 @@ export const RING_FORMAT = {
    * contain transactions and commands of the host.
    */
   datacenters: 5,
+  /** A change of expiry is sent without the value. Runs may contain scripts and watched keys. */
+  smallMessages: 6,
 } as const;
 
 export type RingFormatName = keyof typeof RING_FORMAT;
 
 /** The newest ring format that this release supports. */
-export const LATEST_RING_FORMAT: number = RING_FORMAT.datacenters;
+export const LATEST_RING_FORMAT: number = RING_FORMAT.smallMessages;
 
 /** Describes what a ring offers in a format, for operators. */
 export function featuresOf(format: number): string {
