@@ -10,7 +10,7 @@ import type { BenchOptions } from "./options.ts";
 import { probed } from "./probed.ts";
 import { residentBytes } from "./process-figures.ts";
 import type { Processes } from "./processes.ts";
-import { type BenchSection, type Goal, goalCell } from "./section.ts";
+import { type BenchSection, type Goal, goalAtMost, goalCell } from "./section.ts";
 import { ask, open, type Server, startRedis, startRinglet, untilReply } from "./servers.ts";
 
 const REDIS = fileURLToPath(new URL("../redis-8.8/bin/redis-server", import.meta.url));
@@ -43,8 +43,13 @@ export async function backupBench(
         await checkTotal(processes, dir, keys);
         const percent = 100 * Math.max(0, result.peakBytes / resident - 1);
         const own = [
-          goalOf(`longest pause of BGSAVE, ${keys} keys`, probe!.longestRunningMs, LIMIT_MS, " ms"),
-          goalOf(`extra memory of BGSAVE, ${keys} keys`, percent, LIMIT_PERCENT, "%"),
+          goalAtMost(
+            `longest pause of BGSAVE, ${keys} keys`,
+            probe!.longestRunningMs,
+            LIMIT_MS,
+            " ms",
+          ),
+          goalAtMost(`extra memory of BGSAVE, ${keys} keys`, percent, LIMIT_PERCENT, "%"),
         ];
         goals.push(...own);
         rows.push([
@@ -70,13 +75,6 @@ export async function backupBench(
     ],
   };
 }
-
-const goalOf = (what: string, value: number, limit: number, unit: string): Goal => ({
-  what,
-  value: `${value.toFixed(1)}${unit}`,
-  limit: `≤ ${limit}${unit}`,
-  met: value <= limit,
-});
 
 async function fillAccounts({ port }: Server, keys: number): Promise<void> {
   const socket = await open(port);

@@ -7,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { adaptersBench } from "./adapters.ts";
 import { antiEntropyBench } from "./anti-entropy.ts";
 import { backupBench } from "./backup.ts";
+import { bucketBench } from "./bucket.ts";
 import { cliffsBench } from "./cliffs.ts";
 import { aesBench } from "./codec-aes.ts";
 import { hashBench } from "./codec-hash.ts";
@@ -77,6 +78,7 @@ const NEEDING_REDIS: ReadonlySet<SectionName> = new Set([
   "programs",
   "memory",
   "pause",
+  "bucket",
   "durable",
   "ring",
   "ring-commands",
@@ -157,6 +159,8 @@ async function run(
       return pauseBench(processes, options, say);
     case "backup":
       return backupBench(processes, options, say);
+    case "bucket":
+      return bucketBench(processes, options, say);
     case "durable":
       return durableBench(processes, options, say);
     case "ring":

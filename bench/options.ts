@@ -14,6 +14,7 @@ export const SECTIONS = [
   "memory",
   "pause",
   "backup",
+  "bucket",
   "durable",
   "ring",
   "ring-commands",
@@ -105,6 +106,9 @@ export interface BenchOptions {
   readonly rows: readonly DegradedRow[];
   readonly overloadSeconds: number;
   readonly megabytes: number;
+  /** The amounts of data in the part "bucket", and whether its store is MinIO or a directory. */
+  readonly homeMegabytes: readonly number[];
+  readonly minio: boolean;
   /** Whether to use fewer and shorter runs. */
   readonly quick: boolean;
   /** Whether to write the results to the documentation. */
@@ -130,6 +134,8 @@ export const USAGE = `npm run bench -- [flags]
   --rows <names>          measures only these rows of degraded: ${DEGRADED_ROWS.join(", ")}
   --overload <seconds>    the duration of each overload in degraded (default 300)
   --megabytes <number>    the data for cut, wipe and fill in degraded (default 40; small-cut uses a tenth)
+  --home-sizes <MB>       the amounts of data in bucket (default 100)
+  --minio                 runs bucket against build/minio/bin/minio instead of a directory
   --publish               updates the tables of docs/reference/performance.md and docs/internals/benchmarks.md
 The results are written to build/RESULTS.md.
 `;
@@ -157,6 +163,8 @@ export function readOptions(args: readonly string[]): BenchOptions | "help" {
     rows: values.rows?.split(",").map(oneOf(DEGRADED_ROWS, "--rows: no row")) ?? DEGRADED_ROWS,
     overloadSeconds: wholeNumber("overload", values.overload ?? (quick ? "20" : "300")),
     megabytes: wholeNumber("megabytes", values.megabytes ?? "40"),
+    homeMegabytes: wholeNumbers("home-sizes", values["home-sizes"] ?? "100"),
+    minio: values.minio ?? false,
     quick,
     publish,
     flags: Object.entries(values).flatMap(([name, value]) => {
@@ -184,6 +192,8 @@ function parse(args: readonly string[]) {
         rows: { type: "string" },
         overload: { type: "string" },
         megabytes: { type: "string" },
+        "home-sizes": { type: "string" },
+        minio: { type: "boolean" },
         reps: { type: "string" },
         sizes: { type: "string" },
         pipelines: { type: "string" },

@@ -21,6 +21,19 @@ export interface Goal {
   readonly met: boolean;
 }
 
+export const goalAtMost = (
+  what: string,
+  value: number,
+  limit: number,
+  unit: string,
+  digits = 1,
+): Goal => ({
+  what,
+  value: `${value.toFixed(digits)}${unit}`,
+  limit: `≤ ${limit}${unit}`,
+  met: value <= limit,
+});
+
 /** Formats the limit of a goal as a table cell, and marks it if it was missed. */
 export function goalCell(goal: Goal | undefined): string {
   if (goal === undefined) return "-";

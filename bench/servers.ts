@@ -102,15 +102,19 @@ export async function withReplicatedRedis<T>(
   }
 }
 
-/** Starts `ringlet serve` of a built `tree` with its listen addresses and the additional `flags`. */
+/**
+ * Starts `ringlet serve` of a built `tree` with its listen addresses and the additional `flags`.
+ * `env` replaces the environment variables.
+ */
 export async function startRinglet(
   processes: Processes,
   name = "Ringlet",
   flags: readonly string[] = [],
   tree = THIS_TREE,
+  env = process.env,
 ): Promise<Server> {
   const [port, statsPort] = [await freePort(), await freePort()];
-  const child = spawnRinglet(processes, port, statsPort, flags, tree);
+  const child = spawnRinglet(processes, port, statsPort, flags, tree, env);
   return started(processes, child, { name, port, statsPort });
 }
 
@@ -120,6 +124,7 @@ function spawnRinglet(
   statsPort: number,
   flags: readonly string[],
   tree = THIS_TREE,
+  env = process.env,
 ): ChildProcess {
   return processes.spawn(
     process.execPath,
@@ -131,7 +136,7 @@ function spawnRinglet(
       ...["--log-level", "warn"],
       ...flags,
     ],
-    { stdio: ["ignore", "ignore", "inherit"] },
+    { env, stdio: ["ignore", "ignore", "inherit"] },
   );
 }
 
