@@ -6,11 +6,18 @@ import { describe, expect, it, type TestContext, vi } from "vitest";
 import { audit, type Write } from "./acceptance/audit.ts";
 import { ask, connectTo } from "./acceptance/clients.ts";
 import { type Deployment, Platform, type Rollout } from "./acceptance/platform.ts";
+import { FREE, SECRET } from "./nodes.ts";
 import { sharedS3Server } from "./s3-servers.ts";
 
 vi.setConfig({ maxConcurrency: 100 });
 
 const ROUNDS = Number(process.env.RINGLET_TEST_ROUNDS ?? 10);
+/** Half of the kills have a healthy bucket, and half a faulty one. */
+const KILLS = Math.ceil(ROUNDS / 2);
+/** The rounds of the other scenarios that wait for a takeover. */
+const FEW_ROUNDS = Math.ceil(ROUNDS / 5);
+/** The time between the starts of a deployment's tests, so that few processes start at once. */
+const STAGGER_MS = 1600 * ROUNDS;
 const SERVERS = { minio: sharedS3Server("minio"), seaweedfs: sharedS3Server("seaweedfs") };
 const FAULTS = { delay: 0.1, dropRequest: 0.04, dropReply: 0.04, fail: 0.04, failAfter: 0.04 };
 /** A node notes the time of a write just after its reply, and can be preempted in between. */
@@ -49,9 +56,22 @@ const home = (mode: "everysec" | "always"): Deployment => ({
   rollouts: [startFirst, overlap],
 });
 
+/** With the cluster secret, `ringlet serve` runs what joinCluster({ bucket, secret }) runs. */
+const instances = (mode: "everysec" | "always"): Deployment => ({
+  name: `an owner with standbys (${mode})`,
+  isSynchronous: mode === "always",
+  isBackup: false,
+  instances: 2,
+  flags: () => ["--bucket-sync", mode, "--dyn-listen", FREE],
+  variables: { RINGLET_CLUSTER_SECRET: SECRET },
+  rollouts: [startFirst, stopFirst],
+});
+
 const DEPLOYMENTS: readonly Deployment[] = [
   home("everysec"),
   home("always"),
+  instances("everysec"),
+  instances("always"),
   {
     name: "a standalone node with a backup",
     isSynchronous: false,
@@ -129,7 +149,7 @@ const deployments =
 const frozenOwner: Scenario = async (platform, { expect }) => {
   const { clients, proxy } = platform;
   proxy.faults = { delay: 0.1, dropReply: 0.15, failAfter: 0.1 };
-  for (let round = 0; round < Math.ceil(ROUNDS / 3); round++) {
+  for (let round = 0; round < FEW_ROUNDS; round++) {
     await clients.require("SET", "owner", "frozen");
     const frozen = platform.serving;
     const connect = () => Promise.all(frozen.map(({ port }) => connectTo(port)));
@@ -157,11 +177,48 @@ const frozenOwner: Scenario = async (platform, { expect }) => {
   }
 };
 
+/** Two standbys compete for the place of a killed or frozen owner, while clients use all instances. */
+const failedOwner =
+  (signal: "SIGKILL" | "SIGSTOP"): Scenario =>
+  async (platform, { expect }) => {
+    const { clients, deployment } = platform;
+    for (let round = 0; round < FEW_ROUNDS; round++) {
+      if (platform.serving.length < 3) await (await platform.start(deployment.instances)).ready;
+      await clients.require("SET", "owner", "failed");
+      const owner = await platform.owner();
+      const [reader, writer] = [await connectTo(owner.port), await connectTo(owner.port)];
+      await runLoad(platform, 1500);
+      owner.process.kill(signal);
+      owner.state = signal === "SIGSTOP" ? "frozen" : "exited";
+      const at = performance.now();
+      await clients.require("SET", "owner", "successor");
+      await runLoad(platform, 0);
+
+      if (signal === "SIGSTOP") {
+        const late = Promise.all([ask(reader, ["GET", "owner"]), clients.write(writer)]);
+        owner.process.kill("SIGCONT");
+        expect(await late).not.toContain("failed");
+        owner.state = "ready";
+      }
+      for (const client of [reader, writer]) client.close();
+      // Each instance, including one that has woken, must serve the successor's data.
+      for (const { port } of platform.serving) {
+        const read = async () => {
+          const client = await connectTo(port);
+          const reply = await ask(client, ["GET", "owner"]).finally(() => client.close());
+          return typeof reply === "string" && reply;
+        };
+        expect(await vi.waitUntil(read, { timeout: 30_000, interval: 100 })).toBe("successor");
+      }
+      await platform.audit(crashAt(at, platform));
+    }
+  };
+
 /** The bad release crashes soon after its first reply, and in every other start before it is ready. */
 const crashLoop: Scenario = async (platform) => {
   await runLoad(platform, 1000);
   await platform.deploy(platform.deployment.rollouts[0]);
-  for (let round = 0; round < Math.ceil(ROUNDS / 3); round++) {
+  for (let round = 0; round < FEW_ROUNDS; round++) {
     await runLoad(platform, 0);
     const at = await platform.killAll();
     await platform.launch();
@@ -192,12 +249,15 @@ const uploads: Scenario = async (platform, { expect }) => {
 };
 
 function testDeployment(deployment: Deployment): void {
+  let turns = DEPLOYMENTS.indexOf(deployment) / DEPLOYMENTS.length;
   const test = (
     title: string,
     scenario: Scenario,
     { store = "minio" as keyof typeof SERVERS, isFaulty = true } = {},
-  ) =>
+  ) => {
+    const delayMs = STAGGER_MS * turns++;
     it(title, async (context) => {
+      await sleep(delayMs);
       const platform = await Platform.open(context, await SERVERS[store](context), deployment);
       const { proxy, clients, audits } = platform;
       if (isFaulty) proxy.faults = FAULTS;
@@ -211,22 +271,29 @@ function testDeployment(deployment: Deployment): void {
         `${clients.requests} requests, ${proxy.injected} faults, ${lost} lost writes, at most ${lostMs} ms at a time`,
       );
     });
+  };
 
-  test("keeps its promise when all instances are killed", kills(ROUNDS), { isFaulty: false });
-  test("keeps its promise when all instances are killed, with a faulty bucket", kills(ROUNDS));
+  // The longest tests come first.
+  test("loses nothing in deployments", deployments(ROUNDS));
+  test("keeps its promise when all instances are killed, with a faulty bucket", kills(KILLS));
+  test("keeps its promise when all instances are killed", kills(KILLS), { isFaulty: false });
+  test("gets its data back after a release that crashes in a loop", crashLoop);
+  if (deployment.instances > 1) {
+    test("replaces a frozen owner with a standby, and takes it back", failedOwner("SIGSTOP"));
+    test("replaces a killed owner with a standby", failedOwner("SIGKILL"));
+  }
+  // A backup has no lease, and no limit on its lag.
+  if (!deployment.isBackup) {
+    test("never has two writers when a frozen owner wakes", frozenOwner);
+    test("keeps its promise when it is killed while uploads fail", killDuringOutage, {
+      isFaulty: false,
+    });
+  }
+  test("uploads regularly under writes, and not while idle", uploads, { isFaulty: false });
   test("keeps its promise when all instances are killed, on SeaweedFS", kills(1), {
     store: "seaweedfs",
   });
-  test("loses nothing in deployments", deployments(ROUNDS));
   test("loses nothing in a deployment, on SeaweedFS", deployments(1), { store: "seaweedfs" });
-  test("gets its data back after a release that crashes in a loop", crashLoop);
-  test("uploads regularly under writes, and not while idle", uploads, { isFaulty: false });
-  // A backup has no lease, and no limit on its lag.
-  if (deployment.isBackup) return;
-  test("keeps its promise when it is killed while uploads fail", killDuringOutage, {
-    isFaulty: false,
-  });
-  test("never has two writers when a frozen owner wakes", frozenOwner);
 }
 
 // describe.concurrent.for() would run the tests one at a time.

@@ -21,6 +21,7 @@ export interface Deployment {
   readonly instances: number;
   /** Returns the flags of `ringlet serve`, apart from --listen and --bucket. */
   flags(place: Place): readonly string[] | Promise<readonly string[]>;
+  readonly variables?: Readonly<Record<string, string>>;
   /** The ways to replace an instance, which the rounds use in turn. */
   readonly rollouts: readonly Rollout[];
 }
@@ -98,7 +99,8 @@ export class Platform {
     const disk = this.#site.path(`disk-${this.#losses}-${index}`);
     const flags = await this.deployment.flags({ index, disk, startsFirst });
     const args = ["serve", "--listen", `127.0.0.1:${port}`, "--bucket", this.#bucket, ...flags];
-    const started = this.#site.spawn(args, { env: ENVIRONMENT });
+    const env = { ...ENVIRONMENT, ...this.deployment.variables };
+    const started = this.#site.spawn(args, { env });
     const ready = new Promise<void>((resolve, reject) => {
       started.process.stdout!.on("data", () => {
         if (instance.state !== "starting" || !started.stdout.includes("ready on")) return;
@@ -134,6 +136,14 @@ export class Platform {
       return info.includes("bucket_state:current") && info.includes(also);
     };
     await until(isCurrent, () => info);
+  }
+
+  /** Returns the instance that has the data. Standbys forward INFO to it. */
+  async owner(): Promise<Instance> {
+    const info = String(await this.clients.require("INFO", "server"));
+    const owner = this.serving.find(({ process }) => info.includes(`process_id:${process.pid}\r`));
+    if (owner === undefined) throw new Error(`no instance is the owner:\n${info}`);
+    return owner;
   }
 
   /** Sends SIGTERM, and requires a clean exit within the grace period. */
