@@ -17,7 +17,7 @@ const KILLS = Math.ceil(ROUNDS / 2);
 /** The rounds of the other scenarios that wait for a takeover. */
 const FEW_ROUNDS = Math.ceil(ROUNDS / 5);
 /** The time between the starts of a deployment's tests, so that few processes start at once. */
-const STAGGER_MS = 1600 * ROUNDS;
+const STAGGER_MS = 1100 * ROUNDS;
 const SERVERS = { minio: sharedS3Server("minio"), seaweedfs: sharedS3Server("seaweedfs") };
 const FAULTS = { delay: 0.1, dropRequest: 0.04, dropReply: 0.04, fail: 0.04, failAfter: 0.04 };
 /** A node notes the time of a write just after its reply, and can be preempted in between. */
@@ -70,8 +70,6 @@ const instances = (mode: "everysec" | "always"): Deployment => ({
 const DEPLOYMENTS: readonly Deployment[] = [
   home("everysec"),
   home("always"),
-  instances("everysec"),
-  instances("always"),
   {
     name: "a standalone node with a backup",
     isSynchronous: false,
@@ -81,6 +79,8 @@ const DEPLOYMENTS: readonly Deployment[] = [
     // Two processes cannot share a data directory.
     rollouts: [stopFirst],
   },
+  instances("everysec"),
+  instances("always"),
 ];
 
 // ---- Scenarios ----
@@ -248,8 +248,9 @@ const uploads: Scenario = async (platform, { expect }) => {
   expect(proxy.counts.PUT - before.uploads).toBe(count);
 };
 
-function testDeployment(deployment: Deployment): void {
-  let turns = DEPLOYMENTS.indexOf(deployment) / DEPLOYMENTS.length;
+/** `phase` is the delay of the first test, as a fraction of STAGGER_MS. */
+function testDeployment(deployment: Deployment, phase: number): void {
+  let turns = phase;
   const test = (
     title: string,
     scenario: Scenario,
@@ -296,8 +297,16 @@ function testDeployment(deployment: Deployment): void {
   test("loses nothing in a deployment, on SeaweedFS", deployments(1), { store: "seaweedfs" });
 }
 
-// describe.concurrent.for() would run the tests one at a time.
-for (const each of DEPLOYMENTS) describe.concurrent(each.name, () => testDeployment(each));
+// The groups run one after the other, because together they saturate two cores.
+for (const hasStandbys of [false, true]) {
+  describe(hasStandbys ? "several instances" : "one instance", () => {
+    const group = DEPLOYMENTS.filter(({ instances }) => instances > 1 === hasStandbys);
+    // describe.concurrent.for() would run the tests one at a time.
+    for (const [at, each] of group.entries()) {
+      describe.concurrent(each.name, () => testDeployment(each, at / group.length));
+    }
+  });
+}
 
 describe("the audit", () => {
   /** Five transfers of 1 from account 0 to account 1, one each second. */
