@@ -19,13 +19,18 @@ import { FAR_MS, HealthyRing, type RaceOptions, type RaceReport } from "./health
 import { brokenRule, type Outcome, type References } from "./merge-rules.ts";
 import { allRacers, isExpiry, OVERWRITES, type Racer, type Request } from "./racers.ts";
 
+/** The rows of earlier releases have these fields in `redisServer`. Races do not depend on them. */
+interface EarlierRow {
+  readonly redisServer?: Pick<Command, "changesValue" | "withoutStore">;
+}
+
 export interface PairOptions extends RaceOptions {
   /** Returns the kernel of the standalone node. */
   readonly loadTypes: () => KernelExports;
   /** With 2, the clients of each race are in different datacenters. Defaults to 1. */
   readonly datacenters?: 1 | 2 | undefined;
   /** The command table. Defaults to all commands. */
-  readonly table?: readonly Command[] | undefined;
+  readonly table?: readonly (Command & EarlierRow)[] | undefined;
   /** Races only the commands with these upper-case names, against any other. */
   readonly only?: readonly string[] | undefined;
 }
