@@ -24,6 +24,7 @@ const BUILD_SCRIPTS = {
   "1eb10f76": "tools/build.mjs",
   b8d9a48f: "tools/build.mjs",
   d12fcb36: "tools/build.mjs",
+  "14b285cd": "tools/build.mjs",
 };
 
 for (const commit of process.argv.slice(2)) {

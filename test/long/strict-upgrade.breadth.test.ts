@@ -1,5 +1,6 @@
 // Upgrades strict databases from older releases. Runs alone, because it chooses the leader.
 import { testStrictUpgrade } from "./package/strict-upgrade.ts";
 
+testStrictUpgrade("d12fcb36");
 testStrictUpgrade("b8d9a48f");
 testStrictUpgrade("1eb10f76");

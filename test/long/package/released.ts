@@ -17,12 +17,13 @@ export const FORMATS = {
   "1eb10f76": { ringFormat: 1, logVersion: 1 },
   b8d9a48f: { ringFormat: 3, logVersion: 4 },
   d12fcb36: { ringFormat: 4, logVersion: 5 },
+  "14b285cd": { ringFormat: 5, logVersion: 5 },
 } as const;
 
 export type Release = keyof typeof FORMATS;
 
-/** The release before this build (0.3.0). Only breadth tests may run an older release. */
-export const PREVIOUS = { release: "d12fcb36", ...FORMATS.d12fcb36 } as const;
+/** The release before this build (0.4.0). Only breadth tests may run an older release. */
+export const PREVIOUS = { release: "14b285cd", ...FORMATS["14b285cd"] } as const;
 
 export const RELEASES = Object.keys(FORMATS) as Release[];
 

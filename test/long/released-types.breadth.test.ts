@@ -1,0 +1,4 @@
+// Programs for release 0.3.0 compile against the current types.
+import { testTypesOf } from "./package/released-types.ts";
+
+testTypesOf("d12fcb36");
