@@ -8,7 +8,7 @@ export const SLOTS = 16_384;
 const [OPEN, CLOSE] = [123, 125];
 
 /** The lookup table for CRC-16 with the polynomial 0x1021. */
-const CRC16 = Uint16Array.from({ length: 256 }, (_, byte) => {
+export const CRC16 = Uint16Array.from({ length: 256 }, (_, byte) => {
   let crc = byte << 8;
   for (let bit = 0; bit < 8; bit++) crc = (crc << 1) ^ ((crc & 0x8000) === 0 ? 0 : 0x1021);
   return crc;

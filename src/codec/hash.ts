@@ -1,6 +1,9 @@
 /** Hashes keys to tokens, which are positions on the ring. Wraps assembly/codec/token.ts. */
+import { slotAt } from "../base/key-slot.ts";
+import { asciiFnv1a, asciiMurmur, asciiSlot, NOT_ASCII } from "./ascii-hashes.ts";
 import { CodecError } from "./codec-error.ts";
 import type { CodecInstance, CodecMemoryExports } from "./instance.ts";
+import { KeyBuffer, lengthOf, RESULT_BYTES } from "./key-buffer.ts";
 import { compareTokens, parseToken, type Token } from "./token.ts";
 
 /**
@@ -28,15 +31,21 @@ export const HASH_NAMES = [
 
 export type HashName = (typeof HASH_NAMES)[number];
 
-/** Size of a token in WebAssembly memory: signum, word count and four words. */
-const TOKEN_WORDS = 6;
-const TOKEN_BYTES = 4 * TOKEN_WORDS;
-const ALIGNMENT = 8;
+/** Returns the hash of a key as an unsigned 32-bit number. A string is encoded as UTF-8. */
+export type Hasher = (key: Uint8Array | string) => number;
+
+/** The offset of the words in a token in WebAssembly memory, after the signum and word count. */
+const WORDS_OFFSET = 8;
+/** Up to these lengths, JavaScript hashes an ASCII string faster than WebAssembly. */
+const MURMUR_CHARACTERS = 48;
+const FNV_CHARACTERS = 128;
+/** The token of a hash slot is the slot shifted left by this many bits. */
+const SLOT_SHIFT = 18;
 
 export interface HashFace {
   /**
-   * The names accepted by `hashKey`, `hashKeys` and `parseToken`. Configuration files default to
-   * `murmur`.
+   * The names accepted by `hasher`, `hashKey`, `hashKeys` and `parseToken`. Configuration files
+   * default to `murmur`.
    */
   readonly hashNames: readonly HashName[];
   /**
@@ -49,24 +58,37 @@ export interface HashFace {
    *   bytes whose last byte is 0x80 or higher. Use it for rings that were created with the `hsieh`
    *   of earlier Ringlet releases.
    * - `slot` does not exist in Dynomite either. It returns the Redis Cluster hash slot times 2^18.
-   *   Like the other functions, it hashes all of `key`, so pass only the hash tag if there is one.
+   *   Like the other functions, it hashes all of `key`, whereas `keySlot` honours hash tags.
    * - `murmur3` returns the four words of MurmurHash3 x86_128, and `murmur3_x64_64` returns the
    *   first 64 bits of MurmurHash3 x64_128. Both use the seed 0xc0a1e5ce. Dynomite's own `murmur3`
    *   is a stub that maps every key to the lowest token, so `murmur3` cannot be used to join a
    *   Dynomite ring.
    * - `hsieh` and `jenkins` return `{ signum: 0, words: [0] }` for an empty key.
    *
-   * Throws CodecError `HASH_UNKNOWN` if `name` is not in `hashNames`.
+   * Throws CodecError `HASH_UNKNOWN` if `name` is not in `hashNames`, and `HASH_BAD_KEY` if `key`
+   * is neither a string nor bytes.
    *
    * @example
    * codec.hashKey("murmur", "user:1"); // { signum: 1, words: [3587224931] }
    */
   hashKey(name: HashName, key: Uint8Array | string): Token;
-  /**
-   * Returns the tokens of several keys, in order, using a single WebAssembly call. Throws the same
-   * errors as `hashKey`.
-   */
+  /** Returns the tokens of several keys, in order. Throws the same errors as `hashKey`. */
   hashKeys(name: HashName, keys: readonly (Uint8Array | string)[]): Token[];
+  /**
+   * Returns a function that computes `hashKey(name, key).words[0]` without creating a token. It
+   * allocates no buffer, except for a string of more than 16,384 characters. Throws the same errors
+   * as `hashKey`.
+   *
+   * @example
+   * const murmur = codec.hasher("murmur");
+   * murmur("user:1"); // 3587224931
+   */
+  hasher(name: HashName): Hasher;
+  /**
+   * Returns the Redis Cluster hash slot of a key, from 0 to 16383, as `CLUSTER KEYSLOT` does. If
+   * the key has a non-empty {hash tag}, only the tag is hashed. Throws CodecError `HASH_BAD_KEY`.
+   */
+  keySlot(key: Uint8Array | string): number;
   /** {@inheritDoc compareTokens} */
   compareTokens(a: Token, b: Token): -1 | 0 | 1;
   /**
@@ -94,43 +116,87 @@ export interface HashExports extends CodecMemoryExports {
 }
 
 export function hashFace(instance: CodecInstance<HashExports>): HashFace {
-  const { hashWord, hashToken, hashTokens } = instance.exports;
-  const encoder = new TextEncoder();
+  const { hashWord, hashToken } = instance.exports;
+  const buffer = new KeyBuffer(instance);
 
-  const bytesOf = (key: Uint8Array | string): Uint8Array =>
-    typeof key === "string" ? encoder.encode(key) : key;
+  function wordOf(kind: number, key: Uint8Array | string): number {
+    const length = buffer.put(key);
+    return hashWord(kind, buffer.address, length) >>> 0;
+  }
+
+  /** Writes the token of a key to scratch memory, and returns its address. */
+  function writeToken(kind: number, key: Uint8Array | string): number {
+    const length = buffer.put(key);
+    const token = buffer.address - RESULT_BYTES;
+    hashToken(kind, buffer.address, length, token);
+    return token;
+  }
+
+  // Each case has its own function, so that the JavaScript engine can inline the hash.
+  function createHasher(name: HashName): Hasher {
+    const kind = kindOf(name);
+    switch (name) {
+      case "murmur":
+        return (key) => {
+          const isShort = typeof key === "string" && key.length <= MURMUR_CHARACTERS;
+          const hash = isShort ? asciiMurmur(key) : NOT_ASCII;
+          return hash === NOT_ASCII ? wordOf(kind, key) : hash;
+        };
+      case "fnv1a_32":
+        return (key) => {
+          const isShort = typeof key === "string" && key.length <= FNV_CHARACTERS;
+          const hash = isShort ? asciiFnv1a(key) : NOT_ASCII;
+          return hash === NOT_ASCII ? wordOf(kind, key) : hash;
+        };
+      case "slot":
+        return (key) => {
+          const slot = typeof key === "string" ? asciiSlot(key, 0, key.length) : NOT_ASCII;
+          return slot === NOT_ASCII ? wordOf(kind, key) : (slot << SLOT_SHIFT) >>> 0;
+        };
+      default:
+        if (wordsOf(name) === 1) return (key) => wordOf(kind, key);
+        return (key) => {
+          const token = writeToken(kind, key);
+          return instance.data.getUint32(token + WORDS_OFFSET, true);
+        };
+    }
+  }
+
+  function createTokenizer(name: HashName): (key: Uint8Array | string) => Token {
+    const count = wordsOf(name);
+    if (count === 1) {
+      const hash = createHasher(name);
+      return (key) => oneWord(hash(key));
+    }
+    const kind = kindOf(name);
+    return (key) => {
+      const token = writeToken(kind, key);
+      return tokenAt(instance.data, token, count);
+    };
+  }
+
+  const tokenizers = new Map(HASH_NAMES.map((name) => [name, createTokenizer(name)]));
+
+  function tokenizerOf(name: HashName): (key: Uint8Array | string) => Token {
+    const tokenizer = tokenizers.get(name);
+    if (tokenizer === undefined) throw unknownHash(name);
+    return tokenizer;
+  }
 
   return {
     hashNames: HASH_NAMES,
-    hashKey(name, key) {
-      const kind = kindOf(name);
-      const bytes = bytesOf(key);
-      const out = instance.place(bytes, ALIGNMENT + TOKEN_BYTES);
-      const words = wordsOf(name);
-      if (words === 1) return oneWord(hashWord(kind, out, bytes.length) >>> 0);
-      const token = aligned(out + bytes.length);
-      hashToken(kind, out, bytes.length, token);
-      return tokenAt(new Uint32Array(instance.bytes.buffer, token, TOKEN_WORDS), 0, words);
-    },
-    hashKeys(name, keys) {
-      const kind = kindOf(name);
-      const all = keys.map(bytesOf);
-      const total = all.reduce((sum, bytes) => sum + bytes.length, 0);
-      const index = instance.reserve(all.length * (8 + TOKEN_BYTES) + total);
-      const tokens = index + all.length * 8;
-      const { bytes: memory } = instance;
-      const table = new Uint32Array(memory.buffer, index, all.length * (2 + TOKEN_WORDS));
-      let pointer = tokens + all.length * TOKEN_BYTES;
-      let entry = 0;
-      for (const bytes of all) {
-        memory.set(bytes, pointer);
-        table[entry++] = pointer;
-        table[entry++] = bytes.length;
-        pointer += bytes.length;
-      }
-      hashTokens(kind, index, all.length, tokens);
-      const words = wordsOf(name);
-      return all.map((_, i) => tokenAt(table, all.length * 2 + i * TOKEN_WORDS, words));
+    hashKey: (name, key) => tokenizerOf(name)(key),
+    hashKeys: (name, keys) => keys.map(tokenizerOf(name)),
+    hasher: createHasher,
+    keySlot(key) {
+      if (typeof key !== "string") return slotAt(key, 0, lengthOf(key));
+      const open = key.indexOf("{");
+      const close = open < 0 ? -1 : key.indexOf("}", open + 1);
+      const hasTag = close > open + 1;
+      const slot = asciiSlot(key, hasTag ? open + 1 : 0, hasTag ? close : key.length);
+      if (slot !== NOT_ASCII) return slot;
+      const length = buffer.put(key);
+      return slotAt(buffer.bytes, 0, length);
     },
     compareTokens,
     parseToken(name, text) {
@@ -140,31 +206,28 @@ export function hashFace(instance: CodecInstance<HashExports>): HashFace {
   };
 }
 
-/** Reads the token that starts at word `at`. The layout is signum, word count, words. */
-function tokenAt(table: Uint32Array, at: number, words: number): Token {
-  if (words === 1) return oneWord(table[at + 2]!);
-  const list = [table[at + 2]!, table[at + 3]!];
-  if (words === 4) list.push(table[at + 4]!, table[at + 5]!);
-  return { signum: table[at]!, words: list };
+/** Reads the token at the address `at`, which has two or four words. */
+function tokenAt(data: DataView, at: number, count: number): Token {
+  const word = (index: number) => data.getUint32(at + WORDS_OFFSET + 4 * index, true);
+  const words = count === 2 ? [word(0), word(1)] : [word(0), word(1), word(2), word(3)];
+  return { signum: data.getUint32(at, true), words };
 }
 
 function oneWord(word: number): Token {
   return { signum: word === 0 ? 0 : 1, words: [word] };
 }
 
-function aligned(pointer: number): number {
-  return (pointer + ALIGNMENT - 1) & -ALIGNMENT;
-}
-
 function kindOf(name: HashName): number {
   const kind = HASH_NAMES.indexOf(name);
-  if (kind < 0) {
-    throw new CodecError(
-      "HASH_UNKNOWN",
-      `there is no hash function ${JSON.stringify(name)}: use one of ${HASH_NAMES.join(", ")}`,
-    );
-  }
+  if (kind < 0) throw unknownHash(name);
   return kind;
+}
+
+function unknownHash(name: string): CodecError {
+  return new CodecError(
+    "HASH_UNKNOWN",
+    `there is no hash function ${JSON.stringify(name)}: use one of ${HASH_NAMES.join(", ")}`,
+  );
 }
 
 /** Returns the number of 32-bit words in a token of the given hash function. */
