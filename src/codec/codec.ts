@@ -1,7 +1,8 @@
 /**
  * The typed API of `codec.wasm`: a single flat object, assembled from one interface per topic.
  *
- * The codec holds no state between calls, so one instance can be shared by a whole thread.
+ * The codec holds no state between calls, so one instance can be shared by a whole thread. The
+ * position in a stream is stored in its reader.
  */
 import { type AesExports, type AesFace, type AesProvider, aesFace } from "./aes.ts";
 import {
@@ -18,6 +19,7 @@ import { CodecInstance, instantiate, type ModuleSource } from "./instance.ts";
 import { type MemcachedExports, type MemcachedFace, memcachedFace } from "./memcached.ts";
 import { type RespReplyExports, type RespReplyFace, respReplyFace } from "./resp-reply.ts";
 import { type RespRequestExports, type RespRequestFace, respRequestFace } from "./resp-request.ts";
+import { type RespStreamExports, type RespStreamFace, respStreamFace } from "./resp-stream.ts";
 
 /** The codec returned by `loadCodec()`. The interfaces that it extends document the methods. */
 export interface Codec
@@ -28,6 +30,7 @@ export interface Codec
     EntropyFace,
     RespRequestFace,
     RespReplyFace,
+    RespStreamFace,
     MemcachedFace,
     DnodeFace,
     DnodeCipherFace {}
@@ -40,6 +43,7 @@ interface CodecExports
     EntropyExports,
     RespRequestExports,
     RespReplyExports,
+    RespStreamExports,
     MemcachedExports,
     DnodeExports {}
 
@@ -59,6 +63,7 @@ export function createCodec(source: ModuleSource, options: CodecOptions = {}): C
   const exports = instantiate<CodecExports>(source);
   const instance = new CodecInstance<CodecExports>(exports);
   const aes = aesFace(instance, options.aes);
+  const requests = respRequestFace(instance);
   return {
     ...hashFace(instance),
     ...crc32Face(instance),
@@ -66,8 +71,9 @@ export function createCodec(source: ModuleSource, options: CodecOptions = {}): C
     ...capabilitiesFace(instance),
     ...entropyFace(instance, aes),
     ...dnodeCipherFace(instance, aes),
-    ...respRequestFace(instance),
+    ...requests,
     ...respReplyFace(instance),
+    ...respStreamFace(instance, requests),
     ...memcachedFace(instance),
     ...dnodeFace(instance),
   };

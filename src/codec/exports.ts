@@ -17,7 +17,7 @@ export {
 export type { OpenChunkOptions } from "./entropy.ts";
 export type { EntropyCipher, EntropyNegotiation, SnapshotHeader } from "./entropy-format.ts";
 export type { SnapshotOpener, SnapshotOpenerOptions } from "./entropy-stream.ts";
-export type { HashName } from "./hash.ts";
+export type { Hasher, HashName } from "./hash.ts";
 export type {
   MemcachedLimits,
   MemcachedReplies,
@@ -34,5 +34,8 @@ export type {
 export type { RequestArgument, RequestLimits } from "./request-writer.ts";
 export type { RespReplies, RespReply } from "./resp-reply.ts";
 export type { RespRequests } from "./resp-request.ts";
+export type { ReplyReader, RequestReader, TextReplies } from "./resp-stream.ts";
+export type { TextReply } from "./resp-text.ts";
 export type { RespEntry, RespValue } from "./resp-value.ts";
+export type { ReaderOptions } from "./stream-reader.ts";
 export type { Token } from "./token.ts";

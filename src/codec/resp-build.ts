@@ -7,11 +7,11 @@ import { CodecError } from "./codec-error.ts";
 import { concat } from "./concat.ts";
 import type { RespEntry, RespValue } from "./resp-value.ts";
 
-const TOKEN_BYTES = 12;
+export const TOKEN_BYTES = 12;
 /** Flag in a token's first word that marks a streamed value, whose length is unknown. */
-const STREAMED = 0x100;
-const END = 46;
-const CHUNK = 59;
+export const STREAMED = 0x100;
+export const END = 46;
+export const CHUNK = 59;
 
 const NULL: RespValue = Object.freeze({ type: "null" });
 const NULL_ARRAY: RespValue = Object.freeze({ type: "null-array" });
@@ -22,6 +22,8 @@ export class RespBuilder {
   readonly #data: DataView;
   readonly #bytes: Uint8Array;
   #at: number;
+  /** The buffer of `bytes`, cached because its getter is slow. */
+  #buffer: ArrayBufferLike | undefined;
 
   /** `at` is the address of the first token in `data`. */
   constructor(data: DataView, at: number, bytes: Uint8Array) {
@@ -62,7 +64,7 @@ export class RespBuilder {
       case 37 /* % */:
         return { type: "map", entries: this.#entries(a) };
       case 124 /* | */:
-        return { type: "attribute", entries: this.#entries(a), value: this.value() };
+        return this.#attributes(a);
       case 35 /* # */:
         return { type: "boolean", value: a === 1 };
       case 44 /* , */:
@@ -90,7 +92,7 @@ export class RespBuilder {
         return { type: "map", entries };
       }
       default:
-        throw new CodecError("RESP_TOKEN", `the codec wrote a token of unknown type (${kind})`);
+        throw unknownToken(kind);
     }
   }
 
@@ -104,6 +106,19 @@ export class RespBuilder {
     const entries: RespEntry[] = [];
     for (let i = 0; i < count; i++) entries.push([this.value(), this.value()]);
     return entries;
+  }
+
+  /** Reads attributes in a loop, because the nesting limit does not apply to a series of them. */
+  #attributes(pairs: number): RespValue {
+    const series = [this.#entries(pairs)];
+    while (this.#data.getUint32(this.#at, true) === 124 /* | */) {
+      this.#at += TOKEN_BYTES;
+      series.push(this.#entries(this.#data.getUint32(this.#at - 8, true)));
+    }
+    return series.reduceRight<RespValue>(
+      (value, entries) => ({ type: "attribute", entries, value }),
+      this.value(),
+    );
   }
 
   #itemsToEnd(): RespValue[] {
@@ -126,40 +141,52 @@ export class RespBuilder {
   }
 
   #view(offset: number, length: number): Uint8Array {
-    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + offset, length);
+    this.#buffer ??= this.#bytes.buffer;
+    return new Uint8Array(this.#buffer, this.#bytes.byteOffset + offset, length);
   }
 
   #text(offset: number, length: number): string {
-    if (length > SHORT_TEXT_BYTES) return decodeUtf8(this.#view(offset, length));
-    let text = "";
-    for (let i = offset; i < offset + length; i++) {
-      const byte = this.#bytes[i]!;
-      if (byte > 127) return decodeUtf8(this.#view(offset, length));
-      text += String.fromCharCode(byte);
-    }
-    return text;
+    return decodeText(this.#bytes, offset, length);
   }
 }
 
 /** ASCII text up to this length is faster to decode one character at a time. */
-const SHORT_TEXT_BYTES = 48;
+const SHORT_TEXT_BYTES = 12;
 
-function decodeUtf8(bytes: Uint8Array): string {
-  return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
+const UTF8 = /* @__PURE__ */ new TextDecoder("utf-8", { ignoreBOM: true });
+
+export const decodeUtf8 = (bytes: Uint8Array): string => UTF8.decode(bytes);
+
+/** Decodes the `length` bytes at `offset` as UTF-8. */
+export function decodeText(bytes: Uint8Array, offset: number, length: number): string {
+  const end = offset + length;
+  if (length > SHORT_TEXT_BYTES) return decodeUtf8(bytes.subarray(offset, end));
+  let text = "";
+  for (let i = offset; i < end; i++) {
+    const byte = bytes[i]!;
+    if (byte > 127) return decodeUtf8(bytes.subarray(offset, end));
+    text += String.fromCharCode(byte);
+  }
+  return text;
 }
 
-function integer(low: number, high: number): number | bigint {
+export function unknownToken(kind: number): CodecError {
+  return new CodecError("RESP_TOKEN", `the codec wrote a token of unknown type (${kind})`);
+}
+
+export function integer(low: number, high: number): number | bigint {
+  if (high === low >> 31) return low | 0;
   const value = high * 2 ** 32 + low;
   return Number.isSafeInteger(value) ? value : (BigInt(high) << 32n) | BigInt(low);
 }
 
-function double(text: string): number {
+export function double(text: string): number {
   const value = Number(text);
   if (!Number.isNaN(value)) return value;
   if (!/^[+-]?inf$/i.test(text)) return Number.NaN;
   return text.startsWith("-") ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
 }
 
-function bigNumber(text: string): bigint {
+export function bigNumber(text: string): bigint {
   return BigInt(text.startsWith("+") ? text.slice(1) : text);
 }

@@ -91,59 +91,15 @@ const MOST = 0xffffffff;
 
 export function respReplyFace(instance: CodecInstance<RespReplyExports>): RespReplyFace {
   const writer = new RespWriter();
-  const { replyIndex } = instance.exports;
-
-  function parse(bytes: Uint8Array, offset: number, most: number): RespReplies {
-    const values: RespValue[] = [];
-
-    function parseWindow(window: Uint8Array) {
-      const { length } = window;
-      // A token takes three words, and the shortest value that produces one takes three bytes.
-      let capacity = Math.min(TOKEN_WORDS, HEADER_WORDS + 3 + length);
-      const input = instance.place(window, capacity * 4 + 4);
-      const out = (input + length + 3) & ~3;
-      let consumed = 0;
-      while (true) {
-        const status = replyIndex(
-          input + consumed,
-          length - consumed,
-          out,
-          capacity,
-          most - values.length,
-        );
-        const data = instance.data;
-        const read = data.getUint32(out + 4, true);
-        const replies = data.getUint32(out + 8, true);
-        const builder = new RespBuilder(
-          data,
-          out + HEADER_WORDS * 4,
-          consumed === 0 ? window : window.subarray(consumed),
-        );
-        for (let i = 0; i < replies; i++) values.push(builder.value());
-        consumed += read;
-        const done = values.length >= most;
-        if (status !== TOKENS_FULL) {
-          return { consumed, status, wanted: data.getUint32(out + 12, true), done };
-        }
-        if (read === 0) {
-          capacity = Math.min(capacity * 4, HEADER_WORDS + 3 + length);
-          instance.reserve(out + capacity * 4 - input);
-        }
-      }
-    }
-
-    const first = most === 1 ? FIRST_WINDOW_BYTES : WINDOW_BYTES;
-    return { values, ...inWindows(bytes, offset, first, parseWindow, errorOf) };
-  }
 
   return {
     parseReply(bytes, offset = 0) {
-      const { values, end, wanted, error } = parse(bytes, offset, 1);
+      const { values, end, wanted, error } = parseReplies(instance, RespBuilder, bytes, offset, 1);
       if (values.length === 1) return { status: "complete", value: values[0]!, end };
       if (error !== null) return { status: "error", error };
       return { status: "incomplete", wanted: Math.max(wanted, 1) };
     },
-    parseReplies: (bytes, offset = 0) => parse(bytes, offset, MOST),
+    parseReplies: (bytes, offset = 0) => parseReplies(instance, RespBuilder, bytes, offset),
     writeReply(value, protocol) {
       writer.protocol = protocol;
       try {
@@ -154,6 +110,65 @@ export function respReplyFace(instance: CodecInstance<RespReplyExports>): RespRe
       }
     },
   };
+}
+
+/** Turns the tokens at the address `at` into values. Their offsets are relative to `bytes`. */
+export type BuilderClass<Value> = new (
+  data: DataView,
+  at: number,
+  bytes: Uint8Array,
+) => { value(): Value };
+
+/** Parses up to `most` replies. */
+export function parseReplies<Value>(
+  instance: CodecInstance<RespReplyExports>,
+  Builder: BuilderClass<Value>,
+  bytes: Uint8Array,
+  offset: number,
+  most = MOST,
+): Ending & { readonly values: Value[] } {
+  const { replyIndex } = instance.exports;
+  const values: Value[] = [];
+
+  function parseWindow(window: Uint8Array) {
+    const { length } = window;
+    // A token takes three words, and the shortest value that produces one takes three bytes.
+    let capacity = Math.min(TOKEN_WORDS, HEADER_WORDS + 3 + length);
+    const input = instance.place(window, capacity * 4 + 4);
+    const out = (input + length + 3) & ~3;
+    let consumed = 0;
+    while (true) {
+      const status = replyIndex(
+        input + consumed,
+        length - consumed,
+        out,
+        capacity,
+        most - values.length,
+      );
+      const data = instance.data;
+      const read = data.getUint32(out + 4, true);
+      const replies = data.getUint32(out + 8, true);
+      const builder = new Builder(
+        data,
+        out + HEADER_WORDS * 4,
+        consumed === 0 ? window : window.subarray(consumed),
+      );
+      for (let i = 0; i < replies; i++) values.push(builder.value());
+      consumed += read;
+      const done = values.length >= most;
+      if (status !== TOKENS_FULL) {
+        return { consumed, status, wanted: data.getUint32(out + 12, true), done };
+      }
+      if (read === 0) {
+        capacity = Math.min(capacity * 4, HEADER_WORDS + 3 + length);
+        instance.reserve(out + capacity * 4 - input);
+      }
+    }
+  }
+
+  const first = most === 1 ? FIRST_WINDOW_BYTES : WINDOW_BYTES;
+  const { end, status, wanted, error } = inWindows(bytes, offset, first, parseWindow, errorOf);
+  return { values, end, status, wanted, error };
 }
 
 const TEXT = new TextEncoder();

@@ -86,7 +86,7 @@ export function respRequestFace(instance: CodecInstance<RespRequestExports>): Re
     let byte = 0;
 
     function parseWindow(window: Uint8Array) {
-      const { length } = window;
+      const { length, buffer: windowBuffer, byteOffset } = window;
       // A one-byte command needs one index word, and a two-byte command needs three.
       let capacity = Math.min(INDEX_WORDS, HEADER_WORDS + 4 + length * 2);
       const input = instance.place(window, capacity * 4 + 4);
@@ -109,8 +109,8 @@ export function respRequestFace(instance: CodecInstance<RespRequestExports>): Re
           if (argc === 0) continue;
           // The parser rewrites inline commands in WebAssembly memory. Other commands can be read
           // from the original input.
-          const base = word >= INLINE ? input + consumed : window.byteOffset + consumed;
-          const buffer = word >= INLINE ? instance.bytes.buffer : window.buffer;
+          const base = word >= INLINE ? input + consumed : byteOffset + consumed;
+          const buffer = word >= INLINE ? instance.bytes.buffer : windowBuffer;
           const args: Uint8Array[] = new Array(argc);
           for (let i = 0; i < argc; i++) {
             const view = new Uint8Array(
@@ -137,8 +137,8 @@ export function respRequestFace(instance: CodecInstance<RespRequestExports>): Re
     }
 
     const errorOf = (status: number) => requestError(status, byte);
-    const { end, ...how } = inWindows(bytes, 0, WINDOW_BYTES, parseWindow, errorOf);
-    return { commands, consumed: end, ...how };
+    const { end, status, wanted, error } = inWindows(bytes, 0, WINDOW_BYTES, parseWindow, errorOf);
+    return { commands, consumed: end, status, wanted, error };
   }
 
   return { parseRequests, writeRequest };

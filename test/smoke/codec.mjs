@@ -13,6 +13,8 @@ export function smoke() {
       "a key as text",
       () => equal(codec.hashKey("murmur", "foo"), codec.hashKey("murmur", bytes("foo"))),
     ],
+    ["hashes of strings", () => strings(codec)],
+    ["hash slots", () => slots(codec)],
     ["the order of tokens", () => equal(codec.compareTokens(token(1), token(2)), -1)],
     ["a dnode frame there and back", () => dnode(codec)],
     ["a dnode frame in two parts", () => dnodeInParts(codec)],
@@ -30,6 +32,7 @@ export function smoke() {
     ["a chunk under another key", () => foreignChunk(codec)],
     ["requests in RESP", () => requests(codec)],
     ["replies in RESP 2 and 3", () => replies(codec)],
+    ["streams that are split at every byte", () => streams(codec)],
     [
       "a protocol error",
       () => equal(codec.parseRequests(bytes("*-x\r\n")).error.code, "RESP_BAD_COUNT"),
@@ -58,6 +61,20 @@ function hashChecks(codec) {
         () => equal(codec.hashKey(name, fromHex(key)).words, [expected].flat()),
       ]),
   );
+}
+
+function strings(codec) {
+  for (const name of codec.hashNames) {
+    for (const part of ["", "user:1", "é€😀", "a\ud83d", "\ude00b"]) {
+      for (const key of [part, part.repeat(40), part.repeat(9000)]) {
+        equal(codec.hasher(name)(key), codec.hashKey(name, new TextEncoder().encode(key)).words[0]);
+      }
+    }
+  }
+}
+
+function slots(codec) {
+  equal(["foo", "{foo}:é", bytes("a{foo}")].map(codec.keySlot), [12182, 12182, 12182]);
 }
 
 const FRAME = {
@@ -138,6 +155,18 @@ function replies(codec) {
   ]) {
     const read = codec.parseReply(bytes(`${reply}+NEXT\r\n`));
     equal([read.status, read.end], ["complete", reply.length]);
+  }
+}
+
+function streams(codec) {
+  const input = new TextEncoder().encode("*3\r\n$3\r\nSET\r\n$3\r\n€\r\n$1\r\na\r\n");
+  equal(codec.parseTextReplies(input).values, [["SET", "€", "a"]]);
+  for (let cut = 0; cut <= input.length; cut++) {
+    const chunks = [input.subarray(0, cut), input.subarray(cut)];
+    const read = (reader, field) => chunks.flatMap((chunk) => reader.read(chunk)[field]);
+    equal(read(codec.requestReader(), "commands"), codec.parseRequests(input).commands);
+    equal(read(codec.replyReader(), "values"), codec.parseReplies(input).values);
+    equal(read(codec.textReplyReader(), "values"), [["SET", "€", "a"]]);
   }
 }
 

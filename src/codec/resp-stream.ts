@@ -1,0 +1,208 @@
+/** The RESP methods for clients and proxies: stream readers, and replies as text. */
+import type { CodecError } from "./codec-error.ts";
+import type { CodecInstance } from "./instance.ts";
+import { RespBuilder } from "./resp-build.ts";
+import { type BuilderClass, parseReplies, type RespReplyExports } from "./resp-reply.ts";
+import type { RespRequestFace } from "./resp-request.ts";
+import { TextBuilder, type TextReply } from "./resp-text.ts";
+import type { RespValue } from "./resp-value.ts";
+import {
+  type Messages,
+  type ReaderOptions,
+  type ReaderState,
+  type StreamFormat,
+  StreamReader,
+} from "./stream-reader.ts";
+import { type Ending, WINDOW_BYTES, WINDOW_INCOMPLETE } from "./windows.ts";
+
+/** The result of `parseTextReplies()`. */
+export interface TextReplies extends Ending {
+  readonly values: TextReply[];
+}
+
+/** Reads the commands of one connection. */
+export interface RequestReader {
+  /**
+   * Returns the commands that `chunk` completes. See `parseRequests` for the option and the errors.
+   * Commands that precede an error are returned with it, and later calls return the same error.
+   *
+   * There is one exception, because a client may pipeline a large command after `AUTH`. If the code
+   * is RESP_UNAUTHENTICATED_COUNT or RESP_UNAUTHENTICATED_LENGTH and the returned commands have
+   * authenticated the client, call `read` without the option to continue. The chunk may be empty.
+   */
+  read(
+    chunk: Uint8Array,
+    options?: { readonly unauthenticated?: boolean },
+  ): ReaderState & { readonly commands: Uint8Array[][] };
+}
+
+/** Reads the replies of one connection. */
+export interface ReplyReader<Value = RespValue> {
+  /**
+   * Returns the replies that `chunk` completes. See `parseReply` for the errors. Replies that
+   * precede an error are returned with it, and later calls return the same error.
+   */
+  read(chunk: Uint8Array): Messages<Value>;
+}
+
+export interface RespStreamFace {
+  /**
+   * Creates a reader for a stream of commands, whose chunks may end at any byte. It returns the
+   * same commands and errors as `parseRequests` does for the whole stream. The time is linear in
+   * the size of a command. Only a partial line, of at most 64 KiB, is scanned again for each chunk.
+   *
+   * The reader copies a partial command, so the caller may reuse a chunk's buffer once it has
+   * finished with the returned commands, which may be views of the chunk.
+   *
+   * Throws CodecError RESP_BAD_LIMIT for an invalid `maxMessageBytes`. `read` throws RESP_BAD_INPUT
+   * if the chunk is not a Uint8Array.
+   *
+   * @example
+   * const reader = codec.requestReader();
+   * socket.on("data", (chunk) => {
+   *   const { commands, error } = reader.read(chunk);
+   * });
+   */
+  requestReader(options?: ReaderOptions): RequestReader;
+  /** Like `requestReader`, for the replies and errors of `parseReplies`. */
+  replyReader(options?: ReaderOptions): ReplyReader;
+  /** Like `requestReader`, for the replies and errors of `parseTextReplies`. */
+  textReplyReader(options?: ReaderOptions): ReplyReader<TextReply>;
+  /**
+   * Like `parseReplies`, but returns strings, numbers and arrays. A returned string can keep up to
+   * 4 KiB of the neighbouring replies in memory. A string that is longer than the JavaScript engine
+   * allows (just under 512 MiB in V8) makes the call throw.
+   *
+   * @example
+   * codec.parseTextReplies(new TextEncoder().encode("+OK\r\n*1\r\n:7\r\n")).values; // ["OK", [7]]
+   */
+  parseTextReplies(bytes: Uint8Array, offset?: number): TextReplies;
+}
+
+/** The resumable scanners of assembly/codec/resp-request.ts and resp-reply.ts. */
+export interface RespStreamExports extends RespReplyExports {
+  requestResume(pos: number, left: number): void;
+  parseRequest(end: number, index: 0, capacity: 0, unauthenticated: boolean): number;
+  readonly requestPos: WebAssembly.Global;
+  readonly requestLeft: WebAssembly.Global;
+  readonly requestWanted: WebAssembly.Global;
+  scanReply(pos: number, end: number, state: number, out: 0, outEnd: 0, base: 0): number;
+  readonly replyPos: WebAssembly.Global;
+  readonly replyWanted: WebAssembly.Global;
+}
+
+type Instance = CodecInstance<RespStreamExports>;
+
+/** REPLY_STATE_BYTES of assembly/codec/resp-reply.ts. */
+const REPLY_STATE_BYTES = 272;
+
+export function respStreamFace(instance: Instance, requests: RespRequestFace): RespStreamFace {
+  return {
+    requestReader(options = {}) {
+      const format = new RequestFormat(instance, requests);
+      const reader = new StreamReader(format, options);
+      return {
+        read(chunk, access) {
+          format.unauthenticated = access?.unauthenticated === true;
+          const { values, status, wanted, error } = reader.read(chunk);
+          return { commands: values, status, wanted, error };
+        },
+      };
+    },
+    replyReader: (options = {}) =>
+      new StreamReader(new ReplyFormat(instance, RespBuilder), options),
+    textReplyReader: (options = {}) =>
+      new StreamReader(new ReplyFormat(instance, TextBuilder), options),
+    parseTextReplies: (bytes, offset = 0) => parseReplies(instance, TextBuilder, bytes, offset),
+  };
+}
+
+class RequestFormat implements StreamFormat<Uint8Array[]> {
+  readonly #instance: Instance;
+  readonly #requests: RespRequestFace;
+  unauthenticated = false;
+  /** The offset of the first incomplete argument, and the number of arguments from there on. */
+  #at = 0;
+  #left = 0;
+  /** The scanner cannot advance before the command has this length. */
+  #needed = 0;
+
+  constructor(instance: Instance, requests: RespRequestFace) {
+    this.#instance = instance;
+    this.#requests = requests;
+  }
+
+  parse(bytes: Uint8Array): Messages<Uint8Array[]> & Ending {
+    const { commands, consumed, status, wanted, error } = this.#requests.parseRequests(bytes, {
+      unauthenticated: this.unauthenticated,
+    });
+    return { values: commands, end: consumed, status, wanted, error };
+  }
+
+  scan(bytes: Uint8Array): number {
+    const { exports } = this.#instance;
+    while (this.#needed <= bytes.length) {
+      const window = bytes.subarray(this.#at, this.#needed + WINDOW_BYTES);
+      const input = this.#instance.place(window);
+      exports.requestResume(input, this.#left);
+      const status = exports.parseRequest(input + window.length, 0, 0, this.unauthenticated);
+      if (status !== WINDOW_INCOMPLETE) return 0;
+      this.#needed = this.#at + window.length + exports.requestWanted.value;
+      this.#at += exports.requestPos.value - input;
+      this.#left = exports.requestLeft.value;
+    }
+    return this.#needed - bytes.length;
+  }
+
+  restart(): void {
+    this.#at = 0;
+    this.#left = 0;
+    this.#needed = 0;
+  }
+
+  isLifted({ code }: CodecError): boolean {
+    return !this.unauthenticated && code.startsWith("RESP_UNAUTHENTICATED_");
+  }
+}
+
+class ReplyFormat<Value> implements StreamFormat<Value> {
+  readonly #instance: Instance;
+  readonly #builder: BuilderClass<Value>;
+  /** The scanner's state, which is saved here because all streams share the scratch memory. */
+  readonly #state = new Uint8Array(REPLY_STATE_BYTES);
+  /** The offset at which the scanner continues. */
+  #at = 0;
+
+  constructor(instance: Instance, builder: BuilderClass<Value>) {
+    this.#instance = instance;
+    this.#builder = builder;
+  }
+
+  parse(bytes: Uint8Array): Messages<Value> & Ending {
+    return parseReplies(this.#instance, this.#builder, bytes, 0);
+  }
+
+  scan(bytes: Uint8Array): number {
+    const instance = this.#instance;
+    const { exports } = instance;
+    while (true) {
+      // A window is longer than a line, so the scanner advances in each full window.
+      const window = bytes.subarray(this.#at, this.#at + WINDOW_BYTES);
+      const isLast = this.#at + window.length === bytes.length;
+      const state = instance.reserve(REPLY_STATE_BYTES + window.length);
+      const input = state + REPLY_STATE_BYTES;
+      instance.bytes.set(this.#state, state);
+      instance.bytes.set(window, input);
+      const status = exports.scanReply(input, input + window.length, state, 0, 0, 0);
+      if (status !== WINDOW_INCOMPLETE) return 0;
+      this.#state.set(instance.bytes.subarray(state, input));
+      this.#at += exports.replyPos.value - input;
+      if (isLast) return exports.replyWanted.value;
+    }
+  }
+
+  restart(): void {
+    this.#at = 0;
+    this.#state.fill(0);
+  }
+}

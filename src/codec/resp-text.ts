@@ -1,0 +1,196 @@
+/** Builds plain JavaScript values, with strings as text, from the tokens of the reply parser. */
+import { concat } from "./concat.ts";
+import {
+  bigNumber,
+  CHUNK,
+  decodeText,
+  decodeUtf8,
+  double,
+  END,
+  integer,
+  STREAMED,
+  TOKEN_BYTES,
+  unknownToken,
+} from "./resp-build.ts";
+
+/**
+ * A reply as a plain value.
+ *
+ * - Simple, bulk and verbatim strings are decoded as UTF-8, with U+FFFD for invalid bytes.
+ * - An integer is a `number` up to ±(2^53 - 1), and a `bigint` beyond that. A double is a `number`,
+ *   and a big number is a `bigint`.
+ * - Arrays and sets become arrays, and maps become Maps. Attributes are omitted.
+ * - Errors and push messages are objects with a `type`.
+ */
+export type TextReply =
+  | string
+  | number
+  | bigint
+  | boolean
+  | null
+  | TextReply[]
+  | Map<TextReply, TextReply>
+  | { readonly type: "error"; readonly text: string }
+  | { readonly type: "push"; readonly items: TextReply[] };
+
+/**
+ * A call of TextDecoder costs as much as decoding a kilobyte, so short strings are slices of a page
+ * of input that is decoded at once. A slice keeps its page in memory, so pages are small.
+ */
+const PAGE_BYTES = 4096;
+/** Longer strings do not start a page. */
+const SLICED_BYTES = 1024;
+const CR = 13;
+
+/** Reads tokens in sequence, like RespBuilder. */
+export class TextBuilder {
+  readonly #data: DataView;
+  readonly #bytes: Uint8Array;
+  #at: number;
+  #page = "";
+  /** The offset in the input at which the page ends, or 0 if there is no page. */
+  #pageEnd = 0;
+  /** The next string's offset in the input minus its index in the page. */
+  #shift = 0;
+  /** True if each byte of the page has become one character. */
+  #isSingleByte = true;
+
+  constructor(data: DataView, at: number, bytes: Uint8Array) {
+    this.#data = data;
+    this.#bytes = bytes;
+    this.#at = at;
+  }
+
+  value(): TextReply {
+    const data = this.#data;
+    const at = this.#at;
+    const kind = data.getUint32(at, true);
+    const a = data.getUint32(at + 4, true);
+    const b = data.getUint32(at + 8, true);
+    this.#at = at + TOKEN_BYTES;
+    if (kind === 36 /* $ */ || kind === 43 /* + */) return this.#text(a, b);
+    if (kind === 58 /* : */) return integer(a, b | 0);
+    return this.#other(kind, a, b);
+  }
+
+  /** Handles the other types. It is separate so that value() is small enough to be inlined. */
+  #other(kind: number, a: number, b: number): TextReply {
+    switch (kind) {
+      case 95 /* _ */:
+        return null;
+      case 42 /* * */:
+      case 126 /* ~ */:
+        return this.#items(a);
+      case 45 /* - */:
+      case 33 /* ! */:
+        return { type: "error", text: this.#text(a, b) };
+      case 62 /* > */:
+        return { type: "push", items: this.#items(a) };
+      case 37 /* % */:
+        return mapOf(this.#items(2 * a));
+      case 124 /* | */:
+        return this.#afterAttributes(a);
+      case 35 /* # */:
+        return a === 1;
+      case 44 /* , */:
+        return double(this.#text(a, b));
+      case 40 /* ( */:
+        return bigNumber(this.#text(a, b));
+      case 61 /* = */:
+        // The format may have any bytes, so the position in the page is lost.
+        this.#pageEnd = 0;
+        return this.#text(a + 4, b - 4);
+      case 36 | STREAMED:
+        this.#pageEnd = 0;
+        return this.#chunks();
+      case 42 | STREAMED:
+      case 126 | STREAMED:
+        return this.#itemsToEnd();
+      case 37 | STREAMED:
+        return mapOf(this.#itemsToEnd());
+      default:
+        throw unknownToken(kind);
+    }
+  }
+
+  #nextKind(): number {
+    return this.#data.getUint32(this.#at, true);
+  }
+
+  #items(count: number): TextReply[] {
+    const items = new Array<TextReply>(count);
+    for (let i = 0; i < count; i++) items[i] = this.value();
+    return items;
+  }
+
+  #itemsToEnd(): TextReply[] {
+    const items: TextReply[] = [];
+    while (this.#nextKind() !== END) items.push(this.value());
+    this.#at += TOKEN_BYTES;
+    return items;
+  }
+
+  /** Skips attributes in a loop, because the nesting limit does not apply to a series of them. */
+  #afterAttributes(pairs: number): TextReply {
+    this.#items(2 * pairs);
+    while (this.#nextKind() === 124 /* | */) {
+      this.#at += TOKEN_BYTES;
+      this.#items(2 * this.#data.getUint32(this.#at - 8, true));
+    }
+    return this.value();
+  }
+
+  /** Joins the chunks of a streamed string before decoding, because they may split a character. */
+  #chunks(): string {
+    const chunks: Uint8Array[] = [];
+    while (this.#nextKind() === CHUNK) {
+      const offset = this.#data.getUint32(this.#at + 4, true);
+      const size = this.#data.getUint32(this.#at + 8, true);
+      this.#at += TOKEN_BYTES;
+      if (size === 0) break;
+      chunks.push(this.#bytes.subarray(offset, offset + size));
+    }
+    return decodeUtf8(concat(chunks));
+  }
+
+  /** Decodes a string. Every string of a page must be decoded, in order. */
+  #text(offset: number, length: number): string {
+    const end = offset + length;
+    if (end >= this.#pageEnd) {
+      const isLast = end + 2 === this.#bytes.length;
+      if (isLast || length > SLICED_BYTES) return decodeText(this.#bytes, offset, length);
+      this.#decodePage(offset);
+    }
+    const start = offset - this.#shift;
+    return this.#page.slice(start, this.#isSingleByte ? start + length : this.#endOf(offset, end));
+  }
+
+  #decodePage(offset: number): void {
+    const bytes = this.#bytes.subarray(offset, offset + PAGE_BYTES);
+    this.#page = decodeUtf8(bytes);
+    this.#pageEnd = offset + bytes.length;
+    this.#shift = offset;
+    this.#isSingleByte = this.#page.length === bytes.length;
+  }
+
+  /**
+   * Returns the index at which a string ends in a page with multi-byte characters. A CR follows the
+   * string, and each CR of the input is a CR in the page, even after invalid UTF-8.
+   */
+  #endOf(offset: number, end: number): number {
+    let index = this.#page.indexOf("\r", offset - this.#shift);
+    if (index === end - this.#shift) return index;
+    const bytes = this.#bytes;
+    for (let at = bytes.indexOf(CR, offset); at < end; at = bytes.indexOf(CR, at + 1)) {
+      index = this.#page.indexOf("\r", index + 1);
+    }
+    this.#shift = end - index;
+    return index;
+  }
+}
+
+function mapOf(flat: readonly TextReply[]): Map<TextReply, TextReply> {
+  const map = new Map<TextReply, TextReply>();
+  for (let i = 0; i < flat.length; i += 2) map.set(flat[i] as TextReply, flat[i + 1] as TextReply);
+  return map;
+}
