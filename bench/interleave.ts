@@ -16,20 +16,21 @@ const TURN_MS = 30;
 
 /**
  * Returns the median nanoseconds per operation, by name. Each contender gets `repetitions` turns
- * after two uncounted ones.
+ * after two uncounted ones. `now` is the clock, in milliseconds.
  */
 export async function interleave(
   contenders: readonly Contender[],
   repetitions = 7,
+  now = () => performance.now(),
 ): Promise<Map<string, number>> {
   const times = new Map<string, number>();
   const samples = new Map<string, number[]>();
   for (let repetition = -2; repetition < repetitions; repetition++) {
     for (const { name, run } of contenders) {
       const count = times.get(name) ?? 1;
-      const began = performance.now();
+      const began = now();
       await run(count);
-      const tookMs = Math.max(performance.now() - began, 0.001);
+      const tookMs = Math.max(now() - began, 0.001);
       if (repetition < 0) {
         times.set(name, Math.max(1, Math.round((count * TURN_MS) / tookMs)));
       } else {

@@ -11,6 +11,7 @@ import { bucketBench } from "./bucket.ts";
 import { cliffsBench } from "./cliffs.ts";
 import { aesBench } from "./codec-aes.ts";
 import { hashBench } from "./codec-hash.ts";
+import { codecPeersBench } from "./codec-peers.ts";
 import { replyBench, requestBench } from "./codec-resp.ts";
 import { degradedBench } from "./degraded.ts";
 import { durableBench } from "./durable.ts";
@@ -252,6 +253,9 @@ async function run(
       return await antiEntropyBench();
     case "partition":
       return partitionBench(options, say);
+    case "codec":
+      say(name);
+      return unlessMissing(codecPeersBench(options));
     case "resp":
       say(name);
       return codecSection(await requestBench(), await replyBench());

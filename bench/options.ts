@@ -54,6 +54,7 @@ export const SECTIONS = [
   "ring-kernel",
   "anti-entropy",
   "partition",
+  "codec",
   "resp",
   "hash",
   "aes",

@@ -1,15 +1,15 @@
-// Loads the search libraries that the benchmarks compare with.
+// Loads the libraries that the benchmarks compare with.
 
 import { createRequire } from "node:module";
 import { MissingProgramError } from "./processes.ts";
 import type { BenchSection } from "./section.ts";
 
-export function requirePeer<Module>(name: string): Module {
-  const require = createRequire(new URL("../../tools/search-peers/", import.meta.url));
+export function requirePeer<Module>(name: string, folder = "search-peers"): Module {
+  const require = createRequire(new URL(`../../tools/${folder}/`, import.meta.url));
   try {
     return require(name) as Module;
   } catch (cause) {
-    const install = "npm install --no-package-lock --prefix tools/search-peers";
+    const install = `npm install --no-package-lock --prefix tools/${folder}`;
     throw new MissingProgramError(`cannot load ${name}. Run: ${install}`, { cause });
   }
 }
@@ -20,6 +20,6 @@ export async function unlessMissing(section: Promise<BenchSection>): Promise<Ben
     return await section;
   } catch (error) {
     if (!(error instanceof MissingProgramError)) throw error;
-    return { tables: [], notes: [`A search benchmark was skipped: ${error.message}`], goals: [] };
+    return { tables: [], notes: [`A benchmark was skipped: ${error.message}`], goals: [] };
   }
 }
