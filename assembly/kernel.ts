@@ -149,7 +149,7 @@ export { hostApply, hostMint, lastStampSeen, linkRequest, peerAnswer } from "./k
 export { dnodeAnswer, dnodeAnswers } from "./kernel/ring/dynomite/dnode-answers";
 export { dnodeClose, dnodeNextId, dnodeOpen } from "./kernel/ring/dynomite/dnode-links";
 export { dnodeRequests } from "./kernel/ring/dynomite/dnode-requests";
-export { meanExpiry } from "./kernel/table/sweep";
+export { meanExpiry, sweepDueAt } from "./kernel/table/sweep";
 export {
   evictSome,
   heldBytes,

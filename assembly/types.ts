@@ -64,7 +64,7 @@ export { copiedBytes, copyCollections, copyChoose, copyNeeds, copyOnlyBy, copyWa
 export { digest } from "./kernel/ring/replica/digest";
 export { isTooFarAhead } from "./kernel/ring/limits";
 export { hostApply, hostMint, lastStampSeen } from "./kernel/ring/port";
-export { meanExpiry } from "./kernel/table/sweep";
+export { meanExpiry, sweepDueAt } from "./kernel/table/sweep";
 export {
   evictSome,
   heldBytes,

@@ -575,9 +575,10 @@ export class EmbeddedStore implements Table {
 
   /**
    * Does a bounded amount of background work: compacts, frees flushed data and, if `expiring`,
-   * removes the expired keys in `slots` slots of the index. Call it several times a second.
+   * removes the expired keys in `slots` slots of the index. Call it several times a second. By
+   * default, an unchanged table is not swept again until its next key or field expires.
    */
-  tick(expiring = true, slots = TICK_SLOTS): void {
+  tick(expiring = true, slots = this.#now < this.kernel.sweepDueAt() ? 0 : TICK_SLOTS): void {
     const sweep = () => this.kernel.tick(expiring ? slots : 0, TICK_COMPACT_BYTES);
     if (expiring && slots !== 0 && this.sweeps !== undefined)
       this.sweeps.measure(this, slots, sweep);

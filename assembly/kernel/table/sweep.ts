@@ -1,12 +1,23 @@
 // Active expiry: sweeps the entries that have an expiry, removes those that are due, and computes
-// the mean expiry of the rest.
+// the mean and the earliest expiry of the rest.
 
-import { now } from "../clock";
+import { changes, now } from "../clock";
+import { hasExpiringFields } from "../collections/shape";
 import { RING } from "../features";
 import { entryExpire, expiryHeld } from "./entries";
 import { firstFieldExpiry } from "./expired-fields";
 import { recordExpiry } from "../records/record";
-import { DATABASES, MARK_FIELDS, MARK_VOLATILE, slotMarks, slotRecord, tableVolatile, tableWithFields } from "./table";
+import {
+  DATABASES,
+  MARK_FIELDS,
+  MARK_VOLATILE,
+  slotMarks,
+  slotRecord,
+  slotWrites,
+  tableLayout,
+  tableVolatile,
+  tableWithFields,
+} from "./table";
 import { SWEEP_SLOTS, tableSweep, tableSweepNext } from "./table-walk";
 
 let sweepDatabase: u32 = 0;
@@ -18,7 +29,16 @@ let count: f64 = 0;
 /** For each database, the mean expiry in ms since the epoch, or 0 if unknown. */
 const means: usize = memory.data(16 * 8, 16);
 
+// For the current pass over all databases, and for the last complete one: tableVersion() at the
+// start of the pass, and the earliest expiry that the pass has found.
+let passVersion: u64 = 0;
+let passEarliest: f64 = 0;
+let sweptVersion: u64 = 0;
+let sweptEarliest: f64 = 0;
+
 export function sweepInit(): void {
+  passEarliest = 0;
+  sweptEarliest = 0;
   memory.fill(means, 0, DATABASES * 8);
   sweepDatabase = 0;
   sweepHash = 0;
@@ -51,9 +71,16 @@ export function expireSome(slots: u32): u32 {
         expired++;
         continue;
       }
-      if (slotMarks(slot) & MARK_VOLATILE && (!RING || recordExpiry(slotRecord(slot)) != 0)) {
-        sum += <f64>(recordExpiry(slotRecord(slot)) - now);
+      const marks = slotMarks(slot);
+      const record = slotRecord(slot);
+      if (marks & MARK_VOLATILE && (!RING || recordExpiry(record) != 0)) {
+        const expiry = recordExpiry(record);
+        sum += <f64>(expiry - now);
         count++;
+        if (<f64>expiry < passEarliest) passEarliest = <f64>expiry;
+      }
+      if (marks & (RING ? MARK_VOLATILE : MARK_FIELDS) && hasExpiringFields(record)) {
+        passEarliest = min(passEarliest, firstFieldExpiry(record));
       }
       slot += 8;
     }
@@ -70,6 +97,24 @@ function nextDatabase(): void {
   count = 0;
   sweepHash = 0;
   sweepDatabase = (sweepDatabase + 1) & (DATABASES - 1);
+  if (sweepDatabase != 0) return;
+  sweptVersion = passVersion;
+  sweptEarliest = passEarliest;
+  passVersion = tableVersion();
+  passEarliest = Infinity;
+}
+
+/** Returns a number that changes whenever an entry is written, removed or moved to another slot. */
+function tableVersion(): u64 {
+  return changes + <u64>slotWrites + <u64>tableLayout;
+}
+
+/**
+ * Returns the time before which a sweep finds nothing, in ms since the epoch, or Infinity. Returns 0
+ * if the table has changed since the last complete pass began.
+ */
+export function sweepDueAt(): f64 {
+  return sweptVersion == tableVersion() ? sweptEarliest : 0;
 }
 
 /**

@@ -288,8 +288,12 @@ export function slotMarks(slot: u32): u32 {
   return load<u32>(slot, 4) & KIND_MARKS;
 }
 
+/** Counts the times that a slot was filled, changed or emptied. */
+export let slotWrites: u32 = 0;
+
 /** Stores `record` and `marks` in a slot that is in use, and updates the counts. */
 export function slotSet(database: u32, slot: u32, record: u32, marks: u32): void {
+  slotWrites++;
   const before = slotMarks(slot);
   if (before != marks) {
     count(database, 12, (marks & MARK_OTHER ? 1 : 0) - (before & MARK_OTHER ? 1 : 0));
@@ -302,6 +306,7 @@ export function slotSet(database: u32, slot: u32, record: u32, marks: u32): void
 // @ts-ignore: decorator
 @inline
 export function countEntry(database: u32, record: u32, marks: u32, by: i32): void {
+  slotWrites++;
   count(database, 8, by);
   allEntries += by;
   if (marks & MARK_OTHER) count(database, 12, by);

@@ -45,6 +45,11 @@ export interface KernelExports extends RingKernelExports, MergeKernelExports, Di
    * the epoch, or 0 if it is unknown.
    */
   meanExpiry(database: number): number;
+  /**
+   * Returns the time before which no key or field expires, in ms since the epoch. Returns 0 if the
+   * table has changed since the last complete sweep began.
+   */
+  sweepDueAt(): number;
   tombstoneCount(database: number): number;
   callsOf(command: number): number;
   failedOf(command: number): number;

@@ -1,0 +1,107 @@
+// The store of an idle member is not swept until a key expires. The tests count sweeps in virtual
+// time.
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { LATEST_LOG_VERSION } from "../../../src/base/log-version.ts";
+import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
+import { SweepStatistics } from "../../../src/store/sweep-statistics.ts";
+import { RuleRing } from "../ring/rules/ring-under-rule.ts";
+import { Member } from "../strict/machine-under-test.ts";
+
+const HOUR_MS = "3600000";
+
+function countSweeps() {
+  const measure = vi.spyOn(SweepStatistics.prototype, "measure");
+  onTestFinished(() => measure.mockRestore());
+  return () => measure.mock.calls.splice(0).length;
+}
+
+const expiredIn = (store: EmbeddedStore) =>
+  store.counter("expired") + store.counter("expiredFields");
+
+/** Commands that make one key or field expire in 3 s. They run while the store is resting. */
+const WRITES = [
+  "SET new v PX 3000",
+  "SET string w PX 3000",
+  "PEXPIRE string 3000",
+  "GETEX string PX 3000",
+  "PEXPIRE hash 3000",
+  "HPEXPIRE hash 3000 FIELDS 1 a",
+  "HPEXPIRE hash 3000 FIELDS 1 b",
+];
+const PREPARATION = [
+  `SET string v PX ${HOUR_MS}`,
+  "HSET hash a 1 b 2 c 3",
+  `HPEXPIRE hash ${HOUR_MS} FIELDS 1 a`,
+];
+
+describe("the store of an idle member", () => {
+  test("rests in a ring, and expires what any member has written on time", async () => {
+    const ring = await RuleRing.whole();
+    const client = await ring.client(0);
+    const stores = ring.cluster.nodes.map(({ served }) => served!.node.store);
+    const sweeps = countSweeps();
+    for (const write of WRITES) {
+      for (const line of ["DEL hash", ...PREPARATION]) await client.ask(...line.split(" "));
+      await ring.world.advance(500);
+      expect(sweeps()).toBeGreaterThan(0);
+      await ring.world.advance(1000);
+      expect([write, sweeps()]).toEqual([write, 0]);
+      const before = stores.map(expiredIn);
+      const expired = () => stores.map((store, at) => expiredIn(store) - before[at]!);
+      await client.ask(...write.split(" "));
+      await ring.world.advance(2900);
+      expect([write, expired()]).toEqual([write, [0, 0, 0]]);
+      expect(sweeps()).toBeLessThanOrEqual(3 * 3);
+      await ring.world.advance(250);
+      expect([write, expired()]).toEqual([write, [1, 1, 1]]);
+    }
+  });
+
+  /** A strict member whose log advances by 100 ms per round of maintenance. */
+  function openStrict() {
+    const member = new Member().begin();
+    let now = 1000;
+    member.timeOf = () => now;
+    member.switchTo(LATEST_LOG_VERSION);
+    const store = member.machine.store!;
+    store.sweeps = new SweepStatistics(() => now);
+    const advance = (ms: number) => {
+      for (const end = now + ms; now < end; member.machine.runMaintenance()) {
+        now += 100;
+        member.run("PING");
+      }
+    };
+    return { member, store, advance, sweeps: countSweeps() };
+  }
+
+  test.each(WRITES)("rests in a strict database, and expires on time after %s", (write) => {
+    const { member, store, advance, sweeps } = openStrict();
+    member.run(...PREPARATION);
+    advance(500);
+    expect(sweeps()).toBeGreaterThan(0);
+    advance(10_000);
+    expect(sweeps()).toBe(0);
+    member.run(write);
+    advance(2900);
+    expect(expiredIn(store)).toBe(0);
+    advance(100);
+    expect(expiredIn(store)).toBe(1);
+  });
+
+  test("finds the keys that are written while a sweep takes several rounds", () => {
+    const { member, store, advance, sweeps } = openStrict();
+    member.run(...Array.from({ length: 60_000 }, (_, key) => `SET ${key} v PX ${HOUR_MS}`));
+    for (let key = 0; key < 12; key++) {
+      advance(100 * (key % 3));
+      member.run(`SET other${key} v PX ${HOUR_MS}`);
+      advance(100);
+      member.run(`PEXPIRE ${key} 2000`);
+      advance(1000);
+      sweeps();
+      advance(900);
+      expect([sweeps(), expiredIn(store)]).toEqual([0, key]);
+      advance(400);
+      expect(expiredIn(store)).toBe(key + 1);
+    }
+  });
+});
