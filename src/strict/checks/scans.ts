@@ -3,7 +3,8 @@
  *
  * The full scan covers every value and uses little CPU time, so it can take minutes. In that case a
  * scan of recent writes runs alongside it. The second scan skips old values and pauses less, so
- * that a difference caused by a log entry is found within a minute.
+ * that a difference caused by a log entry is found within a minute. While nothing is written, a
+ * full scan of more than one slice is repeated only occasionally.
  */
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { StrictMachine } from "../machine/machine.ts";
@@ -29,6 +30,8 @@ const FULL: Pace = { restFactor: 80 };
 const RECENT: Pace = { restFactor: 5 };
 /** The shortest time between the starts of two passes of a scan, in ms. */
 const PERIOD_MS = 10_000;
+/** The pause after a full scan of more than one slice, unless the data changes, in ms. */
+const UNCHANGED_MS = 300_000;
 /** How long a write may wait until a scan starts that covers it, in ms. */
 const MAX_UNCHECKED_MS = 25_000;
 /** The work per slice, in bytes. Hashing this much blocks clients for about a millisecond. */
@@ -47,9 +50,9 @@ const WAIT_MS = 500;
 interface Pass {
   readonly startedAt: number;
   readonly since: bigint;
-  /** The newest stamp and the last applied entry at the start. */
+  /** The newest stamp and StrictMachine.changes at the start. */
   readonly stamp: bigint;
-  readonly index: number;
+  readonly changes: number;
   next: bigint;
 }
 
@@ -59,6 +62,8 @@ export class Scans {
   #isStopped = false;
   /** The latest completed pass. All writes made before its start have been compared. */
   #completed: Pass | undefined;
+  /** The full scan pauses until this time, while StrictMachine.changes has this value. */
+  #pause: { readonly until: number; readonly changes: number } | undefined;
   /** The duration of the last full scan in ms. Undefined until this leader has completed a scan. */
   fullScanMs: number | undefined;
 
@@ -84,7 +89,7 @@ export class Scans {
   #step(pace: Pace, running: Pass | undefined): void {
     const { machine, runtime, mayCompare, compare } = this.#parts;
     const began = runtime.monotonic();
-    if (!mayCompare() || (pace === RECENT && running === undefined && !this.#hasOldWrites(began))) {
+    if (!mayCompare() || (running === undefined && !this.#isDue(pace, began))) {
       this.#after(WAIT_MS, pace, running);
       return;
     }
@@ -104,23 +109,31 @@ export class Scans {
       return;
     }
     if (pass.startedAt >= (this.#completed?.startedAt ?? 0)) this.#completed = pass;
-    if (pace === FULL) this.fullScanMs = now - pass.startedAt;
+    if (pace === FULL) {
+      this.fullScanMs = now - pass.startedAt;
+      if (slice.first !== 0n) this.#pause = { until: now + UNCHANGED_MS, changes: pass.changes };
+    }
     this.#after(Math.max(restMs, pass.startedAt + PERIOD_MS - now), pace, undefined);
+  }
+
+  #isDue(pace: Pace, now: number): boolean {
+    if (pace === RECENT) return this.#hasOldWrites(now);
+    return this.#pause?.changes !== this.#parts.machine.changes || now >= this.#pause.until;
   }
 
   /** Returns true if some writes may have waited too long for the full scan. */
   #hasOldWrites(now: number): boolean {
     if (this.#completed === undefined) return true;
-    const { index, startedAt } = this.#completed;
-    return index !== this.#parts.machine.index && now - startedAt >= MAX_UNCHECKED_MS;
+    const { changes, startedAt } = this.#completed;
+    return changes !== this.#parts.machine.changes && now - startedAt >= MAX_UNCHECKED_MS;
   }
 
   #newPass(pace: Pace, startedAt: number): Pass {
-    const { index, store } = this.#parts.machine;
+    const { changes, store } = this.#parts.machine;
     const stamp = BigInt.asUintN(64, store!.kernel.lastStampSeen());
     // A stamp consists of milliseconds followed by a 16-bit counter.
     const takeover = BigInt(Math.max(0, Math.floor(store!.now - TAKEOVER_MS))) << 16n;
     const since = pace === FULL ? 0n : (this.#completed?.stamp ?? takeover);
-    return { startedAt, since, stamp, index, next: 0n };
+    return { startedAt, since, stamp, changes, next: 0n };
   }
 }

@@ -119,6 +119,8 @@ export class StrictMachine {
   onError: ProposalRunner["onError"] = () => {};
   readonly timeLimit = new ScriptTimeLimit();
   readonly unlogged = new UnloggedOutcomes();
+  /** The number of entries applied since startup, except those that only advance the time. */
+  changes = 0;
   #isSettled = true;
   #awaited: { readonly promise: Promise<void>; resolve(): void } | undefined;
   #sessions = new DedupTable(MAX_SESSIONS);
@@ -292,6 +294,7 @@ export class StrictMachine {
     const entry = decodeEntry(bytes);
     this.#live?.store.changes.beforeTransaction();
     this.#isSettled = false;
+    if (entry.kind !== "time") this.changes++;
     const differs = this.#differs(entry.of);
     this.#time = Math.max(this.#time, entry.time);
     let turn: Turn = "now";

@@ -4,6 +4,7 @@
 import { expect, it } from "vitest";
 import { Scans } from "../../../../src/strict/checks/scans.ts";
 import { LAST_POSITION, type Slice } from "../../../../src/strict/checks/slice.ts";
+import { encodeTime } from "../../../../src/strict/log/entry.ts";
 import { Member } from "../machine-under-test.ts";
 
 /** Scans 40 MB, where every slice takes `sliceMs`. */
@@ -35,13 +36,15 @@ function scanning(sliceMs: number) {
   });
   /** Returns the slices of the next `ms`. */
   const advance = (ms: number): Slice[] => {
-    for (const end = now + ms; ; ) {
+    const end = now + ms;
+    for (;;) {
       const [next] = [...timers].sort((one, other) => one.at - other.at);
       if (next === undefined || next.at > end) break;
       timers.delete(next);
       now = Math.max(now, next.at);
       next.task();
     }
+    now = Math.max(now, end);
     return slices.splice(0);
   };
   return { member, scans, advance };
@@ -79,6 +82,25 @@ it("needs no scan of recent writes while full scans are quick", () => {
     member.run("INCR counter");
     expect(advance(1000).every(isFull)).toBe(true);
   }
+});
+
+it("repeats the scan of unchanged data after five minutes, and at once after a write", () => {
+  const { member, advance } = scanning(1);
+  const { machine } = member;
+  /** Returns the number of completed scans, while entries advance the time once per second. */
+  const scansIn = (seconds: number) => {
+    let count = 0;
+    for (let second = 0; second < seconds; second++) {
+      const index = machine.index + 1;
+      const entry = encodeTime(member.timeOf(index), machine.of);
+      machine.apply(entry, index, { repliesTo: () => undefined });
+      count += advance(1000).filter(({ last }) => last === LAST_POSITION).length;
+    }
+    return count;
+  };
+  expect([scansIn(20), scansIn(270), scansIn(40)]).toEqual([1, 0, 1]);
+  member.run("SET second 1");
+  expect(scansIn(8)).toBeGreaterThan(0);
 });
 
 it("scans nothing after stop()", () => {
