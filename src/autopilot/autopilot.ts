@@ -39,6 +39,8 @@ import {
 } from "./waits.ts";
 
 const TICK_MS = 100;
+/** The longest time between two ticks in a cluster in which nothing changes, in ms. */
+const REST_MS = 1000;
 /** How long an instance with a data directory looks for a newer membership before it starts, in ms. */
 const SURVEY_MS = 1000;
 /** How long the last instances of a cluster wait for a successor to appear, in ms. */
@@ -86,6 +88,8 @@ export class Autopilot<Node extends Owner = Owner> {
   #wasReady = false;
   #isStopping = false;
   #ticks: Timer | undefined;
+  /** Set after a tick that found nothing to do: the end of the rest, and the inputs of that tick. */
+  #rest: { until: number; revision: number; addresses: Discovery["addresses"] } | undefined;
   #closed: Promise<void> | undefined;
 
   /** Throws RingletError BAD_OPTION, or SettingError. */
@@ -124,7 +128,10 @@ export class Autopilot<Node extends Owner = Owner> {
     if (this.#closed !== undefined) return this.#port.close();
     this.address = { host: advertise.host, port: advertise.port || port };
     this.#survey.publish(this.#report());
-    this.#ticks = runtime.every(TICK_MS, this.#tick);
+    this.#ticks = runtime.every(TICK_MS, () => {
+      if (this.#maySkipTick()) this.#discovery.tick(false);
+      else this.#tick();
+    });
     this.#tick();
   }
 
@@ -233,9 +240,21 @@ export class Autopilot<Node extends Owner = Owner> {
     return this.#survey.silent.some(({ since, hasAnswered }) => !hasAnswered && since > after);
   }
 
+  /** Returns true if the last tick found nothing to do, and none of its inputs has changed. */
+  #maySkipTick(): boolean {
+    const rest = this.#rest;
+    if (rest === undefined || this.#parts.runtime.monotonic() >= rest.until) return false;
+    const { addresses, failure } = this.#discovery;
+    if (addresses !== rest.addresses || failure !== undefined) return false;
+    if (this.#survey.revision !== rest.revision) return false;
+    if (this.#member !== undefined && this.#member.loop?.confirmSteady() !== true) return false;
+    return this.#survey.hasPublished(this.#report());
+  }
+
   readonly #tick = (): void => {
     if (this.#ticks === undefined) return;
-    const { reports } = this.#survey;
+    const { reports, revision } = this.#survey;
+    const { addresses, failure } = this.#discovery;
     const before = this.#report();
     const conflict = twoClusters(before, reports);
     if (conflict === undefined) this.#document ??= viewsIn(reports)[0]?.document;
@@ -253,6 +272,10 @@ export class Autopilot<Node extends Owner = Owner> {
     const own = this.#report();
     this.#survey.publish(own);
     this.#update(own, mates, wait, conflict);
+    const hasProblem = (conflict ?? failure) !== undefined || this.#survey.silent.length > 0;
+    const isIdle = this.state.isReady && !hasProblem && own.view?.pending === undefined;
+    const until = this.#parts.runtime.monotonic() + REST_MS;
+    this.#rest = isIdle ? { until, revision, addresses } : undefined;
   };
 
   /** Connects a standby to the members, and every other instance to all that it knows of. */

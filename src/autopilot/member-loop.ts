@@ -60,6 +60,8 @@ export class MemberLoop {
   #requestAt: number | undefined;
   #isRequesting = false;
   #strandedAt: number | undefined;
+  /** The last time at which all members were up and had a report, although no tick ran. */
+  #steadyAt = Number.NEGATIVE_INFINITY;
   /** A description of the owners and standbys, and the time since which it has been the same. */
   #unchanged = { text: "", since: 0 };
   /** Why the latest request has failed. */
@@ -100,6 +102,21 @@ export class MemberLoop {
     const now = this.#parts.runtime.monotonic();
     this.#requestAt ??= now + GATHER_MS;
     if (now >= this.#requestAt) void this.#send(request);
+  }
+
+  /**
+   * Takes the place of tick() while the reports are unchanged. Returns false if a tick must run,
+   * because a member is not up or a request is due.
+   */
+  confirmSteady(): boolean {
+    const ring = this.#ring;
+    if (ring.isClosed || !this.hasStarted || this.#requestAt !== undefined) return false;
+    const isSteady = this.#watched.every(({ member, condition, report }) => {
+      const peer = ring.topology.memberAt(member.index);
+      return condition === "up" && report !== undefined && peer !== undefined && ring.isUp(peer);
+    });
+    if (isSteady) this.#steadyAt = this.#parts.runtime.monotonic();
+    return isSteady;
   }
 
   get view(): Omit<MemberView, "isServing"> {
@@ -144,8 +161,9 @@ export class MemberLoop {
       this.#ring.hub.moveTo(member.index, report.address);
     }
     // Time without a majority does not count, because this member may be the one that is cut off.
-    const upAt = isUp || !this.#hasMajority ? now : (before?.upAt ?? now);
-    const reportedAt = report === undefined ? (before?.reportedAt ?? now) : now;
+    const upAt = isUp || !this.#hasMajority ? now : Math.max(before?.upAt ?? now, this.#steadyAt);
+    const reportedAt =
+      report === undefined ? Math.max(before?.reportedAt ?? now, this.#steadyAt) : now;
     const isStopping = report?.isStopping ?? before?.isStopping ?? false;
     const isInMemory = report?.view?.isInMemory ?? before?.isInMemory ?? false;
     let condition: OwnerState["condition"] = isStopping ? "stopping" : "up";

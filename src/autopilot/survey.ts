@@ -36,6 +36,8 @@ const ANSWERING = { hasAnswered: true, wasDropped: false, failure: undefined } a
 export class Survey {
   /** The wanted addresses from which there is no report. */
   silent: readonly Readonly<Target>[] = [];
+  /** Increases whenever a session opens or closes, and whenever a report is sent or received. */
+  revision = 0;
   readonly #runtime: Runtime;
   readonly #links: InstanceLinks;
   readonly #contacts = new Map<LinkSession, Contact>();
@@ -71,14 +73,18 @@ export class Survey {
 
   /** Sends this instance's report to all connected instances, if it has changed. */
   publish(report: Report): void {
-    // The version stands for the document, which is too long to compare on every tick.
-    const view = report.view && { ...report.view, document: report.view.document.version };
-    const text = JSON.stringify({ ...report, view });
+    const text = textOf(report);
     if (text === this.#ownText) return;
+    this.revision++;
     this.#ownText = text;
     this.#own = { ...report, sequence: (this.#own?.sequence ?? 0) + 1 };
     const body = encodeMessage(this.#own);
     for (const session of this.#contacts.keys()) sendMessage(session, body);
+  }
+
+  /** Returns true if `report` equals the last one that was published. */
+  hasPublished(report: Report): boolean {
+    return textOf(report) === this.#ownText;
   }
 
   /** Dials the addresses that have no session, and ends needless sessions between standbys. */
@@ -119,20 +125,29 @@ export class Survey {
   #opened(session: LinkSession, dialled: string | undefined): SessionHandler {
     const contact: Contact = { dialled };
     this.#contacts.set(session, contact);
+    this.revision++;
     if (this.#own !== undefined) sendMessage(session, encodeMessage(this.#own));
     return {
       received: (body) => {
+        this.revision++;
         const report = readReport(body);
         if (report === undefined) session.reject("its report cannot be read");
         else contact.report = report;
       },
       closed: (reason) => {
         this.#contacts.delete(session);
+        this.revision++;
         const target = contact.report && this.#targets.get(formatHostPort(contact.report.address));
         if (target !== undefined) target.wasDropped = reason === "lost";
       },
     };
   }
+}
+
+/** The version stands for the document, which is too long to compare on every tick. */
+function textOf(report: Report): string {
+  const view = report.view && { ...report.view, document: report.view.document.version };
+  return JSON.stringify({ ...report, view });
 }
 
 const isStandby = (report: Report | undefined): boolean =>

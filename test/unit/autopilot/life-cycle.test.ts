@@ -68,6 +68,22 @@ async function expectWait(instance: SimInstance, code: string, words: RegExp): P
   expect(warningsOf(instance)).toEqual([expect.stringMatching(words)]);
 }
 
+describe("an idle cluster", () => {
+  it("runs about one tick per second on each owner, and notices a crash at once", async () => {
+    const [crashed, ...others] = await cluster(4);
+    await advance(3000);
+    const ticks = vi.spyOn(LocalMember.prototype, "tick");
+    onTestFinished(() => ticks.mockRestore());
+    await advance(10_000);
+    expect(ticks.mock.calls.length).toBeGreaterThanOrEqual(3 * 9);
+    expect(ticks.mock.calls.length).toBeLessThan(3 * 15);
+    crashed!.crash("process");
+    await advance(250);
+    for (const { pilot } of others) expect(pilot.owners).toHaveLength(1);
+    await expectData();
+  });
+});
+
 describe("an instance without a cluster", () => {
   const fail = () => Promise.reject(new Error("app.internal does not resolve"));
   const nobody = async () => [{ host: "10.9.9.9", port: 1 }];
