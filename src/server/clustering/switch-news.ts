@@ -34,6 +34,11 @@ const DEFAULT_NAME = "mymaster";
 
 /** The maximum number of master names to remember. */
 const MAX_NAMES = 64;
+/**
+ * A leader whose client address is still unknown after this many ticks probably has no client port.
+ * The address is then looked up only once per this many ticks.
+ */
+const ADDRESS_TICKS = 50;
 const TEXT = new TextEncoder();
 
 export class SwitchNews {
@@ -46,6 +51,8 @@ export class SwitchNews {
   #up: readonly ServingMember[] = [];
   /** True once a client has asked for the master. Until then, only elections are tracked. */
   #isWatched = false;
+  /** The ticks since the last election in which the leader's client address was unknown. */
+  #ticksWithoutAddress = 0;
 
   constructor(parts: SwitchNewsParts) {
     this.#parts = parts;
@@ -54,7 +61,10 @@ export class SwitchNews {
 
   /** Announces the elections of the strict databases from now on. */
   follow({ group }: AgreedDatabases): void {
-    group.onLeader(() => this.#followLeader());
+    group.onLeader(() => {
+      this.#ticksWithoutAddress = 0;
+      this.#followLeader();
+    });
   }
 
   /** The known master names. Some clients search SENTINEL MASTERS for their own name. */
@@ -104,8 +114,10 @@ export class SwitchNews {
     if (serving.isLed) {
       // The client address of a leader can arrive after its election.
       const leader = serving.strict!.group.leader;
-      if (this.#isWatched || (leader !== undefined && leader !== this.#master?.place)) {
-        this.#followLeader();
+      if (this.#isWatched) this.#followLeader();
+      else if (leader !== undefined && leader !== this.#master?.place) {
+        const ticks = ++this.#ticksWithoutAddress;
+        if (ticks < ADDRESS_TICKS || ticks % ADDRESS_TICKS === 0) this.#followLeader();
       }
     } else if (this.#isWatched) this.#followRing();
   }
