@@ -19,6 +19,7 @@ import { firstUseBench } from "./first-use.ts";
 import { gossipBench } from "./gossip.ts";
 import { groupsBench } from "./groups.ts";
 import { hintBench } from "./hint-replay.ts";
+import { idleBench } from "./idle.ts";
 import { indexingBench } from "./indexing.ts";
 import { killedMemberBench } from "./killed-member.ts";
 import { linkFramesBench } from "./link-frames.ts";
@@ -174,6 +175,8 @@ async function run(
       return cliffsBench(processes, options, say);
     case "soak":
       return soakBench(processes, options, say);
+    case "idle":
+      return idleBench(processes, options, say);
     case "ring-size":
       return ringSizeBench(options, say);
     case "ring-version-1":

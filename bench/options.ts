@@ -21,6 +21,7 @@ export const SECTIONS = [
   "scaling",
   "cliffs",
   "soak",
+  "idle",
   "ring-size",
   "ring-version-1",
   "strict",
