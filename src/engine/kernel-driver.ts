@@ -110,6 +110,8 @@ export interface FeedClient {
   openPipeline?(args: Arguments): Pipeline | undefined;
   /** Whether the connection is closing, in which case no further commands run. */
   readonly closing: boolean;
+  /** Whether the feed ends after the command that has just run, so that the caller feeds the rest. */
+  readonly endsFeed?: boolean;
   /** Whether buffered replies must be flushed before this client may get a large reply. */
   readonly mustWait: boolean;
   /** Returns true if a command that runs on the host may have a large reply. */
@@ -245,7 +247,8 @@ export class KernelDriver {
           }
           if (this.#runsPipeline(client)) return this.#finish(client, input);
           this.#runOnHost(client);
-          if (outcome.later !== undefined || client.closing) return this.#finish(client, input);
+          if (outcome.later !== undefined || client.closing || client.endsFeed === true)
+            return this.#finish(client, input);
           break;
         case STATUS.outputFull:
           this.#sendOutput(client);

@@ -528,7 +528,7 @@ export interface SessionLevels {
 /**
  * A reason why the kernel must hand all of a connection's commands to the host:
  * - transaction: a transaction is open.
- * - replies: replies are turned off.
+ * - replies: replies are turned off, and the connection does not discard them itself.
  * - paused: clients are paused.
  * - queued: a queued command is running, and the host must capture its reply.
  * - state: the serving state does not allow all commands.

@@ -422,7 +422,7 @@ export class RingKeyspace extends LocalKeyspace {
    */
   openPipeline(session: ClientState, args: Arguments): Pipeline | undefined {
     const { batched } = this.commands;
-    const isPlain = session.replies === "on" && session.subscriber === undefined;
+    const isPlain = session.replies !== "skip-next" && session.subscriber === undefined;
     if (!batched.isOn || !isPlain || this.#parts.strict()?.covers(session.database))
       return undefined;
     if (this.#parts.isPaused() || this.commands.untilStarted() !== undefined) return undefined;

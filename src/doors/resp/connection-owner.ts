@@ -5,6 +5,7 @@ import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { RequestDriver } from "../../engine/client.ts";
 import type { Outcome } from "../../engine/kernel-driver.ts";
 import type { ClientState } from "../../server/client-state.ts";
+import type { Dispatcher } from "../../server/dispatcher.ts";
 import type { KernelShortcuts } from "../../server/kernel-shortcuts.ts";
 import type { Channels } from "../../server/messages/channels.ts";
 import type { RingKeyspace } from "../../server/ring-keyspace.ts";
@@ -24,7 +25,10 @@ export interface ConnectionOwner<Connection> extends ConnectionDoor<Connection>,
   /** Maximum size of a command, in bytes. */
   readonly maxRequestBytes: number;
   /** Runs the commands that the kernel hands over to the host. */
-  readonly dispatcher: {
+  readonly dispatcher: Pick<
+    Dispatcher,
+    "backend" | "monitors" | "statistics" | "strict" | "table"
+  > & {
     readonly unstoredScriptChanges?: ChangeFeed | undefined;
     execute(session: ClientState, args: Arguments, reply: RespWriter): Outcome;
     mayReplyMuch(args: Arguments): boolean;

@@ -1,6 +1,7 @@
 // A RESP client connection. It buffers incomplete commands, feeds complete ones to the kernel, and
 // sends the replies in order.
 
+import { joined } from "../../codec/concat.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { SessionClient } from "../../engine/client.ts";
 import type {
@@ -17,6 +18,7 @@ import { ComesAgain, laterBytes } from "../../engine/kernel-driver.ts";
 import { hostOf } from "../../link/failure.ts";
 import type { ClientState } from "../../server/client-state.ts";
 import type { ClientHandle } from "../../server/clients.ts";
+import { setReplies } from "../../server/commands/client/reply.ts";
 import { isHidden, type OwnRole } from "../../server/own-connections.ts";
 import { ClientPushes } from "../../server/pushes/client-pushes.ts";
 import type { Pusher } from "../../server/pushes/pushes.ts";
@@ -28,8 +30,10 @@ import { ClientConnection } from "../client-connection.ts";
 import type { Sent } from "../pace.ts";
 import { ConnectionMeter } from "./connection-meter.ts";
 import type { ConnectionOwner } from "./connection-owner.ts";
+import { HeldOutput } from "./held-output.ts";
 import { PendingInput, tail } from "./pending-input.ts";
 import { PipelineSlice } from "./pipeline-slice.ts";
+import { SkippedReplies } from "./skipped-replies.ts";
 
 /** Text encoder for the few replies that do not come from a writer. */
 const TEXT = new TextEncoder();
@@ -65,6 +69,18 @@ export class RespConnection
   #awaitsSeveral = false;
   /** True if the awaited reply belongs to a command that is back in the input. */
   #discardsReply = false;
+  /**
+   * True while all replies are discarded here, so that the fast paths can run the commands after
+   * CLIENT REPLY OFF. It changes only between two feeds, when no reply is outstanding.
+   */
+  #isMuted = false;
+  /** Set until the replies have passed whose CLIENT REPLY SKIP was removed from the input. */
+  #skipped: SkippedReplies | undefined;
+  /** Created on first use. */
+  #heldOutput: HeldOutput | undefined;
+  /** The number of feeds for the input that is running. */
+  #feeds = 0;
+  endsFeed = false;
   readonly #hasPace: boolean;
   readonly #meter: ConnectionMeter;
   readonly #slice: PipelineSlice;
@@ -149,7 +165,7 @@ export class RespConnection
 
   get unsentBytes(): number {
     const gatedBytes = this.#door.gate?.waitingBytes(this.kernelConnection) ?? 0;
-    return this.pendingOutputBytes + gatedBytes;
+    return this.pendingOutputBytes + gatedBytes + (this.#heldOutput?.bytes ?? 0);
   }
 
   override get pendingOutputBytes(): number {
@@ -192,6 +208,7 @@ export class RespConnection
     this.session.watched.clear();
     this.#rest?.abandon();
     this.#pushes.closed();
+    this.#heldOutput?.flush();
   }
 
   override drained(): void {
@@ -202,8 +219,12 @@ export class RespConnection
   push(write: (push: RespWriter) => void): void {
     if (this.isClosed) return;
     try {
-      if (this.#rest === undefined && !this.#awaitsScriptWrites) this.#door.writeLate(this, write);
-      else this.#pushes.hold(this.protocol, write);
+      if (this.#rest === undefined && !this.#awaitsScriptWrites && !this.#isMuted) {
+        this.#door.writeLate(this, write);
+        return;
+      }
+      this.#pushes.hold(this.protocol, write);
+      this.#sendHeldPushes();
     } catch (error) {
       this.giveUp(error);
     }
@@ -214,6 +235,11 @@ export class RespConnection
     const changes = this.#door.dispatcher.unstoredScriptChanges;
     if (changes !== undefined && !this.#awaitsScriptWrites) void this.#holdUntilScriptEnds(changes);
     if (this.#holdsMessages) this.#pushes.holdBytes(bytes.slice());
+    else this.#sendPush(bytes);
+  }
+
+  #sendPush(bytes: Uint8Array): void {
+    if (this.#isMuted) this.write(bytes);
     else this.send(bytes);
   }
 
@@ -222,7 +248,7 @@ export class RespConnection
   }
 
   #sendHeldPushes(): void {
-    if (!this.#holdsMessages) for (const push of this.#pushes.take()) this.send(push);
+    if (!this.#holdsMessages) for (const push of this.#pushes.take()) this.#sendPush(push);
   }
 
   /** The stream lets output pass while a script is suspended, so that BUSY errors can leave. */
@@ -245,8 +271,11 @@ export class RespConnection
 
   execute(args: Arguments, reply: RespWriter): Outcome {
     const { driver, dispatcher } = this.#door;
+    const isInTransaction = dispatcher.isInTransaction === true;
     const turn =
-      this.#slice.admit(dispatcher.isInTransaction) ?? this.#door.untilServed(this.#isHidden);
+      this.#slice.admit(isInTransaction) ??
+      this.#door.untilServed(this.#isHidden) ??
+      this.#untilMayUnmute();
     if (turn !== undefined) return new ComesAgain(turn);
     const before = reply.length;
     const { bytesAfterCommand } = driver;
@@ -256,7 +285,72 @@ export class RespConnection
     const outcome = dispatcher.execute(this.session, args, reply);
     this.#meter.ranOnHost(bytesAfterCommand, reply.length - before);
     if (mayRunScript && outcome instanceof Promise) this.#awaitsScript = true;
+    if (isInTransaction) return outcome;
+    if (this.#isMuted && reply.length > before) {
+      // The dispatcher leaves only what the client must get, such as the reply to CLIENT REPLY ON.
+      this.write(reply.view().subarray(before));
+      reply.truncate(before);
+    }
+    if (bytesAfterCommand !== 0) this.#planRest(outcome === undefined, bytesAfterCommand);
     return outcome;
+  }
+
+  /** A command on the host may turn replies on, so the gate must first release the muted replies. */
+  #untilMayUnmute(): Promise<void> | undefined {
+    if (!this.#isMuted || !this.#isGated()) return undefined;
+    return this.#door.gate!.settled(this.kernelConnection);
+  }
+
+  /** Decides how the input after a command on the host runs, and whether output is held for it. */
+  #planRest(isAnswered: boolean, restBytes: number): void {
+    const { session } = this;
+    const { ring, strict, backend, runtime } = this.#door.dispatcher;
+    // WATCH has a connection to itself, so holding replies delays no other caller of the client.
+    const isWatch =
+      session.lastCommand === "watch" && (ring ?? strict) !== undefined && backend === undefined;
+    if (!isWatch && !this.#isMuted && session.replies === "on") return;
+    const mayEnd = restBytes <= MAX_REFED_BYTES || this.#feeds < MAX_LONG_FEEDS;
+    const changesMuting = this.#isMuted !== this.#shouldMute;
+    const allowsFastPath = changesMuting || this.#maySkip || (isWatch && session.isPlainAndStrict);
+    const mustEnd = changesMuting && this.#isMuted;
+    this.endsFeed = isAnswered && (mustEnd || (mayEnd && allowsFastPath));
+    if (!isWatch && !this.endsFeed) return;
+    this.#heldOutput ??= new HeldOutput(runtime, (bytes) => super.write(bytes));
+    this.#heldOutput.begin(isWatch);
+  }
+
+  /** The fast paths append a client's invalidations to its replies, and a proxy has its own path. */
+  get #shouldMute(): boolean {
+    const { replies, tracker } = this.session;
+    if (replies !== "off" || tracker !== undefined) return false;
+    return this.#isMuted || (this.#door.dispatcher.backend === undefined && !this.#isGated());
+  }
+
+  #updateMuting(): void {
+    if (this.#isMuted === this.#shouldMute) return;
+    this.#isMuted = !this.#isMuted;
+    this.session.setHostOnly("replies", !this.#isMuted && this.session.replies !== "on");
+  }
+
+  /** True if SkippedReplies may discard the next reply. MONITOR must see every command. */
+  get #maySkip(): boolean {
+    if (this.session.replies !== "skip-next") return false;
+    const { backend, monitors } = this.#door.dispatcher;
+    return backend === undefined && !monitors.isActive && !this.#isGated();
+  }
+
+  /** Returns the input without its requests CLIENT REPLY SKIP, if it starts with a skipped command. */
+  #withoutSkips(parts: readonly Uint8Array[]): Uint8Array | undefined {
+    if (!this.#maySkip || this.#skipped !== undefined) return undefined;
+    const { table, statistics } = this.#door.dispatcher;
+    const isPlain = (name: string) => name === "publish" || table.get(name)?.keyspace !== undefined;
+    const skipped = SkippedReplies.of(joined(parts), isPlain);
+    if (skipped === undefined) return undefined;
+    this.#skipped = skipped;
+    setReplies(this.session, "on");
+    table.get("client|reply")!.counters.calls.total += skipped.removed;
+    statistics.hostCommands.total += skipped.removed;
+    return skipped.input;
   }
 
   giveBack(driver: KernelDriver): boolean {
@@ -285,14 +379,26 @@ export class RespConnection
   send(bytes: Uint8Array): void {
     const isGated = this.#isGated();
     this.#meter.sending(isGated ? 0 : bytes.length);
+    if (this.#isMuted) return;
     if (!isGated) this.write(bytes);
     else if (this.takesReplies) this.#door.gate!.append(this.kernelConnection, bytes);
+  }
+
+  protected override write(output: Uint8Array): void {
+    let bytes = output;
+    if (this.#skipped !== undefined) {
+      bytes = this.#skipped.filter(output);
+      if (this.#skipped.isDone) this.#skipped = undefined;
+      if (bytes.length === 0) return;
+    }
+    if (this.#heldOutput === undefined) super.write(bytes);
+    else this.#heldOutput.write(bytes, this.#door.outputLimitBytes);
   }
 
   /** Sends replies that were waiting for other nodes. */
   release(bytes: Uint8Array): void {
     this.#meter.releasing(bytes.length);
-    this.write(bytes);
+    if (!this.#isMuted) this.write(bytes);
   }
 
   /** Called when no reply is waiting for other nodes any longer. */
@@ -348,19 +454,23 @@ export class RespConnection
     this.#pending.forgetProgress();
     const input = this.#pending.unread();
     this.#pending.take();
-    return input;
+    const skipped = this.#skipped;
+    this.#skipped = undefined;
+    return skipped?.restore(input) ?? input;
   }
 
   /** Closes the connection, either after sending the pending replies or immediately. */
   kill(afterReplies: boolean): void {
     if (this.isClosed) return;
     this.session.closing = true;
+    this.#heldOutput?.flush();
     if (afterReplies) this.#endAfterReplies();
     else this.stream.destroy();
   }
 
   /** Closes the connection once the pending replies are sent. */
   #endAfterReplies(): void {
+    this.#heldOutput?.flush();
     if (this.#isGated()) this.#endsWhenReleased = true;
     else this.stream.end();
   }
@@ -373,18 +483,37 @@ export class RespConnection
     this.#pending.take((parts) => this.#run(parts, bytes));
   }
 
-  #run(parts: readonly Uint8Array[], total: number): void {
+  #run(input: readonly Uint8Array[], inputBytes: number): void {
+    let parts = input;
+    let total = inputBytes;
+    for (this.#feeds = 1; ; this.#feeds++) {
+      const shortened = this.#withoutSkips(parts);
+      if (shortened !== undefined) {
+        parts = [shortened];
+        total = shortened.length;
+      }
+      const consumed = this.#runFeed(parts, total);
+      if (consumed === undefined) break;
+      parts = [joined(parts).subarray(consumed)];
+      total -= consumed;
+    }
+    this.#heldOutput?.endStep(this.isWaiting);
+  }
+
+  /** Feeds the input once. Returns the bytes consumed if the caller must feed the rest. */
+  #runFeed(parts: readonly Uint8Array[], total: number): number | undefined {
     const door = this.#door;
     const { subscriber } = this.session;
     if (subscriber !== undefined) {
       // As in Redis, messages that were published earlier precede the replies to these commands.
       door.dispatcher.channels.sendBuffered(subscriber);
-      if (this.isClosed) return;
+      if (this.isClosed) return undefined;
     }
     const isPaced = this.#hasPace && door.pace.isLimited;
     const before = isPaced ? door.commandCount : 0;
     const startMs = total < BULK_BYTES ? undefined : door.dispatcher.runtime.monotonic();
     let outcome: FeedOutcome;
+    this.endsFeed = false;
     this.#meter.beforeFeed(parts, total, this.#isGated());
     try {
       outcome = this.#isHidden
@@ -393,25 +522,28 @@ export class RespConnection
     } catch (error) {
       this.#meter.feedFailed();
       this.#refuseForMemory(error);
-      return;
+      return undefined;
     }
     this.#meter.afterFeed(outcome, this.isWaiting, !this.isClosed && this.#isGated());
     if (isPaced) this.#spend({ commands: door.commandCount - before, bytes: outcome.consumed });
-    if (this.isClosed) return;
+    if (this.isClosed) return undefined;
     if (outcome.broken) this.explain("noRequest");
     if (outcome.broken || this.session.closing) {
       this.session.closing = true;
       this.#endAfterReplies();
-      return;
+      return undefined;
     }
     const { later, stopped, again } = outcome;
+    if (this.#isMuted || (later === undefined && !this.isWaiting)) this.#updateMuting();
+    if (this.endsFeed && later === undefined && outcome.consumed !== total) return outcome.consumed;
     if (outcome.consumed !== total) this.#keep(parts, total, outcome);
     if (again !== undefined) this.#pending.begin(again);
     if (later !== undefined) this.#waitFor(later);
     if (stopped) this.hold(this.#pending.bytes);
-    if (startMs === undefined || this.waiting || this.closing) return;
+    if (startMs === undefined || this.waiting || this.closing) return undefined;
     const nextSlice = this.#slice.after(startMs);
     if (nextSlice !== undefined) this.#waitFor(nextSlice.then(() => () => {}));
+    return undefined;
   }
 
   #feed(parts: readonly Uint8Array[], total: number): FeedOutcome {
@@ -585,8 +717,10 @@ export class RespConnection
       this.#endAfterReplies();
       return;
     }
+    this.#updateMuting();
     this.#pending.forgetProgress();
     this.resume();
+    this.#heldOutput?.endStep(this.isWaiting);
   }
 
   /** Refuses input that does not fit into linear memory. Rethrows any other error. */
@@ -610,6 +744,12 @@ export class RespConnection
 
 const EMPTY = new Uint8Array(0);
 const RUNS_SCRIPT = /^(?:eval|exec|fcall)/;
+/**
+ * Every feed copies its input. So input above this size is fed again only a few times for the sake
+ * of a fast path.
+ */
+const MAX_REFED_BYTES = 256 * 1024;
+const MAX_LONG_FEEDS = 16;
 /** Input of at least this size counts as a bulk load. */
 const BULK_BYTES = 16 * 1024;
 /** The next part of a reply waits while more than this many bytes are unread. */

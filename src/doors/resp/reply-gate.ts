@@ -8,6 +8,8 @@ export interface ReplyGate {
    * them.
    */
   isGated(kernelConnection: number): boolean;
+  /** Resolves when a connection has no held replies. */
+  settled(kernelConnection: number): Promise<void>;
   /** Queues reply bytes after the held replies. Throws OutOfMemory. */
   append(kernelConnection: number, bytes: Uint8Array): void;
   /** Returns the number of held bytes. */

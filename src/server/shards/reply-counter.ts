@@ -1,7 +1,7 @@
 /** Finds the ends of RESP replies in a stream whose chunks may end anywhere. */
 
 const [LF, MINUS, ZERO] = [10, 45, 48];
-const [BULK, VERBATIM, ARRAY, SET, MAP] = [36, 61, 42, 126, 37];
+const [BULK, VERBATIM, ARRAY, SET, MAP, PUSH] = [36, 61, 42, 126, 37, 62];
 
 export class ReplyCounter {
   /** The number of complete replies. */
@@ -50,7 +50,7 @@ export class ReplyCounter {
       this.#skipped = this.#size + 2;
       return;
     }
-    if (type === ARRAY || type === SET) this.#missing += this.#size;
+    if (type === ARRAY || type === SET || type === PUSH) this.#missing += this.#size;
     else if (type === MAP) this.#missing += 2 * this.#size;
     this.#endValue();
   }

@@ -9,6 +9,7 @@ import { SEED } from "../../seed.ts";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { Argument } from "../../unit/store/harness.ts";
 import { RandomSource } from "../../unit/store/random-source.ts";
+import { expectSilentPipelines } from "../client-reply.ts";
 import { type Cluster, type ClusterMember, freePorts, places } from "../cluster-harness.ts";
 import { type CommandSource, KEYS } from "../differential/command-source.ts";
 import { saysTheSame } from "../differential/equivalence.ts";
@@ -61,6 +62,12 @@ for (const file of readdirSync(FOLDER).filter((name) => name.endsWith("-commands
   const exports = (await import(new URL(file, FOLDER).href)) as Record<string, CommandSource>;
   sources.push(...Object.entries(exports).filter(([name]) => name.endsWith("Command")));
 }
+
+it("CLIENT REPLY discards the right replies of both shards", async () => {
+  for (const [at, member] of [low, spare].entries()) {
+    await expectSilentPipelines((await connect(member)).raw, [`${LOW}${at}`, `${HIGH}${at}`]);
+  }
+});
 
 describe("two shards reply as a standalone node does", () => {
   it.each(sources)("%s", async (name, source) => {

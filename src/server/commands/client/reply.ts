@@ -23,7 +23,7 @@ export const reply: SessionCommand = subcommand(
         writer.ok();
         return;
       case "off":
-        setReplies(session, "off");
+        if (session.replies !== "off") setReplies(session, "off");
         return;
       case "skip":
         if (session.replies !== "off") setReplies(session, "skip-next");
@@ -34,7 +34,10 @@ export const reply: SessionCommand = subcommand(
   },
 );
 
-/** Sets the reply mode. In any mode but "on", the kernel hands all commands to the host. */
+/**
+ * Sets the reply mode. In any mode but "on", the kernel hands all commands to the host, until the
+ * connection discards the replies of the fast paths itself.
+ */
 export function setReplies(
   session: Pick<ClientState, "replies" | "setHostOnly">,
   replies: ClientState["replies"],

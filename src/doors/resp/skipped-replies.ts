@@ -1,0 +1,193 @@
+// Lets pipelines with CLIENT REPLY SKIP take the fast paths. Those requests are removed from the
+// input, and the replies that they would have suppressed are removed from the output.
+
+import { fromLatin1, latin1 } from "../../base/latin1.ts";
+import { concat, joined } from "../../codec/concat.ts";
+import { ReplyCounter } from "../../server/shards/reply-counter.ts";
+
+const SKIP = fromLatin1("*3\r\n$6\r\nclient\r\n$5\r\nreply\r\n$4\r\nskip\r\n");
+const INLINE_SKIP = fromLatin1("client reply skip\r\n");
+const [LF, CR, SPACE, DOLLAR, STAR, ZERO, PUSH] = [10, 13, 32, 36, 42, 48, 62];
+const [LETTER_A, CASE_BIT] = [97, 32];
+const MAX_DIGITS = 9;
+const MAX_NAME_BYTES = 32;
+/** The search for a further CLIENT REPLY SKIP ends after this many other requests. */
+const MAX_GAP = 256;
+
+export class SkippedReplies {
+  /** The input without the requests CLIENT REPLY SKIP, and the number of those requests. */
+  readonly input: Uint8Array;
+  readonly removed: number;
+  /** For each leading request of `input`, whether its reply is discarded. */
+  readonly #discards: readonly boolean[];
+  /** The index of the request whose reply is next. */
+  #next = 0;
+  readonly #counter = new ReplyCounter();
+  #isInPush = false;
+
+  /**
+   * Examines the input after a CLIENT REPLY SKIP that has run. `isPlain` returns true for the name of
+   * a command that has exactly one reply, and leaves the connection's state alone. Returns undefined
+   * unless the input starts with such a command.
+   */
+  static of(bytes: Uint8Array, isPlain: (name: string) => boolean): SkippedReplies | undefined {
+    const requests = new RequestWalker(bytes);
+    const discards: boolean[] = [];
+    let input: Uint8Array | undefined;
+    let length = 0;
+    let removed = 0;
+    /** The offset after the last request whose reply is discarded. */
+    let done = 0;
+    let count = 0;
+    for (let at = 0; discards.length - count < MAX_GAP; ) {
+      const start = at === 0 ? 0 : at + skipLengthAt(bytes, at);
+      const end = requests.endOf(start);
+      if (end < 0 || !requests.isNamed(isPlain)) break;
+      const isSkipped = at === 0 || start !== at;
+      discards.push(isSkipped);
+      if (isSkipped) {
+        input ??= new Uint8Array(bytes);
+        if (done !== at) input.copyWithin(length, done, at);
+        length += at - done;
+        input.copyWithin(length, start, end);
+        length += end - start;
+        if (start !== at) removed++;
+        done = end;
+        count = discards.length;
+      }
+      at = end;
+    }
+    if (input === undefined) return undefined;
+    discards.length = count;
+    input.copyWithin(length, done);
+    return new SkippedReplies(input.subarray(0, length + bytes.length - done), removed, discards);
+  }
+
+  private constructor(input: Uint8Array, removed: number, discards: readonly boolean[]) {
+    this.input = input;
+    this.removed = removed;
+    this.#discards = discards;
+  }
+
+  /** True once the last skipped reply has been removed. */
+  get isDone(): boolean {
+    return this.#next === this.#discards.length;
+  }
+
+  /** Returns the next part of the output without the skipped replies. Pushes pass. */
+  filter(output: Uint8Array): Uint8Array {
+    const counter = this.#counter;
+    const kept: Uint8Array[] = [];
+    let from = 0;
+    for (let at = 0; at < output.length && !this.isDone; ) {
+      if (!counter.isWithinReply) this.#isInPush = output[at] === PUSH;
+      const end = counter.advance(output, at, counter.count + 1);
+      if (!this.#isInPush) {
+        if (this.#discards[this.#next]) {
+          if (from !== at) kept.push(output.subarray(from, at));
+          from = end;
+        }
+        if (!counter.isWithinReply) this.#next++;
+      }
+      at = end;
+    }
+    if (from !== output.length) kept.push(output.subarray(from));
+    return joined(kept);
+  }
+
+  /** Puts CLIENT REPLY SKIP back into input that starts with the first unanswered request. */
+  restore(unrun: Uint8Array): Uint8Array {
+    const requests = new RequestWalker(unrun);
+    const parts: Uint8Array[] = [];
+    let at = 0;
+    for (const isSkipped of this.#discards.slice(this.#next)) {
+      const end = requests.endOf(at);
+      if (isSkipped) parts.push(SKIP);
+      parts.push(unrun.subarray(at, end));
+      at = end;
+    }
+    return concat([...parts, unrun.subarray(at)]);
+  }
+}
+
+/** Finds the ends and the command names of requests, which may be inline commands. */
+class RequestWalker {
+  readonly #bytes: Uint8Array;
+  /** The offset after the line of the last number. */
+  #at = 0;
+  /** The position of the last request's name, and of the last name that isNamed() has accepted. */
+  #nameAt = 0;
+  #nameLength = 0;
+  #acceptedAt = 0;
+  #acceptedLength = -1;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+  }
+
+  /** Returns the offset after the request at `start`, or -1 if it is incomplete, empty or invalid. */
+  endOf(start: number): number {
+    const bytes = this.#bytes;
+    if (bytes[start] !== STAR) {
+      let end = start;
+      while (bytes[end]! > SPACE) end++;
+      this.#nameAt = start;
+      this.#nameLength = end - start;
+      const lineEnd = bytes.indexOf(LF, end);
+      return lineEnd < 0 ? -1 : lineEnd + 1;
+    }
+    const count = this.#number(start, STAR);
+    for (let index = 0; index < count; index++) {
+      const length = this.#number(this.#at, DOLLAR);
+      if (length < 0) return -1;
+      if (index === 0) {
+        this.#nameAt = this.#at;
+        this.#nameLength = length;
+      }
+      this.#at += length + 2;
+    }
+    return count < 1 || this.#at > bytes.length ? -1 : this.#at;
+  }
+
+  /** Tests the lower-case name of the last request, unless it repeats the last accepted name. */
+  isNamed(accepts: (name: string) => boolean): boolean {
+    const bytes = this.#bytes;
+    const at = this.#nameAt;
+    const length = this.#nameLength;
+    if (length === this.#acceptedLength) {
+      let same = 0;
+      while (same < length && bytes[at + same] === bytes[this.#acceptedAt + same]) same++;
+      if (same === length) return true;
+    }
+    if (length > MAX_NAME_BYTES || !accepts(latin1(bytes, at, length).toLowerCase())) return false;
+    this.#acceptedAt = at;
+    this.#acceptedLength = length;
+    return true;
+  }
+
+  /** Parses the line at `from`, which has a number after `sign`. Returns -1 for any other text. */
+  #number(from: number, sign: number): number {
+    const bytes = this.#bytes;
+    if (bytes[from] !== sign) return -1;
+    let value = 0;
+    let at = from + 1;
+    for (; at <= from + MAX_DIGITS && bytes[at]! >= ZERO && bytes[at]! <= ZERO + 9; at++) {
+      value = value * 10 + bytes[at]! - ZERO;
+    }
+    if (at === from + 1 || bytes[at] !== CR || bytes[at + 1] !== LF) return -1;
+    this.#at = at + 2;
+    return value;
+  }
+}
+
+/** Returns the length of the request at `at` if it is CLIENT REPLY SKIP, and otherwise 0. */
+function skipLengthAt(bytes: Uint8Array, at: number): number {
+  const skip = bytes[at] === STAR ? SKIP : INLINE_SKIP;
+  const { length } = skip;
+  if (at + length > bytes.length) return 0;
+  for (let index = 0; index < length; index++) {
+    const wanted = skip[index]!;
+    if ((bytes[at + index]! | (wanted >= LETTER_A ? CASE_BIT : 0)) !== wanted) return 0;
+  }
+  return length;
+}
