@@ -404,9 +404,15 @@ export class StrictKeyspace implements Keyspace {
     return { replies: joined(decodeReplies(replies)!), waitRequest };
   }
 
-  watch(session: Client, args: Arguments): LaterReply {
+  /** Without `reply`, the reply is always deferred. */
+  watch(session: Client, args: Arguments, reply?: RespWriter): LaterReply | undefined {
     const keys = args.copy().slice(1);
-    return this.#transactions.watch(session, keys, this.#router?.slotForKeys(session, keys));
+    const slot = this.#router?.slotForKeys(session, keys);
+    if (reply === undefined || !this.#transactions.watchNow(session, keys)) {
+      return this.#transactions.watch(session, keys, slot);
+    }
+    reply.ok();
+    return undefined;
   }
 
   exec(session: Client, transaction: EndedTransaction, runQueued: RunQueued): LaterReply {

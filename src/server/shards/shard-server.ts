@@ -218,7 +218,7 @@ export class ShardServer {
   /** The caller stores the versions, and releases the keys that were missing. */
   async #watch({ body }: Call, standIn: StandIn): Promise<Uint8Array> {
     const words = wordsOf(body);
-    const reply = await bytesOf(this.#parts.strict.watch(standIn, argumentsOf(words)), standIn);
+    const reply = await bytesOf(this.#parts.strict.watch(standIn, argumentsOf(words))!, standIn);
     if (isError(reply)) return reply;
     const versions = new Map(standIn.watched.remote.map((one) => [latin1(one.key), one.version]));
     return encodeReplies(words.slice(1).map((key) => fromLatin1(versions.get(latin1(key))!)));

@@ -159,9 +159,9 @@ export class ShardedKeyspace implements Keyspace<ClientState> {
     return laterBytes(isScript ? this.#runScript(words[1]!, routed) : router.call(routed));
   }
 
-  watch(session: ClientState, args: Arguments): LaterReply {
+  watch(session: ClientState, args: Arguments, reply: RespWriter): LaterReply | undefined {
     const { host, strict, transactions, isRouted } = this.#parts;
-    if (!isRouted(session)) return strict.watch(session, args);
+    if (!isRouted(session)) return strict.watch(session, args, reply);
     const words = args.copy();
     const slot = words.slice(1).map(keySlot).reduce<number | undefined>(sameSlot, undefined);
     const isOpen = () => host.clients.get(session.id) !== undefined;

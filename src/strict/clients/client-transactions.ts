@@ -6,7 +6,7 @@
 import { commands } from "../../commands/commands.ts";
 import type { Client } from "../../engine/client.ts";
 import { encodeRequest, type LaterReply, lateBytes } from "../../engine/kernel-driver.ts";
-import type { EndedTransaction, RunQueued } from "../../engine/transaction.ts";
+import type { EndedTransaction, RunQueued, WatchedKey } from "../../engine/transaction.ts";
 import { decodeReplies, encodeTransaction, type StrictTransaction } from "../log/transaction.ts";
 import type { StrictMachine } from "../machine/machine.ts";
 import type { PlacedKey } from "../machine/watches.ts";
@@ -63,12 +63,29 @@ export class ClientTransactions {
     this.#parts = parts;
   }
 
+  /**
+   * Watches existing keys under the leader's lease. Returns false, and watches nothing, if watch()
+   * must ask the other members.
+   */
+  watchNow(session: Client, names: readonly Uint8Array[]): boolean {
+    const { member } = this.#parts;
+    if (!member.isLinearizable) return false;
+    const watched = this.#versionsOf(session.database, names);
+    // Check the lease again: the process may have paused, and another member may have become leader.
+    if (!watched.every(({ version }) => isThere(version)) || !member.isLinearizable) return false;
+    session.watched.addRemote(watched, undefined);
+    return true;
+  }
+
+  #versionsOf(database: number, names: readonly Uint8Array[]): WatchedKey[] {
+    const { machine } = this.#parts;
+    return names.map((key) => ({ database, key, version: machine.versionOf({ database, key }) }));
+  }
+
   async watch(session: Client, names: readonly Uint8Array[], slot?: number): LaterReply {
-    const { member, machine } = this.#parts;
+    const { member } = this.#parts;
     const { database } = session;
-    const keys = names.map((key) => ({ database, key }));
-    const versions = () =>
-      keys.map((one) => ({ database, key: one.key, version: machine.versionOf(one) }));
+    const versions = () => this.#versionsOf(database, names);
     try {
       let watched = versions();
       if (!member.isLinearizable) {

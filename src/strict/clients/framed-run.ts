@@ -2,6 +2,7 @@
  * A part of a client's pipeline that enters the log as plain commands, although it has transactions
  * or ends with a blocking command. A proposal is atomic, so MULTI and EXEC are left out, and their
  * replies are added afterwards. A blocking command in a proposal replies with null if it finds no data.
+ * A transaction after WATCH enters the log together with the versions of the watched keys.
  */
 
 import type { Copies } from "../../base/copies.ts";
@@ -10,7 +11,9 @@ import { concat } from "../../codec/concat.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import { isNull, repliesEnd } from "../../engine/encoded-replies.ts";
 import { writeQueued } from "../../engine/kernel-driver.ts";
+import type { WatchedKey } from "../../engine/transaction.ts";
 import { replyTooLong } from "../../store/reply.ts";
+import { encodeTransaction } from "../log/transaction.ts";
 
 export const MULTI = fromLatin1("*1\r\n$5\r\nmulti\r\n");
 export const EXEC = fromLatin1("*1\r\n$4\r\nexec\r\n");
@@ -22,6 +25,8 @@ export interface Unit {
   /** The offsets of the commands in the client's input, without MULTI and EXEC. */
   readonly start: number;
   readonly end: number;
+  /** Set for a transaction after WATCH, which is the only unit of its run. */
+  readonly watched?: readonly WatchedKey[];
 }
 
 export class FramedRun {
@@ -50,6 +55,30 @@ export class FramedRun {
   get inputEnd(): number {
     const { kind, end } = this.units.at(-1)!;
     return kind === "transaction" ? end + EXEC.length : end;
+  }
+
+  get watched(): Unit["watched"] {
+    return this.units[0]!.watched;
+  }
+
+  /** Encodes a transaction after WATCH for the log. */
+  encodeWatched(database: number): Uint8Array {
+    const { body, watched } = this;
+    const commands = [];
+    for (let at = 0; at < body.length; ) {
+      const end = repliesEnd(body, at, 1);
+      commands.push({ database, request: body.subarray(at, end) });
+      at = end;
+    }
+    return encodeTransaction({ watched: watched!, commands });
+  }
+
+  /** Writes the replies of a transaction after WATCH. `replies` is undefined if a key has changed. */
+  answerWatched(replies: readonly Uint8Array[] | undefined, to: RespWriter): void {
+    writeQueued(to, this.commands);
+    if (replies === undefined) to.nullArray();
+    else to.array(replies.length);
+    for (const reply of replies ?? []) to.raw(reply);
   }
 
   /** Returns the units that end within the first `bytes` of the body, and at least one unit. */

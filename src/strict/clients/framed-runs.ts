@@ -5,6 +5,7 @@ import { type RespWriter, SpareWriter } from "../../codec/resp-writer.ts";
 import type { SessionClient } from "../../engine/client.ts";
 import { isSlotsMoved } from "../error.ts";
 import type { Proposal } from "../log/entry.ts";
+import { decodeReplies } from "../log/transaction.ts";
 import { NeedsLog } from "../scripts/script-time-limit.ts";
 import type { TableCounters } from "../table-counters.ts";
 import type { FramedRun } from "./framed-run.ts";
@@ -44,6 +45,11 @@ export class FramedRuns implements FramedRunTaker {
     append?: (replies: RespWriter) => void,
   ): boolean {
     const { proposals } = this.#parts;
+    const { session } = client;
+    const isWatched = run.watched !== undefined;
+    // Missing keys are then released in the same entry. A shard may have to feed the run again.
+    if (isWatched && proposals.slots === undefined) session.watched.clear();
+    if (isWatched) session.lastCommand = "exec";
     let isAwaited = false;
     let isAnswered = false;
     const deliver = (write: (to: RespWriter) => number): void => {
@@ -51,6 +57,7 @@ export class FramedRuns implements FramedRunTaker {
       const answered = write(writer);
       append?.(writer);
       isAnswered = answered === run.units.length;
+      if (isAnswered && isWatched) session.watched.clear();
       if (isAnswered && isAwaited) client.answer(writer.view());
       else if (writer.length !== 0) client.send(writer.view());
       this.#writers.give(writer);
@@ -58,7 +65,12 @@ export class FramedRuns implements FramedRunTaker {
     };
     this.#tally(run, 0, 1);
     proposals.serveOnce(proposal, run.commands, share, {
-      answer: (replies) => deliver((to) => run.answer(replies, to, proposals.replyLimitBytes)),
+      answer: (replies) =>
+        deliver((to) =>
+          isWatched
+            ? this.#answerWatched(run, replies, to)
+            : run.answer(replies, to, proposals.replyLimitBytes),
+        ),
       fail: (error) =>
         deliver((to) => {
           if (isSlotsMoved(error) || error instanceof NeedsLog) return 0;
@@ -69,6 +81,18 @@ export class FramedRuns implements FramedRunTaker {
     isAwaited = !isAnswered;
     if (isAwaited) client.awaitAnswer();
     return isAnswered;
+  }
+
+  /** Like FramedRun.answer(). The commands of an aborted transaction do not count as calls. */
+  #answerWatched(run: FramedRun, result: Uint8Array, to: RespWriter): number {
+    const { scanner } = this.#parts;
+    const replies = decodeReplies(result);
+    if (replies === undefined) {
+      scanner.rescan(run.body);
+      scanner.tally(-1);
+    }
+    run.answerWatched(replies, to);
+    return run.units.length;
   }
 
   /** Returns the units from `index` on to the client's input. They have changed no data. */

@@ -269,7 +269,10 @@ export class StrictDriver implements RequestDriver {
     let run = new FramedRun(bytes, units, this.#copies);
     scanner.rescan(run.body);
     let share: WindowShare | undefined;
-    if ((!this.#isRead(session) || session.reads === "logged") && scanner.costly !== 0) {
+    const isWatched = run.watched !== undefined;
+    // The log limits the replies of a transaction after WATCH one by one, so it needs no window.
+    const isLogged = !this.#isRead(session) || session.reads === "logged";
+    if (isLogged && !isWatched && scanner.costly !== 0) {
       const { end } = scanner;
       const { window } = this.#fit(client, run.body, 0);
       // A shortened scan may omit the writes although it still has all costly commands.
@@ -289,7 +292,12 @@ export class StrictDriver implements RequestDriver {
     for (const { kind, commands } of run.units) {
       this.#requests += kind === "transaction" ? commands + 2 : commands;
     }
-    const proposal = proposalOf(session, run.body, this.#isRead(session), readsClock, runsLua);
+    const proposal = isWatched
+      ? {
+          ...proposalOf(session, run.encodeWatched(session.database), false, false, runsLua),
+          isTransaction: true,
+        }
+      : proposalOf(session, run.body, this.#isRead(session), readsClock, runsLua);
     const isAnswered = this.#framed!.serve(client, run, proposal, share, track?.());
     return { end: run.inputEnd, isAnswered };
   }

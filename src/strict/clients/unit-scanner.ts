@@ -1,8 +1,10 @@
 /** Finds the units of a FramedRun in a client's input. */
 
+import { keySlot } from "../../base/key-slot.ts";
 import { requestWords } from "../../codec/resp-lengths.ts";
 import type { Client, KeyTracker } from "../../engine/client.ts";
 import { allowsTransactions } from "../../engine/permissions/fast-rules.ts";
+import type { WatchedKey } from "../../engine/transaction.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { keyIndexes } from "../../store/key-indexes.ts";
 import { EncodedRequest } from "./encoded-request.ts";
@@ -45,7 +47,7 @@ export class UnitScanner {
     return this.#scanner.blocking !== undefined || isAt(MULTI, bytes, this.#scanner.end);
   }
 
-  /** Returns the leading units from offset `from` on. */
+  /** Returns the leading units from offset `from` on. A transaction after WATCH is the only unit. */
   scan(session: Client, bytes: Uint8Array, from: number, slots: SlotFilter | undefined): Unit[] {
     const scanner = this.#scanner;
     const { maxBulkBytes } = this.#limits;
@@ -55,8 +57,13 @@ export class UnitScanner {
     for (let at = from; at < bytes.length && at - from < FULL_BYTES && !(writes && endsAtWrite); ) {
       if (isAt(MULTI, bytes, at)) {
         const start = at + MULTI.length;
-        if (!this.#scansTransaction(session, bytes, start, slots)) break;
-        units.push({ kind: "transaction", commands: scanner.count, start, end: scanner.end });
+        const isWatching = session.watched.size !== 0;
+        if (isWatching && units.length !== 0) break;
+        const watched = isWatching ? watchedInLog(session) : [];
+        if (!watched || !this.#scansTransaction(session, bytes, start, slots, watched)) break;
+        const { count: commands, end } = scanner;
+        if (isWatching) return [{ kind: "transaction", commands, start, end, watched }];
+        units.push({ kind: "transaction", commands, start, end });
         at = scanner.end + EXEC.length;
       } else {
         scanner.scan(bytes, at, maxBulkBytes, session.fastRules, slots, scanModeOf(session));
@@ -111,15 +118,17 @@ export class UnitScanner {
 
   /** Scans the commands after a MULTI. Returns true if the transaction needs no dispatcher. */
   #scansTransaction(
-    { fastRules, watched }: Client,
+    { fastRules }: Client,
     bytes: Uint8Array,
     start: number,
     slots: SlotFilter | undefined,
+    watched: readonly WatchedKey[],
   ): boolean {
-    if (watched.size !== 0 || !allowsTransactions(fastRules)) return false;
+    if (!allowsTransactions(fastRules)) return false;
     const scanner = this.#scanner;
     const { maxBulkBytes, maxRequestBytes } = this.#limits;
-    scanner.scan(bytes, start, maxBulkBytes, fastRules, slots && oneSlotOf(slots), "atomic");
+    const filter = slots && oneSlotOf(slots, watched);
+    scanner.scan(bytes, start, maxBulkBytes, fastRules, filter, "atomic");
     const { count, end, areQueueable } = scanner;
     if (count === 0 || !areQueueable) return false;
     return end - start <= maxRequestBytes && isAt(EXEC, bytes, end);
@@ -139,13 +148,20 @@ export class UnitScanner {
   }
 }
 
-/** Narrows a filter to the first slot that it is asked about. */
-function oneSlotOf(slots: SlotFilter): SlotFilter {
+/** Returns a client's watched keys if they are all in its database, and only the log must check them. */
+function watchedInLog({ watched, database }: Client): readonly WatchedKey[] | undefined {
+  if (watched.hasLocal || watched.haveChanged()) return undefined;
+  const { remote } = watched;
+  return remote.every((key) => key.database === database) ? remote : undefined;
+}
+
+/** Narrows a filter to the first slot that it is asked about, which the watched keys must share. */
+function oneSlotOf(slots: SlotFilter, watched: readonly WatchedKey[]): SlotFilter {
   let first: number | undefined;
   return {
     count: 0,
     has: (slot, command, bytes, start) => {
-      first ??= slot;
+      if (first === undefined && watched.every(({ key }) => keySlot(key) === slot)) first = slot;
       return slot === first && slots.has(slot, command, bytes, start);
     },
   };

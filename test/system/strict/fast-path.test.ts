@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import type { Node } from "../../../src/runtime/node/create-node.ts";
 import { encodeRequest } from "../../unit/store/harness.ts";
+import { expectSilentPipelines } from "../client-reply.ts";
 import { RawClient } from "../differential/raw-client.ts";
 import { startNodes } from "./targets.ts";
 
@@ -50,6 +51,11 @@ it.each([
   "SORT l DESC, GEORADIUS p 1 1 9 km",
   "SORT l, SORT l store l",
   "MULTI, GEORADIUS p 1 1 9 km STOREDIST z, EXEC",
+  `WATCH n l, GET n, MULTI, INCR n, LPOP n, BLPOP none 0, EVAL ${INCREMENT}, EXEC, INCR n`,
+  "WATCH n, INCR n, MULTI, INCR n, LPOP l, EXEC, MULTI, INCR n, EXEC",
+  "WATCH n, MULTI, GET n, EXEC, INCR n, MULTI, GET n, EXEC",
+  "WATCH z, ZADD z 1 a, DEL z, MULTI, INCR n, EXEC, WATCH z, MULTI, INCR n, EXEC",
+  "SELECT 1, WATCH n, SET n 1, SELECT 0, MULTI, INCR n, EXEC",
 ])("%s has the replies and effects of a standalone node", async (text) => {
   const contents = lines("GET n, LRANGE l 0 -1, ZCARD z, XINFO GROUPS x");
   const run = async (node: Node, other: Node) => {
@@ -71,6 +77,37 @@ it.each([
   const client = await connect(members[0]!);
   await client.send(lines(setup));
   expect(await entriesOf(client, () => client.send(times(100, text)))).toBeLessThan(50);
+});
+
+it("CLIENT REPLY discards the right replies, and its pipelines need few Raft entries", async () => {
+  for (const member of members) {
+    const client = await connect(member);
+    const entries = await entriesOf(client, () => expectSilentPipelines(client, ["a", "b"]));
+    expect(entries).toBeLessThan(100);
+  }
+});
+
+it("EXEC notices a write on another member, and counts only the commands that ran", async () => {
+  for (const [at, member] of members.entries()) {
+    const [client, other] = [await connect(member), await connect(members.at(at - 1)!)];
+    const transaction = lines("MULTI, INCR n, EXEC");
+    await client.send(lines("CONFIG RESETSTAT, WATCH n"));
+    await other.send(lines("SET n 5"));
+    expect((await client.send(transaction))[2]).toBe("*-1\r\n");
+    await client.send(lines("WATCH n"));
+    expect((await client.send(transaction))[2]).toBe("*1\r\n:6\r\n");
+    const [info] = await client.send(lines("INFO commandstats"));
+    expect(info).toContain("cmdstat_incr:calls=1,");
+    expect(info).toContain("cmdstat_exec:calls=2,");
+  }
+});
+
+it("the replies between WATCH and a blocking command are sent while it blocks", async () => {
+  for (const member of members) {
+    const client = await connect(member);
+    client.begin(lines("WATCH n, GET n, BLPOP none 0"));
+    expect(await client.receive(2)).toEqual(["+OK\r\n", "$1\r\n1\r\n"]);
+  }
 });
 
 it.each(["XREAD STREAMS x 0", "SORT l"])(
