@@ -17,7 +17,7 @@ import { findValkey } from "./valkey-cluster.ts";
 import { commandsOf, type Setting, type Workload, workloadsOf } from "./workloads.ts";
 
 /** The processes of Valkey and of Ringlet. Clients connect to the first of each. */
-type Pair = readonly [readonly Server[], readonly Server[]];
+export type Pair = readonly [readonly Server[], readonly Server[]];
 
 const CONNECTIONS = 32;
 /** The number of pipelines that a connection sends in one round, by their depth. */
@@ -58,7 +58,7 @@ export async function cliffsBench(
   return sectionOf(rows, CONNECTIONS, options);
 }
 
-async function withPair(
+export async function withPair(
   processes: Processes,
   mode: Mode,
   work: (pair: Pair) => Promise<void>,
@@ -188,7 +188,7 @@ class Run {
 }
 
 /** Alternates between the sides, and returns the rounds that other work disturbed the least. */
-async function lowestTimes(
+export async function lowestTimes(
   rounds: number,
   measure: (side: number, round: number) => Promise<number>,
 ): Promise<{ valkey: number; ringlet: number }> {

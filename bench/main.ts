@@ -47,6 +47,7 @@ import { hopBench } from "./ring-hop.ts";
 import { ringKernelBench } from "./ring-kernel.ts";
 import { ringSizeBench } from "./ring-size.ts";
 import { ringBench } from "./ring-throughput.ts";
+import { roundTripsBench } from "./round-trips.ts";
 import { scalingBench } from "./scaling.ts";
 import { unlessMissing } from "./search-peers.ts";
 import { searchScaleBench } from "./search-scale.ts";
@@ -173,6 +174,8 @@ async function run(
       return scalingBench(processes, options, say);
     case "cliffs":
       return cliffsBench(processes, options, say);
+    case "round-trips":
+      return roundTripsBench(processes, options, say);
     case "soak":
       return soakBench(processes, options, say);
     case "idle":

@@ -20,6 +20,7 @@ export const SECTIONS = [
   "ring-commands",
   "scaling",
   "cliffs",
+  "round-trips",
   "soak",
   "idle",
   "ring-size",
@@ -130,7 +131,7 @@ export const USAGE = `npm run bench -- [flags]
   --pipelines <numbers>   pipeline depths (default 1,16,128)
   --members <numbers>     ring sizes for scaling (default 3,6,12) and ring-size (default 12,48,96)
   --commands <names>      measures only these commands in scaling, cliffs and members
-  --modes <names>         measures only these modes in cliffs and soak: ${MODES.join(", ")}
+  --modes <names>         measures only these modes in cliffs, round-trips and soak: ${MODES.join(", ")}
   --baseline <folder>     a built checkout of release 0.2.0, whose SET is the unit of the goals of scaling
   --cranfield <folder>    the Cranfield collection, for text-search
   --rows <names>          measures only these rows of degraded: ${DEGRADED_ROWS.join(", ")}
