@@ -9,7 +9,8 @@
  *                        <────────── PROOF                          acceptor's session is open
  *   dialler's session is open
  *
- * If the capabilities do not all fit in the advertisement, a CAPABILITIES frame precedes HELLO.
+ * If the application's capabilities do not fit in the advertisement, a CAPABILITIES frame precedes
+ * HELLO. Built-in capabilities that are not in the advertisement are a property of HELLO.
  * Either side can send REFUSE instead of its next message. If there is a secret and ringlet_aead is
  * "aes-256-gcm", each side encrypts everything after its PROOF (records.ts). The acceptor sends its
  * proof only after the dialler has proven that it knows the secret.
@@ -27,6 +28,7 @@ import type { LinkLimits } from "./limits.ts";
 import {
   type Advertisement,
   advertisementOf,
+  isSentInHello,
   type LinkCodec,
   MAX_MORE_BYTES,
   markerFrame,
@@ -117,12 +119,12 @@ export class Handshake {
   readonly #splitter: FrameSplitter;
   readonly #advertisement: Advertisement;
   #framing: 1 | 2 = 1;
-  #peerAdvertisement:
-    | { readonly data: Uint8Array; readonly entries: readonly CapabilityEntry[] }
-    | undefined;
+  #peerAdvertisement: Uint8Array | undefined;
   /** The bodies of the CAPABILITIES frames sent and received. */
   #more: Uint8Array | undefined;
   #peerMore: Uint8Array | undefined;
+  /** The capabilities that the peer has sent so far, and the result of negotiating them. */
+  #offered: readonly CapabilityEntry[] = [];
   #agreed: AgreedCapabilities | undefined;
   #hello: { readonly body: Uint8Array; readonly nonce: Uint8Array } | undefined;
   #peer: { readonly hello: Hello; readonly body: Uint8Array } | undefined;
@@ -210,10 +212,9 @@ export class Handshake {
       this.#end = { kind: "broken", reason: "it sent two advertisements" };
       return;
     }
-    const { role, registry } = this.#options;
-    this.#peerAdvertisement = { data, entries };
-    this.#agreed = registry.agree(entries);
-    const speaksTwo = this.#agreed.value(FRAMING.name) === 2;
+    const { role } = this.#options;
+    this.#peerAdvertisement = data;
+    const speaksTwo = this.#negotiate(entries).value(FRAMING.name) === 2;
     if (role === "acceptor") {
       this.#send.push(this.#advertisement.frame);
       if (speaksTwo) this.#sendHello();
@@ -256,22 +257,32 @@ export class Handshake {
     }
   }
 
+  /** Adds capabilities of the peer to those that it has sent before, and negotiates them all. */
+  #negotiate(entries: readonly CapabilityEntry[]): AgreedCapabilities {
+    this.#offered = [...this.#offered, ...entries];
+    this.#agreed = this.#options.registry.agree(this.#offered);
+    return this.#agreed;
+  }
+
   #moreCame(body: Uint8Array): void {
-    const { codec, registry } = this.#options;
-    // Built-in capabilities must be negotiated before this frame, so ignore any that appear in it.
+    const { codec } = this.#options;
+    // Built-in capabilities belong in the advertisement or the hello, so ignore any in this frame.
     const more = codec.decodeCapabilities(body).filter(({ name }) => !name.startsWith(OWN_PREFIX));
     this.#peerMore = body;
-    this.#agreed = registry.agree([...this.#peerAdvertisement!.entries, ...more]);
+    this.#negotiate(more);
   }
 
   #helloCame(body: Uint8Array): void {
-    const { role, secret, requireEncryption, admit } = this.#options;
+    const { role, codec, secret, requireEncryption, admit } = this.#options;
     const hello = decodeHello(body);
     if (hello === undefined) {
       this.#refuse("BAD_HELLO", "the hello is malformed");
       return;
     }
     this.#peer = { hello, body };
+    if (hello.capabilities !== undefined) {
+      this.#negotiate(codec.decodeCapabilities(hello.capabilities).filter(isSentInHello));
+    }
     if (hello.who === role) {
       this.#refuse("REFLECTED", `both sides claim to be the ${role} of the connection`);
       return;
@@ -354,7 +365,7 @@ export class Handshake {
         ? { dialler: mine, acceptor: theirs }
         : { dialler: theirs, acceptor: mine };
     return deriveKeys(crypto, secret, {
-      advertisements: inRoles(this.#advertisement.data, this.#peerAdvertisement!.data),
+      advertisements: inRoles(this.#advertisement.data, this.#peerAdvertisement!),
       more: inRoles(this.#more ?? NOTHING, this.#peerMore ?? NOTHING),
       hellos: inRoles(own.body, peer.body),
       nonces: inRoles(own.nonce, peer.hello.nonce),
@@ -363,7 +374,7 @@ export class Handshake {
 
   #sendHello(): void {
     const hello = this.#options.hello();
-    const body = encodeHello(hello);
+    const body = encodeHello({ ...hello, capabilities: this.#advertisement.inHello });
     this.#hello = { body, nonce: hello.nonce };
     this.#sendMarker();
     const { more } = this.#advertisement;

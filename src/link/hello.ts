@@ -1,12 +1,13 @@
 /**
  * Encodes and decodes the hello, the JSON message in which each side of a link identifies itself:
  *
- *   who       "dialler" or "acceptor"
- *   nonce     64 hex digits
- *   secured   true if the sender has a cluster secret
- *   boot      [wall clock time at startup in ms, 16 hex digits]
- *   attempt   the sequence number of the dial, or 0 for the acceptor
- *   facts     HelloFacts
+ *   who            "dialler" or "acceptor"
+ *   nonce          64 hex digits
+ *   secured        true if the sender has a cluster secret
+ *   boot           [wall clock time at startup in ms, 16 hex digits]
+ *   attempt        the sequence number of the dial, or 0 for the acceptor
+ *   facts          HelloFacts
+ *   capabilities   optional: an advertisement of further built-in capabilities, in hex digits
  */
 import { toHex } from "../base/hex.ts";
 import { parseObject } from "./host-frame.ts";
@@ -27,6 +28,8 @@ export interface Hello {
   readonly boot: Boot;
   readonly attempt: number;
   readonly facts: HelloFacts;
+  /** The encoded built-in capabilities that are not in the opening. */
+  readonly capabilities?: Uint8Array | undefined;
 }
 
 /** Length of the nonce in a hello. */
@@ -35,8 +38,13 @@ export const HELLO_NONCE_BYTES = 32;
 export const BOOT_ID_BYTES = 8;
 
 export function encodeHello(hello: Hello): Uint8Array {
-  const { nonce, boot } = hello;
-  const wire = { ...hello, nonce: toHex(nonce), boot: [boot.startedAt, boot.id] };
+  const { nonce, boot, capabilities } = hello;
+  const wire = {
+    ...hello,
+    nonce: toHex(nonce),
+    boot: [boot.startedAt, boot.id],
+    capabilities: capabilities && toHex(capabilities),
+  };
   return new TextEncoder().encode(JSON.stringify(wire));
 }
 
@@ -51,7 +59,10 @@ export function decodeHello(body: Uint8Array): Hello | undefined {
   if (who !== "dialler" && who !== "acceptor") return undefined;
   if (nonce === undefined || boot === undefined || facts === undefined) return undefined;
   if (typeof secured !== "boolean" || !isCount(attempt)) return undefined;
-  return { who, nonce, secured, boot, attempt, facts };
+  const hello: Hello = { who, nonce, secured, boot, attempt, facts };
+  if (wire.capabilities === undefined) return hello;
+  const capabilities = fromHex(wire.capabilities);
+  return capabilities && { ...hello, capabilities };
 }
 
 export function isSameBoot(one: Boot, other: Boot): boolean {
@@ -63,9 +74,11 @@ export function isNewerBoot(one: Boot, other: Boot): boolean {
   return one.id > other.id;
 }
 
-function fromHex(text: unknown, length: number): Uint8Array | undefined {
-  if (typeof text !== "string" || text.length !== 2 * length) return undefined;
-  if (!/^[0-9a-f]*$/.test(text)) return undefined;
+/** Decodes hex digits. Returns undefined if they are invalid, or not `expected` bytes. */
+function fromHex(text: unknown, expected?: number): Uint8Array | undefined {
+  if (typeof text !== "string" || !/^[0-9a-f]*$/.test(text)) return undefined;
+  const length = expected ?? text.length >> 1;
+  if (text.length !== 2 * length) return undefined;
   return Uint8Array.from({ length }, (_, i) => Number.parseInt(text.slice(2 * i, 2 * i + 2), 16));
 }
 

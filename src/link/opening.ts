@@ -17,6 +17,7 @@ import type { CapabilitiesFace, CapabilityEntry } from "../codec/capabilities.ts
 import { concat } from "../codec/concat.ts";
 import { DNODE_TYPE, type DnodeFace } from "../codec/dnode.ts";
 import { OWN_PREFIX } from "./capability.ts";
+import { OPENING_NAMES } from "./ringlet-capabilities.ts";
 
 /** The codec functions that a link uses. */
 export type LinkCodec = Pick<
@@ -50,11 +51,17 @@ export interface Advertisement {
    * entries fit in the first frame.
    */
   readonly more: Uint8Array | undefined;
+  /** The built-in capabilities that are sent in the hello. Undefined if there are none. */
+  readonly inHello: Uint8Array | undefined;
 }
+
+/** Returns true for a built-in capability that is negotiated in the hello. */
+export const isSentInHello = ({ name }: CapabilityEntry): boolean =>
+  name.startsWith(OWN_PREFIX) && !OPENING_NAMES.has(name);
 
 /**
  * Encodes an advertisement. If the entries do not fit in one frame, the first frame holds only the
- * built-in capabilities (OWN_PREFIX) and `more` holds the rest.
+ * built-in capabilities of OPENING_NAMES, and `more` holds those of the application.
  *
  * Throws RingletError ADVERTISEMENT_TOO_LONG, or a CodecError with a CAP_ code.
  */
@@ -62,19 +69,21 @@ export function advertisementOf(
   codec: LinkCodec,
   entries: readonly CapabilityEntry[],
 ): Advertisement {
-  const own = entries.filter(({ name }) => name.startsWith(OWN_PREFIX));
+  const later = entries.filter(isSentInHello);
+  const inHello = later.length === 0 ? undefined : codec.encodeCapabilities(later);
+  const own = entries.filter(({ name }) => OPENING_NAMES.has(name));
   const others = entries.filter(({ name }) => !name.startsWith(OWN_PREFIX));
   const more = others.length === 0 ? undefined : codec.encodeCapabilities(others);
   if (more !== undefined && more.length > MAX_MORE_BYTES) throw tooLong(more, MAX_MORE_BYTES);
   if (more === undefined || more.length <= MAX_ADVERTISEMENT_BYTES) {
-    const data = codec.encodeCapabilities(entries);
+    const data = codec.encodeCapabilities(entries.filter((entry) => !isSentInHello(entry)));
     const frame = openingFrame(codec, 0n, data);
-    if (frame.length <= MAX_ADVERTISEMENT_BYTES) return { data, frame, more: undefined };
+    if (frame.length <= MAX_ADVERTISEMENT_BYTES) return { data, frame, more: undefined, inHello };
   }
   const data = codec.encodeCapabilities(own);
   const frame = openingFrame(codec, 0n, data);
   if (frame.length > MAX_ADVERTISEMENT_BYTES) throw tooLong(frame, MAX_ADVERTISEMENT_BYTES);
-  return { data, frame, more };
+  return { data, frame, more, inHello };
 }
 
 function tooLong({ length }: Uint8Array, limit: number): RingletError {

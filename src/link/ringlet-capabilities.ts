@@ -90,6 +90,26 @@ export const FORMAT: Capability<number> = {
   decode: ([value = 0, ...rest]) => (rest.length === 0 && value !== 0 ? value : undefined),
 };
 
+/**
+ * The built-in capabilities in the advertisement, where earlier releases look for them. They fill it
+ * completely, so none of them can take a further value. All other built-in capabilities are sent in
+ * the hello.
+ */
+export const OPENING_NAMES: ReadonlySet<string> = new Set(
+  [
+    FRAMING,
+    aead(false),
+    VALUE_STAMPS,
+    COMPRESSION,
+    ANTI_ENTROPY,
+    MEMBERS,
+    MORE_CAPABILITIES,
+    PART_READS,
+    MESSAGES,
+    FORMAT,
+  ].map(({ name }) => name),
+);
+
 /** Returns all built-in capabilities that a node advertises. */
 export function ringletCapabilities(canEncrypt: boolean): Capability<unknown>[] {
   return [

@@ -1,5 +1,6 @@
 /** Tests how two nodes authenticate each other, and when they refuse a link. */
 import { expect, test } from "vitest";
+import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { concat } from "../../../src/codec/concat.ts";
 import { DNODE_TYPE } from "../../../src/codec/dnode.ts";
 import { CapabilityRegistry } from "../../../src/link/capability.ts";
@@ -328,11 +329,59 @@ test("an acceptor sends nothing until it has read an advertisement, and does not
   expect(acceptor.received(probe)).toEqual({ send: undefined, end: undefined });
 });
 
-test("creating a handshake fails if the built-in capabilities exceed 400 bytes", () => {
-  const many = Array.from({ length: 20 }, (_, i) => numbers(`ringlet_capability_${i}`, [1]));
-  expect(() => side("dialler", { registry: new CapabilityRegistry(many) })).toThrow(
+test("creating a handshake fails if the capabilities of the opening exceed 400 bytes", () => {
+  const long = numbers(FRAMING.name, [...Array(50).keys()]);
+  expect(() => side("dialler", { registry: new CapabilityRegistry([long]) })).toThrow(
     expect.objectContaining({ code: "ADVERTISEMENT_TOO_LONG" }),
   );
+});
+
+const FURTHER = Array.from({ length: 20 }, (_, i) => numbers(`ringlet_further_${i}`, [0, 1]));
+const withFurther = {
+  registry: new CapabilityRegistry([...ringletCapabilities(true), ...FURTHER]),
+};
+
+test("further built-in capabilities are negotiated in the hello, before admission", () => {
+  const seen: unknown[] = [];
+  const admit: Side["admit"] = (_, agreed) => ({ link: seen.push(agreed.get(FURTHER[19]!)) });
+  const both = { ...withFurther, admit };
+  const outcome = talk(side("dialler", both), side("acceptor", both));
+  expect(seen).toEqual([1, 1]);
+  expect(proven(outcome.dialler).agreed.get(FURTHER[0]!)).toBe(1);
+  // Dynomite and earlier releases receive the same opening as without them.
+  expect(side("dialler", withFurther).start()).toEqual(side("dialler").start());
+});
+
+test("a further built-in capability has its lowest value with a peer that does not know it", () => {
+  const asDialler = talk(side("dialler", withFurther), side("acceptor"));
+  const asAcceptor = talk(side("dialler"), side("acceptor", withFurther));
+  expect(proven(asDialler.dialler).agreed.get(FURTHER[0]!)).toBe(0);
+  expect(proven(asAcceptor.acceptor).agreed.get(FURTHER[0]!)).toBe(0);
+  expect(proven(asDialler.acceptor).agreed.value(FURTHER[0]!.name)).toBeUndefined();
+});
+
+test("further built-in capabilities leave the application its 1,024 capabilities", () => {
+  const own = Array.from({ length: 1024 }, (_, i) => numbers(`f${i}`, [1, 2]));
+  const registry = new CapabilityRegistry([...ringletCapabilities(true), ...FURTHER, ...own]);
+  const { agreed } = proven(
+    talk(side("dialler", { registry }), side("acceptor", { registry })).dialler,
+  );
+  expect([agreed.value("f1023"), agreed.get(FURTHER[0]!)]).toEqual([2, 1]);
+});
+
+test.each([
+  ["renamed", '"capabilities"', '"capabilitiez"', { refusal: { code: "SECRET_MISMATCH" } }],
+  ["not hexadecimal", '"capabilities":"4', '"capabilities":"x', { refusal: { code: "BAD_HELLO" } }],
+  ["not an advertisement", '"capabilities":"4', '"capabilities":"5', { kind: "broken" }],
+])("the handshake fails if the capabilities in the hello are %s", (_, before, after, end) => {
+  const outcome = talk(
+    side("dialler", withFurther),
+    side("acceptor", withFurther),
+    (from, bytes) => [
+      from === "dialler" ? fromLatin1(latin1(bytes).replace(before, after)) : bytes,
+    ],
+  );
+  expect(outcome.acceptor).toMatchObject(end);
 });
 
 /** More than the first frame has room for. */
