@@ -1,11 +1,11 @@
 // Measures the traffic between two datacenters of three members: after a cut, after a member has
-// lost its data, and while a new datacenter is filled.
+// lost its data, while a new datacenter is filled, and for changes of expiry.
 
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type LinkedCluster, withLinkedCluster } from "./linked-cluster.ts";
 import type { Processes } from "./processes.ts";
-import type { Goal } from "./section.ts";
+import { type Goal, goalAtMost } from "./section.ts";
 import { ask, type Server } from "./servers.ts";
 
 /** The delay between the datacenters, each way. */
@@ -57,6 +57,20 @@ export function measureWipe(processes: Processes, megabytes: number): Promise<Go
       limit: "< 10%",
       met: share < 0.1,
     };
+  });
+}
+
+export function measureExpire(processes: Processes): Promise<Goal> {
+  return withLinkedCluster(processes, TWO_DATACENTERS, async (cluster) => {
+    const client = cluster.connect(cluster.members[0]!);
+    const keys = Array.from({ length: 500 }, (_, i) => `session:${i}`);
+    await Promise.all(keys.map((key) => client.set(key, randomBytes(4000), "EX", 600)));
+    await untilEqual(cluster.members);
+    const bytes = await bytesDuring(cluster, async () => {
+      for (const key of keys) await client.expire(key, 1200);
+      await untilEqual(cluster.members);
+    });
+    return goalAtMost("traffic for EXPIRE of a 4 kB string", bytes / keys.length, 500, " bytes", 0);
   });
 }
 

@@ -3,6 +3,7 @@
 import {
   DELAY_MS,
   measureCut,
+  measureExpire,
   measureFill,
   measureWipe,
   VALUE_BYTES,
@@ -31,6 +32,7 @@ export async function degradedBench(
     cut: () => measureCut(processes, megabytes),
     wipe: () => measureWipe(processes, megabytes),
     fill: () => measureFill(processes, megabytes),
+    expire: () => measureExpire(processes),
   };
   const goals: Goal[] = [];
   for (const row of rows) {
@@ -49,7 +51,7 @@ export async function degradedBench(
     notes: [
       "Members run in memory at DC_QUORUM. The slow member is the executor or the Raft leader, and SETs on the other two count from five seconds after it became slow.",
       `An overloaded member runs ${OVERLOAD.share * 100}% of the time and has ${OVERLOAD.writes} writers. For strict databases, every new Raft term counts as a handover.`,
-      `Traffic is counted in both directions, with heartbeats, until the replicas are equal and the link is quiet. Values have ${VALUE_BYTES} bytes. The rate of filling is that of the link during the first copy.`,
+      `Traffic is counted in both directions, with heartbeats, until the replicas are equal and the link is quiet. Values have ${VALUE_BYTES} bytes unless stated. The rate of filling is that of the link during the first copy.`,
     ],
     goals,
   };

@@ -76,6 +76,7 @@ const DEGRADED_ROWS = [
   "cut",
   "wipe",
   "fill",
+  "expire",
 ] as const;
 export type DegradedRow = (typeof DEGRADED_ROWS)[number];
 

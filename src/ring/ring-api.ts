@@ -99,6 +99,8 @@ export const REQUEST_KIND = {
   reconcile: 48,
   /** Asks the receiver to compare ranges within its datacenter (catch-up/remote-comparisons.ts). */
   compareLocally: 49,
+  /** Fetches the records whose values a BATCH has omitted (catch-up/omitted-values.ts). */
+  records: 50,
   /** Exchanges function libraries. */
   libraries: 58,
   /** Stores a script that a client has loaded on another member. */
@@ -216,6 +218,11 @@ export interface RingPort {
    * Call it every few milliseconds during work that blocks the event loop.
    */
   keepAlive?(busyMs: number): void;
+  /**
+   * Returns a promise if writes from other datacenters are waiting for their omitted values. It
+   * resolves when those writes have been applied and passed on, or left to catching up.
+   */
+  whenValuesFetched?(): Promise<unknown> | undefined;
   /** Absent if the data is stored in backends. */
   readonly claims?: ExecutorClaims | undefined;
   readonly topology: Topology;

@@ -11,6 +11,7 @@ import type { AntiEntropy } from "./anti-entropy/anti-entropy.ts";
 import { Repairs } from "./anti-entropy/set-up.ts";
 import { CatchingUp, PATIENT_MS } from "./catch-up/catch-up-driver.ts";
 import { encodeMissed } from "./catch-up/missed-message.ts";
+import { OmittedValues } from "./catch-up/omitted-values.ts";
 import { DnodeKernel } from "./dynomite/dnode-kernel.ts";
 import type { PeerRequestHandlers } from "./dynomite/dnode-peers.ts";
 import type { DynomitePeers } from "./dynomite/dynomite-peers.ts";
@@ -160,6 +161,23 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
   // Older members compare long hashes with this request. On the answer "not a long hash" they fall
   // back to a READ frame.
   requests.onRequest(REQUEST_KIND.hash, () => Uint8Array.of(3));
+  const passOn = (frame: Uint8Array): void => frames.passOn(frame);
+  const beforeLateWrites = (): void => {
+    // The writes may be for a range that this node no longer owns.
+    if (keeper.version !== 0) foreign.expect();
+    ring.claims?.noteLateWrites();
+  };
+  const omitted = new OmittedValues({
+    ring,
+    store,
+    windowOf,
+    timeoutMs: PATIENT_MS,
+    maxFrameBytes: settings.get("maxFrameBytes"),
+    beforeLateWrites,
+    passOn,
+    refused,
+  });
+  const restore = (link: number, batch: Uint8Array) => omitted.restore(link, batch);
   const frames: HostFrames = new HostFrames({
     ring,
     store,
@@ -168,13 +186,12 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     quorums,
     refused,
     knowsParts,
+    restore,
   });
-  const taken = new TakenHints({ store, refused, passOn: (frame) => frames.passOn(frame) });
-  requests.onRequest(REQUEST_KIND.hints, ({ body }) => {
-    // The hints may be for a range that this node no longer owns.
-    if (keeper.version !== 0) foreign.expect();
-    ring.claims?.noteLateWrites();
-    return taken.apply(body);
+  const taken = new TakenHints({ store, refused, passOn, restore });
+  requests.onRequest(REQUEST_KIND.hints, ({ link, body }) => {
+    beforeLateWrites();
+    return taken.apply(body, link);
   });
   let hasTables = false;
   const format: FormatSwitch = new FormatSwitch({
@@ -445,6 +462,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     outboxes,
     quorums,
     frames,
+    omitted,
     status,
     lag,
     format,

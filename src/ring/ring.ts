@@ -248,6 +248,10 @@ export class Ring implements RingDriver {
     return this.#requests.request(session, REQUEST_KIND.hints, frames, PATIENT_MS);
   }
 
+  whenValuesFetched(): Promise<unknown> | undefined {
+    return this.#own.omitted.whenFetched();
+  }
+
   /** Records that this node may be missing a write that it refused. */
   noteRefusedStamp(stamp: bigint): void {
     this.#own.catchingUp.noteRefusedStamp(stamp);

@@ -7,7 +7,8 @@
  *   response  u8    1 if the member has all of the data
  *
  * In a ring, the write travels over the same link before this request. A member that responds
- * therefore has the write, unless this node still holds hints for that member.
+ * therefore has the write, unless this node still holds hints for that member, or a member of its
+ * datacenter is still fetching a value that the write has omitted.
  */
 import { RingletError } from "../base/errors.ts";
 import { FieldReader, FieldWriter } from "../base/fields.ts";
@@ -84,35 +85,61 @@ export class WriteHolders {
       return false;
     }
     try {
-      if (isOfRing) await this.#passOn(member, waitLimitMs);
+      if (isOfRing && !(await this.#passOn(member, waitLimitMs))) return false;
       if (isOfRing && !onDisk) {
         await ring.request(member, REQUEST_KIND.newestStamp, NOTHING, waitLimitMs);
         return true;
       }
-      const body = new FieldWriter()
-        .u8(onDisk ? 1 : 0)
-        .u64(BigInt(entry))
-        .done();
-      const answer = await ring.request(member, REQUEST_KIND.holds, body, waitLimitMs);
-      return new FieldReader(answer).u8() === 1;
+      return await this.#request(member, onDisk, entry, waitLimitMs);
     } catch (error) {
       if (error instanceof RingletError) return false;
       throw error;
     }
   }
 
+  async #request(
+    member: Member,
+    onDisk: boolean,
+    entry: number,
+    waitLimitMs: number,
+  ): Promise<boolean> {
+    const body = new FieldWriter()
+      .u8(onDisk ? 1 : 0)
+      .u64(BigInt(entry))
+      .done();
+    const answer = await this.#parts.ring.request(member, REQUEST_KIND.holds, body, waitLimitMs);
+    return new FieldReader(answer).u8() === 1;
+  }
+
   /**
    * Waits until the write has been forwarded within a remote datacenter. Only one member there
-   * receives the write, and that member forwards it before responding to a later request.
+   * receives the write, and that member forwards it before responding to a later request. Returns
+   * false if a member is still fetching omitted values.
    */
-  async #passOn({ datacenter }: Member, waitLimitMs: number): Promise<void> {
+  async #passOn({ datacenter }: Member, waitLimitMs: number): Promise<boolean> {
     const { ring } = this.#parts;
     const { self, members } = ring.topology;
-    if (datacenter === self.datacenter) return;
+    if (datacenter === self.datacenter) return true;
     const near = members.filter((one) => one.datacenter === datacenter && ring.isUp(one));
-    await Promise.allSettled(
-      near.map((one) => ring.request(one, REQUEST_KIND.newestStamp, NOTHING, waitLimitMs)),
+    const answers = await Promise.allSettled(
+      near.map((one) => this.#request(one, false, 0, waitLimitMs)),
     );
+    return answers.every((answer) => answer.status === "rejected" || answer.value);
+  }
+
+  /** Waits for the omitted values that are being fetched. Returns false if that takes too long. */
+  async #hasFetchedValues(deadline: number): Promise<boolean> {
+    const { ring, runtime } = this.#parts;
+    const fetched = ring.whenValuesFetched?.();
+    if (fetched === undefined) return true;
+    return new Promise((resolve) => {
+      // The other half of the time is left for the request and the response to travel.
+      const timer = runtime.after((deadline - runtime.monotonic()) / 2, () => resolve(false));
+      void fetched.then(() => {
+        timer.cancel();
+        resolve(true);
+      });
+    });
   }
 
   /** Replies to another member that asks whether this member has a write. */
@@ -122,6 +149,7 @@ export class WriteHolders {
     const reader = new FieldReader(body);
     const [onDisk, entry] = [reader.u8() === 1, Number(reader.u64())];
     const answer = (holds: boolean) => new FieldWriter().u8(holds ? 1 : 0).done();
+    if (entry === 0 && !(await this.#hasFetchedValues(deadline))) return answer(false);
     if (entry === 0) return answer(!onDisk || (await persisted?.sync()) === true);
     if (entry === ALL_ACKNOWLEDGED && !(await strict?.isCaughtUp())) return answer(false);
     while (entry !== ALL_ACKNOWLEDGED && (strict?.group.status?.applied ?? 0) < entry) {

@@ -29,6 +29,15 @@ import { FAIL_INTERNAL, FrameAnswers } from "./frame-answers.ts";
 import type { Outboxes } from "./outboxes.ts";
 import type { QuorumRequests } from "./quorum-requests.ts";
 import { goneBy, NOTHING_HELD, ReadFrames } from "./read-frames.ts";
+import { hasShortWrites } from "./short-writes.ts";
+
+/** The writes of a BATCH with short writes that can be applied at once, with their values. */
+export interface RestoredBatch {
+  /** Undefined if there are no such writes. */
+  readonly batch: Uint8Array | undefined;
+  /** False if other writes are waiting for their values. */
+  readonly isComplete: boolean;
+}
 
 export interface HostFramesParts {
   readonly ring: RingPort;
@@ -40,6 +49,8 @@ export interface HostFramesParts {
   refused(stamp: bigint): void;
   /** Returns true if a member can be asked for single elements of a collection. */
   knowsParts(member: Member): boolean;
+  /** Restores the values that a BATCH omits. See catch-up/omitted-values.ts. */
+  restore(link: number, batch: Uint8Array): RestoredBatch;
 }
 
 /** The result of applying a peer's frame. */
@@ -51,6 +62,8 @@ const FAIL_NO_MEMORY = 2;
 const FAIL_TOO_FAR_AHEAD = 3;
 const FAIL_NOT_PROMISED = 7;
 const FAIL_NO_DISK = 8;
+/** A BATCH omits a value that this node does not hold. */
+const FAIL_NO_VALUE = 9;
 /** The node number that is newest among writes with the same stamp. */
 const ANY_NODE = 0xffff;
 /** The approximate size of a tombstone in addition to its frame. */
@@ -222,13 +235,21 @@ export class HostFrames {
    * shown the executor every earlier write of a quorum. A newer record here is therefore concurrent,
    * and does not prevent the acknowledgement.
    */
-  #executed(link: number, frame: Uint8Array, ballot: number): void {
+  #executed(link: number, received: Uint8Array, ballot: number): void {
+    const { batch: frame, isComplete } = hasShortWrites(received)
+      ? this.#parts.restore(link, received)
+      : { batch: received, isComplete: true };
+    if (frame === undefined) {
+      this.#answers.fail(link, FAIL_NO_VALUE);
+      return;
+    }
     const writes = frame.subarray(FRAME_BYTES.batch);
     const refusal = this.#applyInKernel(writes)
       ? undefined
       : this.#applyEach(writesOf(frame) ?? []).find(({ outcome }) => outcome !== "stale");
     if ((frameHead(frame).flags & FRAME_FLAG.spread) !== 0) this.passOn(frame);
     if (refusal !== undefined) this.#answerWrite(link, refusal.write, refusal.outcome);
+    else if (!isComplete) this.#answers.fail(link, FAIL_NO_VALUE);
     else if (this.#ring.forgotten === NOT_TOLD) this.#answers.fail(link, FAIL_FENCED);
     else if (this.#ring.claims?.acknowledges(writes, link, ballot)) this.#answers.acknowledge(link);
     else this.#answers.fail(link, FAIL_NOT_PROMISED);

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
 import { decodeReply } from "../../unit/store/decode-reply.ts";
 import type { ClusterMember } from "../cluster-harness.ts";
+import { until } from "../until.ts";
 import { PartitionedCluster } from "./partitions.ts";
 
 /** The initial write, a write in one datacenter, a later touch in the others, a read and its reply. */
@@ -72,4 +73,26 @@ it("keeps deletions and writes that race with expiry commands during a cut, also
   await Promise.all(cluster.members.map((member) => member.start()));
   await cluster.ready();
   for (const member of cluster.members) expect(await run(member, 3)).toEqual(expected);
+});
+
+it("sends a change of expiry to another datacenter without the value", async () => {
+  const places = [1, 2].map((n) => ({ datacenter: `dc${n}`, rack: `r${n}`, tokens: "0" }));
+  const { cluster } = await PartitionedCluster.start(places, []);
+  const [near, far] = cluster.members as [ClusterMember, ClusterMember];
+  const sentBytes = async () =>
+    Number(
+      /^ringlet_link_bytes\w*\{.*direction="out".*\} (\d+)/m.exec(await near.page("/metrics"))![1],
+    );
+  // A list can be written only after the cluster has left the initial ring format.
+  await until(
+    async () => (await near.send(["RPUSH", "list", "a"]))[0]!.startsWith(":"),
+    () => near.log,
+  );
+  await near.send(["SET", "k", LONG]);
+  await cluster.equal();
+  const before = await sentBytes();
+  await near.send(["EXPIREAT", "k", "4000000000"]);
+  await cluster.equal();
+  expect((await far.send(["EXPIRETIME", "k"])).map(decodeReply)).toEqual([4_000_000_000]);
+  expect((await sentBytes()) - before).toBeLessThan(LONG.length / 10);
 });

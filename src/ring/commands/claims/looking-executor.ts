@@ -253,6 +253,7 @@ export class LookingExecutor {
           ...origin,
           ballot: NO_BALLOT,
           spread: true,
+          omitsValues: this.#context.store.ringFormat >= RING_FORMAT.smallMessages,
         })) {
           void port.send([receiver], frame, 0);
         }
