@@ -22,3 +22,11 @@ it("answers pipelines and long commands while fake timers freeze the time", asyn
   await client!.send([["MSET", ...Array.from({ length: 200_000 }, (_, i) => `key${i}`)]]);
   expect(await client!.send([["KEYS", "key0"]])).toEqual(["*1\r\n$4\r\nkey0\r\n"]);
 });
+
+it("reaches the next turn if the timers were faked before the import", async () => {
+  vi.useFakeTimers();
+  const module = new URL("../../dist/runtime/node/after-turn.js?faked", import.meta.url);
+  const { afterTurn } = await import(module.href);
+  await new Promise((resolve) => afterTurn(resolve));
+  expect(vi.getTimerCount()).toBe(0);
+});
