@@ -95,16 +95,9 @@ export function readOptions<Options extends object>(
   readers: OptionReaders<Options>,
 ): Options {
   if (given === undefined || given === null) return NONE as Options;
-  if (typeof given !== "object") {
-    throw badArgument(`options must be an object, not ${typeName(given)}`);
-  }
-  const names = Object.keys(readers) as (string & keyof Options)[];
-  const other = Object.keys(given).find((name) => !Object.hasOwn(readers, name));
-  if (other !== undefined && given[other as keyof Options] !== undefined) {
-    throw badArgument(`unknown option "${other}": use ${names.join(", ")}`);
-  }
+  checkNames(given, readers);
   const read: Partial<Options> = {};
-  for (const name of names) {
+  for (const name of Object.keys(readers) as (string & keyof Options)[]) {
     const value: unknown = given[name];
     if (value !== undefined && value !== null) read[name] = readers[name](value, name);
   }
@@ -112,6 +105,60 @@ export function readOptions<Options extends object>(
 }
 
 const NONE = Object.freeze({});
+
+/** Throws RingletError BAD_ARGUMENT if `given` is not an object, or has an unknown option. */
+function checkNames(given: object, readers: object): void {
+  if (typeof given !== "object") {
+    throw badArgument(`options must be an object, not ${typeName(given)}`);
+  }
+  for (const name in given) {
+    if (Object.hasOwn(readers, name) || !Object.hasOwn(given, name)) continue;
+    if (Reflect.get(given, name) === undefined) return;
+    throw badArgument(`unknown option "${name}": use ${Object.keys(readers).join(", ")}`);
+  }
+}
+
+/**
+ * Does the same as readOptions() with EXECUTE_OPTIONS. Looking the options up by computed names
+ * is too slow for an embedded call.
+ */
+export function readExecuteOptions(
+  given: Formatted<ExecuteOptions> | null | undefined,
+): Formatted<ExecuteOptions> {
+  if (given === undefined || given === null) return NONE;
+  checkNames(given, EXECUTE_OPTIONS);
+  return {
+    consistency: optional(readConsistency, given.consistency, "consistency"),
+    database: optional(readDatabase, given.database, "database"),
+    signal: optional(readSignal, given.signal, "signal"),
+    timeoutMs: optional(readNumber, given.timeoutMs, "timeoutMs"),
+    as: optional(readFormat, given.as, "as"),
+  } satisfies Record<keyof typeof EXECUTE_OPTIONS, unknown> as Formatted<ExecuteOptions>;
+}
+
+/** Does the same as readOptions() with SET_OPTIONS. See readExecuteOptions(). */
+export function readSetOptions(given: AnySetOptions | null | undefined): AnySetOptions {
+  if (given === undefined || given === null) return NONE;
+  checkNames(given, SET_OPTIONS);
+  return {
+    consistency: optional(readConsistency, given.consistency, "consistency"),
+    database: optional(readDatabase, given.database, "database"),
+    signal: optional(readSignal, given.signal, "signal"),
+    timeoutMs: optional(readNumber, given.timeoutMs, "timeoutMs"),
+    as: optional(readFormat, given.as, "as"),
+    expiresInMs: optional(readNumber, given.expiresInMs, "expiresInMs"),
+    keepTtl: optional(readFlag, given.keepTtl, "keepTtl"),
+    nx: optional(readFlag, given.nx, "nx"),
+    xx: optional(readFlag, given.xx, "xx"),
+    get: optional(readFlag, given.get, "get"),
+  } satisfies Record<keyof typeof SET_OPTIONS, unknown> as AnySetOptions;
+}
+
+const optional = <Value>(
+  reader: (given: unknown, name: string) => Value,
+  given: unknown,
+  name: string,
+): Value | undefined => (given === undefined || given === null ? undefined : reader(given, name));
 
 /** Accepts a number or a numeric string. */
 export function readNumber(given: unknown, name: string): number {

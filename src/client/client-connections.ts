@@ -26,13 +26,14 @@ export interface ConnectionsParts {
 
 /** The options that determine which connection a command can use. */
 type Kind = Pick<ExecuteOptions, "database" | "consistency">;
+type KindName = number | string;
 
 export class ClientConnections {
   readonly #parts: ConnectionsParts;
-  readonly #shared = new Map<string, NodeConnection>();
+  readonly #shared = new Map<KindName, NodeConnection>();
   /** Connections in use by blocking commands. One idle connection per kind is kept for reuse. */
   readonly #lent = new Set<NodeConnection>();
-  readonly #idle = new Map<string, NodeConnection>();
+  readonly #idle = new Map<KindName, NodeConnection>();
   /** Formerly shared connections on which other callers still wait for replies. */
   readonly #parted = new Set<NodeConnection>();
 
@@ -144,7 +145,8 @@ export class ClientConnections {
   }
 }
 
-const nameOf = ({ database = 0, consistency }: Kind) => `${database}:${consistency ?? ""}`;
+const nameOf = ({ database = 0, consistency }: Kind): KindName =>
+  consistency === undefined ? database : `${database}:${consistency}`;
 
 const NO_RING = "ERR there is no ring";
 

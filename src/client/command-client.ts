@@ -4,17 +4,17 @@
  */
 
 import { RingletError } from "../base/errors.ts";
-import type { Runtime, Timer } from "../base/runtime.ts";
-import type { RespValue } from "../codec/resp-value.ts";
+import type { Runtime } from "../base/runtime.ts";
+import { Call, type Result } from "./call.ts";
 import {
   type AnySetOptions,
   type As,
   type AsBytes,
-  EXECUTE_OPTIONS,
   type ExecuteOptions,
   type Formatted,
+  readExecuteOptions,
   readOptions,
-  SET_OPTIONS,
+  readSetOptions,
   type SetConditions,
   type SetGetOptions,
   type SetOptions,
@@ -25,10 +25,10 @@ import {
 import { ClientConnections, type ConnectionsParts } from "./client-connections.ts";
 import { badArgument } from "./not-sent.ts";
 import type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
-import { PLAIN_REPLIES, plainReply, type Reply } from "./plain-reply.ts";
+import type { Reply } from "./plain-reply.ts";
 import { formatReply, type TextReply } from "./reply-format.ts";
 import type { InferredReply } from "./reply-types.ts";
-import { wayOf } from "./shared-commands.ts";
+import { type Way, wayOf } from "./shared-commands.ts";
 import {
   type Commands,
   conflict,
@@ -36,13 +36,16 @@ import {
   resultsOf,
   type TransactionCommands,
 } from "./transaction.ts";
+import { Yielder } from "./yielder.ts";
 
 export type { ExecuteOptions, SetOptions } from "./call-options.ts";
 export type { CommandArgument, NodeConnection } from "./pipelined-client.ts";
 
 /** The dependencies of a client. */
 export interface NodeClientParts extends ConnectionsParts {
-  readonly runtime: Pick<Runtime, "after" | "monotonic" | "randomBytes">;
+  readonly runtime: Pick<Runtime, "after" | "monotonic" | "nextTurn" | "randomBytes">;
+  /** True if this process has heartbeats or a lease, which a loop of calls must not delay. */
+  readonly yields?: boolean;
   /** Set if the node cannot run commands. Every call then fails with this error. */
   readonly refusal?: { readonly code: string; readonly message: string } | undefined;
 }
@@ -54,10 +57,12 @@ export class CommandClient {
   protected readonly parts: NodeClientParts;
   protected readonly connections: ClientConnections;
   protected isClosed = false;
+  readonly #yielder: Yielder | undefined;
 
   constructor(parts: NodeClientParts) {
     this.parts = parts;
     this.connections = new ClientConnections(parts);
+    if (parts.yields && parts.runtime.nextTurn) this.#yielder = new Yielder(parts.runtime);
   }
 
   /** Returns the value of a string key as UTF-8 text, or undefined if the key does not exist. */
@@ -75,10 +80,16 @@ export class CommandClient {
    * same errors as {@link execute}.
    */
   get(key: CommandArgument, options?: ExecuteOptions & AsBytes): Promise<Uint8Array | undefined>;
-  async get(key: CommandArgument, options?: Formatted<ExecuteOptions>, ...more: unknown[]) {
-    const callOptions = readOptions(ofCall(options, more), EXECUTE_OPTIONS);
-    const reply = await this.#run(["GET", key], callOptions);
-    return reply === null ? undefined : formatReply(reply, callOptions.as);
+  get(
+    key: CommandArgument,
+    options?: Formatted<ExecuteOptions>,
+    ...more: unknown[]
+  ): Promise<unknown> {
+    try {
+      return this.#runShared(["GET", key], readExecuteOptions(ofCall(options, more)), "value");
+    } catch (error) {
+      return this.#refuse(error);
+    }
   }
 
   /** Sets a key, and returns its previous value as UTF-8 text. */
@@ -124,34 +135,37 @@ export class CommandClient {
     value: CommandArgument,
     options?: SetOptions & { readonly get?: false },
   ): Promise<void>;
-  async set(
-    key: CommandArgument,
-    value: CommandArgument,
-    options?: AnySetOptions,
-  ): Promise<unknown> {
-    const callOptions = readOptions(options, SET_OPTIONS);
-    const { nx, xx, get, as } = callOptions;
-    const reply = await this.#run(["SET", key, value, ...setArguments(callOptions)], callOptions);
-    if (get) return reply === null ? undefined : formatReply(reply, as);
-    return nx === undefined && xx === undefined ? undefined : reply !== null;
+  set(key: CommandArgument, value: CommandArgument, options?: AnySetOptions): Promise<unknown> {
+    try {
+      const callOptions = readSetOptions(options);
+      const command = ["SET", key, value];
+      if (options !== undefined) command.push(...setArguments(callOptions));
+      return this.#runShared(command, callOptions, resultOfSet(callOptions));
+    } catch (error) {
+      return this.#refuse(error);
+    }
   }
 
   /**
    * Deletes one or more keys and returns how many existed. Rejects with the same errors as {@link
    * execute}.
    */
-  async del(
+  del(
     keys: CommandArgument | readonly CommandArgument[],
     options?: ExecuteOptions,
   ): Promise<number>;
-  async del(
+  del(
     keys: CommandArgument | readonly CommandArgument[],
     options?: ExecuteOptions,
     ...more: unknown[]
-  ) {
-    const list = Array.isArray(keys) ? keys : [keys as CommandArgument];
-    if (list.length === 0) return 0;
-    return (await this.execute(["DEL", ...list], ofCall(options, more))) as number;
+  ): Promise<unknown> {
+    try {
+      const command = Array.isArray(keys) ? ["DEL", ...keys] : ["DEL", keys];
+      if (command.length === 1) return Promise.resolve(0);
+      return this.#runShared(command, readExecuteOptions(ofCall(options, more)), "reply");
+    } catch (error) {
+      return this.#refuse(error);
+    }
   }
 
   /** Runs a Redis command, and returns the bulk strings of its reply as UTF-8 text. */
@@ -208,12 +222,13 @@ export class CommandClient {
     options?: Formatted<ExecuteOptions>,
   ): Promise<unknown> {
     try {
-      const callOptions = readOptions(options, EXECUTE_OPTIONS);
-      const { as } = callOptions;
-      const replied = this.#run(command, callOptions);
-      return as === undefined ? replied : replied.then((reply) => formatReply(reply, as));
+      const callOptions = readExecuteOptions(options);
+      this.check(callOptions);
+      const way = wayOf(command);
+      if (way !== "shared") return this.#runDedicated(command, callOptions, way);
+      return this.#send(this.connections.shared(callOptions), [command], callOptions, "reply");
     } catch (error) {
-      return Promise.reject(error);
+      return this.#refuse(error);
     }
   }
 
@@ -251,22 +266,37 @@ export class CommandClient {
     commands: TransactionCommands,
     options?: Formatted<TransactionOptions>,
   ): Promise<unknown> {
-    const callOptions = readOptions(options, TRANSACTION_OPTIONS);
-    const { watch = [], as } = callOptions;
+    try {
+      const read = readOptions(options, TRANSACTION_OPTIONS);
+      // Only the results of EXEC are parsed as JSON.
+      const isJson = read.as === "json";
+      const replies = await this.#transact(commands, isJson ? { ...read, as: "bytes" } : read);
+      const results = resultsOf(replies as Reply[]);
+      return isJson ? formatReply(results, "json") : results;
+    } catch (error) {
+      return this.#refuse(error);
+    }
+  }
+
+  /** Runs a transaction, and resolves to the replies from MULTI to EXEC. */
+  #transact(
+    commands: TransactionCommands,
+    callOptions: Formatted<TransactionOptions>,
+  ): Promise<unknown> {
+    const { watch = [] } = callOptions;
     const keys = Array.isArray(watch) ? watch : [watch];
-    let replies: Reply;
-    if (keys.length === 0) {
-      const all = enclosed(typeof commands === "function" ? await commands() : commands);
-      this.check(callOptions);
-      replies = await this.#send(this.connections.shared(callOptions), all, callOptions);
-    } else if (typeof commands === "function") {
-      replies = await this.#runWatched(keys, commands, callOptions);
-    } else {
+    if (keys.length !== 0) {
+      if (typeof commands === "function") return this.#runWatched(keys, commands, callOptions);
       throw badArgument(
         "with watch, pass a function that reads the keys and returns the commands, so that the keys are watched before they are read",
       );
     }
-    return formatReply(resultsOf(replies as Reply[]), as);
+    const send = (built: Commands) => {
+      const all = enclosed(built);
+      this.check(callOptions);
+      return this.#send(this.connections.shared(callOptions), all, callOptions, "reply");
+    };
+    return typeof commands === "function" ? Promise.resolve(commands()).then(send) : send(commands);
   }
 
   /** Connects immediately instead of on the first command. */
@@ -284,13 +314,24 @@ export class CommandClient {
     await this.close();
   }
 
-  /** Runs a command whose options have already been validated. Throws if it cannot be sent. */
-  #run(command: readonly CommandArgument[], callOptions: ExecuteOptions): Promise<Reply> {
+  /** Runs a command that never blocks, with validated options. Throws if it cannot be sent. */
+  #runShared(
+    command: readonly CommandArgument[],
+    callOptions: Formatted<ExecuteOptions>,
+    result: Result,
+  ): Promise<unknown> {
     this.check(callOptions);
-    const way = wayOf(command);
+    return this.#send(this.connections.shared(callOptions), [command], callOptions, result);
+  }
+
+  /** Runs a blocking command on a connection of its own. */
+  #runDedicated(
+    command: readonly CommandArgument[],
+    callOptions: Formatted<ExecuteOptions>,
+    way: Way,
+  ): Promise<unknown> {
     const connection = this.connections.take(way, callOptions);
-    if (way === "shared") return this.#send(connection, [command], callOptions);
-    return this.#send(connection, [command], callOptions, (isAnswered) =>
+    return this.#send(connection, [command], callOptions, "reply", (isAnswered) =>
       // A formerly shared connection is not reused, because collections may still depend on it.
       this.connections.giveBack(connection, callOptions, isAnswered && way === "own"),
     );
@@ -300,8 +341,8 @@ export class CommandClient {
   async #runWatched(
     keys: readonly CommandArgument[],
     build: () => Commands | Promise<Commands>,
-    callOptions: ExecuteOptions,
-  ): Promise<Reply> {
+    callOptions: Formatted<ExecuteOptions>,
+  ): Promise<unknown> {
     this.check(callOptions);
     const connection = this.connections.take("own", callOptions);
     let lost: RingletError | undefined;
@@ -313,13 +354,13 @@ export class CommandClient {
       connection.fail(lost);
     };
     try {
-      await this.#send(connection, [["WATCH", ...keys]], callOptions, (isAnswered) => {
+      await this.#send(connection, [["WATCH", ...keys]], callOptions, "reply", (isAnswered) => {
         if (isAnswered) connection.listen(WATCH_TOPIC, { pushed: () => {}, ended });
       });
       const all = enclosed(await build());
       this.check(callOptions);
       if (lost !== undefined) throw lost;
-      const replies = (await this.#send(connection, all, callOptions)) as Reply[];
+      const replies = (await this.#send(connection, all, callOptions, "reply")) as Reply[];
       // After an error, the keys may still be watched.
       isReusable = !(replies.at(-1) instanceof RingletError);
       return replies;
@@ -329,57 +370,28 @@ export class CommandClient {
     }
   }
 
-  /**
-   * Sends one command and resolves to its reply, or sends several and resolves to an array of their
-   * replies. `ended` is called as soon as the wait is over.
-   */
+  /** Sends the commands of a call. See Call. */
   #send(
     connection: NodeConnection,
     commands: Commands,
-    { signal, timeoutMs }: ExecuteOptions,
+    callOptions: Formatted<ExecuteOptions>,
+    result: Result,
     ended?: (isAnswered: boolean) => void,
-  ): Promise<Reply> {
-    return new Promise((resolve, reject) => {
-      const replies: Reply[] = [];
-      let timer: Timer | undefined;
-      let isOver = false;
-      const end = (isAnswered: boolean) => {
-        if (isOver) return;
-        isOver = true;
-        timer?.cancel();
-        signal?.removeEventListener("abort", abort);
-        ended?.(isAnswered);
-      };
-      const stop = (error: RingletError) => {
-        reject(error);
-        connection.abandon?.(answered);
-        end(false);
-      };
-      const abort = () => {
-        const { reason: cause } = signal!;
-        stop(
-          new RingletError("ABORTED", "the command was aborted; it may have been run", { cause }),
-        );
-      };
-      const late = () => {
-        const text = `the command timed out after ${timeoutMs} ms; it may have been run`;
-        stop(new RingletError("TIMEOUT", text));
-      };
-      const made = (reply: Reply) => {
-        if (replies.push(reply) < commands.length) return;
-        end(true);
-        if (commands.length > 1) resolve(replies);
-        else if (reply instanceof RingletError) reject(reply);
-        else resolve(reply);
-      };
-      const answered = (value: RespValue) => made(plainReply(value));
-      signal?.addEventListener("abort", abort);
-      if (timeoutMs !== undefined) timer = this.parts.runtime.after(timeoutMs, late);
-      const long = { maker: PLAIN_REPLIES, made };
-      if (commands.length > 1) {
-        connection.sendTogether(commands, answered, stop, long, timer !== undefined);
-      } else connection.send(commands[0]!, answered, stop, long, timer !== undefined);
-    });
+  ): Promise<unknown> {
+    const { signal, timeoutMs, as = "bytes" } = callOptions;
+    const call = new Call(result, as, this.#yielder);
+    if (signal !== undefined || timeoutMs !== undefined) {
+      call.limit(callOptions, this.parts.runtime);
+    }
+    call.send(connection, commands, ended);
+    return call.promise;
+  }
+
+  /** Rejects a call. A loop that retries a refused call must yield too. */
+  #refuse(error: unknown): Promise<never> {
+    const yielder = this.#yielder;
+    if (yielder === undefined) return Promise.reject(error);
+    return new Promise((_, reject) => yielder.settle(reject, error));
   }
 
   /** Throws if the client cannot send commands. */
@@ -393,6 +405,11 @@ export class CommandClient {
       });
     }
   }
+}
+
+function resultOfSet({ nx, xx, get }: AnySetOptions): Result {
+  if (get) return "value";
+  return nx === undefined && xx === undefined ? "nothing" : "isSet";
 }
 
 /** A topic without pushes. Its listener only reports that the stream has been lost. */

@@ -6,10 +6,15 @@ import type { ClientCodec } from "../codec/client-codec.ts";
 import type { RequestLimits } from "../codec/request-writer.ts";
 import type { ClosingReason } from "../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../transport/stream.ts";
+import { Call } from "./call.ts";
+import { type DecodeText, DirectReader, NULL, UNREAD } from "./direct-reader.ts";
 import { PipelinedClient, type Waiter } from "./pipelined-client.ts";
+import { RequestBuffer } from "./request-buffer.ts";
+import type { Commands } from "./transaction.ts";
 
 export interface MemoryClientParts {
-  readonly codec: ClientCodec;
+  /** A runtime adds `decodeText` if it has a faster way than TextDecoder. */
+  readonly codec: ClientCodec & { readonly decodeText?: DecodeText | undefined };
   /** The door's request limits. They are read on every use because settings can change. */
   readonly limits: RequestLimits;
   /**
@@ -39,6 +44,9 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
   #handler: StreamHandler | undefined;
   protected readonly limits: RequestLimits;
   readonly #isWhole: boolean;
+  /** Holds the requests of calls until they are sent. The door copies those that it must retain. */
+  #buffer: RequestBuffer | undefined;
+  readonly #reader: DirectReader;
   #isPaused = false;
   #isStopping = false;
 
@@ -48,6 +56,7 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
     const { probePeer } = parts;
     this.probePeer = probePeer && (() => this.#hangUpUnless(probePeer()));
     this.#isWhole = isWhole;
+    this.#reader = new DirectReader(codec.decodeText);
     this.limits = limits;
     this.remoteAddress = remoteAddress;
   }
@@ -58,6 +67,33 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
 
   protected get isReady(): boolean {
     return !this.#isPaused;
+  }
+
+  sendCall(commands: Commands, call: Waiter): boolean {
+    if (this.isClosed) return false;
+    this.#buffer ??= new RequestBuffer();
+    const buffer = this.#buffer;
+    if (commands.length === 1) {
+      const request = buffer.write(commands[0]!);
+      if (request !== undefined) this.sendWritten(request, call);
+      return request !== undefined;
+    }
+    const requests: Uint8Array[] = [];
+    for (const command of commands) {
+      const request = buffer.write(command);
+      if (request === undefined) return false;
+      requests.push(request);
+    }
+    this.sendAllWritten(requests, call);
+    return true;
+  }
+
+  protected override join(requests: readonly Uint8Array[]): Uint8Array {
+    return this.#buffer?.join(requests) ?? super.join(requests);
+  }
+
+  protected override delivered(): void {
+    this.#buffer?.clear();
   }
 
   protected deliver(requests: Uint8Array): void {
@@ -94,7 +130,19 @@ export class MemoryClient extends PipelinedClient implements ByteStream {
   }
 
   write(bytes: Uint8Array): void {
-    this.take(bytes);
+    let at = 0;
+    while (at < bytes.length) {
+      const call = this.nextWaiter;
+      if (!(call instanceof Call)) break;
+      const reply = this.#reader.read(bytes, at, call.format);
+      if (reply === UNREAD) break;
+      const isNull = bytes[at] === NULL;
+      at = this.#reader.end;
+      this.skipWaiter();
+      call.take(reply, isNull);
+    }
+    if (at === bytes.length) this.compact();
+    else this.take(at === 0 ? bytes : bytes.subarray(at));
   }
 
   pause(): void {

@@ -218,7 +218,7 @@ export abstract class PipelinedClient {
   fail(error: RingletError): void {
     if (this.isClosed) return;
     this.#end = error;
-    const waiting = this.#waiters.slice(this.#answered).map(({ failed }) => failed);
+    const waiting = this.#waiters.slice(this.#answered).map((waiter) => waiter.failed.bind(waiter));
     const listening = [...this.#listeners.values()].map(({ ended }) => ended);
     this.#waiters = [];
     this.#requests = [];
@@ -235,20 +235,26 @@ export abstract class PipelinedClient {
   protected schedule(): void {
     if (this.#isScheduled || !this.isReady || this.#requests.length === 0) return;
     this.#isScheduled = true;
-    Promise.resolve().then(() => {
-      this.#isScheduled = false;
-      this.#deliverAll();
-    });
+    void SETTLED.then(this.#deliverAll);
   }
 
   /** Sends all requests that are not held back. */
-  #deliverAll(): void {
-    while (!this.isClosed && this.isReady && !this.#isHeld) {
-      const requests = this.#nextRequests();
-      if (requests.length === 0) return;
-      this.deliver(joined(requests));
+  readonly #deliverAll = (): void => {
+    this.#isScheduled = false;
+    while (this.#requests.length !== 0 && this.isReady && !this.#isHeld) {
+      const isSingle = this.#requests.length === 1 && this.#gates.size === 0;
+      this.deliver(isSingle ? this.#requests.pop()! : this.join(this.#nextRequests()));
     }
+    if (this.#requests.length === 0) this.delivered();
+  };
+
+  /** Concatenates the requests of one write. */
+  protected join(requests: readonly Uint8Array[]): Uint8Array {
+    return joined(requests);
   }
+
+  /** Called when all queued requests have been sent. */
+  protected delivered(): void {}
 
   /** Removes and returns the requests for the next write. */
   #nextRequests(): Uint8Array[] {
@@ -288,6 +294,26 @@ export abstract class PipelinedClient {
     for (const [waiter, error] of refused) waiter.failed(error);
   }
 
+  /** The waiter for the next reply. Undefined if take() has received a part of that reply. */
+  protected get nextWaiter(): Waiter | undefined {
+    if (this.#replyBytes !== 0 || this.#reader.isInReply) return undefined;
+    return this.#waiters[this.#answered];
+  }
+
+  /** Removes `nextWaiter`, whose reply the subclass has read. Call compact() after the last one. */
+  protected skipWaiter(): void {
+    if (this.#waiters.length === 1) this.#waiters.pop();
+    else this.#answered++;
+  }
+
+  /** Drops the waiters that have been answered, if they are many or all. */
+  protected compact(): void {
+    const answered = this.#answered;
+    if (answered === 0 || (answered < COMPACT_FROM && answered < this.#waiters.length)) return;
+    this.#waiters = this.#waiters.slice(answered);
+    this.#answered = 0;
+  }
+
   /** Processes received bytes. The caller may reuse the buffer afterwards. */
   protected take(bytes: Uint8Array): void {
     if (this.isClosed) return;
@@ -319,9 +345,7 @@ export abstract class PipelinedClient {
       this.fail(new RingletError("BAD_REPLY", "the node sent an invalid reply"));
       return;
     }
-    if (this.#answered < COMPACT_FROM) return;
-    this.#waiters = this.#waiters.slice(this.#answered);
-    this.#answered = 0;
+    this.compact();
   }
 
   #takePush(value: RespValue & { readonly type: "push" }): void {
@@ -341,6 +365,7 @@ export abstract class PipelinedClient {
 }
 
 const UTF8 = new TextDecoder();
+const SETTLED = Promise.resolve();
 
 /** A new connection on which the handshake is performed. */
 export type FreshConnection = Pick<PipelinedClient, "send" | "sendAhead" | "fail">;
@@ -356,6 +381,11 @@ export interface NodeConnection
   sendTogether(
     ...args: [...Parameters<PipelinedClient["sendTogether"]>, hasTimeout?: boolean]
   ): void;
+  /**
+   * Like sendTogether(), but faster. Returns false, and queues nothing, if the commands are not
+   * suitable. Only in-process connections have it.
+   */
+  sendCall?(commands: readonly (readonly CommandArgument[])[], call: Waiter): boolean;
   /**
    * Signals that the caller of `answered` has stopped waiting. If its command has not been sent
    * yet, it may be dropped.

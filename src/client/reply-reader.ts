@@ -57,6 +57,11 @@ export class ReplyReader {
     this.#codec = codec;
   }
 
+  /** True if a part of a large reply has been consumed. */
+  get isInReply(): boolean {
+    return this.#open.length !== 0;
+  }
+
   /**
    * Like the codec's parseReplies(), but also consumes the received part of a large reply.
    * `makerOf` returns the converter for the reply that follows `ahead` other replies, not counting

@@ -17,6 +17,13 @@ const MAYBE_BLOCKING: ReadonlySet<string> = new Set(MAYBE_BLOCKING_COMMANDS);
 const ABOUT_WRITES: ReadonlySet<string> = new Set(
   NAMED_COMMANDS.flatMap(([name, way]) => (way === "wait" ? [name] : [])),
 );
+/** The names of all commands that cannot always use the shared connection. */
+const SPECIAL: ReadonlySet<string> = new Set([
+  ...CONNECTION_COMMANDS.flatMap((name) => [name, name.split(" ")[0]!]),
+  ...BLOCKING,
+  ...MAYBE_BLOCKING,
+  ...ABOUT_WRITES,
+]);
 
 /**
  * The connection that a command uses.
@@ -38,14 +45,15 @@ export function wayOf(command: readonly CommandArgument[]): Way {
       `a command must be an array of arguments, as in ["GET", "key"], not ${typeName(command)}`,
     );
   }
-  const [given, second] = command as readonly CommandArgument[];
+  const given: unknown = command[0];
   if (typeof given !== "string" || given === "") {
     throw badArgument("the first element of a command must be its name, as a string");
   }
   const name = given.toLowerCase();
+  if (!SPECIAL.has(name)) return "shared";
   if (
     OF_THE_CONNECTION.has(name) ||
-    OF_THE_CONNECTION.has(`${name} ${lowerCaseArgument(second)}`)
+    OF_THE_CONNECTION.has(`${name} ${lowerCaseArgument(command[1])}`)
   ) {
     const remedy = OF_TRANSACTIONS.test(name)
       ? "transaction() and its watch option"

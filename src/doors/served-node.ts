@@ -396,9 +396,9 @@ export class ServedNode {
   /**
    * Returns the parts for an in-process client. Its commands take the same path as those of network
    * clients. The node's own clients, such as that of an import, have another `name`, from which
-   * they get their OwnRole.
+   * they get their OwnRole. For `yields`, see NodeClientParts.
    */
-  clientParts(codec: ClientCodec): NodeClientParts {
+  clientParts(codec: ClientCodec, yields = false): NodeClientParts {
     const { runtime, traps } = this.node;
     const limits = this.requestLimits;
     const ownLimits = {
@@ -414,6 +414,7 @@ export class ServedNode {
       this.#door.accept(this.held(client), role);
     return {
       runtime,
+      yields,
       name: "embedded",
       connect(introduce) {
         const role = roleOf(this.name);

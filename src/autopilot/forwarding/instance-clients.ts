@@ -40,6 +40,7 @@ export class InstanceClients {
     this.#parts = parts;
     this.client = new FollowingClient({
       runtime,
+      yields: true,
       name: "embedded",
       password: () => "",
       connect: (introduce) => {

@@ -386,7 +386,8 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     await supervised?.attach(served, { redis, memcached, web });
     if (traps.failure !== undefined) throw traps.failure;
     warnOfIneffectiveSettings(given, node.settings);
-    client = new FollowingClient(served.clientParts(codec));
+    const yields = member !== undefined || bucket !== undefined;
+    client = new FollowingClient(served.clientParts(codec, yields));
     traps.onTrap(() => void close().catch(() => {}));
     const isPlain = clientTls === undefined || ports[0]?.tls === false;
     const scheme = isMemcached ? "memcached" : isPlain ? "redis" : "rediss";

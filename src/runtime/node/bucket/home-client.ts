@@ -26,6 +26,7 @@ export class HomeClient extends FollowingClient {
     const codec = loadClientCodec();
     super({
       runtime: nodeRuntime,
+      yields: true,
       name: "embedded",
       password: () => "",
       connect(introduce, isMain) {

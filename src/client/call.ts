@@ -1,0 +1,154 @@
+/** A call of the client API, from sending its commands until its promise is settled. */
+import { RingletError } from "../base/errors.ts";
+import type { Runtime, Timer } from "../base/runtime.ts";
+import type { RespValue } from "../codec/resp-value.ts";
+import type { ExecuteOptions } from "./call-options.ts";
+import type { LongReplyTaker, NodeConnection, Waiter } from "./pipelined-client.ts";
+import { PLAIN_REPLIES, plainReply, type Reply } from "./plain-reply.ts";
+import { formatReply, type ReplyFormat } from "./reply-format.ts";
+import type { ReplyMaker } from "./reply-reader.ts";
+import type { Commands } from "./transaction.ts";
+import type { Yielder } from "./yielder.ts";
+
+/**
+ * What a call of one command resolves to.
+ * - "reply": the reply.
+ * - "value": the reply, or undefined if it is null.
+ * - "isSet": true unless the reply is null.
+ * - "nothing": undefined.
+ */
+export type Result = "reply" | "value" | "isSet" | "nothing";
+
+/** A call of several commands resolves to an array of their replies, including error replies. */
+export class Call implements Waiter, LongReplyTaker {
+  readonly promise: Promise<unknown>;
+  readonly format: ReplyFormat;
+  readonly #result: Result;
+  readonly #yielder: Yielder | undefined;
+  #resolve!: (value: unknown) => void;
+  #reject!: (error: unknown) => void;
+  /** The replies so far, if the call has several commands. */
+  #replies: unknown[] | undefined;
+  #commandCount = 1;
+  #isOver = false;
+  #timer: Timer | undefined;
+  #removeListener: (() => void) | undefined;
+  #abandon: (() => void) | undefined;
+  #ended: ((isAnswered: boolean) => void) | undefined;
+
+  constructor(result: Result, format: ReplyFormat, yielder: Yielder | undefined) {
+    this.format = format;
+    this.#result = result;
+    this.#yielder = yielder;
+    this.promise = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+  }
+
+  /** Makes the call fail when `signal` is aborted, or after `timeoutMs`. */
+  limit({ signal, timeoutMs }: ExecuteOptions, runtime: Pick<Runtime, "after">): void {
+    if (signal !== undefined) {
+      const abort = () => {
+        const text = "the command was aborted; it may have been run";
+        this.failed(new RingletError("ABORTED", text, { cause: signal.reason }));
+      };
+      signal.addEventListener("abort", abort);
+      this.#removeListener = () => signal.removeEventListener("abort", abort);
+    }
+    if (timeoutMs === undefined) return;
+    this.#timer = runtime.after(timeoutMs, () => {
+      const text = `the command timed out after ${timeoutMs} ms; it may have been run`;
+      this.failed(new RingletError("TIMEOUT", text));
+    });
+  }
+
+  /**
+   * Sends the commands. `ended` is given for a dedicated connection, and is called as soon as the
+   * wait is over.
+   */
+  send(
+    connection: NodeConnection,
+    commands: Commands,
+    ended?: (isAnswered: boolean) => void,
+  ): void {
+    this.#ended = ended;
+    this.#commandCount = commands.length;
+    if (commands.length > 1) this.#replies = [];
+    // There can be thousands of dedicated connections, so they get no request buffer.
+    if (ended !== undefined || connection.sendCall?.(commands, this) !== true) {
+      this.#sendWithCallbacks(connection, commands);
+    }
+  }
+
+  #sendWithCallbacks(connection: NodeConnection, commands: Commands): void {
+    const answered = (value: RespValue) => this.answered(value);
+    const failed = (error: RingletError) => this.failed(error);
+    const hasTimeout = this.#timer !== undefined;
+    this.#abandon = () => connection.abandon?.(answered);
+    if (commands.length > 1) connection.sendTogether(commands, answered, failed, this, hasTimeout);
+    else connection.send(commands[0]!, answered, failed, this, hasTimeout);
+  }
+
+  get long(): LongReplyTaker {
+    return this;
+  }
+
+  get maker(): ReplyMaker<Reply> {
+    return PLAIN_REPLIES;
+  }
+
+  answered(value: RespValue): void {
+    this.made(plainReply(value));
+  }
+
+  made(reply: Reply): void {
+    if (reply instanceof RingletError && this.#replies === undefined) {
+      this.#end(true, this.#reject, reply);
+      return;
+    }
+    let formatted: unknown;
+    try {
+      formatted = formatReply(reply, this.format);
+    } catch (error) {
+      this.#end(true, this.#reject, error);
+      return;
+    }
+    this.take(formatted, reply === null);
+  }
+
+  /** Takes a reply that is already in `format`. `isNull` tells a null reply from JSON's null. */
+  take(reply: unknown, isNull: boolean): void {
+    const replies = this.#replies;
+    if (replies === undefined) this.#end(true, this.#resolve, this.#resultOf(reply, isNull));
+    else if (replies.push(reply) === this.#commandCount) this.#end(true, this.#resolve, replies);
+  }
+
+  #resultOf(reply: unknown, isNull: boolean): unknown {
+    switch (this.#result) {
+      case "reply":
+        return reply;
+      case "value":
+        return isNull ? undefined : reply;
+      case "isSet":
+        return !isNull;
+      case "nothing":
+        return undefined;
+    }
+  }
+
+  failed(error: RingletError): void {
+    this.#end(false, this.#reject, error);
+  }
+
+  #end(isAnswered: boolean, settle: (outcome: unknown) => void, outcome: unknown): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    if (this.#yielder === undefined) settle(outcome);
+    else this.#yielder.settle(settle, outcome);
+    if (!isAnswered) this.#abandon?.();
+    this.#timer?.cancel();
+    this.#removeListener?.();
+    this.#ended?.(isAnswered);
+  }
+}

@@ -1,0 +1,152 @@
+/**
+ * Converts the common RESP3 replies of an in-process node straight from the node's output to the
+ * values that calls return. It yields what plainReply() and formatReply() do, without their copies.
+ * Any other reply, such as an error, a push or an incomplete reply, is left to the codec.
+ */
+import type { ReplyFormat } from "./reply-format.ts";
+
+/** Decodes a range of bytes as UTF-8, and preserves a byte order mark. */
+export type DecodeText = (bytes: Uint8Array, start: number, end: number) => string;
+
+/** The result of read() for a reply that the codec must parse. */
+export const UNREAD = Symbol("unread");
+
+export const NULL = 0x5f;
+const SIMPLE = 0x2b;
+const INTEGER = 0x3a;
+const DOUBLE = 0x2c;
+const BULK = 0x24;
+const ARRAY = 0x2a;
+const SET = 0x7e;
+const MAP = 0x25;
+const MINUS = 0x2d;
+const ZERO = 0x30;
+const CR = 0x0d;
+const LF = 0x0a;
+const LETTER_O = 0x4f;
+const LETTER_K = 0x4b;
+const BYTE_ORDER_MARK = 0xfeff;
+
+/** Every integer with this many digits is a safe integer. */
+const MAX_DIGITS = 15;
+/** These limits are far below those of the codec, which therefore still enforces its own. */
+const MAX_DEPTH = 8;
+const MAX_LINE_BYTES = 64;
+const MAX_LENGTH = 1024 * 1024;
+
+const TEXT = new TextDecoder("utf-8", { ignoreBOM: true });
+const decodeView: DecodeText = (bytes, start, end) => TEXT.decode(bytes.subarray(start, end));
+
+export class DirectReader {
+  /** The offset after the reply that read() has returned. */
+  end = 0;
+  readonly #decode: DecodeText;
+
+  constructor(decode = decodeView) {
+    this.#decode = decode;
+  }
+
+  /** Returns the reply at `at`, or UNREAD. The result shares no memory with `bytes`. */
+  read(bytes: Uint8Array, at: number, format: ReplyFormat, depth = 0): unknown {
+    if (at + 3 > bytes.length) return UNREAD;
+    switch (bytes[at]) {
+      case BULK:
+        return this.#bulk(bytes, at + 1, format, depth);
+      case SIMPLE:
+        return this.#line(bytes, at + 1);
+      case NULL:
+        return this.#endsLine(bytes, at + 1) ? null : UNREAD;
+      case INTEGER: {
+        const isNegative = bytes[at + 1] === MINUS;
+        const size = this.#digits(bytes, isNegative ? at + 2 : at + 1);
+        if (size < 0) return UNREAD;
+        return isNegative ? 0 - size : size;
+      }
+      case DOUBLE: {
+        const text = this.#line(bytes, at + 1);
+        const number = text === UNREAD ? Number.NaN : Number(text);
+        return Number.isNaN(number) ? UNREAD : number;
+      }
+      case ARRAY:
+      case SET:
+        return depth < MAX_DEPTH ? this.#array(bytes, at + 1, format, depth + 1) : UNREAD;
+      case MAP:
+        return depth < MAX_DEPTH ? this.#map(bytes, at + 1, format, depth + 1) : UNREAD;
+      default:
+        return UNREAD;
+    }
+  }
+
+  #bulk(bytes: Uint8Array, at: number, format: ReplyFormat, depth: number): unknown {
+    const length = this.#digits(bytes, at);
+    const start = this.end;
+    const end = start + length;
+    if (length < 0 || length > MAX_LENGTH || !this.#endsLine(bytes, end)) return UNREAD;
+    // slice() would not copy if `bytes` is a Buffer.
+    if (format === "bytes") return new Uint8Array(bytes.subarray(start, end));
+    const text = this.#decode(bytes, start, end);
+    if (format === "text") return text;
+    try {
+      return JSON.parse(text);
+    } catch {
+      return depth === 0 || text.charCodeAt(0) === BYTE_ORDER_MARK ? UNREAD : text;
+    }
+  }
+
+  #array(bytes: Uint8Array, at: number, format: ReplyFormat, depth: number): unknown {
+    const length = this.#digits(bytes, at);
+    if (length < 0 || length > MAX_LENGTH) return UNREAD;
+    const items: unknown[] = [];
+    for (let i = 0; i < length; i++) {
+      const item = this.read(bytes, this.end, format, depth);
+      if (item === UNREAD) return UNREAD;
+      items.push(item);
+    }
+    return items;
+  }
+
+  #map(bytes: Uint8Array, at: number, format: ReplyFormat, depth: number): unknown {
+    const length = this.#digits(bytes, at);
+    if (length < 0 || length > MAX_LENGTH) return UNREAD;
+    const entries = new Map<string, unknown>();
+    for (let i = 0; i < length; i++) {
+      const name = this.read(bytes, this.end, "text", depth);
+      if (typeof name !== "string" || name.charCodeAt(0) === BYTE_ORDER_MARK) return UNREAD;
+      const item = this.read(bytes, this.end, format, depth);
+      if (item === UNREAD) return UNREAD;
+      entries.set(name, item);
+    }
+    return entries;
+  }
+
+  /** Reads a short line of ASCII text. */
+  #line(bytes: Uint8Array, start: number): string | typeof UNREAD {
+    const isOk = bytes[start] === LETTER_O && bytes[start + 1] === LETTER_K;
+    if (isOk && this.#endsLine(bytes, start + 2)) return "OK";
+    const last = Math.min(bytes.length, start + MAX_LINE_BYTES);
+    for (let at = start; at < last && bytes[at]! < 0x80; at++) {
+      if (this.#endsLine(bytes, at)) return this.#decode(bytes, start, at);
+    }
+    return UNREAD;
+  }
+
+  /** Reads a line of decimal digits. Returns -1 for any other line. */
+  #digits(bytes: Uint8Array, start: number): number {
+    const last = Math.min(bytes.length, start + MAX_DIGITS);
+    let number = 0;
+    let at = start;
+    for (; at < last; at++) {
+      const digit = bytes[at]! - ZERO;
+      if (digit < 0 || digit > 9) break;
+      number = number * 10 + digit;
+    }
+    return at !== start && this.#endsLine(bytes, at) ? number : -1;
+  }
+
+  /** If CRLF is at `at`, moves `end` after it and returns true. */
+  #endsLine(bytes: Uint8Array, at: number): boolean {
+    if (at + 2 > bytes.length || bytes[at] !== CR || bytes[at + 1] !== LF) return false;
+    this.end = at + 2;
+    return true;
+  }
+}
