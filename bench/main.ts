@@ -15,6 +15,7 @@ import { codecPeersBench } from "./codec-peers.ts";
 import { replyBench, requestBench } from "./codec-resp.ts";
 import { degradedBench } from "./degraded.ts";
 import { durableBench } from "./durable.ts";
+import { embeddedBench } from "./embedded.ts";
 import { firstUseBench } from "./first-use.ts";
 import { gossipBench } from "./gossip.ts";
 import { groupsBench } from "./groups.ts";
@@ -236,6 +237,9 @@ async function run(
       return unlessMissing(vectorCommandsBench(processes, options));
     case "search-scale":
       return searchScaleBench(processes, options, say);
+    case "embedded":
+      say(name);
+      return embeddedBench(options);
     case "adapters":
       say(name);
       return adaptersBench(options);

@@ -46,6 +46,7 @@ export const SECTIONS = [
   "vector-recall",
   "vector-commands",
   "search-scale",
+  "embedded",
   "adapters",
   "first-use",
   "offline-rebase",
