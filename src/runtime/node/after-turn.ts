@@ -15,6 +15,6 @@ function realSetImmediate(): (task: () => void) => unknown {
 }
 
 /** Recognizes the fakes of Vitest, Jest and Sinon, Jest's legacy fakes, and those of node:test. */
-function isFake(timer: { readonly name: string }): boolean {
+export function isFake(timer: { readonly name: string }): boolean {
   return "clock" in timer || "mock" in timer || timer.name.startsWith("bound #");
 }

@@ -13,6 +13,7 @@ import { join, toNamespacedPath } from "node:path";
 import type { RootDatabase } from "lmdb";
 import { RingletError } from "../../../base/errors.ts";
 import type { Change, Entry, Persistence, ScanLimits } from "../../../store/persistence.ts";
+import { isFake } from "../after-turn.ts";
 import { removeSync } from "../files/busy-files.ts";
 import { lockDirectory } from "./directory-lock.ts";
 import { alignHeaders, checkLmdb, lmdbBootId } from "./lmdb-check.ts";
@@ -175,9 +176,14 @@ class LmdbPersistence implements Persistence {
       for (const change of changes) this.#make(change);
     };
     // Clearing a range needs a transaction callback, which sees all earlier writes.
-    return changes.some(({ kind }) => kind === "clear")
+    const committed = changes.some(({ kind }) => kind === "clear")
       ? database.transaction(make)
       : database.batch(make);
+    // The package starts a commit with the global setImmediate(), or once six operations are queued.
+    if (typeof setImmediate === "function" && isFake(setImmediate)) {
+      for (let i = 0; i < EMPTY_BATCHES; i++) database.batch(() => {}).catch(() => {});
+    }
+    return committed;
   }
 
   #make(change: Change): void {
@@ -228,6 +234,8 @@ class LmdbPersistence implements Persistence {
 
 /** A key that sorts after all key areas. See write(). */
 const STEP = Uint8Array.of(0xff);
+/** The batches that start a commit under fake timers. */
+const EMPTY_BATCHES = 6;
 const PAGE_BYTES = 4096;
 /** An allowance for transaction overhead and for space that file systems reserve. */
 const MARGIN_BYTES = 1024 * 1024;
