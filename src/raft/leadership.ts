@@ -18,7 +18,7 @@ import { bytesOf, type Entry, sizeOf } from "./entry.ts";
 import { isQuorum } from "./invariants.ts";
 import type { LeadingMember, Proposed } from "./leading-member.ts";
 import { Lease } from "./lease.ts";
-import type { Message } from "./message.ts";
+import { COMMIT_NOTICE, type Message } from "./message.ts";
 import type { LogIndex, NodeId, Position } from "./position.ts";
 import { Progress } from "./progress.ts";
 import { type ConfirmedRead, type Reader, Reads } from "./reads.ts";
@@ -246,6 +246,11 @@ export class Leadership {
     if (!this.#hasNews) return;
     this.#hasNews = false;
     this.#holdsEntries = false;
+    // A member whose client is waiting needs the entries in any case. If it gets them first, it
+    // usually completes the quorum, so that later entries can be held back from the others.
+    for (const [id, progress] of this.#progress) {
+      if (progress.awaits > progress.told) this.#sendTo(id, progress);
+    }
     for (const [id, progress] of this.#progress) this.#sendTo(id, progress);
     this.#sendsAll = false;
     this.#hasSilentCommits = false;
@@ -362,6 +367,9 @@ export class Leadership {
       const mayWait = this.#hasSilentCommits && !this.#sendsAll;
       const knows = progress.told >= committed || (mayWait && progress.awaits <= progress.told);
       if (entries.length === 0 && knows && !isProbe && !always) return;
+      // Only a probe, or a check for lost messages, needs the response to an empty append.
+      const needsResponse = entries.length !== 0 || always || progress.state === "probe";
+      const isNotice = !needsResponse && this.#lease !== undefined;
       progress.told = Math.max(committed, this.#committedBy(id, previous + entries.length));
       progress.sent(previous + entries.length, bytesOf(entries));
       progress.unsentBytes = progress.next > log.last.index ? 0 : Number.POSITIVE_INFINITY;
@@ -370,7 +378,7 @@ export class Leadership {
         previous: { index: previous, term },
         entries,
         committed,
-        durable: log.durable,
+        durable: isNotice ? COMMIT_NOTICE : log.durable,
       });
       if (entries.length === 0) return;
     }

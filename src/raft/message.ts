@@ -14,7 +14,8 @@ export type Message = {
 export type MessageBody =
   /**
    * AppendEntries, with the entries that follow `previous`. Without entries it is a probe or
-   * announces the commit index. `durable` is the index up to which the leader's log is durable.
+   * announces the commit index. `durable` is the index up to which the leader's log is durable,
+   * or COMMIT_NOTICE.
    */
   | {
       readonly type: "append";
@@ -56,6 +57,13 @@ export type MessageBody =
   /** Asks the leader for a read index. `id` is the sender's identifier for the read. */
   | { readonly type: "ask-read"; readonly id: number }
   | { readonly type: "read"; readonly id: number; readonly index: LogIndex };
+
+/**
+ * The value of `durable` in an append that only announces the commit index, and needs no
+ * acknowledgement. Only groups with leases send it, because their followers do not use `durable`.
+ * Followers of earlier releases acknowledge it like any other append.
+ */
+export const COMMIT_NOTICE: LogIndex = 0;
 
 /** Returns true for the messages that only the leader of a term sends to replicate its log. */
 export function isOfLeader({ type }: MessageBody): boolean {

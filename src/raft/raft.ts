@@ -29,7 +29,7 @@ import type { Proposed } from "./leading-member.ts";
 import type { LeaseTerms } from "./lease.ts";
 import { DEFAULT_RAFT_LIMITS, type RaftLimits } from "./limits.ts";
 import { type DurableMark, type EntryMemory, Log } from "./log.ts";
-import { addressed, type Message, type MessageBody } from "./message.ts";
+import { addressed, COMMIT_NOTICE, type Message, type MessageBody } from "./message.ts";
 import { Outbox } from "./outbox.ts";
 import { type LogIndex, type NodeId, START, type Term } from "./position.ts";
 import type { ConfirmedRead } from "./reads.ts";
@@ -429,7 +429,12 @@ export class Raft {
     const { role } = this.#elections;
     if (message.type === "append" && role.is === "follower") role.leaderHolds = message.durable;
     this.#commitWithLeader();
-    this.send(from, answer);
+    if (answer.type !== "appended" || !this.#isCommitNotice(message)) this.send(from, answer);
+  }
+
+  #isCommitNotice(message: LeaderMessage): boolean {
+    if (this.leaseTerms === undefined || message.type !== "append") return false;
+    return message.entries.length === 0 && message.durable === COMMIT_NOTICE;
   }
 
   /**

@@ -142,8 +142,8 @@ const RULES: Record<string, Rule> = {
   "a follower commits early only what its leader has made durable": {
     broken: {
       file: "raft/leadership.ts",
-      from: "durable: log.durable,",
-      to: "durable: log.last.index,",
+      from: "COMMIT_NOTICE : log.durable,",
+      to: "COMMIT_NOTICE : log.last.index,",
     },
     history(raft) {
       const on = group(raft, "a", "b", "c");
