@@ -2,11 +2,15 @@
 // detected.
 import { afterAll, describe, expect, it } from "vitest";
 import { loadTypes } from "../../src/runtime/node/wasm/kernel.ts";
-import { SEEDS_PER_ROUND, type shardsRunner } from "../../src/sim/shards/shards-run.ts";
-import { seedsToSearch } from "../seed.ts";
+import { SEEDS_PER_ROUND, shardsRunner } from "../../src/sim/shards/shards-run.ts";
 import { type Change, Mutants } from "../unit/mutant.ts";
 
-const BROKEN: Record<string, Change & { readonly finding: RegExp; readonly seed?: number }> = {
+interface Control extends Change {
+  readonly finding: RegExp;
+  readonly joiningDelayMs?: number;
+}
+
+const BROKEN: Record<string, Control> = {
   "the old shard runs batches that were routed before the split": {
     file: "strict/machine/machine.ts",
     from: "const isStale = this.#slots !== undefined && this.isStale(batch?.routedBy());",
@@ -14,7 +18,8 @@ const BROKEN: Record<string, Change & { readonly finding: RegExp; readonly seed?
     finding: /is not linearizable/,
   },
   "the leader does not wait until the new members have the whole log": {
-    seed: 106,
+    // The new members learn of the split before they have its last entries.
+    joiningDelayMs: 60,
     file: "strict/split/handover.ts",
     from: " || !ids.every((id) => raft.matchOf(id) === index)",
     to: "",
@@ -33,14 +38,15 @@ describe("the checkers detect that", () => {
   afterAll(() => mutants.remove());
 
   it.each(Object.keys(BROKEN))("%s", async (rule) => {
-    const { finding, seed: known } = BROKEN[rule]!;
+    const { finding, joiningDelayMs = 0 } = BROKEN[rule]!;
     const mutant = await mutants.load(BROKEN[rule]!, "sim/shards/shards-run.ts");
-    const run = (mutant.shardsRunner as typeof shardsRunner)({ makeKernel: loadTypes });
+    const options = { makeKernel: loadTypes, joiningDelayMs };
+    const run = (mutant.shardsRunner as typeof shardsRunner)(options);
     let isFound = false;
-    for (const seed of seedsToSearch(0, SEEDS_PER_ROUND, known)) {
+    for (let seed = 0; seed < SEEDS_PER_ROUND && !isFound; seed++) {
       const { problems } = await run(String(seed));
       isFound = problems.some((problem) => finding.test(problem));
-      if (isFound) break;
+      if (isFound) expect((await shardsRunner(options)(String(seed))).problems).toEqual([]);
     }
     expect(isFound).toBe(true);
   });

@@ -36,7 +36,10 @@ import { SPLIT_STEPS, type WatchedSplit } from "./split-steps.ts";
 export type ShardsRunOptions = Pick<
   ShardedWorldOptions,
   "seed" | "makeKernel" | "addScripts" | "logOf"
->;
+> & {
+  /** The extra latency to the members of the new shard from the step "holding" on, in ms. */
+  readonly joiningDelayMs?: number;
+};
 
 export interface ShardsRunReport {
   readonly problems: readonly string[];
@@ -88,6 +91,7 @@ class ShardsRun {
   readonly #options: ShardedWorldOptions;
   readonly #world: ShardedWorld;
   readonly #requests: Requests;
+  readonly #joiningDelayMs: number;
   readonly #operations = new Map<string, Operation[]>();
   readonly #problems: string[] = [];
   readonly #situations = new Map<string, number>();
@@ -100,6 +104,7 @@ class ShardsRun {
     const random = new Random(`shards/${options.seed}`);
     this.#number = Number(options.seed);
     this.#random = random;
+    this.#joiningDelayMs = options.joiningDelayMs ?? 0;
     const racks = random.chance(0.1) ? 1 : 3;
     // A shard of one member, or several members that fail together, need a disk that loses nothing.
     const needsDisk = racks === 1 || this.#turn(0).victims.startsWith("all");
@@ -175,6 +180,7 @@ class ShardsRun {
     await world.advance(random.between(5, 40));
     const split = await this.#request();
     if (split === undefined) return;
+    this.#delayJoining(split);
     const { step, victims, fault } = this.#turn(round);
     if (random.chance(0.1)) {
       world.schedule(random.between(0, 150), "operator", () => {
@@ -201,6 +207,16 @@ class ShardsRun {
     }
     await this.#rest("after a split");
     this.#count(documents.newest.shards!.length > split.added ? "split" : "cancelled split");
+  }
+
+  #delayJoining(split: WatchedSplit): void {
+    let hasHeld = false;
+    this.#world.group.delayOf = (from, to) => {
+      if (!split.old.includes(from.name) || !split.joining.includes(to.name)) return 0;
+      // The step "holding" may end before any packet is sent.
+      hasHeld ||= SPLIT_STEPS.holding!(split) || SPLIT_STEPS.appended!(split);
+      return hasHeld ? this.#joiningDelayMs : 0;
+    };
   }
 
   /** Asks a random member to split a random shard. */
