@@ -16,6 +16,7 @@ import { Discovery } from "./discovery.ts";
 import { type InstanceHealth, readHealth, serveHealth } from "./health.ts";
 import { InstanceLinks } from "./instance-links.ts";
 import { hasMember, LocalMember, memberIdOf } from "./local-member.ts";
+import { NO_OWNERS, type OwnerRanking, rankOwners } from "./owner-ranking.ts";
 import {
   type AutopilotParts,
   checkReplicas,
@@ -61,8 +62,7 @@ export class Autopilot<Node extends Owner = Owner> {
   /** The address at which other instances reach this one. Its port is final after start(). */
   address: HostPort;
   state: InstanceState = { role: "waiting", isReady: false, isStopping: false, ...STARTING };
-  /** The other owners that accept clients. Those that are cut off or stopping come last. */
-  owners: readonly HostPort[] = [];
+  ranking = NO_OWNERS;
   readonly #parts: AutopilotParts<Node>;
   readonly #settings: Settings;
   readonly #port: SharedPort;
@@ -140,6 +140,11 @@ export class Autopilot<Node extends Owner = Owner> {
     return this.#member?.owner;
   }
 
+  /** The other owners that accept clients, best first. */
+  get owners(): readonly HostPort[] {
+    return this.ranking.owners;
+  }
+
   /** True if a member of the cluster runs here, or is in the data directory. */
   get holdsData(): boolean {
     if (this.#member !== undefined) return !this.#member.hasLeft;
@@ -151,7 +156,7 @@ export class Autopilot<Node extends Owner = Owner> {
     return readHealth(this);
   }
 
-  /** Calls `listener` when `state`, `owner` or `owners` changes. Returns a function that unsubscribes. */
+  /** Calls `listener` when `state`, `owner` or `ranking` changes. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -215,7 +220,7 @@ export class Autopilot<Node extends Owner = Owner> {
     this.links.close();
     await this.#port.close();
     const { origin } = this.state;
-    this.#announce({ role: "stopped", isReady: false, isStopping: true, origin }, []);
+    this.#announce({ role: "stopped", isReady: false, isStopping: true, origin }, NO_OWNERS);
   }
 
   /** True if no change is running, and no instance that stays is known. */
@@ -434,11 +439,7 @@ export class Autopilot<Node extends Owner = Owner> {
     this.#log.note(state, conflict ?? wrongSecretIn(this.#survey) ?? this.#discovery.failure);
     // An instance with other options might expect guarantees that the cluster does not give.
     const usable = this.#difference === undefined ? members : [];
-    const owners = usable.filter(({ view }) => view?.isServing).sort(byPreference);
-    this.#announce(
-      state,
-      owners.map(({ address }) => address),
-    );
+    this.#announce(state, rankOwners(usable, this.ranking));
   }
 
   #whyNotReady(own: Report, views: readonly MemberView[]): Wait | undefined {
@@ -462,18 +463,13 @@ export class Autopilot<Node extends Owner = Owner> {
     return isJoining && !this.#member!.hasLeft ? "joining" : "standby";
   }
 
-  #announce(state: InstanceState, owners: readonly HostPort[]): void {
-    if (JSON.stringify([state, owners]) === JSON.stringify([this.state, this.owners])) return;
+  #announce(state: InstanceState, ranking: OwnerRanking): void {
+    if (JSON.stringify([state, ranking]) === JSON.stringify([this.state, this.ranking])) return;
     this.state = state;
-    this.owners = owners;
+    this.ranking = ranking;
     for (const listener of [...this.#listeners]) listener();
   }
 }
 
 const viewsIn = (reports: readonly Report[]): MemberView[] =>
   reports.flatMap(({ view }) => view ?? []);
-
-function byPreference(one: Report, other: Report): number {
-  const rankOf = ({ view, isStopping }: Report) => (view!.hasMajority ? Number(isStopping) : 2);
-  return rankOf(one) - rankOf(other);
-}

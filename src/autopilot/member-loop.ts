@@ -15,6 +15,8 @@ import { sharedSettingsOf } from "../ring/membership/shared-settings.ts";
 import { moveMember } from "../ring/placement/member.ts";
 import { isMajority } from "../ring/quorum/levels.ts";
 import type { Ring } from "../ring/ring.ts";
+import { DATABASES } from "../store/kernel/kernel.ts";
+import { strictDatabasesIn } from "../store/strict-setting.ts";
 import { type AutopilotParts, DEFAULTS } from "./parts.ts";
 import type { MemberView, Report } from "./report.ts";
 import { nextChange, type OwnerState, PROVEN_MS, spreadingChange } from "./rules.ts";
@@ -126,6 +128,7 @@ export class MemberLoop {
       settings: sharedSettingsOf(settings),
       requiresAuth: requiresAuth(settings),
       isInMemory: this.#served.node.persisted === undefined,
+      leaderTerm: this.#leaderTerm,
       hasMajority: this.#hasMajority,
       pending: this.#pending,
       hasVacancy: this.#hasVacancy,
@@ -261,6 +264,15 @@ export class MemberLoop {
 
   get #hasVacancy(): boolean {
     return this.#ring.topology.members.length < this.#replicas;
+  }
+
+  /** See MemberView.leaderTerm. */
+  get #leaderTerm(): number | undefined {
+    const { dispatcher, node } = this.#served;
+    const group = dispatcher.strict?.group;
+    if (group?.leads !== true) return undefined;
+    const isAllStrict = strictDatabasesIn(node.settings.get("strictDatabases")).size === DATABASES;
+    return isAllStrict ? group.own.raft?.term : undefined;
   }
 
   get #hasMajority(): boolean {

@@ -41,6 +41,8 @@ export interface MemberView {
   readonly isServing: boolean;
   /** True if the member's copy ends with its process. Release 0.4.0 omits the field. */
   readonly isInMemory?: boolean | undefined;
+  /** The member's term, if it is the Raft leader and all databases are strict. 0.4.0 omits it. */
+  readonly leaderTerm?: number | undefined;
   /** True if the member is connected to a majority of the owners. */
   readonly hasMajority: boolean;
   /** The reason why a deployment may not stop another instance yet, if there is one. */

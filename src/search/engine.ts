@@ -134,6 +134,10 @@ export class SearchEngine implements SearchRunner {
     return this.indexes.idleMs();
   }
 
+  get hasCursors(): boolean {
+    return this.#cursors.size !== 0;
+  }
+
   counters(): SearchCounters {
     return this.indexes.counters();
   }

@@ -34,6 +34,11 @@ export const MESSAGE = {
   status: 10,
   /** Like `status`, but answered only once. */
   health: 11,
+  /**
+   * Like `mayMove`, but only to reach the Raft leader, which is not worth a subscriber's messages or
+   * a cursor. Nodes of 0.4.0 ignore it.
+   */
+  mayFollow: 12,
 } as const;
 
 export interface Opening {
@@ -45,6 +50,8 @@ export interface Opening {
   readonly isEmbedded?: boolean;
   /** True if the relay's instance requires the client to authenticate. */
   readonly needsLogin: boolean;
+  /** See Route.open(). Relays of 0.4.0 omit it. */
+  readonly attempt?: number;
   /** Moved.state, unless the connection is new. */
   readonly state: Uint8Array | undefined;
 }

@@ -27,6 +27,8 @@ export class HostedClient implements ByteStream {
   #connection: RespConnection | undefined;
   #phase: "opening" | "serving" | "halted" | "has-all-input" | "moved" = "opening";
   #wantsToMove = false;
+  /** True if the only reason to move is that another node is the Raft leader. */
+  #onlyFollows = false;
   /** The monotonic time from which the connection moves even if the client can notice it. */
   #graceEndsAt = Number.POSITIVE_INFINITY;
   #timer: Timer | undefined;
@@ -66,6 +68,7 @@ export class HostedClient implements ByteStream {
   /** Returns the connection to its relay. Unless `isRequired`, only when the client cannot notice. */
   move(isRequired: boolean): void {
     this.#wantsToMove = true;
+    this.#onlyFollows = false;
     if (isRequired) this.#graceEndsAt = Math.min(this.#graceEndsAt, this.#now + GRACE_MS);
     this.#checkSoon();
   }
@@ -98,6 +101,11 @@ export class HostedClient implements ByteStream {
       case MESSAGE.mayMove:
       case MESSAGE.mustMove:
         this.move(type === MESSAGE.mustMove);
+        return;
+      case MESSAGE.mayFollow:
+        if (this.#wantsToMove) return;
+        this.move(false);
+        this.#onlyFollows = true;
         return;
       case MESSAGE.lastInput:
         this.#phase = "has-all-input";
@@ -162,6 +170,7 @@ export class HostedClient implements ByteStream {
   #tryToHalt(): void {
     const connection = this.#connection!;
     if (connection.closing || connection.isFinishing) return;
+    if (this.#onlyFollows && (this.isSubscribed || this.#mayHaveCursor(connection))) return;
     const { watched, lastCommand } = connection.session;
     const isWatching = watched.size !== 0 || (lastCommand === "watch" && connection.awaitsReply);
     const isRequired = Number.isFinite(this.#graceEndsAt);
@@ -175,6 +184,12 @@ export class HostedClient implements ByteStream {
       this.#channel.stream.resume();
       this.#channel.send(MESSAGE.halted);
     }
+  }
+
+  /** The cursors of search commands belong to the node, and any of its clients may read them. */
+  #mayHaveCursor({ session: { lastCommand }, awaitsReply }: RespConnection): boolean {
+    if (awaitsReply && (lastCommand === "ft.aggregate" || lastCommand === "ft.hybrid")) return true;
+    return this.#served.dispatcher.strict?.store?.search?.hasCursors === true;
   }
 
   /** Sends `moved` once all commands that have started are answered. */

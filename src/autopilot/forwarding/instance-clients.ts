@@ -14,7 +14,7 @@ import { WebDoor } from "../../doors/web/door.ts";
 import { EMBEDDED_ADDRESS } from "../../transport/embedded-address.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import { pollUntil } from "./poll-until.ts";
-import { Relay, type Route } from "./relay.ts";
+import { type ChooseMove, Relay, type Route } from "./relay.ts";
 
 export interface InstanceClientsParts {
   readonly runtime: Runtime;
@@ -85,8 +85,8 @@ export class InstanceClients {
   }
 
   /** See Relay.reroute(). */
-  reroute(): void {
-    for (const relay of this.#relays) relay.reroute();
+  reroute(choose?: ChooseMove): void {
+    for (const relay of this.#relays) relay.reroute(choose);
   }
 
   /** Closes all connections. Commands that have been sent get `timeoutMs` for their replies. */

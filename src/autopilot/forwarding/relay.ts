@@ -24,6 +24,11 @@ export interface Route {
   whyNot(): string;
 }
 
+/** Returns the message that asks a channel's node to return the connection, or undefined to stay. */
+export type ChooseMove = (
+  channel: ByteStream,
+) => typeof MESSAGE.mayMove | typeof MESSAGE.mayFollow | undefined;
+
 export interface RelayParts {
   readonly runtime: Runtime;
   readonly route: Route;
@@ -78,8 +83,9 @@ export class Relay {
   }
 
   /** Moves the connection to the route's current node, as soon as the client cannot notice it. */
-  reroute(): void {
-    this.#channel?.send(MESSAGE.mayMove);
+  reroute(choose: ChooseMove = () => MESSAGE.mayMove): void {
+    const request = this.#channel && choose(this.#channel.stream);
+    if (request !== undefined) this.#channel!.send(request);
   }
 
   /** Discards further input. The node answers the earlier commands, and closes the connection. */
@@ -154,6 +160,7 @@ export class Relay {
       isTrusted,
       isEmbedded,
       needsLogin,
+      attempt: this.#attempt - 1,
       state: this.#state,
     };
     this.#channel.send(MESSAGE.open, pack(opening));

@@ -1,6 +1,6 @@
 /** Passes the channel of another process of this machine on to the node that serves clients. */
 import { Channel, type ChannelHandler, MESSAGE } from "./channel.ts";
-import type { Route } from "./relay.ts";
+import type { ChooseMove, Route } from "./relay.ts";
 
 export class Splice {
   /** True once the node has returned the connection. */
@@ -25,10 +25,16 @@ export class Splice {
     );
   }
 
-  /** Asks the node to return the connection to its relay. See HostedClient.move(). */
-  move(isRequired: boolean): void {
-    this.#toNode?.send(isRequired ? MESSAGE.mustMove : MESSAGE.mayMove);
-    if (this.#toNode === undefined && isRequired) this.#toRelay.close();
+  /** See Relay.reroute(). */
+  reroute(choose: ChooseMove = () => MESSAGE.mayMove): void {
+    const request = this.#toNode && choose(this.#toNode.stream);
+    if (request !== undefined) this.#toNode!.send(request);
+  }
+
+  /** Makes the node return the connection to its relay, even if the client can notice it. */
+  moveAway(): void {
+    if (this.#toNode === undefined) this.#toRelay.close();
+    else this.#toNode.send(MESSAGE.mustMove);
   }
 
   #passingOn(from: Channel, to: Channel, closed: () => void): ChannelHandler {

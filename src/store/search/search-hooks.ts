@@ -11,6 +11,8 @@ export interface SearchHooks {
     /** Resolves when a client that writes in bulk may continue. */
     caughtUp(): Promise<void>;
   };
+  /** True if a cursor of FT.AGGREGATE or FT.HYBRID is open. */
+  readonly hasCursors: boolean;
   counters(): SearchCounters;
   /** Stops all indexing. */
   close(): void;

@@ -132,6 +132,49 @@ it.for<[string, () => Promise<JoinClusterOptions[]>]>([
   expect(troubles).toEqual([]);
 });
 
+it("the processes of a standby follow the Raft leader, but not while a cursor is open", async () => {
+  const discover = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  const optionsOf = (i: number): JoinClusterOptions => ({
+    ...ELECTION,
+    discover,
+    dynListen: discover[i]!,
+    secret,
+    strict: "all",
+    bootstrap: i === 0 && { claim: () => true },
+  });
+  const owners = await Promise.all([0, 1, 2].map((i) => start(optionsOf(i))));
+  const status = ["RINGLET", "GROUP", "STATUS", "strict"];
+  const statusAt = async (node: (typeof owners)[0]) =>
+    (await node.execute(status, { as: "text" })) as string[];
+  const voters = async () => (await statusAt(owners[0]!)).filter((line) => /: votes/.test(line));
+  await expect.poll(voters).toHaveLength(3);
+  const shared = { ...optionsOf(3), data: newFolder() };
+  const standbys = [await start(shared), await start(shared)];
+  for (const standby of standbys) await standby.ready();
+  // Only the leader knows the lag of the members.
+  const atLeader = () =>
+    Promise.all(standbys.map(async (node) => (await statusAt(node)).join().includes(", lag")));
+  await expect.poll(atLeader).toEqual([true, true]);
+
+  const standby = standbys[1]!;
+  const client = new Redis(ioredisOptions(standby) as object);
+  onTestFinished(() => client.disconnect());
+  await client.call("FT.CREATE", "index", "SCHEMA", "n", "NUMERIC");
+  for (const n of [1, 2, 3]) await client.hset(`key:${n}`, "n", n);
+  const aggregate = ["index", "*", "LOAD", 1, "@n", "WITHCURSOR", "COUNT", 1];
+  const [, cursor] = (await client.call("FT.AGGREGATE", ...aggregate)) as [unknown, number];
+  const [leader] = await statusAt(standby);
+  const names = (await voters()).map((line) => line.replace(/: votes.*/, ""));
+  const next = names.find((name) => leader !== `leader: ${name}`)!;
+  await standby.execute(["RINGLET", "GROUP", "LEAD", next, "strict"]);
+  // Longer than a standby waits before it follows a new leader.
+  await sleep(2500);
+  await client.call("FT.CURSOR", "READ", "index", cursor);
+  await client.call("FT.CURSOR", "DEL", "index", cursor);
+  await expect.poll(atLeader).toEqual([true, true]);
+  expect(await client.hget("key:1", "n")).toBe("1");
+});
+
 it("says what it is waiting for while discovery fails", async () => {
   const discover = () => Promise.reject(new Error("the registry is down"));
   const node = await start({ discover, secret, bootstrap: false, statsListen: "127.0.0.1:0" });

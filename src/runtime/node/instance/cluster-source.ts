@@ -2,10 +2,11 @@
 import { isIP } from "node:net";
 import { Autopilot, type Departure } from "../../../autopilot/autopilot.ts";
 import { discoveryTimeout, PartialDiscoveryError } from "../../../autopilot/discovery.ts";
-import { acceptClients, dialClient } from "../../../autopilot/forwarding/client-sessions.ts";
+import { acceptClients } from "../../../autopilot/forwarding/client-sessions.ts";
+import { OwnerRoute } from "../../../autopilot/forwarding/owner-route.ts";
 import { serveOperators } from "../../../autopilot/operators.ts";
 import { messageOf } from "../../../base/errors.ts";
-import { addressKey, type HostPort, isAnywhere, isLoopback } from "../../../base/host-port.ts";
+import { type HostPort, isAnywhere, isLoopback } from "../../../base/host-port.ts";
 import type { Timer } from "../../../base/runtime.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import type { BucketStatus } from "../../../bucket/status.ts";
@@ -37,6 +38,7 @@ export class ClusterSource implements Source {
   readonly #autopilot: AutopilotOptions;
   readonly #events: SourceEvents;
   #pilot: Autopilot<HostingNode> | undefined;
+  #route: OwnerRoute | undefined;
   /** Undefined without a bucket. */
   #backup: InstanceBackup | undefined;
   /** The membership that was in the data directory at the start. */
@@ -110,10 +112,9 @@ export class ClusterSource implements Source {
   }
 
   async open(attempt: number): Promise<ByteStream> {
-    const { owner, owners = [], links } = this.#pilot ?? {};
-    if (owner?.clients.isAccepting) return owner.clients.connect();
-    if (owners.length === 0) throw notReady(this.status);
-    return dialClient(links!, owners[attempt % owners.length]!);
+    const stream = await this.#route?.open(attempt);
+    if (stream === undefined) throw notReady(this.status);
+    return stream;
   }
 
   close(handoverMs: number | undefined): Promise<Departure> {
@@ -243,13 +244,7 @@ export class ClusterSource implements Source {
       admitted: (message) => warnVisibly(log, "RINGLET_OPERATOR", message),
     });
     await this.#watchRdbFile(pilot, folder);
-    let known: HostingNode | string | undefined;
-    pilot.onChange(() => {
-      const best = pilot.owner ?? pilot.owners.map(addressKey)[0];
-      if (best === undefined || best === known) return;
-      known = best;
-      this.#events.routeChanged();
-    });
+    this.#route = new OwnerRoute(nodeRuntime, pilot, (choose) => this.#events.routeChanged(choose));
     try {
       await pilot.start();
     } catch (error) {

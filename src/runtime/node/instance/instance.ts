@@ -100,7 +100,7 @@ class Instance implements Stoppable {
     // Listen first, so that a port in use does not interrupt a promotion.
     const { scheme, redis, stats } = await this.#listen();
     const source = await this.#startSource({
-      routeChanged: () => this.#clients.reroute(),
+      routeChanged: (choose) => this.#clients.reroute(choose),
       failed: (error) => this.#fail(error),
     });
     this.#source = source;

@@ -1,7 +1,14 @@
 /** Serves the other processes of this machine, for the process that holds the data directory. */
-import { Channel, MESSAGE, pack } from "../../../autopilot/forwarding/channel.ts";
+import {
+  Channel,
+  MESSAGE,
+  type Opening,
+  pack,
+  unpack,
+} from "../../../autopilot/forwarding/channel.ts";
 import { MOVE_TIMEOUT_MS } from "../../../autopilot/forwarding/hosted-clients.ts";
 import { pollUntil } from "../../../autopilot/forwarding/poll-until.ts";
+import type { ChooseMove } from "../../../autopilot/forwarding/relay.ts";
 import { Splice } from "../../../autopilot/forwarding/splice.ts";
 import type { ByteStream } from "../../../transport/stream.ts";
 import { nodeRuntime } from "../node-runtime.ts";
@@ -17,6 +24,7 @@ export class ProcessServer {
   /** The status channel of each other process, and the JSON of the status that it has received. */
   readonly #followers = new Map<Channel, string>();
   readonly #timer = nodeRuntime.every(STATUS_MS, () => this.#sendStatus());
+  /** Stands for the attempt of a relay that does not report it, so that retries reach other owners. */
   #opened = 0;
 
   constructor(source: Source) {
@@ -38,15 +46,15 @@ export class ProcessServer {
   }
 
   /** See Relay.reroute(). */
-  reroute(): void {
-    for (const splice of this.#splices.values()) splice.move(false);
+  reroute(choose?: ChooseMove): void {
+    for (const splice of this.#splices.values()) splice.reroute(choose);
   }
 
   /** Returns all connections to the other processes. Stop the listener first. */
   async moveAway(): Promise<void> {
     const splices = this.#splices;
     for (const channel of this.#channels) {
-      if (splices.has(channel)) splices.get(channel)!.move(true);
+      if (splices.has(channel)) splices.get(channel)!.moveAway();
       else channel.close();
     }
     await pollUntil(nodeRuntime, MOVE_TIMEOUT_MS, () =>
@@ -61,7 +69,7 @@ export class ProcessServer {
 
   #received(channel: Channel, type: number, body: Uint8Array): void {
     if (type === MESSAGE.open) {
-      const opened = this.#source.open(this.#opened++);
+      const opened = this.#source.open(unpack<Opening>(body).attempt ?? this.#opened++);
       this.#splices.set(channel, new Splice(channel, new Uint8Array(body), opened));
     } else if (type === MESSAGE.status) {
       this.#followers.set(channel, "");

@@ -234,9 +234,9 @@ export class SharedSource implements Source {
     this.#listener = await this.#withSocket((path) =>
       listenUnix({ path, mode: 0o600 }, (stream) => server.accept(stream)),
     );
-    const routeChanged = () => {
-      server.reroute();
-      this.#events.routeChanged();
+    const routeChanged: SourceEvents["routeChanged"] = (choose) => {
+      server.reroute(choose);
+      this.#events.routeChanged(choose);
     };
     const starting = this.#startOwn({ ...this.#events, routeChanged });
     this.#opening = Promise.all([starting, sleep(GATHER_MS)]).then(() => starting);

@@ -1,6 +1,6 @@
 /** The interface between an instance's clients and whatever provides their data. */
 import type { Departure } from "../../../autopilot/autopilot.ts";
-import type { Route } from "../../../autopilot/forwarding/relay.ts";
+import type { ChooseMove, Route } from "../../../autopilot/forwarding/relay.ts";
 import { capitalised } from "../../../base/capitalised.ts";
 import { RingletError } from "../../../base/errors.ts";
 import type { BucketStatus } from "../../../bucket/status.ts";
@@ -23,8 +23,8 @@ export interface Source extends Pick<Route, "open"> {
 }
 
 export interface SourceEvents {
-  /** Called when another node has become the best one for clients. */
-  routeChanged(): void;
+  /** Called when another node may be better for clients. By default, all connections move. */
+  routeChanged(choose?: ChooseMove): void;
   /** Called when the source cannot continue. */
   failed(error: unknown): void;
 }

@@ -1,0 +1,220 @@
+// The path of an application's calls in a strict cluster of instances, in virtual time.
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { acceptClients } from "../../../src/autopilot/forwarding/client-sessions.ts";
+import { HostedClients } from "../../../src/autopilot/forwarding/hosted-clients.ts";
+import { InstanceClients } from "../../../src/autopilot/forwarding/instance-clients.ts";
+import { OwnerRoute } from "../../../src/autopilot/forwarding/owner-route.ts";
+import { SessionStream } from "../../../src/autopilot/forwarding/session-stream.ts";
+import type { Owner } from "../../../src/autopilot/parts.ts";
+import { SILENT } from "../../../src/base/logger.ts";
+import { Settings } from "../../../src/base/settings/settings.ts";
+import { nodeOf } from "../../../src/group/membership/member-id.ts";
+import { OwnMember } from "../../../src/group/own-member.ts";
+import { loadClientCodec } from "../../../src/runtime/node/wasm/client-codec.ts";
+import { Deployment, SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
+import { GRACE_MS } from "../../../src/sim/autopilot/episodes.ts";
+import type { SimInstance } from "../../../src/sim/autopilot/instance.ts";
+import { World } from "../../../src/sim/world.ts";
+import { platformUnderTest } from "../sim/platform.ts";
+import { settle } from "../sim/settle.ts";
+
+const platform = platformUnderTest();
+const given = { ...SETTINGS, strictDatabases: "all", linkTimeoutMs: 3000 };
+const LOCAL = { consistency: "DC_ONE", as: "text" } as const;
+/** Longer than a standby waits before it follows a new leader, in ms. */
+const FOLLOW_MS = 2500;
+
+/** Connects an application to a simulated instance, as joinCluster() does. */
+function applicationOn(instance: SimInstance) {
+  const { pilot, process: runtime } = instance;
+  const hosted = new WeakMap<Owner, HostedClients>();
+  /** The hosts to which the application's connections were opened, in order. */
+  const opened: string[] = [];
+  const hosting = {
+    links: pilot.links,
+    onChange: (listener: () => void) => pilot.onChange(listener),
+    get ranking() {
+      return pilot.ranking;
+    },
+    get owner() {
+      const { owner } = pilot;
+      if (owner === undefined) return undefined;
+      if (!hosted.has(owner)) {
+        hosted.set(owner, new HostedClients(owner.served));
+        owner.drain = () => hosted.get(owner)!.moveAway();
+      }
+      return { clients: hosted.get(owner)! };
+    },
+  };
+  acceptClients(pilot.links, () => hosting.owner?.clients);
+  const route = new OwnerRoute(runtime, hosting, (choose) => clients.reroute(choose));
+  const open = async (attempt: number) => {
+    const stream = await route.open(attempt);
+    if (stream === undefined) throw new Error("no owner");
+    opened.push(stream instanceof SessionStream ? stream.remoteAddress.split(":")[0]! : "local");
+    return stream;
+  };
+  const clients = new InstanceClients({
+    runtime,
+    route: { open, whyNot: () => "no owner" },
+    settings: new Settings(given),
+    codec: loadClientCodec(),
+    log: SILENT,
+  });
+  return { instance, client: clients.client, opened };
+}
+
+type Application = ReturnType<typeof applicationOn>;
+
+let deployment: Deployment;
+let applications: Application[];
+let standby: Application;
+
+const groupOf = ({ instance }: Application) =>
+  instance.pilot.owner?.served.dispatcher.strict?.group;
+const leader = () => applications.find((one) => groupOf(one)?.leads)!;
+const followers = () => applications.filter((one) => groupOf(one)?.leads === false);
+const advance = (ms: number) => deployment.world.advance(ms);
+
+/** Advances time until a promise has settled. */
+async function finish<Result>(promise: Promise<Result>): Promise<Result> {
+  let isSettled = false;
+  const done = () => {
+    isSettled = true;
+  };
+  promise.then(done, done);
+  expect(await deployment.world.until(() => isSettled, 20_000)).toBe(true);
+  return promise;
+}
+
+const transferTo = (next: Application) =>
+  finish(groupOf(next)!.manage("lead", nodeOf(groupOf(next)!.own.raft!.id)));
+
+/** Increments a counter during `action`, and checks that every call ran exactly once. */
+async function whileCounting({ client, instance }: Application, action: () => Promise<unknown>) {
+  const counts: unknown[] = [];
+  let isRunning = true;
+  const count = async () => {
+    while (isRunning) {
+      counts.push(await client.execute(["INCR", "counter"]));
+      await new Promise<void>((resolve) => instance.process.after(50, resolve));
+    }
+  };
+  const counting = count();
+  await action();
+  isRunning = false;
+  await finish(counting);
+  expect(counts).toEqual(Array.from(counts, (_, i) => i + 1));
+}
+
+/** Returns the mean number of messages between instances per call, without heartbeats. */
+async function messagesPer(call: () => Promise<unknown>): Promise<number> {
+  const calls = 50;
+  for (let i = 0; i < 10; i++) await finish(call());
+  const packets = vi.spyOn(OwnMember.prototype, "send");
+  const frames = vi.spyOn(SessionStream.prototype, "write");
+  for (let i = 0; i < calls; i++) await finish(call());
+  const counted = packets.mock.calls.filter(
+    ([, packet]) => packet.type !== "raft" || !["heartbeat", "alive"].includes(packet.message.type),
+  );
+  const count = counted.length + frames.mock.calls.length;
+  vi.restoreAllMocks();
+  return count / calls;
+}
+
+beforeEach(async () => {
+  deployment = new Deployment(new World({ seed: "routing", settle }), platform, 0.05);
+  deployment.template = { given };
+  applications = deployment.startMany(4).map(applicationOn);
+  expect(await deployment.until(() => deployment.isSettled, 20_000)).toBe(true);
+  standby = applications.find((one) => groupOf(one) === undefined)!;
+  await advance(300);
+  await finish(standby.client.set("key", "old"));
+});
+
+afterEach(() => {
+  deployment.end();
+  expect(deployment.world.failures).toEqual([]);
+});
+
+it("a standby's GET takes two messages with any leader, and a follower's SET takes four", async () => {
+  for (const next of [...followers(), leader()]) {
+    await transferTo(next);
+    await advance(FOLLOW_MS);
+    expect(await messagesPer(() => standby.client.get("key"))).toBeLessThan(2.2);
+    expect(await messagesPer(() => standby.client.set("key", "new"))).toBeLessThan(4.4);
+  }
+  for (const { client } of followers()) {
+    expect(await messagesPer(() => client.set("key", "new"))).toBeLessThan(4.6);
+  }
+});
+
+it("a standby moves once after a series of elections, and its subscriber stays", async () => {
+  const subscription = standby.client.subscribe("news");
+  const messages: unknown[] = [];
+  subscription.onMessage((message) => messages.push(message));
+  await finish(subscription.ready);
+  const [first, second, third] = [leader(), ...followers()];
+  await whileCounting(standby, async () => {
+    for (const next of [second, third, first, second, third]) {
+      await transferTo(next!);
+      await advance(1000);
+    }
+    await advance(FOLLOW_MS);
+  });
+  expect(standby.opened).toEqual([first, first, third].map((one) => one!.instance.host));
+  await finish(standby.client.execute(["PUBLISH", "news", "hello"]));
+  await advance(100);
+  expect(messages).toHaveLength(1);
+
+  // The subscriber does move when its owner loses the majority.
+  deployment.cut([first!.instance], [second!.instance, third!.instance]);
+  await advance(4500);
+  expect(standby.opened.slice(3)).toEqual([third!.instance.host]);
+});
+
+it("a standby leaves a leader that was frozen, and opens new connections at its successor", async () => {
+  const frozen = leader();
+  await whileCounting(standby, async () => {
+    frozen.instance.process.pause();
+    await advance(1500);
+    expect(await finish(standby.client.get("key", LOCAL))).toBe("old");
+    frozen.instance.process.resume();
+    await advance(FOLLOW_MS);
+  });
+  expect(leader()).not.toBe(frozen);
+  expect(standby.opened).toEqual([frozen, leader(), leader()].map((one) => one.instance.host));
+});
+
+it("a standby follows the next leader after a handover, without an error", async () => {
+  const stopping = leader();
+  // The youngest standby is promoted.
+  applications.push(applicationOn(deployment.start()));
+  expect(await deployment.until(() => deployment.isSettled, 20_000)).toBe(true);
+  await whileCounting(standby, async () => {
+    stopping.instance.stop(GRACE_MS);
+    expect(await deployment.until(() => !stopping.instance.process.isAlive, 20_000)).toBe(true);
+    await advance(FOLLOW_MS);
+  });
+  expect(standby.opened.at(-1)).toBe(leader().instance.host);
+  expect(standby.opened.length).toBeLessThanOrEqual(3);
+});
+
+it("an owner reads at DC_ONE without a message, and is stale for as long as it is cut off", async () => {
+  const [reader] = followers();
+  const read = (key: string) => finish(reader!.client.get(key, LOCAL));
+  expect(await messagesPer(() => reader!.client.get("key"))).toBeGreaterThanOrEqual(2);
+  expect(await messagesPer(() => reader!.client.get("key", LOCAL))).toBe(0);
+  expect(await messagesPer(() => standby.client.get("key", LOCAL))).toBeGreaterThanOrEqual(2);
+  await finish(reader!.client.execute(["SET", "lock", "held", "PX", 200]));
+  expect(await read("lock")).toBe("held");
+
+  deployment.cut([reader!.instance]);
+  await finish(leader().client.set("key", "new"));
+  await advance(1000);
+  expect(await finish(leader().client.get("lock"))).toBeUndefined();
+  expect([await read("key"), await read("lock")]).toEqual(["old", "held"]);
+  deployment.heal();
+  await advance(3000);
+  expect([await read("key"), await read("lock")]).toEqual(["new", undefined]);
+});
