@@ -22,6 +22,7 @@ import { groupsBench } from "./groups.ts";
 import { hintBench } from "./hint-replay.ts";
 import { idleBench } from "./idle.ts";
 import { indexingBench } from "./indexing.ts";
+import { instanceCallsBench } from "./instance-calls.ts";
 import { killedMemberBench } from "./killed-member.ts";
 import { linkFramesBench } from "./link-frames.ts";
 import { localStorageBench } from "./local-storage.ts";
@@ -193,6 +194,9 @@ async function run(
       return strictAwayBench(processes, options, say);
     case "strict-failover":
       return strictFailoverBench(processes, options, say);
+    case "instance-calls":
+      say(name);
+      return instanceCallsBench(processes, options);
     case "hop":
       return hopBench(processes, options, say);
     case "hints":

@@ -29,6 +29,7 @@ export const SECTIONS = [
   "strict-pause",
   "strict-away",
   "strict-failover",
+  "instance-calls",
   "members",
   "hop",
   "hints",
