@@ -1,6 +1,7 @@
 /** Reads the key, value and metadata of an entry from its record. */
 
 import { latin1 } from "../base/latin1.ts";
+import type { Glob } from "./glob.ts";
 import { RECORD } from "./kernel/kernel.ts";
 import { COLLECTION, KIND, listEncoding } from "./kernel/kernel-types.ts";
 import { flagsOf, isTagged, stampTime } from "./records.ts";
@@ -99,6 +100,12 @@ export class EntryReader {
     const { bytes, words } = memory;
     const start = records.key(words, entry);
     reply.bulkFrom(bytes, start, start + records.keyLength(words, entry));
+  }
+
+  /** Returns true if the entry's key matches a case-sensitive pattern. */
+  keyMatches(entry: Entry, pattern: Glob): boolean {
+    const start = this.#key(entry);
+    return pattern.matches(this.store.memory.bytes, start, start + this.#keyLength(entry));
   }
 
   /** Returns the entry's key as a string with one character per byte. */

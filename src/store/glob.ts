@@ -44,11 +44,11 @@ export class Glob {
 
   /**
    * Returns true if the whole text matches. As in Redis, an empty text matches only an empty
-   * pattern or a single star.
+   * pattern or a single star. The text is the bytes from `start` to before `end`.
    */
-  matches(original: Uint8Array): boolean {
+  matches(original: Uint8Array, start = 0, end = original.length): boolean {
     const { pattern } = this;
-    const { length } = original;
+    const length = end - start;
     if (length === 0) return pattern.length === 0 || (pattern.length === 1 && pattern[0] === STAR);
     // A pattern with more tokens than the text has bytes cannot match, so the rest of a very long
     // pattern costs neither time nor memory.
@@ -57,15 +57,15 @@ export class Glob {
     if (count > length) return false;
     const text = this.#ignoreCase ? original.map(lowerCase) : original;
     const stars = this.#stars;
-    if (stars.length === 0) return count === length && this.#matchesAt(0, count, text, 0);
+    if (stars.length === 0) return count === length && this.#matchesAt(0, count, text, start);
     const lastStar = stars[stars.length - 1]!;
     if (stars.length - (lastStar === count ? 1 : 0) > MAX_STARS) return false;
-    if (!this.#matchesAt(0, stars[0]!, text, 0)) return false;
-    if (!this.#matchesAt(lastStar, count, text, length - (count - lastStar))) return false;
-    let at = stars[0]!;
+    if (!this.#matchesAt(0, stars[0]!, text, start)) return false;
+    if (!this.#matchesAt(lastStar, count, text, end - (count - lastStar))) return false;
+    let at = start + stars[0]!;
     for (let star = 1; star < stars.length && at >= 0; star++) {
-      const end = stars[star]!;
-      at = this.#search(stars[star - 1]!, end, text, at, length - (count - end));
+      const last = stars[star]!;
+      at = this.#search(stars[star - 1]!, last, text, at, end - (count - last));
     }
     return at >= 0;
   }

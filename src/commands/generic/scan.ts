@@ -117,5 +117,5 @@ function walk(
 
 function isWanted(database: Database, entry: Entry, options: ScanOptions): boolean {
   if (options.type !== undefined && database.type(entry) !== options.type) return false;
-  return options.pattern === undefined || options.pattern.matches(database.keyView(entry));
+  return options.pattern === undefined || database.keyMatches(entry, options.pattern);
 }
