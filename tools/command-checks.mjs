@@ -102,9 +102,10 @@ function checkKernel(row) {
       `${file} needs "export function ${functionOf(name)}(argv: u32, argc: u32, hash: u32): i32"`,
     );
   }
-  if (row.subcommands !== undefined || row.findKeys !== undefined) {
-    wrong(row, "the kernel cannot run commands with subcommands or findKeys");
-  }
+  if (row.subcommands !== undefined) wrong(row, "the kernel cannot run commands with subcommands");
+  if (kernel.outsideRing && !kernel.isShortcut) wrong(row, "kernel.outsideRing needs isShortcut");
+  if (row.findKeys !== undefined && !kernel.outsideRing)
+    wrong(row, "a command with findKeys needs kernel.outsideRing");
 }
 
 function checkOtherEngines(row, names) {

@@ -5,14 +5,18 @@
 //      0  for each command number: u32 a bit for each pattern that allows its keys   u8 key step
 //         u8 index of the last key (0: no keys, 255: to the end)
 //         u8 most arguments (0: not allowed, 255: any number)   u8 unused
-//   1024  for each of 32 patterns: u16 offset and u16 length of its text   u8 1 for a prefix
+//   1024  the same for the shortcuts that a ring lacks, whose numbers have another meaning there
+//   2048  for each of 32 patterns: u16 offset and u16 length of its text   u8 1 for a prefix
 //         3 bytes unused
-//   1280  the texts
+//   2304  the texts
 
 import { argument, argumentLength } from "./commands/command";
+import { RING } from "./features";
+import { FIRST_OUTSIDE_RING } from "./generated/commands";
 
-const rules: usize = memory.data(4096, 8);
-const PATTERNS_AT: usize = 1024;
+const rules: usize = memory.data(5120, 8);
+const PATTERNS_AT: usize = 2048;
+const OUTSIDE_RING_AT: usize = 1024;
 const UNLIMITED: u32 = 255;
 
 /** Returns the address to which the host copies the rules. */
@@ -21,7 +25,7 @@ export function rulesAddress(): usize {
 }
 
 export function rulesAllow(command: u32, argv: u32, argc: u32): bool {
-  const rule = rules + (command << 3);
+  const rule = RING || command < FIRST_OUTSIDE_RING ? rules + (command << 3) : rules + OUTSIDE_RING_AT + ((command - FIRST_OUTSIDE_RING) << 3);
   const most = <u32>load<u8>(rule, 6);
   if (most != UNLIMITED && argc > most) return false;
   const last = <u32>load<u8>(rule, 5);

@@ -2,7 +2,8 @@
 // numbers, also to members of other releases, so a number must never change or be used again.
 //
 // The kernel's commands come first. It gives its shortcuts the numbers 97 to 121, which it never
-// sends. The host's commands start at 122, and a number is one byte.
+// sends. The host's commands start at 122, and a number is one byte. The shortcuts with
+// `outsideRing` take none of these numbers.
 
 /** The full names of commands, by number. */
 export const COMMAND_NUMBERS: Readonly<Record<number, string>> = {

@@ -113,6 +113,8 @@ export interface KernelPath {
    * like a host command, and only its executor tries the kernel.
    */
   readonly isShortcut?: true;
+  /** Only types.wasm has the shortcut, so it needs none of the few numbers that a ring has for them. */
+  readonly outsideRing?: true;
   /** The maximum number of arguments, including the name. The host runs longer commands. */
   readonly most?: number;
 }

@@ -109,8 +109,6 @@ export class EmbeddedStore implements Table {
 
   /** Redis's list-max-listpack-size: the largest list that reports the "listpack" encoding. */
   listListpackSize = -2;
-  /** The largest HyperLogLog that uses the sparse representation, in bytes. */
-  sparseSketchBytes = 3000;
   /** The maximum size of a reply with several values, in bytes (client-output-buffer-limit). */
   replyLimitBytes = MAX_REPLY_BYTES;
   /** Identifies the rules of a restricted user that are in the kernel's memory. */
@@ -196,6 +194,7 @@ export class EmbeddedStore implements Table {
     this.setPacked(KIND.set, 128, 64);
     this.setPacked(KIND.zset, 128, 64);
     this.setPacked(0, 512, 0);
+    this.sparseSketchBytes = 3000;
     this.setMaxMemory(options.maxMemoryBytes ?? 0, options.maxMemoryPolicy ?? "noeviction");
     this.trackAccessesFor(this.#maxMemoryPolicy);
     this.setMaxBulk(options.maxBulkBytes ?? DEFAULT_MAX_BULK_BYTES);
@@ -427,6 +426,15 @@ export class EmbeddedStore implements Table {
     this.types.setPacked(kind, entries, valueBytes);
   }
 
+  /** The largest HyperLogLog that uses the sparse representation, in bytes. */
+  get sparseSketchBytes(): number {
+    return this.packedLimits(SPARSE_LIMIT).entries;
+  }
+
+  set sparseSketchBytes(bytes: number) {
+    this.setPacked(SPARSE_LIMIT, Math.min(bytes, 2 ** 31), 0);
+  }
+
   /** Returns one of the kernel's counters. Each includes what the host has counted. */
   counter(name: keyof typeof COUNTER): number {
     const counter = this.kernel.counter(COUNTER[name]);
@@ -613,6 +621,8 @@ export class EmbeddedStore implements Table {
 }
 
 const PAGE_BYTES = 65536;
+/** The kind under which the kernel stores sparseSketchBytes (assembly/kernel/commands/hyperloglog.ts). */
+const SPARSE_LIMIT = 6;
 /** More runs than a cursor can distinguish. */
 const RUNS = 2 ** 31;
 /**

@@ -1,7 +1,6 @@
 // Shortcuts for blocking pops and moves that find data. The host runs those that block or fail.
 
 import { LIST, SORTED_SET } from "../collections/kinds";
-import { RING } from "../features";
 import { outEnd, outNext, replyArray, setOutput } from "../reply";
 import { NOTHING, peekKey, replyItem, THERE } from "./collection";
 import { argument, argumentLength, DONE, hashOf, HOST, withKeyAt } from "./command";
@@ -59,13 +58,13 @@ function pop(argv: u32, hash: u32, kind: u32, isLast: bool): bool {
 }
 
 export function commandBlmove(argv: u32, argc: u32, _: u32): i32 {
-  if (RING || !hasPlainTimeout(argv, argc)) return HOST;
+  if (!hasPlainTimeout(argv, argc)) return HOST;
   const start = outNext;
   return unlessNull(commandLmove(argv, argc - 1, 0), start);
 }
 
 export function commandBrpoplpush(argv: u32, argc: u32, _: u32): i32 {
-  if (RING || !hasPlainTimeout(argv, argc)) return HOST;
+  if (!hasPlainTimeout(argv, argc)) return HOST;
   const start = outNext;
   return unlessNull(commandRpoplpush(argv, argc - 1, 0), start);
 }
@@ -78,7 +77,7 @@ function unlessNull(outcome: i32, start: u32): i32 {
 }
 
 /** Returns true if the last argument consists of a few digits, with at most one point between them. */
-function hasPlainTimeout(argv: u32, argc: u32): bool {
+export function hasPlainTimeout(argv: u32, argc: u32): bool {
   const length = argumentLength(argv, argc - 1);
   if (length == 0 || length > MAX_TIMEOUT_BYTES) return false;
   let hasPoint = false;

@@ -24,7 +24,7 @@ const RESP3: u32 = 32;
 /** Complete stream entries. */
 export const ENTRIES: u32 = 64;
 /** Each element and its value as an array, in both protocols. */
-const PAIRS: u32 = 128;
+export const PAIRS: u32 = 128;
 
 /** The arguments of the last replyElements() call. */
 let first: u32 = 0;

@@ -1,24 +1,26 @@
-// Shortcuts for the hash commands with a FIELDS list: HTTL and its variants, HEXPIRE and HGETDEL.
+// Shortcuts for the hash commands with a FIELDS list: HTTL, HEXPIRE and their variants, HPERSIST,
+// HGETEX, HSETEX and HGETDEL.
 
 import { expiredUpTo, now } from "../clock";
 import { expiryOf, valueAt, valueLength } from "../collections/element";
 import { HASH } from "../collections/kinds";
-import { RING } from "../features";
 import { parsedInteger } from "../number";
 import { BULK_OVERHEAD, noRoom, outEnd, outNext, replyArray, replyBulkCalled, replyInteger, replyNull, setOutput } from "../reply";
-import { hasRoom } from "../table/room";
 import { record, settle } from "../types/collection";
 import { fieldExpire } from "../types/fields";
 import { find, remove } from "../types/named";
 import { hasRoomFor, OTHER, peekKey } from "./collection";
-import { argument, argumentLength, DONE, HOST, readInteger, refuse, touch, wordAt } from "./command";
+import { argument, argumentLength, DONE, HOST, readInteger, refuse, touch, WORD_EX, WORD_EXAT, WORD_PX, WORD_PXAT, wordAt } from "./command";
+import { commandHset } from "./hashes";
+import { addArgument, beginWords, hasFailed, isAdmitted, leaveToHost, wordCount, words } from "./shortcut";
 
 const WORD_FIELDS: u64 = 0x73646c656966;
+const WORD_PERSIST: u64 = 0x74736973726570;
 const MAX_FIELDS: u32 = 256;
 /** The maximum length of an integer reply. */
 const INTEGER_BYTES: u32 = 24;
-/** The overhead of an expiring field. Equal to FIELD_BYTES in src/commands/hash/field-expiry.ts. */
-const FIELD_BYTES: u64 = 128;
+/** The host handles longer times, which may exceed the latest expiry that a field can have. */
+const MAX_TIME_MS: u64 = 1 << 46;
 
 // The reply codes for a field.
 const MISSING: i64 = -2;
@@ -31,8 +33,12 @@ const EXPIRY_SET: i64 = 1;
  */
 function openFields(argv: u32, argc: u32, hash: u32, first: u32): bool {
   const count = argc - first;
-  if (wordAt(argv, first - 2) != WORD_FIELDS || !readInteger(argv, first - 1) || parsedInteger != <i64>count) return false;
-  return count <= MAX_FIELDS && hasRoomFor(count * INTEGER_BYTES) && peekKey(argv, 1, hash, HASH) != OTHER;
+  return hasFields(argv, first, count) && hasRoomFor(count * INTEGER_BYTES) && peekKey(argv, 1, hash, HASH) != OTHER;
+}
+
+/** Returns true if FIELDS and `count` precede argv[first], and the fields are not too many. */
+function hasFields(argv: u32, first: u32, count: u32): bool {
+  return count <= MAX_FIELDS && wordAt(argv, first - 2) == WORD_FIELDS && readInteger(argv, first - 1) && parsedInteger == <i64>count;
 }
 
 /** Returns the element of the field in an argument, or 0. */
@@ -67,28 +73,96 @@ function replyExpiries(argv: u32, argc: u32, hash: u32, unit: f64, since: u64): 
 }
 
 export function commandHexpire(argv: u32, argc: u32, hash: u32): i32 {
-  if (RING || !readInteger(argv, 2) || <u64>parsedInteger > <u64>u32.MAX_VALUE) return HOST;
-  const expiry = now + <u64>parsedInteger * 1000;
-  if (expiry <= expiredUpTo || !openFields(argv, argc, hash, 5)) return HOST;
-  let bytes: u64 = 0;
-  for (let i: u32 = 5; i < argc; i++) bytes += <u64>argumentLength(argv, i) * 2 + FIELD_BYTES;
-  if (bytes > <u64>i32.MAX_VALUE || !hasRoom(<u32>bytes)) return HOST;
+  return expireFields(argv, argc, hash, WORD_EX);
+}
+export function commandHpexpire(argv: u32, argc: u32, hash: u32): i32 {
+  return expireFields(argv, argc, hash, WORD_PX);
+}
+export function commandHexpireat(argv: u32, argc: u32, hash: u32): i32 {
+  return expireFields(argv, argc, hash, WORD_EXAT);
+}
+export function commandHpexpireat(argv: u32, argc: u32, hash: u32): i32 {
+  return expireFields(argv, argc, hash, WORD_PXAT);
+}
+export function commandHpersist(argv: u32, argc: u32, hash: u32): i32 {
+  return expireFields(argv, argc, hash, WORD_PERSIST);
+}
+
+/** `form` is the option of HGETEX that has the same meaning as the command. */
+function expireFields(argv: u32, argc: u32, hash: u32, form: u64): i32 {
+  const first: u32 = form == WORD_PERSIST ? 4 : 5;
+  const expiry: u64 = form == WORD_PERSIST ? 0 : readExpiry(argv, 2, form);
+  if ((first == 5 && expiry == 0) || !isAdmitted(argv, argc, 0) || !openFields(argv, argc, hash, first)) return HOST;
   const start = outNext;
+  replyArray(argc - first);
+  return setExpiries(argv, argc, first, 1, expiry, start, true);
+}
+
+/** Returns the expiry in an argument, in ms since the epoch, or 0 unless it is an ordinary future time. */
+function readExpiry(argv: u32, index: u32, form: u64): u64 {
+  const isAbsolute = form == WORD_EXAT || form == WORD_PXAT;
+  const unit: u64 = form == WORD_EX || form == WORD_EXAT ? 1000 : 1;
+  if ((!isAbsolute && form != WORD_EX && form != WORD_PX) || !readInteger(argv, index) || <u64>parsedInteger > MAX_TIME_MS / unit) return 0;
+  const expiry = <u64>parsedInteger * unit + (isAbsolute ? 0 : now);
+  return expiry > expiredUpTo ? expiry : 0;
+}
+
+/**
+ * Sets the expiry of every `step`th argument from argv[first] on, or clears it with 0. With
+ * `replies`, adds each field's code to the reply, which began at `start`.
+ */
+function setExpiries(argv: u32, argc: u32, first: u32, step: u32, expiry: u64, start: u32, replies: bool): i32 {
   let hasChanged = false;
-  replyArray(argc - 5);
-  for (let i: u32 = 5; i < argc; i++) {
-    if (findField(argv, i) == 0) {
-      replyInteger(MISSING);
-    } else if (fieldExpire(argument(argv, i), argumentLength(argv, i), <f64>expiry)) {
-      replyInteger(EXPIRY_SET);
-      hasChanged = true;
-    } else {
+  for (let i = first; i < argc; i += step) {
+    const element = findField(argv, i);
+    const code = element == 0 ? MISSING : (expiry | expiryOf(element)) == 0 ? NO_EXPIRY : EXPIRY_SET;
+    if (replies) replyInteger(code);
+    if (code != EXPIRY_SET) continue;
+    if (!fieldExpire(argument(argv, i), argumentLength(argv, i), <f64>expiry)) {
       setOutput(start, outEnd);
       return refuse(noRoom());
     }
+    hasChanged = true;
   }
   if (hasChanged) settle();
   return DONE;
+}
+
+export function commandHgetex(argv: u32, argc: u32, hash: u32): i32 {
+  const option = wordAt(argv, 2);
+  const first: u32 = option == WORD_FIELDS ? 4 : option == WORD_PERSIST ? 5 : 6;
+  const expiry: u64 = first == 6 ? readExpiry(argv, 3, option) : 0;
+  if (argc <= first || (first == 6 && expiry == 0) || !mayWrite(argv, argc) || !openFields(argv, argc, hash, first)) return HOST;
+  const start = outNext;
+  replyArray(argc - first);
+  for (let i = first; i < argc; i++) {
+    const isThere = findField(argv, i) != 0;
+    if (!hasRoomFor(isThere ? valueLength : 0)) return leaveToHost(start);
+    if (isThere) replyBulkCalled(valueAt, valueLength);
+    else replyNull();
+  }
+  return first == 4 ? DONE : setExpiries(argv, argc, first, 1, expiry, start, false);
+}
+
+export function commandHsetex(argv: u32, argc: u32, hash: u32): i32 {
+  const option = wordAt(argv, 2);
+  const first: u32 = option == WORD_FIELDS ? 4 : 6;
+  const expiry: u64 = first == 6 ? readExpiry(argv, 3, option) : 0;
+  if (argc <= first || (first == 6 && expiry == 0) || argc - first > MAX_FIELDS || !mayWrite(argv, argc)) return HOST;
+  if (!hasFields(argv, first, (argc - first) >> 1) || argc & 1 || peekKey(argv, 1, hash, HASH) == OTHER) return HOST;
+  beginWords(argument(argv, 1), argumentLength(argv, 1));
+  for (let i = first; i < argc; i++) addArgument(argv, i);
+  const start = outNext;
+  commandHset(words, wordCount, hash);
+  if (hasFailed(start)) return DONE;
+  setOutput(start, outEnd);
+  replyInteger(1);
+  return expiry == 0 ? DONE : setExpiries(argv, argc, first, 2, expiry, start, false);
+}
+
+/** Returns false if memory is short, or if the host would take the key for the word FIELDS. */
+function mayWrite(argv: u32, argc: u32): bool {
+  return wordAt(argv, 1) != WORD_FIELDS && isAdmitted(argv, argc, 0);
 }
 
 export function commandHgetdel(argv: u32, argc: u32, hash: u32): i32 {

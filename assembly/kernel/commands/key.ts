@@ -1,14 +1,18 @@
-// Commands for keys of any type: DEL, UNLINK, EXPIRE and its variants, TTL and its variants, and PERSIST.
+// Commands for keys of any type: DEL, UNLINK, EXPIRE and its variants, TTL and its variants, PERSIST
+// and RENAME.
 
 import { expiredUpTo, now } from "../clock";
 import { RING } from "../features";
 import { parsedInteger, parseInteger } from "../number";
 import { expiryTime, storedExpiry } from "../records/far-expiry";
 import { recordExpiry } from "../records/record";
-import { noRoom, NOT_AN_INTEGER, replyErrorWith, replyInteger } from "../reply";
+import { noRoom, NOT_AN_INTEGER, replyErrorWith, replyInteger, replyOk } from "../reply";
 import { entryBuryMissing, entryRemove, entrySetExpiry, foundSlot } from "../table/entries";
 import { noteHit } from "../table/lookups";
+import { entryRename } from "../table/rename";
+import { noteGoneMembers } from "../types/gone-members";
 import { answer, argument, argumentLength, database, DONE, findKey, hashOf, HOST, refuse, touch, WORD_NX, WORD_XX, wordAt } from "./command";
+import { noteAccess } from "./shortcut";
 
 const WORD_GT: u64 = 0x7467;
 const WORD_LT: u64 = 0x746c;
@@ -119,4 +123,31 @@ export function commandPersist(argv: u32, argc: u32, hash: u32): i32 {
   }
   entrySetExpiry(database, foundSlot, 0);
   return answer(1);
+}
+
+export function commandRename(argv: u32, argc: u32, _: u32): i32 {
+  return rename(argv, true);
+}
+
+export function commandRenamenx(argv: u32, argc: u32, _: u32): i32 {
+  return rename(argv, false);
+}
+
+function rename(argv: u32, replaces: bool): i32 {
+  const hash = hashOf(argv, 1);
+  const hashOfTarget = hashOf(argv, 2);
+  const target = replaces ? 0 : findKey(argv, 2, hashOfTarget);
+  const source = findKey(argv, 1, hash);
+  // Equal hashes include the case that both keys are the same.
+  if (source == 0 || hash == hashOfTarget) return HOST;
+  noteAccess(source);
+  if (target != 0) {
+    noteAccess(target);
+    return answer(0);
+  }
+  if (!entryRename(database, foundSlot, database, hashOfTarget, argument(argv, 2), argumentLength(argv, 2))) return HOST;
+  noteGoneMembers(findKey(argv, 2, hashOfTarget));
+  if (!replaces) return answer(1);
+  replyOk();
+  return DONE;
 }

@@ -63,7 +63,6 @@ export function commandSrem(argv: u32, argc: u32, hash: u32): i32 {
 }
 
 export function commandSmove(argv: u32, argc: u32, _: u32): i32 {
-  if (RING) return HOST;
   const hash = hashOf(argv, 1);
   const hashOfTarget = hashOf(argv, 2);
   const member = argument(argv, 3);

@@ -282,7 +282,7 @@ function removeRange(argv: u32, hash: u32, by: u32): i32 {
 }
 
 /** Removes `count` members starting at `rank`. At least one member must remain. */
-function removeRanks(rank: u32, count: u32): void {
+export function removeRanks(rank: u32, count: u32): void {
   if (!removeMany(rank, count)) for (let left = count; left != 0; left--) removeRank(rank);
 }
 

@@ -27,6 +27,7 @@ export const bitfield: Command = {
   since: "3.2.0",
   complexity: "O(1) for each operation",
   summary: "Reads, sets and increments integers of a given width at bit offsets in a string.",
+  kernel: { file: "bit-fields", isShortcut: true, outsideRing: true },
   run(call) {
     runOperations(call, readOperations(call));
   },

@@ -22,6 +22,7 @@ export const bitop: Command = {
   since: "2.6.0",
   complexity: "O(N), N being the bytes of all the strings",
   summary: "Applies a bitwise operation to strings and stores the result in a destination key.",
+  kernel: { file: "bit-fields", isShortcut: true, outsideRing: true },
   run(call) {
     const { args, database, reply, store } = call;
     const operation = readOperation(call);

@@ -16,6 +16,7 @@ export const rename: Command<"OK"> = {
   since: "1.0.0",
   complexity: "O(1); for a string O(N), N being its length",
   summary: "Renames a key, overwriting the destination key if it exists.",
+  kernel: { file: "key", isShortcut: true, outsideRing: true },
   run(call) {
     requireSource(call);
     if (!isSameKey(call)) call.database.rename(call.key(1), call.key(2));

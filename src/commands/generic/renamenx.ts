@@ -17,6 +17,7 @@ export const renamenx: Command<"integer"> = {
   since: "1.0.0",
   complexity: "O(1); for a string O(N), N being its length",
   summary: "Renames a key, unless the destination key already exists.",
+  kernel: { file: "key", isShortcut: true, outsideRing: true },
   run(call) {
     const { database, reply } = call;
     requireSource(call);

@@ -18,5 +18,6 @@ export const sortRo: Command = {
   dangerous: true,
   ring: { format: "allTypes" },
   patterns: patternsOf,
+  kernel: { file: "sort", isShortcut: true, outsideRing: true },
   run: (call) => sortElements(call, false),
 };

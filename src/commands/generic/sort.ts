@@ -27,5 +27,6 @@ export const sort: Command = {
   dangerous: true,
   ring: { format: "allTypes" },
   patterns: patternsOf,
+  kernel: { file: "sort", isShortcut: true, outsideRing: true },
   run: (call) => sortElements(call, true),
 };

@@ -18,6 +18,7 @@ export const geoadd: Command = {
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Adds members to a geospatial index (a sorted set), or updates their coordinates.",
   ring: { format: "allTypes" },
+  kernel: { file: "geo", isShortcut: true, outsideRing: true },
   run: addPlaces,
 };
 

@@ -18,6 +18,7 @@ export const geodist: Command = {
   complexity: "O(log(N)), N being the number of members",
   summary: "Calculates the distance between two members of a geospatial index.",
   ring: { format: "allTypes" },
+  kernel: { file: "geo", isShortcut: true, outsideRing: true, most: 5 },
   run(call) {
     const { args, reply } = call;
     const unit = args.length === 5 ? readUnit(call, 4) : 1;

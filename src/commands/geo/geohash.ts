@@ -16,6 +16,7 @@ export const geohash: Command = {
   complexity: "O(log(N)) for each member, N being the number of members",
   summary: "Returns the positions of members of a geospatial index as geohash strings.",
   ring: { format: "allTypes" },
+  kernel: { file: "geo", isShortcut: true, outsideRing: true },
   run(call) {
     const { reply } = call;
     const scores = scoresOfArguments(call, 2);

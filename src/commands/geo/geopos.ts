@@ -17,6 +17,7 @@ export const geopos: Command = {
   complexity: "O(N), N being the number of members asked for",
   summary: "Returns the coordinates (longitude, latitude) of members of a geospatial index.",
   ring: { format: "allTypes" },
+  kernel: { file: "geo", isShortcut: true, outsideRing: true },
   run(call) {
     const { reply } = call;
     const scores = scoresOfArguments(call, 2);

@@ -16,5 +16,6 @@ export const georadiusbymemberRo: Command = {
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Returns the members of a geospatial index within a radius of a member.",
   ring: { format: "allTypes" },
+  kernel: { file: "geo-search", isShortcut: true, outsideRing: true },
   run: (call) => searchPlaces(call, { source: 1, begins: "member" }),
 };

@@ -17,5 +17,6 @@ export const geosearch: Command = {
   summary:
     "Returns the members of a geospatial index that are inside a circle, a box or a polygon.",
   ring: { format: "allTypes" },
+  kernel: { file: "geo-search", isShortcut: true, outsideRing: true },
   run: (call) => searchPlaces(call, { source: 1, begins: "options" }),
 };

@@ -20,5 +20,6 @@ export const geosearchstore: Command = {
     "O(N+log(M)), N being the members in the cells of the grid around the area and M those of the sorted set",
   summary: "Stores the members of a geospatial index that are inside a circle, a box or a polygon.",
   ring: { format: "allTypes" },
+  kernel: { file: "geo-search", isShortcut: true, outsideRing: true },
   run: (call) => searchPlaces(call, { source: 2, begins: "options", stores: "always" }),
 };

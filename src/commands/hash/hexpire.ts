@@ -13,7 +13,7 @@ export const hexpire: Command<"integer[]"> = {
   since: "7.4.0",
   complexity: "O(N), N being the number of fields that are named",
   summary: "Sets the time to live of hash fields in seconds.",
-  kernel: { file: "fields", isShortcut: true },
+  kernel: { file: "fields", isShortcut: true, outsideRing: true },
   ring: { format: "allTypes" },
   run: expiringAt({ unitMs: 1000, absolute: false }),
 };

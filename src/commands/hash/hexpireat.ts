@@ -14,5 +14,6 @@ export const hexpireat: Command = {
   complexity: "O(N), N being the number of fields that are named",
   summary: "Sets hash fields to expire at a Unix time in seconds.",
   ring: { format: "allTypes" },
+  kernel: { file: "fields", isShortcut: true, outsideRing: true },
   run: expiringAt({ unitMs: 1000, absolute: true }),
 };

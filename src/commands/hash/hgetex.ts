@@ -29,6 +29,7 @@ export const hgetex: Command = {
   complexity: "O(N), N being the number of fields that are named",
   summary: "Returns the values of hash fields and optionally sets or removes their expiry.",
   ring: { format: "allTypes" },
+  kernel: { file: "fields", isShortcut: true, outsideRing: true },
   run(call) {
     const { args, database, reply, store } = call;
     const at = findFields(call, 1);

@@ -28,6 +28,7 @@ export const hincrbyfloat: Command<"bulk"> = {
   since: "2.6.0",
   complexity: "O(1)",
   summary: "Increments a hash field by a floating-point number. A missing field starts at 0.",
+  kernel: { file: "floats", isShortcut: true, outsideRing: true },
   run(call) {
     const { args, reply } = call;
     const increment = readFloat(args, 3);

@@ -14,5 +14,6 @@ export const hpersist: Command<"integer[]"> = {
   complexity: "O(N), N being the number of fields that are named",
   summary: "Removes the time to live of hash fields, so that they no longer expire.",
   ring: { format: "allTypes" },
+  kernel: { file: "fields", isShortcut: true, outsideRing: true },
   run: keepFields,
 };

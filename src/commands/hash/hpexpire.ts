@@ -14,5 +14,6 @@ export const hpexpire: Command<"integer[]"> = {
   complexity: "O(N), N being the number of fields that are named",
   summary: "Sets the time to live of hash fields in milliseconds.",
   ring: { format: "allTypes" },
+  kernel: { file: "fields", isShortcut: true, outsideRing: true },
   run: expiringAt({ unitMs: 1, absolute: false }),
 };

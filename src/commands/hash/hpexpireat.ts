@@ -14,5 +14,6 @@ export const hpexpireat: Command = {
   complexity: "O(N), N being the number of fields that are named",
   summary: "Sets hash fields to expire at a Unix time in milliseconds.",
   ring: { format: "allTypes" },
+  kernel: { file: "fields", isShortcut: true, outsideRing: true },
   run: expiringAt({ unitMs: 1, absolute: true }),
 };

@@ -27,6 +27,7 @@ export const hsetex: Command = {
   complexity: "O(N), N being the number of fields that are set",
   summary: "Sets hash fields and, optionally, their expiry.",
   ring: { format: "allTypes" },
+  kernel: { file: "fields", isShortcut: true, outsideRing: true },
   run(call) {
     const { args, database, reply, store } = call;
     const at = findFields(call, 1);

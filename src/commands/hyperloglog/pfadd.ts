@@ -16,6 +16,7 @@ export const pfadd: Command<"integer"> = {
   complexity: "O(1) for each element",
   summary:
     "Adds elements to a HyperLogLog. Returns 1 if the estimated cardinality may have changed.",
+  kernel: { file: "hyperloglog", isShortcut: true, outsideRing: true },
   run(call) {
     const { args, reply } = call;
     const { sketch, isThere } = readSketch(call, 1);

@@ -19,6 +19,7 @@ export const pfcount: Command<"integer"> = {
   since: "2.8.9",
   complexity: "O(N), N being the number of keys; O(1) for a single one whose estimate is known",
   summary: "Estimates the number of distinct elements in the union of HyperLogLogs.",
+  kernel: { file: "hyperloglog", isShortcut: true, outsideRing: true, most: 2 },
   run(call) {
     const { length } = call.args;
     if (length === 2) {

@@ -20,7 +20,7 @@ export const blmove: Command<"bulk | null"> = {
   complexity: "O(1)",
   summary:
     "Moves the head or tail element of a list to another list. Blocks while the source is empty.",
-  kernel: { file: "blocking", isShortcut: true },
+  kernel: { file: "blocking", isShortcut: true, outsideRing: true },
   ring: { format: "allTypes" },
   run(call) {
     if (![3, 4].every((index) => /^(?:left|right)$/.test(call.args.word(index)))) {

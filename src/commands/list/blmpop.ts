@@ -19,5 +19,6 @@ export const blmpop: Command = {
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
   summary: "Pops elements from the first non-empty list. Blocks while all the lists are empty.",
   ring: { format: "allTypes", merge: "first" },
+  kernel: { file: "pop-several", isShortcut: true, outsideRing: true },
   run: popSeveralOrWait("list", lmpop),
 };

@@ -20,7 +20,7 @@ export const brpoplpush: Command = {
   complexity: "O(1)",
   summary:
     "Moves the tail element of a list to the head of another list. Blocks while the source is empty.",
-  kernel: { file: "blocking", isShortcut: true },
+  kernel: { file: "blocking", isShortcut: true, outsideRing: true },
   ring: { format: "allTypes" },
   run(call) {
     const timeoutMs = readSeconds(call, 3);

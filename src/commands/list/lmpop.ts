@@ -18,6 +18,7 @@ export const lmpop: Command = {
   complexity: "O(N+M), N being the number of keys and M the number of elements that are returned",
   summary: "Pops elements from the head or tail of the first non-empty list.",
   ring: { format: "allTypes", merge: "first" },
+  kernel: { file: "pop-several", isShortcut: true, outsideRing: true },
   run: (call) => popSeveral(call, LISTS),
 };
 

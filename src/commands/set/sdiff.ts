@@ -15,5 +15,6 @@ export const sdiff: Command<"bulk[]"> = {
   complexity: "O(N), N being the members of all sets",
   summary: "Returns the difference between the first set and the other sets.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: replyingOf(inIntsetOrder(difference)),
 };

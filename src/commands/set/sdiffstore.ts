@@ -19,5 +19,6 @@ export const sdiffstore: Command<"integer"> = {
   complexity: "O(N), N being the members of all sets",
   summary: "Stores the difference between the first set and the other sets, and returns its size.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: storingOf(difference),
 };

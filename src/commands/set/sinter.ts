@@ -15,5 +15,6 @@ export const sinter: Command<"bulk[]"> = {
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
   summary: "Returns the intersection of the given sets.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: replyingOf(intersection),
 };

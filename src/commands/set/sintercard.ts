@@ -18,6 +18,7 @@ export const sintercard: Command<"integer"> = {
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
   summary: "Counts the members in the intersection of sets, up to an optional limit.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run(call) {
     const keys = readKeys(call, tooMany);
     const limit = readLimit(call, 2 + keys.length) || Number.POSITIVE_INFINITY;

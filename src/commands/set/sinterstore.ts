@@ -19,5 +19,6 @@ export const sinterstore: Command<"integer"> = {
   complexity: "O(N*M), N being the members of the smallest set and M the number of sets",
   summary: "Stores the intersection of sets and returns its size.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: storingOf(intersection),
 };

@@ -21,7 +21,7 @@ export const smove: Command<"integer"> = {
   since: "1.0.0",
   complexity: "O(1)",
   summary: "Moves a member between two sets. Returns 0 if the source does not contain the member.",
-  kernel: { file: "sets", isShortcut: true },
+  kernel: { file: "sets", isShortcut: true, outsideRing: true },
   ring: { format: "allTypes" },
   run: (call) => call.reply.integer(move(call) ? 1 : 0),
 };

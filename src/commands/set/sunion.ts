@@ -15,5 +15,6 @@ export const sunion: Command<"bulk[]"> = {
   complexity: "O(N), N being the members of all sets",
   summary: "Returns the union of the given sets.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: replyingOf(inIntsetOrder(union)),
 };

@@ -19,5 +19,6 @@ export const sunionstore: Command<"integer"> = {
   complexity: "O(N), N being the members of all sets",
   summary: "Stores the union of sets and returns its size.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: storingOf(storedUnion),
 };

@@ -21,5 +21,6 @@ export const bzmpop: Command = {
   summary:
     "Pops the lowest- or highest-scoring members of the first non-empty sorted set. Blocks while all are empty.",
   ring: { format: "allTypes", merge: "first" },
+  kernel: { file: "pop-several", isShortcut: true, outsideRing: true },
   run: popSeveralOrWait("zset", zmpop),
 };

@@ -15,5 +15,6 @@ export const zdiff: Command = {
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
   summary: "Returns the difference between the first sorted set and the other sorted sets.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: replyingOf(difference, { isDifference: true }),
 };

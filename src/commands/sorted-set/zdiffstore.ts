@@ -21,5 +21,6 @@ export const zdiffstore: Command = {
   summary:
     "Stores the difference between the first sorted set and the others, and returns its size.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: storingOf(difference, { isDifference: true }),
 };

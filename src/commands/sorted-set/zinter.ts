@@ -17,5 +17,6 @@ export const zinter: Command = {
     "O(N*K) + O(M*log(M)), N being the members of the smallest of K sources and M those of the result",
   summary: "Returns the intersection of the given sorted sets.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: replyingOf(intersection),
 };

@@ -19,6 +19,7 @@ export const zintercard: Command = {
   complexity: "O(N*K), N being the members of the smallest of K sources",
   summary: "Counts the members in the intersection of sorted sets, up to an optional limit.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run(call) {
     const keys = readKeys(call, 1);
     combine(call, keys, KINDS, () => {

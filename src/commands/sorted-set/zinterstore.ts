@@ -23,5 +23,6 @@ export const zinterstore: Command<"integer"> = {
     "O(N*K) + O(M*log(M)), N being the members of the smallest of K sources and M those of the result",
   summary: "Stores the intersection of sorted sets and returns its size.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: storingOf(intersection),
 };

@@ -19,6 +19,7 @@ export const zmpop: Command = {
     "O(K) + O(M*log(N)), K being the number of keys, N the members of the sorted set and M those that are returned",
   summary: "Pops the lowest- or highest-scoring members of the first non-empty sorted set.",
   ring: { format: "allTypes", merge: "first" },
+  kernel: { file: "pop-several", isShortcut: true, outsideRing: true },
   run: (call) => popSeveral(call, SORTED_SETS),
 };
 

@@ -27,6 +27,7 @@ export const zrangestore: Command = {
   complexity: "O(log(N) + M), N being the number of members, M of those that are stored",
   summary: "Stores a rank, score or lexicographical range of a sorted set and returns its size.",
   ring: { format: "allTypes" },
+  kernel: { file: "sort", isShortcut: true, outsideRing: true },
   run(call) {
     const { database, store } = call;
     const range = findRange(

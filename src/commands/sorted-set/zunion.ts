@@ -16,5 +16,6 @@ export const zunion: Command = {
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
   summary: "Returns the union of sorted sets, combining scores by sum, minimum or maximum.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: replyingOf(union),
 };

@@ -22,5 +22,6 @@ export const zunionstore: Command<"integer"> = {
   complexity: "O(N) + O(M*log(M)), N being the members of all sources and M those of the result",
   summary: "Stores the union of sorted sets and returns its size.",
   ring: { format: "allTypes" },
+  kernel: { file: "combinations", isShortcut: true, outsideRing: true },
   run: storingOf(union),
 };

@@ -18,6 +18,7 @@ export const incrbyfloat: Command<"bulk"> = {
   since: "2.6.0",
   complexity: "O(1)",
   summary: "Increments a number by a floating-point amount. A missing key starts at 0.",
+  kernel: { file: "floats", isShortcut: true, outsideRing: true },
   run(call) {
     const { database } = call;
     const entry = findString(call, 1);

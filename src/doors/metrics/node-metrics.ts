@@ -124,7 +124,7 @@ export function addNodeMetrics(
     read: () =>
       statistics.kernelNames.flatMap((command, number) => {
         const value = statistics.kernelCallsOf(number);
-        const isOfKernel = command !== "" && number < KERNEL_COMMANDS.length;
+        const isOfKernel = command !== "" && command === KERNEL_COMMANDS[number];
         return isOfKernel || value > 0 ? [{ labels: { command }, value }] : [];
       }),
   });

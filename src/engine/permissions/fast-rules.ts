@@ -13,11 +13,11 @@ import { kindsOf } from "./needs-of.ts";
 import type { Permissions, Selector } from "./permissions.ts";
 
 const COMMAND_BYTES = 8;
-const PATTERNS_AT = 128 * COMMAND_BYTES;
+const PATTERNS_AT = 256 * COMMAND_BYTES;
 const PATTERN_BYTES = 8;
 const MAX_PATTERNS = 32;
 const TEXTS_AT = PATTERNS_AT + MAX_PATTERNS * PATTERN_BYTES;
-const MAX_BYTES = 4096;
+const MAX_BYTES = 5120;
 const TO_THE_END = 255;
 
 interface Pattern {
@@ -105,6 +105,8 @@ export class UserFastRules implements FastRules {
 function ruleOf(row: CommandRow, selector: Selector): FastRule | undefined {
   const { first, last, step } = row.facts.keys;
   if (first > 1 || last < -1 || row.findKeys !== undefined) return undefined;
+  // The patterns of SORT_RO read further keys.
+  if (row.keyspace?.patterns !== undefined) return undefined;
   const { read, write } = selector;
   // With options, SET may also read its key. That matters only if some keys are write-only.
   const isPlain = row.fullName === "set" && !write.written.every((one) => read.hasAllThatFit(one));

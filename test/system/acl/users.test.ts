@@ -73,6 +73,26 @@ describe.each(MODE_NAMES)("on %s", (mode) => {
     expect(await observer("ACL LOG 1")).toEqual([expect.arrayContaining(["auth", "app"])]);
   });
 
+  it("the kernel's shortcuts check every key that they read or write", async () => {
+    const nodes = await MODES[mode]();
+    await connect(nodes[0]!).send("ACL SETUSER app on >pw ~app:* %R~shared:* +@all -pfcount");
+    const { send } = connect(nodes[0]!, "app", "pw");
+    expect([await send("SADD app:1 1"), await send("SINTER app:1 app:1")]).toEqual([1, ["1"]]);
+    for (const line of [
+      "SUNION app:1 other",
+      "SUNIONSTORE shared:1 app:1",
+      "ZUNION 2 app:1 other",
+      "SORT app:1 STORE other",
+      "SORT_RO app:1 GET other:*",
+      "RENAME app:1 other",
+      "BITOP NOT app:2 other",
+      "PFADD shared:1 x",
+      "PFCOUNT app:2",
+    ]) {
+      expect(await send(line), line).toMatch(/^NOPERM/);
+    }
+  });
+
   it("a restricted user's simple commands are not dispatched by the host", async () => {
     const nodes = await MODES[mode]();
     await connect(nodes[0]!).send("ACL SETUSER app on >pw ~app:* +@read +@write");

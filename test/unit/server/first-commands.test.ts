@@ -43,7 +43,7 @@ const PIPELINE = [
   ["SET", "a", "1"],
   ["FLUSHALL"],
   ["RPUSH", "list", "x", "y"],
-  ["SUNION", "none"],
+  ["SORT", "none", "BY", "*"],
   ["CLIENT", "SETNAME", "me"],
   ["CLIENT", "REPLY", "SKIP"],
   ["PFADD", "sketch", "x"],
@@ -79,7 +79,7 @@ it("lazily loaded commands give the same pipeline replies as preloaded commands"
 it("loading a command delays only the client that sent it", async () => {
   const { node, load } = waitingNode();
   const [first, second] = [node.connect(), node.connect()];
-  first.send(["SUNION", "none"], ["GET", "a"]);
+  first.send(["SORT", "none", "BY", "*"], ["GET", "a"]);
   expect(second.run("SET", "a", "b")).toBe("OK");
   expect(first.take()).toBe("");
   await load();
@@ -89,7 +89,7 @@ it("loading a command delays only the client that sent it", async () => {
 it("commands are loaded once for concurrent clients, even if some have disconnected", async () => {
   const waiting = waitingNode();
   const clients = Array.from({ length: 3 }, () => waiting.node.connect());
-  for (const client of clients) client.send(["SUNION", "none"]);
+  for (const client of clients) client.send(["SORT", "none", "BY", "*"]);
   clients[1]!.endInput();
   clients[2]!.hangUp();
   await waiting.load();
@@ -110,11 +110,11 @@ it("INFO commandstats counts commands that ran before the other commands were lo
 it("a command that fails to load returns the reason, and loaded commands still work", async () => {
   const node = nodeWith(() => Promise.reject(new Error("Cannot find module\n'x'")));
   const client = node.connect();
-  client.send(["SUNION", "none"], ["PING"]);
+  client.send(["SORT", "none", "BY", "*"], ["PING"]);
   await settle();
   const error = failed(
     "ERR the code of this command could not be loaded, and nothing was run: restart the node if its package has changed. Error: Cannot find module 'x'",
   );
   expect([client.read(), client.read()]).toEqual([error, "PONG"]);
-  expect(client.run("SUNION", "none")).toEqual(error);
+  expect(client.run("SORT", "none", "BY", "*")).toEqual(error);
 });

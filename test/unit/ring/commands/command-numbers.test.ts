@@ -36,6 +36,16 @@ it("fails for a command without a number, or with a number above 255", () => {
   expect(numberedCommands(table, { ...COMMAND_NUMBERS, 255: "added" })[255]).toBe("added");
 });
 
+it("gives the shortcuts outside a ring numbers beyond those of a ring's kernel", () => {
+  const rows = [...commands, ...sessionCommands];
+  const shortcuts = (kernel: object) =>
+    Array.from({ length: 26 }, (_, i) => ({ ...added, name: `added${i}`, kernel }));
+  const outside = shortcuts({ isShortcut: true, outsideRing: true });
+  expect(numbered([...rows, ...outside], COMMAND_NUMBERS).length).toBeGreaterThan(147);
+  const inside = shortcuts({ isShortcut: true });
+  expect(() => numbered([...rows, ...inside], COMMAND_NUMBERS)).toThrow("only 121 numbers");
+});
+
 it("fails the build if a kernel command would get another number", () => {
   const rows = [...commands, ...sessionCommands].filter(({ name }) => name !== "ttl");
   expect(() => numbered(rows, COMMAND_NUMBERS)).toThrow("append would get the number 6");

@@ -15,6 +15,7 @@ const LINES = [
   "JSON.GET s",
   "XADD x * f v",
   "INCRBYFLOAT f 0.5",
+  "INCRBYFLOAT f 5e-1",
   "XADD x * f v",
   "JSON.NUMINCRBY d $.n 1",
 ];
