@@ -26,7 +26,7 @@ import { OutOfMemory } from "../../../store/embedded-store.ts";
 import { PartnerIsFull } from "../../anti-entropy/reconciliation.ts";
 import type { Member } from "../../placement/member.ts";
 import { besideOf, type ReplicaSet } from "../../placement/topology.ts";
-import { isSafe, majority, neededReplicas } from "../../quorum/levels.ts";
+import { countsEveryDatacenter, isSafe, majority, neededReplicas } from "../../quorum/levels.ts";
 import {
   groupsOf,
   mayBeRead,
@@ -50,6 +50,7 @@ import {
   keyAt,
   withVersions,
 } from "./key-lists.ts";
+import { LookPartners } from "./look-partners.ts";
 import { covers } from "./promises.ts";
 
 const ANSWER = { compared: 1, promised: 2 } as const;
@@ -74,6 +75,7 @@ interface Look {
   /** Set if this node had no memory for the newer data of a replica. */
   outOfMemory: OutOfMemory | undefined;
   isRefused: boolean;
+  hasDifferences: boolean;
   hasReconciled: boolean;
   /** One set for each replica that has answered: the offsets in `list` of the keys that differed. */
   readonly differences: ReadonlySet<number>[];
@@ -83,12 +85,14 @@ interface Look {
 export class Looks {
   readonly #context: RingContext;
   readonly #claims: Claims;
+  readonly #partners: LookPartners;
   /** The replicas that are being repaired after a look that did not need their answer. */
   readonly #repairing = new Set<Member>();
 
   constructor(context: RingContext, claims: Claims) {
     this.#context = context;
     this.#claims = claims;
+    this.#partners = new LookPartners(context.runtime);
     context.port.onRequest(REQUEST_KIND.look, ({ link, body }) => this.#answer(link, body), true);
   }
 
@@ -160,6 +164,7 @@ export class Looks {
       isSafe: isSafe(level),
       outOfMemory: undefined,
       isRefused: false,
+      hasDifferences: false,
       hasReconciled: false,
       differences: [],
       isDecided: false,
@@ -173,15 +178,20 @@ export class Looks {
         .bytes(list)
         .u64(limit)
         .done();
-      const ask = (members: readonly Member[]) =>
-        members
-          .filter((member) => member !== self && port.isUp(member))
-          .map((member) => this.#ask(member, body, look));
+      const isAsked = (member: Member) => member !== self && port.isUp(member);
+      const ask = (member: Member) => this.#ask(member, body, look);
       // Members that receive a moving range cannot be read yet, but acknowledge the writes.
-      if (ballot !== 0) ask(besideOf(set));
+      if (ballot !== 0) for (const member of besideOf(set).filter(isAsked)) void ask(member);
       const own = replicas.includes(self) ? 1 : 0;
       const need = replicas.length === 0 ? 0 : neededReplicas(level, replicas.length);
-      const { ok, got } = await quorumOf(ask(replicas), need - own);
+      const others = replicas.filter(isAsked);
+      const needsOneOfTwo = own === 1 && need === 2 && others.length === 2;
+      const hasDifferences = () => look.hasDifferences;
+      const answers =
+        needsOneOfTwo && set.beside === undefined && !countsEveryDatacenter(level)
+          ? this.#partners.ask({ replicas, others, ballot, ask, hasDifferences })
+          : others.map(ask);
+      const { ok, got } = await quorumOf(answers, need - own);
       runtime.invariant?.(
         !ok || replicas.length === 0 || 2 * (got + own) > replicas.length,
         "a look ends with a majority of the replicas",
@@ -253,6 +263,7 @@ export class Looks {
         return "held";
       };
       if (differing.size === 0) return held();
+      look.hasDifferences = true;
       // A key that a flush has deleted leaves no tombstone, so reconciling would not remove it here.
       if (!reader.isAtEnd) raiseFloors(this.#context.store, reader.list().map(decodeFloor));
       if (look.isDecided) await this.#repair(member, [...differing.values()], look);
