@@ -315,7 +315,7 @@ export class RingCommands {
       const versions = await (this.batched.isOn
         ? this.batched.versions(set, options, keys)
         : single());
-      return placed.map((key, i) => ({ ...key, version: versions[i]! }));
+      return keys.map((key, i) => ({ database, key, version: versions[i]! }));
     });
   }
 
@@ -541,18 +541,47 @@ export class RingCommands {
   /**
    * Calls `work` with the deadline of a client's request, in ms of Runtime.monotonic(). Just after
    * startup, it first waits for this member to find the others, and that time counts towards the
-   * deadline.
+   * deadline. `recover` receives the error if the request fails.
    */
-  async #inTime<T>(writes: boolean, work: (deadline: number) => Promise<T>): Promise<T> {
+  #inTime<T>(
+    writes: boolean,
+    work: (deadline: number) => Promise<T>,
+    recover: (error: unknown) => T = rethrow,
+  ): Promise<T> {
+    const { runtime, requestTimeoutMs } = this.#context;
+    const deadline = runtime.monotonic() + requestTimeoutMs();
+    const started = this.#start.wait();
+    if (started === undefined) return this.#coordinate(work, deadline, recover);
+    return started.then(() => this.#afterStart(writes, work, deadline)).catch(recover);
+  }
+
+  /** Calls `work` and counts its failure. An async function would add promises to every command. */
+  #coordinate<T>(
+    work: (deadline: number) => Promise<T>,
+    deadline: number,
+    recover: (error: unknown) => T,
+  ): Promise<T> {
+    const { refusal } = this.#context.port;
+    if (refusal !== undefined) return Promise.reject(notCoordinating(refusal)).catch(recover);
+    const failed = (error: unknown): T => {
+      countFailure(this.#context, error, deadline);
+      return recover(error);
+    };
+    try {
+      return work(deadline).catch(failed);
+    } catch (error) {
+      return Promise.reject(error).catch(failed);
+    }
+  }
+
+  #afterStart<T>(
+    writes: boolean,
+    work: (deadline: number) => Promise<T>,
+    deadline: number,
+  ): Promise<T> {
     const { runtime, requestTimeoutMs } = this.#context;
     const timeoutMs = requestTimeoutMs();
-    const deadline = runtime.monotonic() + timeoutMs;
-    const started = this.#start.wait();
-    if (started !== undefined) await started;
-    this.#requireCoordinating();
-    const answer = work(deadline);
-    answer.catch((error) => countFailure(this.#context, error, deadline));
-    if (started === undefined) return answer;
+    const answer = this.#coordinate<T>(work, deadline, rethrow);
     // Enforce the deadline here, because a backend has its own timeout for each command.
     return new Promise((resolve, reject) => {
       const late = (): void =>
@@ -583,17 +612,12 @@ export class RingCommands {
     throw new RingletError("TRANSACTION_REFUSED", `EXECABORT ${text}`);
   }
 
-  #requireCoordinating(): void {
-    const { refusal } = this.#context.port;
-    if (refusal !== undefined) throw notCoordinating(refusal);
-  }
-
   /** Runs `work` within the request timeout, and converts a failure into an error reply. */
   #answer(
     { name, writes }: KeyspaceCommand,
     work: (deadline: number) => Promise<Uint8Array>,
   ): Promise<Uint8Array> {
-    return this.#reply(name, () => this.#inTime(writes, work));
+    return this.#inTime(writes, work, (error) => errorReply(this.errorTextOf(error, name)));
   }
 
   /** Runs `work`, and converts a failure into an error reply. */
@@ -619,6 +643,9 @@ export class RingCommands {
  * set.
  */
 const SPLIT_BY_KEY: ReadonlySet<string | undefined> = new Set(["first", "streams"]);
+const rethrow = (error: unknown): never => {
+  throw error;
+};
 const EXISTS = fromLatin1("EXISTS");
 const NOTHING = new Uint8Array(0);
 /** How long a command that needs all types waits for members that have not connected, in ms. */

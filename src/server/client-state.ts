@@ -124,6 +124,8 @@ export class ClientState implements Client {
   hostMs = 0;
   /** The measurement of the commands whose reply the connection is waiting for, if any. */
   awaited: ReplyMeasurement | undefined;
+  /** The words of a script that a ring has just routed, which its DeferredCommand takes over. */
+  routedWords: readonly Uint8Array[] | undefined;
   /** In a ring, the queue of the pipeline whose commands are being started, if any. */
   entryQueue: EntryQueue | undefined;
   onBlocked: Client["onBlocked"];

@@ -34,7 +34,7 @@ import { isSameSet } from "../ring/commands/command-keys.ts";
 import { maxChangeBytes } from "../ring/commands/record-size.ts";
 import type { ReplicaTransaction, TransactionReplies } from "../ring/commands/requests/own-copy.ts";
 import { crossOwnerTransaction, ringErrorText } from "../ring/commands/ring-error.ts";
-import { FIRST_KEY_OF_SCRIPT } from "../ring/commands/sole-replica.ts";
+import { FIRST_KEY_OF_SCRIPT, ScriptWords } from "../ring/commands/script-words.ts";
 import type { PeerCommandHandler } from "../ring/dynomite/dnode-peers.ts";
 import { CrossTagCommands } from "../ring/growth/cross-tag-commands.ts";
 import { GrowthSurvey } from "../ring/growth/growth-survey.ts";
@@ -144,6 +144,7 @@ export class RingKeyspace extends LocalKeyspace {
   readonly growth: GrowthSurvey | undefined;
   readonly #hasBackend: boolean;
   readonly #served: ServedKeys;
+  readonly #scriptWords = new ScriptWords();
   readonly #parts: RingKeyspaceParts;
 
   constructor(parts: RingKeyspaceParts) {
@@ -302,7 +303,8 @@ export class RingKeyspace extends LocalKeyspace {
       if (blocking === undefined) return this.#runAsSole(client, row, args, reply, soleKeys);
       if (this.#popsAsSole(client, row, args, reply, soleKeys)) return undefined;
     }
-    const words = args.copy();
+    const isScript = runsScripts(row.facts);
+    const words = isScript ? this.#scriptWords.of(args) : args.copy();
     if (soleKeys === undefined) this.crossTag?.checkCommand(row.keyspace!, words);
     const waitsForPops = !row.write && !this.#served.isEmpty;
     const queue = waitsForPops ? undefined : client.entryQueue;
@@ -313,7 +315,7 @@ export class RingKeyspace extends LocalKeyspace {
     const routed = this.commands.run({
       name: row.fullName,
       args: words,
-      client: this.#optionsOf(client, runsScripts(row.facts)),
+      client: this.#optionsOf(client, isScript),
       after: waitsForPops ? this.#afterPops(client, row, words, after) : after,
       queue,
       share: () => this.#parts.shares().keysOf(client),
@@ -321,6 +323,7 @@ export class RingKeyspace extends LocalKeyspace {
     });
     // A command without keys runs as on a standalone node.
     if (routed === undefined) return super.run(client, row, args, reply, inTransaction);
+    if (isScript) client.routedWords = words;
     return routed.then((whole) => lateBytes(this.#counted(row, whole)));
   }
 

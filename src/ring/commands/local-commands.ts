@@ -164,8 +164,9 @@ export class LocalCommands implements CommandTable {
     found: LocalCommand,
     args: readonly Uint8Array[] | Arguments,
     options: RunOptions,
+    reach?: ScriptReach,
   ): Uint8Array {
-    return this.#run(found, args, options, undefined);
+    return this.#run(found, args, options, reach);
   }
 
   /**
@@ -179,8 +180,19 @@ export class LocalCommands implements CommandTable {
     options: RunOptions,
     caller?: ScriptReach | WaitingCaller,
   ): Uint8Array | Promise<Uint8Array> {
+    const reply = this.readInPlace(found, args, options, caller);
+    return reply instanceof Uint8Array ? reply.slice() : reply;
+  }
+
+  /** Like read(), but the next command overwrites a reply that is returned at once. */
+  readInPlace(
+    found: Pick<KeyspaceCommand, "name">,
+    args: readonly Uint8Array[],
+    options: RunOptions,
+    caller?: ScriptReach | WaitingCaller,
+  ): Uint8Array | Promise<Uint8Array> {
     const begun = this.#beginRead(this.#byName.get(found.name)!, args, options, caller);
-    return begun instanceof Uint8Array ? begun.slice() : this.#finishRead(begun, found.name);
+    return begun instanceof Uint8Array ? begun : this.#finishRead(begun, found.name);
   }
 
   /** Like runInPlace(), but abandons a read that needs several slices, and then returns undefined. */
@@ -283,11 +295,13 @@ export class LocalCommands implements CommandTable {
     const region = pages === 0 ? this.#page : kernel.takePages(pages, 1) >>> 0;
     if (region === 0) throw this.#store.outOfMemory();
     try {
+      const { words, bytes: target } = memory;
       let at = region + args.length * 8;
-      for (const [i, argument] of args.entries()) {
-        memory.words[(region >>> 2) + i * 2] = at;
-        memory.words[(region >>> 2) + i * 2 + 1] = argument.length;
-        memory.bytes.set(argument, at);
+      for (let i = 0; i < args.length; i++) {
+        const argument = args[i]!;
+        words[(region >>> 2) + i * 2] = at;
+        words[(region >>> 2) + i * 2 + 1] = argument.length;
+        target.set(argument, at);
         at += argument.length;
       }
       use(this.#args.point(region, args.length));

@@ -3,15 +3,18 @@
  * script, and all of its writes are replicated as one change.
  */
 
+import { areEqualBytes } from "../../base/compare-bytes.ts";
+import { keywordOf } from "../../base/latin1.ts";
 import { type CodeOf, withCode } from "../../commands/scripting/by-digest.ts";
 import { CommandError } from "../../store/command.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import type { ClientCommand } from "./client-command.ts";
-import { ownersOfAll, partsOf } from "./command-keys.ts";
+import { isSameSet, ownersOfAll } from "./command-keys.ts";
 import type { DynomiteReplicas } from "./dynomite-replicas.ts";
 import type { PartRunner } from "./requests/part-runner.ts";
 import type { RingContext } from "./ring-context.ts";
 import { crossOwner, notWithDnode } from "./ring-error.ts";
+import { keysOfScript } from "./script-words.ts";
 
 export interface RingScriptsParts {
   readonly codeOf: CodeOf | undefined;
@@ -22,6 +25,7 @@ export interface RingScriptsParts {
 export class RingScripts {
   readonly #context: RingContext;
   readonly #parts: RingScriptsParts;
+  #lastDigest = { bytes: new Uint8Array(0), text: "" };
 
   constructor(context: RingContext, parts: RingScriptsParts) {
     this.#context = context;
@@ -32,17 +36,34 @@ export class RingScripts {
    * Replaces the digest in an EVALSHA with the script, because the executor may not have it cached.
    */
   withCode(args: readonly Uint8Array[]): readonly Uint8Array[] {
-    return withCode(args, this.#parts.codeOf);
+    return withCode(args, this.#parts.codeOf, this.#decodeDigest);
   }
 
-  /** Runs a script and returns its reply. Rejects with RingletError or QuorumFailure. */
-  async run({ args, client, after, queue }: ClientCommand, deadline: number): Promise<Uint8Array> {
-    if (after !== undefined) await after;
+  /** Clients repeat their digests, and comparing one is several times faster than decoding it. */
+  readonly #decodeDigest = (digest: Uint8Array): string => {
+    if (!areEqualBytes(digest, this.#lastDigest.bytes)) {
+      this.#lastDigest = { bytes: new Uint8Array(digest), text: keywordOf(digest) };
+    }
+    return this.#lastDigest.text;
+  };
+
+  /** Runs a script and returns its reply. Throws or rejects with RingletError or QuorumFailure. */
+  run(command: ClientCommand, deadline: number): Promise<Uint8Array> {
+    const { after } = command;
+    if (after === undefined) return this.#route(command, deadline);
+    return after.then(() => this.#route(command, deadline));
+  }
+
+  #route({ args, client, queue }: ClientCommand, deadline: number): Promise<Uint8Array> {
     const { commands, embedded, port } = this.#context;
     const words = this.withCode(args);
     const found = commands.find(words)!;
-    const [part, other] = partsOf(found.command, words, (key) => port.replicasOf(key));
-    if (other !== undefined) throw crossOwner(found.name, port.topology.hashTag !== undefined);
+    const keys = keysOfScript(words);
+    const set = keys.length === 0 ? ownersOfAll(port) : port.replicasOf(keys[0]!);
+    for (let i = 1; i < keys.length; i++) {
+      if (isSameSet(set!, port.replicasOf(keys[i]!))) continue;
+      throw crossOwner(found.name, port.topology.hashTag !== undefined);
+    }
     const { database, protocol, noTouch, readLevel, writeLevel, permissions } = client;
     const options = {
       database,
@@ -51,24 +72,16 @@ export class RingScripts {
       permissions,
       level: found.writes ? writeLevel : readLevel,
     };
-    const command = { found, args: words, keys: part?.keys ?? [], options };
-    const set = part?.set ?? ownersOfAll(port);
     if (set === undefined) {
-      if (queue !== undefined) await queue.end();
-      return embedded.write({ ...command, set }).result;
+      const runHere = () => embedded.write({ found, args: words, keys, options, set }).result;
+      return queue === undefined
+        ? Promise.resolve(runHere())
+        : Promise.resolve(queue.end()).then(runHere);
     }
     if (this.#parts.dnode.concerns(set, true)) {
       throw notWithDnode("it cannot accept writes from scripts");
     }
-    return this.#parts.parts.run({
-      found,
-      args: words,
-      keys: command.keys,
-      options,
-      set,
-      deadline,
-      queue,
-    });
+    return this.#parts.parts.run({ found, args: words, keys, options, set, deadline, queue });
   }
 
   /**

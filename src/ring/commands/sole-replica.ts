@@ -9,9 +9,7 @@ import { keyIndexes, rangeOf } from "../../store/key-indexes.ts";
 import type { ReplicaSet } from "../placement/topology.ts";
 import type { RingPort } from "../ring-api.ts";
 import { runKernelOf } from "./batches/run-kernel.ts";
-
-/** The index of the first key of a script, after the script and the number of keys. */
-export const FIRST_KEY_OF_SCRIPT = 3;
+import { FIRST_KEY_OF_SCRIPT } from "./script-words.ts";
 
 export class SoleReplica {
   /** True during run(). */

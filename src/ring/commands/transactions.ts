@@ -80,8 +80,9 @@ export async function runTransaction(
 export function encodeVersions(
   port: Pick<RingPort, "hasOlderMembers">,
   versions: readonly string[],
+  writer = new FieldWriter(),
 ): Uint8Array {
-  const writer = new FieldWriter().u32(versions.length);
+  writer.u32(versions.length);
   for (const version of versions) {
     writer.text(port.hasOlderMembers === true ? withoutStamp(version) : version);
   }
@@ -90,7 +91,9 @@ export function encodeVersions(
 
 export function decodeVersions(body: Uint8Array): string[] {
   const reader = new FieldReader(body);
-  return Array.from({ length: reader.u32() }, () => reader.text());
+  const versions: string[] = [];
+  for (let left = reader.u32(); left > 0; left--) versions.push(reader.text());
+  return versions;
 }
 
 /** Converts the versions of watched keys as encodeVersions() does. */

@@ -47,9 +47,8 @@ export class DnodeReplicas implements DynomiteReplicas {
    * reads, only replicas in this datacenter are considered.
    */
   concerns({ local, remote }: ReplicaSet, writes: boolean): boolean {
-    return (writes ? [...local, ...remote.flat()] : local).some((member) =>
-      this.#isDynomite(member),
-    );
+    const hasOne = (members: readonly Member[]) => members.some((one) => this.#isDynomite(one));
+    return hasOne(local) || (writes && remote.some(hasOne));
   }
 
   /** Returns true if a Ringlet replica in this datacenter is reachable. */

@@ -4,7 +4,7 @@ import type { Runtime } from "../../base/runtime.ts";
 import type { CommandRow } from "../../engine/command-table.ts";
 import type { ClientState } from "../client-state.ts";
 import type { CommandTimings } from "./command-timings.ts";
-import { type CommandWords, loggedWords, requestBytesOf } from "./logged-words.ts";
+import { type CommandWords, listedWords, loggedWords, requestBytesOf } from "./logged-words.ts";
 import { ReplyMeasurement } from "./reply-measurement.ts";
 
 /** Commands that block the client although they lack the `blocking` flag. */
@@ -17,7 +17,9 @@ export class DeferredCommand extends ReplyMeasurement {
   readonly #timings: CommandTimings;
   readonly #session: ClientState;
   readonly #row: CommandRow;
-  readonly #words: string[];
+  /** The words to log, or else the copy from which they are decoded if the command is logged. */
+  readonly #words: string[] | undefined;
+  readonly #routedWords: readonly Uint8Array[] | undefined;
   readonly #requestBytes: number;
   readonly #startMs: number;
 
@@ -33,7 +35,9 @@ export class DeferredCommand extends ReplyMeasurement {
     this.#timings = timings;
     this.#session = session;
     this.#row = row;
-    this.#words = loggedWords(args);
+    this.#routedWords = session.routedWords;
+    session.routedWords = undefined;
+    this.#words = this.#routedWords === undefined ? loggedWords(args) : undefined;
     this.#requestBytes = requestBytesOf(args);
     this.#startMs = startMs;
     this.resume();
@@ -51,6 +55,7 @@ export class DeferredCommand extends ReplyMeasurement {
     const requestBytes = this.#requestBytes;
     this.#timings.count(name, ms);
     if (!this.#timings.isNotable(ms, requestBytes, replyBytes)) return;
-    this.#timings.report(this.#session, this.#words, { ms, requestBytes, replyBytes });
+    const words = this.#words ?? loggedWords(listedWords(this.#routedWords!));
+    this.#timings.report(this.#session, words, { ms, requestBytes, replyBytes });
   }
 }

@@ -98,7 +98,7 @@ export class EntryQueue {
     this.#splitAgain();
     const sent = [];
     for (const [set, run] of this.#nextRound()) sent.push(this.#send(set, run));
-    await Promise.all(sent);
+    await (sent.length === 1 ? sent[0] : Promise.all(sent));
     this.#waiting = this.#waiting.filter(({ isAnswered }) => !isAnswered);
     if (this.#waiting.length === 0) this.#end?.resolve();
   }

@@ -1,9 +1,9 @@
 // Runs one entry of a host run on this node's table, while its batch holds the claim.
 
 import { troubleIn } from "../../../backend/server-trouble.ts";
+import { FieldWriter } from "../../../base/fields.ts";
 import { replyTooLongForLink } from "../../../base/link-size-texts.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
-import { keyIndexes } from "../../../store/key-indexes.ts";
 import type { ReplicaSet } from "../../placement/topology.ts";
 import type { ConsistencyLevel } from "../../quorum/levels.ts";
 import type { CommandTable, KeyspaceCommand } from "../local-commands.ts";
@@ -11,7 +11,9 @@ import { findCommand } from "../local-commands.ts";
 import type { TransactionCommand } from "../requests/own-copy.ts";
 import type { RingContext } from "../ring-context.ts";
 import { refusedByServer, refusedForMemory } from "../ring-error.ts";
+import { keysOfScript } from "../script-words.ts";
 import { encodeReplies, encodeVersions } from "../transactions.ts";
+import type { BatchChanges } from "./batch-changes.ts";
 import type { HostEntry } from "./entries.ts";
 
 /** The replicas and the level of a batch. */
@@ -22,42 +24,46 @@ export interface BatchPlace {
 
 export class EntryRunner {
   readonly #context: RingContext;
+  /** Encodes the version of a single key, which is too short to be worth a buffer of its own. */
+  readonly #versions = new FieldWriter();
 
   constructor(context: RingContext) {
     this.#context = context;
   }
 
   /**
-   * Returns the encoded reply, or a promise of it if a long read takes several turns. Passes the
-   * frames of a write to `written`. Throws NOT_HERE if nothing was done, because this node is full or
-   * does not know a command. Replies beyond `limitBytes` are replaced with errors.
+   * Returns the encoded reply, which the next command may overwrite, or a promise of it if a long
+   * read takes several turns. Adds the frames of a write to `changes`. Throws NOT_HERE if nothing was
+   * done, because this node is full or does not know a command. Replies beyond `limitBytes` are
+   * replaced with errors.
    */
   run(
     entry: HostEntry,
     { set, level }: BatchPlace,
     limitBytes: number,
-    written: (frames: Uint8Array) => void,
+    changes: BatchChanges,
   ): Uint8Array | Promise<Uint8Array> {
     const { embedded, local, port, sole, store } = this.#context;
     const { database, protocol, noTouch, permissions } = entry.options;
     const options = { database, protocol, noTouch, permissions, level };
     if (entry.kind === "versions") {
-      return encodeVersions(port, embedded.versions(entry.keys.map((key) => ({ database, key }))));
+      const versions = embedded.versions(entry.keys.map((key) => ({ database, key })));
+      const writer = versions.length === 1 ? this.#versions.clear() : undefined;
+      return encodeVersions(port, versions, writer);
     }
     if (entry.kind === "command") {
       const { args } = entry;
       const found = findCommand(local, args);
       const command = { found, args, keys: scriptKeys(found, args), set, options };
       if (!found.writes) {
-        const read = embedded.read(command);
+        const read = embedded.readInPlace(command);
         return read instanceof Promise
           ? read.then((reply) => limited(reply, limitBytes))
           : limited(read, limitBytes);
       }
-      const { result, frames } = embedded.withFrames(() => embedded.run(command));
-      const says = frames.length === 0 && !sole.isRunning ? troubleIn(result) : undefined;
+      const { result, bytes } = embedded.record(changes, () => embedded.runInPlace(command));
+      const says = bytes === 0 && !sole.isRunning ? troubleIn(result) : undefined;
       if (says !== undefined) throw refusedByServer(says);
-      written(frames);
       return limited(result, limitBytes);
     }
     const commands = entry.commands.map(({ database, args }) =>
@@ -65,8 +71,7 @@ export class EntryRunner {
     );
     if (!local.makeRoomFor(commands)) throw refusedForMemory(store.outOfMemory());
     const transaction = { commands, watched: entry.watched, options, set };
-    const { result, frames } = embedded.withFrames(() => embedded.runAll(transaction));
-    written(frames);
+    const { result } = embedded.record(changes, () => embedded.runAll(transaction));
     const replies = encodeReplies(result);
     return replies.length <= limitBytes ? replies : encodeReplies(allLimited(result!, limitBytes));
   }
@@ -100,5 +105,5 @@ export function transactionCommand(
 
 /** Returns the keys that a script may use. Other commands find their keys themselves. */
 function scriptKeys(found: KeyspaceCommand, args: readonly Uint8Array[]): readonly Uint8Array[] {
-  return found.isScript ? keyIndexes(found.command, args).map((index) => args[index]!) : [];
+  return found.isScript ? keysOfScript(args) : [];
 }

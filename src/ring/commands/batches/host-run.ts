@@ -19,6 +19,7 @@ import type { GrowingBytes } from "../../../base/growing-bytes.ts";
 import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
 import { appendKey } from "../claims/key-lists.ts";
 import type { EntryOptions, HostEntry, KeyedEntry } from "./entries.ts";
+import type { RunPlace } from "./run-format.ts";
 
 /** The first byte of a host run. A run for the kernel starts with "*". */
 const HOST_RUN = 1;
@@ -96,22 +97,28 @@ export class HostRunWriter {
   }
 }
 
-export const isHostRun = (run: Uint8Array): boolean => run[0] === HOST_RUN;
+export const isHostRun = (batch: Uint8Array, { start, end }: RunPlace): boolean =>
+  start < end && batch[start] === HOST_RUN;
 
 /** Returns true if a host run has a transaction with watched keys. */
-export const hasWatchedKeys = (run: Uint8Array): boolean => run[1] === 1;
+export const hasWatchedKeys = (batch: Uint8Array, { start }: RunPlace): boolean =>
+  batch[start + 1] === 1;
 
 /** Returns the key list of a host run. Throws RingletError MALFORMED_REQUEST. */
-export const keysOfHostRun = (run: Uint8Array): Uint8Array =>
-  new FieldReader(run.subarray(2)).bytes();
+export const keysOfHostRun = (batch: Uint8Array, run: RunPlace): Uint8Array =>
+  readerOf(batch, run).bytes();
+
+/** Returns a reader that starts at the key list of a host run. */
+const readerOf = (batch: Uint8Array, { start, end }: RunPlace): FieldReader =>
+  new FieldReader(batch.subarray(start + 2, end));
 
 /** Decodes the host runs of one batch, which must be passed in their order. */
 export class HostRunReader {
   readonly #shared: (Uint8Array | string)[] = [];
 
-  /** Returns views of `run`. Throws RingletError MALFORMED_REQUEST. */
-  entriesOf(run: Uint8Array): HostEntry[] {
-    const reader = new FieldReader(run.subarray(2));
+  /** Returns views of `batch`. Throws RingletError MALFORMED_REQUEST. */
+  entriesOf(batch: Uint8Array, run: RunPlace): HostEntry[] {
+    const reader = readerOf(batch, run);
     reader.bytes();
     const entries: HostEntry[] = [];
     while (!reader.isAtEnd) entries.push(this.#entry(reader));

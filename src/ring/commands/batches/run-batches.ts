@@ -302,7 +302,14 @@ export class RunBatches implements EntrySender {
   #send(to: Destination, runs: Uint8Array, deadline: number): Promise<Uint8Array> {
     const { set, writes, first } = to;
     const level = LEVELS[to.level]!;
-    const options = { database: 0, protocol: 2, noTouch: false, level } as const;
+    // Forwarding replaces `startBy` in a copy, which is ten times slower if the field is missing.
+    const options = {
+      database: 0,
+      protocol: 2,
+      noTouch: false,
+      level,
+      startBy: undefined,
+    } as const;
     const here = () => this.#executor.execute({ runs, writes, level, deadline });
     const isHere = (first ?? this.#forwarding.executorOf(set)) === this.#context.port.topology.self;
     const offer = isHere ? undefined : this.#executor.offerFor({ runs, writes, level }, set);

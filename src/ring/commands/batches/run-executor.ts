@@ -88,14 +88,17 @@ export class RunExecutor {
     offer,
     writes,
     isForwarded,
-    ...limits
+    level,
+    deadline,
+    startBy,
   }: RunBatch): Promise<Uint8Array> {
     const { port, sole, store } = this.#context;
     const runs = runsOf(batch);
     const executor = this.#executor;
     const reader = new HostRunReader();
-    const requests = runs.map(({ start, end }) => batch.subarray(start, end));
-    const entries = requests.map((run) => (isHostRun(run) ? reader.entriesOf(run) : undefined));
+    const entries = runs.map((run) =>
+      isHostRun(batch, run) ? reader.entriesOf(batch, run) : undefined,
+    );
     const isAlone = entries.length === 1 && entries[0]?.length === 1;
     // The sender may know of the switch, or of a membership change, before this node does.
     if (executor === undefined || !(store.hasAllTypes || isAlone))
@@ -112,11 +115,10 @@ export class RunExecutor {
     const maxResultBytes = isForwarded
       ? this.#context.maxFrameBytes() - AROUND_RESULT_BYTES
       : Number.POSITIVE_INFINITY;
-    const { level } = limits;
     const execution = { batch, runs, entries, keys, set, level, writes, isAlone, maxResultBytes };
     // An offer does not cover the tombstones that WATCH depends on.
-    const needsTombstones = requests.some((run) => isHostRun(run) && hasWatchedKeys(run));
-    const reach = { set, ...limits, needsTombstones };
+    const needsTombstones = runs.some((run) => isHostRun(batch, run) && hasWatchedKeys(batch, run));
+    const reach = { set, level, deadline, startBy, needsTombstones };
     if (set === sole.set) {
       const work = () => this.#runAll(execution);
       return writes ? executor.writeAlone(reach, work) : sole.run(work);
@@ -176,11 +178,11 @@ export class RunExecutor {
     const { store } = this.#context;
     const kernel = runKernelOf(store);
     const lists: Uint8Array[] = [];
-    const ofKernel = runs.filter(({ start, end }) => {
-      const run = batch.subarray(start, end);
-      if (isHostRun(run)) lists.push(keysOfHostRun(run));
-      return !isHostRun(run);
-    });
+    const ofKernel: RunPlace[] = [];
+    for (const run of runs) {
+      if (isHostRun(batch, run)) lists.push(keysOfHostRun(batch, run));
+      else ofKernel.push(run);
+    }
     if (ofKernel.length === 0) return concat(lists);
     try {
       const input = this.#kernelContext.place(batch);
@@ -251,7 +253,7 @@ export class RunExecutor {
       const limitBytes = execution.maxResultBytes - result.length;
       let reply: Uint8Array | Promise<Uint8Array>;
       try {
-        reply = this.#entries.run(entry, execution, limitBytes, (frames) => changes.add(frames));
+        reply = this.#entries.run(entry, execution, limitBytes, changes);
       } catch (error) {
         if (!(error instanceof RingletError) || error.code !== "NOT_HERE") throw error;
         if (!execution.isAlone) return finish(true);

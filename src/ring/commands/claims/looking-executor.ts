@@ -239,35 +239,32 @@ export class LookingExecutor {
     const { port } = this.#context;
     const { self } = port.topology;
     const maxBytes = maxBatchBytes(this.#context.maxFrameBytes());
-    const origin = { since, node: self.index, maxBytes };
     const { result, changes } = this.#timed(work);
     const deadline = Math.max(requested, this.#minDeadline);
     if (changes.every(({ length }) => length === 0)) return { result, sent: [] };
+    const framesOf = (ballot: number, spread: boolean, omitsValues = false) =>
+      executedFrames(changes, { since, node: self.index, ballot, spread, maxBytes, omitsValues });
     if (!countsEveryDatacenter(level)) {
       for (const members of receiversOf(set)) {
         // The executor of that datacenter sees the write first, so its looks find nothing newer.
         const order = executorOrder(members, port);
         const receiver = order.find((member) => port.isUp(member)) ?? order[0];
         if (receiver === undefined) continue;
-        for (const frame of executedFrames(changes, {
-          ...origin,
-          ballot: NO_BALLOT,
-          spread: true,
-          omitsValues: this.#context.store.ringFormat >= RING_FORMAT.smallMessages,
-        })) {
+        const omitsValues = this.#context.store.ringFormat >= RING_FORMAT.smallMessages;
+        for (const frame of framesOf(NO_BALLOT, true, omitsValues)) {
           void port.send([receiver], frame, 0);
         }
       }
     }
-    const sent = groupsOf(set, level).flatMap((replicas, datacenter) => {
+    const sent: Promise<void>[] = [];
+    for (const [datacenter, replicas] of groupsOf(set, level).entries()) {
       const beside = besideOf(set, datacenter);
       const all = [...replicas, ...beside];
       const others = all.filter((member) => member !== self);
-      if (others.length === 0) return [];
+      if (others.length === 0) continue;
       const own = all.length - others.length;
       const need = neededToWrite(level, replicas.length, beside.length);
-      const header = { ...origin, ballot: datacenter === 0 ? ballot : NO_BALLOT, spread: false };
-      return executedFrames(changes, header).map(async (frame) => {
+      const replicate = async (frame: Uint8Array) => {
         const { ok, got } = await port.send(others, frame, need - own, { deadline });
         if (!ok) throw new QuorumFailure(got + own, need, all.length, true);
         this.#context.runtime.invariant?.(
@@ -277,8 +274,11 @@ export class LookingExecutor {
           "a quorum write is acknowledged by a majority of the replicas",
           { level, got, own, replicas: replicas.length, beside: beside.length },
         );
-      });
-    });
+      };
+      for (const frame of framesOf(datacenter === 0 ? ballot : NO_BALLOT, false)) {
+        sent.push(replicate(frame));
+      }
+    }
     return { result, sent };
   }
 }

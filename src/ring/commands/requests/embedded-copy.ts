@@ -52,6 +52,13 @@ export class EmbeddedCopy implements OwnCopy {
     return this.#parts.local.read(found, args, options, this.#reachOf(command));
   }
 
+  /** Like read(), but the next command may overwrite the reply. */
+  readInPlace(command: OwnCommand): Uint8Array | Promise<Uint8Array> {
+    const { found, args, options } = command;
+    this.#updateClock();
+    return this.#parts.local.readInPlace(found, args, options, this.#reachOf(command));
+  }
+
   /** `set` is undefined for a script without keys if no member holds all keys. */
   write(command: OwnCommand): Run<Uint8Array> {
     return this.runOnce(() => this.run(command));
@@ -61,6 +68,13 @@ export class EmbeddedCopy implements OwnCopy {
   run(command: OwnCommand): Uint8Array {
     const { found, args, options } = command;
     return this.#parts.local.run(found, args, options, this.#reachOf(command));
+  }
+
+  /** Like run(), but the next command overwrites the reply. */
+  runInPlace(command: OwnCommand): Uint8Array {
+    const { local } = this.#parts;
+    const { found, args, options } = command;
+    return local.runInPlace(local.get(found.name)!, args, options, this.#reachOf(command));
   }
 
   /** Returns the keys that a script may access, or undefined if the command is not a script. */
@@ -117,27 +131,34 @@ export class EmbeddedCopy implements OwnCopy {
 
   /** Runs work that may write, atomically. All its changes get the same stamp. */
   runOnce<T>(work: () => T): Run<T> {
-    const { result, frames } = this.withFrames(work);
+    let frames = NO_FRAMES;
+    const add = (written: Uint8Array) => {
+      frames = written.slice();
+    };
+    const { result } = this.record({ add }, work);
     return { result, effects: splitFrames(frames).map(effectOf) };
   }
 
   /**
-   * Like runOnce(), but returns the changes as consecutive FLOOR and WRITE frames. A sole replica
-   * has none.
+   * Like runOnce(), but passes the changes to `target`, as a temporary view of `bytes` bytes of FLOOR
+   * and WRITE frames. A sole replica has none.
    */
-  withFrames<T>(work: () => T): { readonly result: T; readonly frames: Uint8Array } {
+  record<T>(
+    target: { add(frames: Uint8Array): void },
+    work: () => T,
+  ): { readonly result: T; readonly bytes: number } {
     const { store, sole } = this.#parts;
     this.#updateClock();
-    if (sole.isRunning) return { result: work(), frames: NO_FRAMES };
+    if (sole.isRunning) return { result: work(), bytes: 0 };
     store.beginEffects();
-    let frames: Uint8Array;
+    let bytes: number;
     let result: T;
     try {
       result = work();
     } finally {
-      frames = store.endFrames();
+      bytes = store.endFramesInto(target);
     }
-    return { result, frames };
+    return { result, bytes };
   }
 
   readAround(

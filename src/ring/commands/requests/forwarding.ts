@@ -385,7 +385,8 @@ export class Forwarding {
     for (let renewals = 0; ; ) {
       const sentAt = runtime.monotonic();
       const left = Math.max(until - sentAt, 0);
-      const body = encodeExecute({ ...request, id });
+      // A spread that adds a field is several times slower.
+      const body = encodeExecute(Object.assign({}, request, { id }));
       try {
         const response = await this.#requestUnlessSilent(to, body, left);
         if (!request.options.wantsStamp) return response;

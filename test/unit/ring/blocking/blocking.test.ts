@@ -7,9 +7,11 @@ const entry = (id: string) => [id, ["f", "v"]];
 
 /** Returns a function that counts the commands of this name that all members have run since. */
 function countRuns(name: string): () => number {
-  const spy = vi.spyOn(LocalCommands.prototype, "run");
-  spy.mockClear();
-  return () => spy.mock.calls.filter(([command]) => command.name === name).length;
+  const spies = (["run", "runInPlace"] as const).map((method) =>
+    vi.spyOn(LocalCommands.prototype, method).mockClear(),
+  );
+  return () =>
+    spies.flatMap(({ mock }) => mock.calls.filter(([command]) => command.name === name)).length;
 }
 
 describe.each([
