@@ -24,10 +24,7 @@ export const RING_FORMAT = {
    * contain transactions and commands of the host.
    */
   datacenters: 5,
-  /**
-   * A change of expiry is sent to other datacenters without the value. Runs may contain scripts and
-   * watched keys.
-   */
+  /** A change of expiry is sent to other datacenters without the value. */
   smallMessages: 6,
 } as const;
 
