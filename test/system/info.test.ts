@@ -139,7 +139,10 @@ describe("INFO has the fields of Redis 7.4", () => {
     await untilReady(machine);
     await expectTrueInfo(machine.port);
     const fields = await infoOf(connect(machine.port).client);
-    const ratio = Number(fields.allocator_resident) / Number(fields.allocator_active);
+    const resident = Number(fields.allocator_resident);
+    // The memory of the JavaScript runtime counts on both sides of the ratio.
+    const runtime = Math.max(0, Number(fields.used_memory_rss) - resident);
+    const ratio = (resident + runtime) / (Number(fields.allocator_active) + runtime);
     expect(fields.allocator_rss_ratio).toBe(ratio.toFixed(2));
   });
 
