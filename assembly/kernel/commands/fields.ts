@@ -5,6 +5,7 @@ import { expiredUpTo, now } from "../clock";
 import { expiryOf, valueAt, valueLength } from "../collections/element";
 import { HASH } from "../collections/kinds";
 import { parsedInteger } from "../number";
+import { elementHash, knowHash } from "../records/key-hash";
 import { BULK_OVERHEAD, noRoom, outEnd, outNext, replyArray, replyBulkCalled, replyInteger, replyNull, setOutput } from "../reply";
 import { record, settle } from "../types/collection";
 import { fieldExpire } from "../types/fields";
@@ -19,7 +20,7 @@ const WORD_PERSIST: u64 = 0x74736973726570;
 const MAX_FIELDS: u32 = 256;
 /** The maximum length of an integer reply. */
 const INTEGER_BYTES: u32 = 24;
-/** The host handles longer times, which may exceed the latest expiry that a field can have. */
+/** The host handles later times, which may exceed the latest expiry that a field can have. */
 const MAX_TIME_MS: u64 = 1 << 46;
 
 // The reply codes for a field.
@@ -102,9 +103,9 @@ function expireFields(argv: u32, argc: u32, hash: u32, form: u64): i32 {
 function readExpiry(argv: u32, index: u32, form: u64): u64 {
   const isAbsolute = form == WORD_EXAT || form == WORD_PXAT;
   const unit: u64 = form == WORD_EX || form == WORD_EXAT ? 1000 : 1;
-  if ((!isAbsolute && form != WORD_EX && form != WORD_PX) || !readInteger(argv, index) || <u64>parsedInteger > MAX_TIME_MS / unit) return 0;
+  if ((!isAbsolute && form != WORD_EX && form != WORD_PX) || !readInteger(argv, index) || <u64>parsedInteger > MAX_TIME_MS) return 0;
   const expiry = <u64>parsedInteger * unit + (isAbsolute ? 0 : now);
-  return expiry > expiredUpTo ? expiry : 0;
+  return expiry > expiredUpTo && expiry <= MAX_TIME_MS ? expiry : 0;
 }
 
 /**
@@ -113,16 +114,24 @@ function readExpiry(argv: u32, index: u32, form: u64): u64 {
  */
 function setExpiries(argv: u32, argc: u32, first: u32, step: u32, expiry: u64, start: u32, replies: bool): i32 {
   let hasChanged = false;
-  for (let i = first; i < argc; i += step) {
+  let isWell = true;
+  for (let i = first; i < argc && isWell; i += step) {
+    const name = argument(argv, i);
+    const length = argumentLength(argv, i);
+    // The field is looked up several times, but hashed only once.
+    knowHash(name, elementHash(name, length));
     const element = findField(argv, i);
-    const code = element == 0 ? MISSING : (expiry | expiryOf(element)) == 0 ? NO_EXPIRY : EXPIRY_SET;
+    const code = element == 0 ? MISSING : expiry == 0 && expiryOf(element) == 0 ? NO_EXPIRY : EXPIRY_SET;
     if (replies) replyInteger(code);
-    if (code != EXPIRY_SET) continue;
-    if (!fieldExpire(argument(argv, i), argumentLength(argv, i), <f64>expiry)) {
-      setOutput(start, outEnd);
-      return refuse(noRoom());
+    if (code == EXPIRY_SET) {
+      isWell = fieldExpire(name, length, <f64>expiry);
+      hasChanged = true;
     }
-    hasChanged = true;
+    knowHash(0, 0);
+  }
+  if (!isWell) {
+    setOutput(start, outEnd);
+    return refuse(noRoom());
   }
   if (hasChanged) settle();
   return DONE;
