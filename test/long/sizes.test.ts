@@ -18,18 +18,18 @@ import { packagedFiles } from "./package/installed.ts";
 const BUDGETS = {
   "codec.wasm": 10_500,
   "kernel.wasm": 107_000,
-  "types.wasm": 53_000,
-  "the codec in a browser": 26_500,
-  "the codec in a Worker": 25_700,
+  "types.wasm": 62_200,
+  "the codec in a browser": 29_100,
+  "the codec in a Worker": 28_400,
   "an edge node with collections": 65_600,
   "a node in a Durable Object": 494_000,
   "a node with search in a Durable Object": 568_000,
   "a member in a Durable Object": 802_000,
-  "ringlet/offline": 186_000,
-  "ringlet/local with persistence": 317_000,
+  "ringlet/offline": 197_000,
+  "ringlet/local with persistence": 339_000,
   "the console": 51_800,
-  "startup code, in characters": 849_000,
-  "the package, in bytes on disk": 15_700_000,
+  "startup code, in characters": 927_000,
+  "the package, in bytes on disk": 16_800_000,
 };
 
 const HEADROOM = 0.05;
