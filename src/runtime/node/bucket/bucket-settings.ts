@@ -73,7 +73,7 @@ export function readBucketSettings(
   const { url } = parseBucketUrl(given.bucket);
   // An application does not otherwise read variables, but must never store data unencrypted by mistake.
   const key = bucketKey ?? process.env.RINGLET_BUCKET_KEY;
-  const { bucketRetentionDays = SETTINGS.bucketRetentionDays.default } = given;
+  const retentionDays = settings.bucketRetentionDays ?? SETTINGS.bucketRetentionDays.default;
   return {
     bucket: {
       role,
@@ -81,7 +81,7 @@ export function readBucketSettings(
       key: key === undefined ? undefined : parseBucketKey(key),
       isSynchronous,
       wantsHandover,
-      retentionMs: bucketRetentionDays * DAY_MS,
+      retentionMs: retentionDays * DAY_MS,
       // A member needs `leaveTimeoutMs` for leaving, which takes much longer.
       stopTimeoutMs: (isMember ? undefined : leaveTimeoutMs) ?? STOP_TIMEOUT_MS[role],
     },
