@@ -24,11 +24,11 @@ export class RequestBuffer {
   readonly #bytes = new Uint8Array(BUFFER_BYTES);
   readonly #heads = new Views(this.#bytes);
   readonly #tails: (Uint8Array | undefined)[] = new Array(CACHED_TAILS).fill(undefined);
+  readonly #memory = this.#bytes.buffer;
+  readonly #contains = (request: Uint8Array) => request.buffer === this.#memory;
   #end = 0;
-  /** The number of requests in the buffer, and the first and last of them. */
+  /** The number of requests in the buffer, including those that their caller has abandoned. */
   #count = 0;
-  #first: Uint8Array | undefined;
-  #last: Uint8Array | undefined;
 
   /**
    * Appends a command, and returns a view that is valid until clear(). Returns undefined if the
@@ -42,17 +42,13 @@ export class RequestBuffer {
     const end = this.#writeCommand(start, command);
     this.#end = end === REFUSED ? start : end;
     if (end === REFUSED) return undefined;
-    this.#last = start === 0 ? this.#heads.first(end) : this.#bytes.subarray(start, end);
-    if (this.#count++ === 0) this.#first = this.#last;
-    return this.#last;
+    this.#count++;
+    return start === 0 ? this.#heads.first(end) : this.#bytes.subarray(start, end);
   }
 
   /** Concatenates requests, without a copy if they are exactly those in the buffer. */
   join(requests: readonly Uint8Array[]): Uint8Array {
-    const isAll =
-      requests.length === this.#count &&
-      requests[0] === this.#first &&
-      requests.at(-1) === this.#last;
+    const isAll = requests.length === this.#count && requests.every(this.#contains);
     return isAll ? this.#heads.first(this.#end) : joined(requests);
   }
 

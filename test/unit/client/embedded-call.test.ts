@@ -62,6 +62,14 @@ describe("the request buffer", () => {
     expect(outcomes.size).toBe(2);
   });
 
+  it("does not send an abandoned command in place of one that has bypassed the buffer", () => {
+    const buffer = new RequestBuffer();
+    const first = buffer.write(["GET", "a"])!;
+    buffer.write(["MULTI"]);
+    const requests = [first, writeRequest(["SET", "b", ""]), buffer.write(["GET", "c"])!];
+    expect(latin1(buffer.join(requests))).toBe(latin1(concat(requests)));
+  });
+
   it("refuses a command that a getter of another command writes", () => {
     const buffer = new RequestBuffer();
     const get = () => String(buffer.write(["PING"]));
