@@ -220,9 +220,10 @@ export interface RingPort {
   keepAlive?(busyMs: number): void;
   /**
    * Returns a promise if writes from other datacenters are waiting for their omitted values. It
-   * resolves when those writes have been applied and passed on, or left to catching up.
+   * resolves to true when those writes have been applied and passed on, and to false if a write
+   * is left to catching up.
    */
-  whenValuesFetched?(): Promise<unknown> | undefined;
+  whenValuesFetched?(): Promise<boolean> | undefined;
   /** Absent if the data is stored in backends. */
   readonly claims?: ExecutorClaims | undefined;
   readonly topology: Topology;

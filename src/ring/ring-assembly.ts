@@ -176,6 +176,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     beforeLateWrites,
     passOn,
     refused,
+    awaitsRefused: () => catchingUp.awaitsRefused,
   });
   const restore = (link: number, batch: Uint8Array) => omitted.restore(link, batch);
   const frames: HostFrames = new HostFrames({

@@ -248,7 +248,7 @@ export class Ring implements RingDriver {
     return this.#requests.request(session, REQUEST_KIND.hints, frames, PATIENT_MS);
   }
 
-  whenValuesFetched(): Promise<unknown> | undefined {
+  whenValuesFetched(): Promise<boolean> | undefined {
     return this.#own.omitted.whenFetched();
   }
 

@@ -127,7 +127,7 @@ export class WriteHolders {
     return answers.every((answer) => answer.status === "rejected" || answer.value);
   }
 
-  /** Waits for the omitted values that are being fetched. Returns false if that takes too long. */
+  /** Waits for the omitted values that are being fetched. Returns false on a failure or a timeout. */
   async #hasFetchedValues(deadline: number): Promise<boolean> {
     const { ring, runtime } = this.#parts;
     const fetched = ring.whenValuesFetched?.();
@@ -135,9 +135,9 @@ export class WriteHolders {
     return new Promise((resolve) => {
       // The other half of the time is left for the request and the response to travel.
       const timer = runtime.after((deadline - runtime.monotonic()) / 2, () => resolve(false));
-      void fetched.then(() => {
+      void fetched.then((isComplete) => {
         timer.cancel();
-        resolve(true);
+        resolve(isComplete);
       });
     });
   }

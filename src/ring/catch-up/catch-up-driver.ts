@@ -186,6 +186,11 @@ export class CatchingUp {
     return this.#catchUp.busy;
   }
 
+  /** True if the copy of a refused write may still be due or in progress. */
+  get awaitsRefused(): boolean {
+    return this.#refused !== undefined || this.#catchUp.busy || this.#catchUp.wantsTurn;
+  }
+
   /** True if missed writes are on their way to this node, as copies or as hints. */
   get isBehind(): boolean {
     return (

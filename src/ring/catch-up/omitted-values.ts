@@ -38,6 +38,8 @@ export interface OmittedValuesParts {
   passOn(frame: Uint8Array): void;
   /** Reports that this node may be missing a write with this stamp. */
   refused(stamp: bigint): void;
+  /** Returns true until the writes that were reported with refused() have been copied. */
+  awaitsRefused(): boolean;
 }
 
 /** The writes of one command, transaction or script, which have the same stamp. */
@@ -67,10 +69,12 @@ export class OmittedValues {
   readonly #open = new Map<number, Page>();
   readonly #fetches = new Set<Promise<void>>();
   #waitingBytes = 0;
+  /** True if a write was left to catching up, which may not have brought it yet. */
+  #hasGivenUp = false;
 
   constructor(parts: OmittedValuesParts) {
     this.#parts = parts;
-    this.#feed = new RecordFeed(parts.store, parts.refused);
+    this.#feed = new RecordFeed(parts.store, (stamp) => this.#giveUp(stamp));
     parts.ring.onRequest(REQUEST_KIND.records, ({ link, body }) =>
       parts.windowOf(link).answer(this.#serve(body)),
     );
@@ -95,14 +99,21 @@ export class OmittedValues {
     }
     for (const change of waiting.values()) {
       if (this.#waitingBytes < MAX_WAITING_BYTES) this.#enqueue(link, change);
-      else this.#parts.refused(change.stamp);
+      else this.#giveUp(change.stamp);
     }
     return { batch: ready.length === 0 ? undefined : withWrites(batch, ready), isComplete: false };
   }
 
   /** Implements RingPort.whenValuesFetched(). */
-  whenFetched(): Promise<unknown> | undefined {
-    return this.#fetches.size === 0 ? undefined : Promise.allSettled(this.#fetches);
+  whenFetched(): Promise<boolean> | undefined {
+    this.#hasGivenUp &&= this.#parts.awaitsRefused();
+    if (this.#fetches.size === 0 && !this.#hasGivenUp) return undefined;
+    return Promise.allSettled(this.#fetches).then(() => !this.#hasGivenUp);
+  }
+
+  #giveUp(stamp: bigint): void {
+    this.#hasGivenUp = true;
+    this.#parts.refused(stamp);
   }
 
   /** Returns a write with its value if this node has that value, and otherwise the short write. */
@@ -136,7 +147,7 @@ export class OmittedValues {
   }
 
   async #complete(link: number, page: Page, expectedBytes: number): Promise<void> {
-    const { ring, windowOf, refused } = this.#parts;
+    const { ring, windowOf } = this.#parts;
     try {
       await windowOf(link).send(
         expectedBytes,
@@ -150,7 +161,7 @@ export class OmittedValues {
     this.#parts.beforeLateWrites();
     for (const { stamp, writes } of page.changes) {
       const whole = writes.filter((write) => !isShort(write));
-      if (whole.length < writes.length) refused(stamp);
+      if (whole.length < writes.length) this.#giveUp(stamp);
       if (whole.length > 0) this.#apply(stamp, whole);
     }
   }
@@ -192,13 +203,13 @@ export class OmittedValues {
   }
 
   #apply(since: bigint, writes: readonly Uint8Array[]): void {
-    const { ring, maxFrameBytes, passOn, refused } = this.#parts;
+    const { ring, maxFrameBytes, passOn } = this.#parts;
     const frames = concat(writes);
     try {
       if (!this.#feed.apply(frames)) throw badFrame("WRITE", frames);
     } catch (error) {
       if (!(error instanceof RingletError)) throw error;
-      refused(since);
+      this.#giveUp(since);
       // The other replicas may have the memory that this node lacks.
       if (!(error instanceof OutOfMemory)) return;
     }

@@ -1,10 +1,12 @@
 // Tests that a change of expiry crosses to another datacenter without the value, and what a replica
 // does if it does not hold that value. Periodic repair is off, so that it hides no fault.
 import { describe, expect, it } from "vitest";
+import { FieldWriter } from "../../../../src/base/fields.ts";
 import { fromLatin1, latin1 } from "../../../../src/base/latin1.ts";
 import { RING_FORMAT } from "../../../../src/base/ring-format.ts";
 import type { SettingValues } from "../../../../src/base/settings/setting-table.ts";
 import { executedFrames, NO_BALLOT } from "../../../../src/ring/quorum/executed-frames.ts";
+import { REQUEST_KIND } from "../../../../src/ring/ring-api.ts";
 import { type ClusterFacts, places, type SimNode } from "../../../../src/sim/cluster.ts";
 import { linkAllDatacenters } from "../../../../src/sim/faults/degrade.ts";
 import { MEMCACHED_PORT } from "../../../../src/sim/places.ts";
@@ -269,6 +271,22 @@ describe("a replica that does not hold the omitted value", () => {
     await ring.until(() => client.replies.length > keys.length);
     expect(client.replies).toEqual([...keys.map(() => 1), 3]);
     await expectRemotely(`EXISTS ${keys.join(" ")}`, keys.length);
+  });
+
+  it("does not count for WAIT while a failed fetch is left to catching up", async () => {
+    const { ring, client, far, expectRemotely } = await start();
+    // The sender answers as if it had lost the key.
+    for (const node of ring.nodes.filter((one) => !far.includes(one))) {
+      ringOf(node).onRequest(REQUEST_KIND.records, () => new FieldWriter().list([]).done());
+    }
+    await client.run(`SET k ${VALUE} PX 1000`);
+    await ring.settle(980);
+    client.send("PERSIST k", "WAIT 3 0");
+    await ring.settle(30);
+    await expectRemotely("GET k", null);
+    await ring.until(() => client.replies.length > 1);
+    expect(client.replies).toEqual([1, 3]);
+    await expectRemotely("GET k", VALUE);
   });
 
   it("catches up if the link breaks before the value arrives", async () => {
