@@ -47,7 +47,10 @@ export class HttpClient {
         isSettled = true;
         clearTimeout(timer);
         signal?.removeEventListener("abort", abort);
-        if (!mayReuse) request.destroy();
+        if (mayReuse) return true;
+        // Once the reply has ended, destroying only the request would leave its socket in the pool.
+        request.socket?.destroy();
+        request.destroy();
         return true;
       };
       const fail = (error: unknown): void => {
@@ -75,8 +78,9 @@ export class HttpClient {
         const status = response.statusCode!;
         const limit = status === 200 ? maxBytes : MAX_ERROR_BYTES;
         const finish = (chunks: Uint8Array[] | undefined): void => {
-          // A server may reply before it has read the whole request.
-          if (!settle(isSent && chunks !== undefined)) return;
+          // A server may reply before it has read the whole request, and then close the connection.
+          const wasRead = isSent && (bytes === 0 || status < 300);
+          if (!settle(wasRead && chunks !== undefined)) return;
           const reply = { status, headers: response.headers };
           resolve(
             chunks === undefined

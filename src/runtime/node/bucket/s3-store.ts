@@ -43,10 +43,18 @@ export class S3Store implements ObjectStore {
   }
 
   async create(name: string, body: Uint8Array, options?: RequestOptions): Promise<boolean> {
-    const { reply, error } = await this.#send("create", this.#pathOf(name), options, body);
-    if (reply.status === 412) return false;
-    if (isStored(reply)) return true;
-    throw error();
+    const sent = await this.#send("create", this.#pathOf(name), options, body).catch(
+      async (error) => {
+        // A store may refuse a large upload before it has read the body, and close the connection.
+        // The reset then destroys its reply, possibly in every attempt.
+        if (body.length > LARGE_BODY_BYTES && (await this.#isListed(name, options)))
+          return undefined;
+        throw error;
+      },
+    );
+    if (sent === undefined || sent.reply.status === 412) return false;
+    if (isStored(sent.reply)) return true;
+    throw sent.error();
   }
 
   async put(name: string, body: Uint8Array, options?: RequestOptions): Promise<void> {
@@ -97,6 +105,12 @@ export class S3Store implements ObjectStore {
 
   close(): void {
     this.#client.close();
+  }
+
+  /** Resolves to false if the object is missing or the listing fails. */
+  async #isListed(name: string, options?: RequestOptions): Promise<boolean> {
+    const found = await this.list(name, { ...options, limit: 1 }).catch(() => []);
+    return found[0]?.name === name;
   }
 
   #pathOf(name: string): string {
@@ -186,6 +200,8 @@ const METHODS = {
   delete: "DELETE",
 } as const;
 
+/** Servers read a body up to this size even if they refuse the request. */
+const LARGE_BODY_BYTES = 64 * 1024;
 const MAX_PAGE_OBJECTS = 1000;
 /** Enough for a full page of the longest keys, with every character escaped. */
 const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;

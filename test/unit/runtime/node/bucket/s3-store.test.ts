@@ -163,3 +163,16 @@ it.for([
   const message = expect.stringContaining(text);
   await expect(opened).rejects.toMatchObject({ code: "BUCKET_CREDENTIALS", message });
 });
+
+it("notices an existing object if the store resets the connection of a large upload", async (context) => {
+  const listing =
+    "<ListBucketResult><IsTruncated>false</IsTruncated>" +
+    "<Contents><Key>a&amp;b/log/10</Key><Size>1</Size></Contents></ListBucketResult>";
+  const { store } = await scripted(context, (response, { method }) => {
+    if (method === "PUT") response.destroy();
+    else response.end(listing);
+  });
+  const body = new Uint8Array(100_000);
+  expect(await store.create("log/10", body)).toBe(false);
+  await expect(store.create("log/1", body)).rejects.toMatchObject({ code: "BUCKET_UNAVAILABLE" });
+});
