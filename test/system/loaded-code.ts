@@ -49,7 +49,7 @@ const PROGRAM = `
   const other = new Redis(node.url);
   await other.get("a");
   const byClients = take("${LIB}");
-  await client.sUnion("none");
+  await client.lcs("a", "none");
   console.log(JSON.stringify({ atStart, byClients, byRareCommand: take("${LIB}") }));
   other.disconnect();
   await client.close();

@@ -3,7 +3,7 @@
 
 import { fromLatin1, latin1 } from "../../base/latin1.ts";
 import { concat, joined } from "../../codec/concat.ts";
-import { ReplyCounter } from "../../server/shards/reply-counter.ts";
+import { ReplyCounter } from "../../codec/reply-counter.ts";
 
 const SKIP = fromLatin1("*3\r\n$6\r\nclient\r\n$5\r\nreply\r\n$4\r\nskip\r\n");
 const INLINE_SKIP = fromLatin1("client reply skip\r\n");

@@ -4,12 +4,12 @@
  * run the rest. That rest is routed again when the client is ready for its replies.
  */
 import { concat } from "../../codec/concat.ts";
+import { ReplyCounter } from "../../codec/reply-counter.ts";
 import type { LaterReply, LateWrite, RestOfReply } from "../../engine/kernel-driver.ts";
 import type { Shard } from "../../strict/shards/shard-map.ts";
 import type { Answer, Caller } from "./calls.ts";
 import { outcomeLost, replyLost, shardUnavailable } from "./errors.ts";
 import type { Exchange } from "./exchange.ts";
-import { ReplyCounter } from "./reply-counter.ts";
 import { type Attempts, FIRST_ATTEMPT, type Router } from "./router.ts";
 
 /** Commands in RESP, each of which has the keys of one slot. */
