@@ -35,6 +35,9 @@ export interface Codec
     DnodeFace,
     DnodeCipherFace {}
 
+/** The codec without the methods that only applications use. */
+export type NodeCodec = Omit<Codec, keyof RespStreamFace | "hasher" | "keySlot">;
+
 interface CodecExports
   extends HashExports,
     Crc32Exports,

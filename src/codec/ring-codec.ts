@@ -14,7 +14,7 @@ import { CodecInstance, instantiate, type ModuleSource } from "./instance.ts";
 import { type RespReplyExports, type RespReplyFace, respReplyFace } from "./resp-reply.ts";
 import { type RespRequestExports, type RespRequestFace, respRequestFace } from "./resp-request.ts";
 
-export type RingCodec = HashFace &
+export type RingCodec = Omit<HashFace, "hasher" | "keySlot"> &
   Crc32Face &
   CapabilitiesFace &
   RespRequestFace &

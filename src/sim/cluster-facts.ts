@@ -1,7 +1,7 @@
 /** Types for the configuration and the log of a simulated cluster. */
 import type { LogFields } from "../base/logger.ts";
 import type { SettingValues } from "../base/settings/setting-table.ts";
-import type { Codec } from "../codec/codec.ts";
+import type { NodeCodec } from "../codec/codec.ts";
 import type { ServedNodeParts } from "../doors/served-node.ts";
 import type { LinkCrypto } from "../link/crypto.ts";
 import type { RingletNode } from "../node/node.ts";
@@ -23,7 +23,7 @@ export interface SimPlatform {
    */
   takeKernel(): KernelExports;
   releaseKernel(kernel: KernelExports): void;
-  readonly codec: Codec;
+  readonly codec: NodeCodec;
   readonly crypto: LinkCrypto;
   /** Creates the scripting engine of a node. Without it, clients send no scripts. */
   readonly scripts?: MakeScripts | undefined;

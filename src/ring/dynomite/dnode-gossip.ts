@@ -3,7 +3,7 @@
 
 import { isAnywhere } from "../../base/host-port.ts";
 import type { Timer } from "../../base/runtime.ts";
-import type { Codec } from "../../codec/codec.ts";
+import type { NodeCodec } from "../../codec/codec.ts";
 import { DEFAULT_MBUF_BYTES } from "../../codec/dnode-cipher.ts";
 import { GossipSender, maxGossipBytes } from "../../link/dnode/gossip-sender.ts";
 import { encryptsFor } from "../../link/dnode/peer-security.ts";
@@ -21,7 +21,7 @@ export interface GossipingRing {
 
 /** Creates the node's gossip. Returns undefined if gossip is not enabled. */
 export function gossipOf(
-  parts: RingParts & { readonly codec: Codec },
+  parts: RingParts & { readonly codec: NodeCodec },
   peers: Peers,
   hub: () => LinkHub,
 ): GossipingRing | undefined {

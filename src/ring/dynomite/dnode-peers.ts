@@ -6,7 +6,7 @@ import { fromLatin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Runtime } from "../../base/runtime.ts";
 import type { Settings } from "../../base/settings/settings.ts";
-import type { Codec } from "../../codec/codec.ts";
+import type { NodeCodec } from "../../codec/codec.ts";
 import { errorReply } from "../../engine/encoded-replies.ts";
 import type { DnodePeers } from "../../link/dnode/dialled-connections.ts";
 import type { DnodeOptions } from "../../link/dnode/dnode-options.ts";
@@ -60,7 +60,7 @@ export interface PeerRequestHandlers {
 }
 
 export interface DnodeParts {
-  readonly codec: Codec;
+  readonly codec: NodeCodec;
   readonly settings: Settings;
   /**
    * The cluster secret. A dnode peer cannot prove that it knows the secret, so a node that has a
@@ -139,7 +139,7 @@ export interface DialledParts {
   readonly dnode?: DnodeOptions | undefined;
   readonly ring: Pick<RingPort, "topology">;
   readonly runtime: Pick<Runtime, "now" | "randomBytes">;
-  readonly codec: Codec;
+  readonly codec: NodeCodec;
   readonly settings: Settings;
   readonly secret: string | undefined;
   /**
