@@ -4,7 +4,9 @@
  * Every object except a snapshot part consists of a u16 format version, a u32 length, that many
  * bytes of JSON, and a body. The field names below are therefore part of the stored format.
  */
+
 import { RingletError } from "../base/errors.ts";
+import { view } from "../link/frame.ts";
 
 export const BUCKET_FORMAT = 1;
 
@@ -161,9 +163,9 @@ export function decodeRecord(contents: Uint8Array): LogRecord {
 export function encodeFields(fields: object): Uint8Array {
   const json = new TextEncoder().encode(JSON.stringify(fields));
   const contents = new Uint8Array(PREAMBLE_BYTES + json.length);
-  const view = viewOf(contents);
-  view.setUint16(0, BUCKET_FORMAT, true);
-  view.setUint32(2, json.length, true);
+  const data = view(contents);
+  data.setUint16(0, BUCKET_FORMAT, true);
+  data.setUint32(2, json.length, true);
   contents.set(json, PREAMBLE_BYTES);
   return contents;
 }
@@ -171,7 +173,7 @@ export function encodeFields(fields: object): Uint8Array {
 /** Throws RingletError BUCKET_NEWER or BUCKET_DAMAGED. The sealer has verified the checksum. */
 export function decodeFields<Fields>(contents: Uint8Array): Fields {
   if (contents.length < PREAMBLE_BYTES) throw unreadable();
-  const version = viewOf(contents).getUint16(0, true);
+  const version = view(contents).getUint16(0, true);
   if (version > BUCKET_FORMAT) {
     throw new RingletError(
       "BUCKET_NEWER",
@@ -186,6 +188,5 @@ export function decodeFields<Fields>(contents: Uint8Array): Fields {
   }
 }
 
-const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-const endOfFields = (contents: Uint8Array) => PREAMBLE_BYTES + viewOf(contents).getUint32(2, true);
+const endOfFields = (contents: Uint8Array) => PREAMBLE_BYTES + view(contents).getUint32(2, true);
 const unreadable = () => new RingletError("BUCKET_DAMAGED", "The object cannot be decoded.");

@@ -14,6 +14,7 @@
 // HKDF-SHA-256 derives the object's key, its nonce and the key check from the bucket key and the
 // salt. The checksum needs no key, which tells a wrong key from a changed object. Later versions
 // must keep the first two fields and the checksum, which tells them from a changed object too.
+
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from "node:crypto";
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
@@ -21,6 +22,7 @@ import { RingletError } from "../../../base/errors.ts";
 import { bytesText } from "../../../base/quantity-texts.ts";
 import { sameBytes } from "../../../base/same-bytes.ts";
 import type { Sealer } from "../../../bucket/sealer.ts";
+import { view } from "../../../link/frame.ts";
 import { eachSlice, joined, plain } from "./objects.ts";
 
 export class EnvelopeSealer implements Sealer {
@@ -54,11 +56,11 @@ export class EnvelopeSealer implements Sealer {
 
   async open(name: string, sealed: Uint8Array): Promise<Uint8Array> {
     const end = sealed.length - CHECKSUM_BYTES;
-    if (end <= VERSION_AT || viewOf(sealed).getUint32(0, true) !== MAGIC) {
+    if (end <= VERSION_AT || view(sealed).getUint32(0, true) !== MAGIC) {
       throw this.#damaged(name, "is not in Ringlet's format");
     }
-    const view = viewOf(sealed);
-    if (view.getUint32(end, true) !== (await checksumOf(name, sealed.subarray(0, end)))) {
+    const data = view(sealed);
+    if (data.getUint32(end, true) !== (await checksumOf(name, sealed.subarray(0, end)))) {
       throw this.#damaged(name, "has a wrong checksum");
     }
     if (sealed[VERSION_AT]! > VERSION) {
@@ -81,7 +83,7 @@ export class EnvelopeSealer implements Sealer {
     const body = isEncrypted
       ? await this.#decrypt(name, sealed.subarray(0, end))
       : sealed.subarray(HEADER_BYTES, end);
-    const length = view.getUint32(LENGTH_AT, true);
+    const length = data.getUint32(LENGTH_AT, true);
     const contents = flags & GZIP ? await unpack(body, length) : body;
     if (contents?.length !== length) throw this.#damaged(name, "has invalid contents");
     return plain(contents);
@@ -91,11 +93,11 @@ export class EnvelopeSealer implements Sealer {
     const key = this.#key;
     const overhead = key === undefined ? HEADER_BYTES : ENCRYPTED_HEADER_BYTES + TAG_BYTES;
     const sealed = new Uint8Array(overhead + body.length + CHECKSUM_BYTES);
-    const view = viewOf(sealed);
-    view.setUint32(0, MAGIC, true);
+    const data = view(sealed);
+    data.setUint32(0, MAGIC, true);
     sealed[VERSION_AT] = VERSION;
     sealed[FLAGS_AT] = key === undefined ? flags : flags | ENCRYPTED;
-    view.setUint32(LENGTH_AT, length, true);
+    data.setUint32(LENGTH_AT, length, true);
     let at = HEADER_BYTES;
     const append = (bytes: Uint8Array): void => {
       sealed.set(bytes, at);
@@ -113,7 +115,7 @@ export class EnvelopeSealer implements Sealer {
       append(cipher.final());
       append(cipher.getAuthTag());
     }
-    view.setUint32(at, await checksumOf(name, sealed.subarray(0, at)), true);
+    data.setUint32(at, await checksumOf(name, sealed.subarray(0, at)), true);
     return sealed;
   }
 
@@ -190,9 +192,6 @@ const MAX_INLINE_BYTES = 32 * 1024;
 const SPARE_BYTES = 1024;
 /** The highest ratio that the deflate format allows. */
 const MAX_COMPRESSION_RATIO = 1032;
-
-const viewOf = (bytes: Uint8Array): DataView =>
-  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 function derive(key: string, salt: Uint8Array) {
   const bytes = new Uint8Array(hkdfSync("sha256", key, salt, "ringlet bucket object 1", 60));
