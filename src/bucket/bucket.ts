@@ -28,7 +28,7 @@ export const BUCKET_SIZES = {
   maxBatchBytes: 1024 * MIB,
   /** A snapshot is due when the log exceeds both this size and the last snapshot. */
   snapshotLogBytes: 128 * MIB,
-  /** What a record counts at least towards that size, which bounds the requests of a start. */
+  /** Each record counts as at least this many bytes, which limits the requests at startup. */
   minRecordBytes: 128 * 1024,
 };
 

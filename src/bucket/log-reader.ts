@@ -17,7 +17,7 @@ import type { Session } from "./session.ts";
 import { SnapshotSchedule } from "./snapshot.ts";
 import { workAhead } from "./work-ahead.ts";
 
-/** What a process that waits for its turn knows about the log. */
+/** Follows the log while a process waits to become the writer. */
 export interface Follower {
   /** The last record that it has seen, or undefined in an empty bucket. */
   readonly last: RecordHeader | undefined;

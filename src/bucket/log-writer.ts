@@ -35,7 +35,7 @@ export interface WriterOptions {
   onStep(): void;
 }
 
-/** What a home or a backup reports in addition to Bucket.counters. */
+/** The statistics of a home or a backup, in addition to Bucket.counters. */
 export interface WriterStatistics {
   /** The age of the oldest change that cannot be restored yet, in ms. */
   readonly lagMs: number;

@@ -19,7 +19,7 @@ export interface Batch extends TimedChanges {
   readonly settle: (record: RecordHeader | undefined) => void;
 }
 
-/** What a batch counts towards the limits in addition to its frames, in bytes. */
+/** The overhead of a batch in bytes, which counts towards the limits on pending changes. */
 const BATCH_BYTES = 64;
 
 export class PendingChanges {

@@ -28,7 +28,7 @@ export const BUCKET_STATES = [
 
 export type BucketState = (typeof BUCKET_STATES)[number];
 
-/** What the owner of a home or a backup knows. */
+/** The state and statistics of a home or a backup. */
 export interface WriterStatus extends Partial<WriterStatistics> {
   readonly state: BucketState;
   /** In the state "waiting", the other writer. In the state "refused", the error's message. */

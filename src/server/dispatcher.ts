@@ -332,7 +332,7 @@ export class Dispatcher implements CommandHost {
     return needsRing && !isQueued ? ring.commands.untilStarted() : undefined;
   }
 
-  /** Returns a promise while a starting member finds out whether it must import its data. */
+  /** Delays a command until a starting member has checked whether it must import its backup. */
   #untilChecked(args: Arguments): Promise<void> | undefined {
     const { loading } = this.state;
     const row = loading?.wait && this.#rowOf(args);

@@ -206,7 +206,7 @@ export class StrictKeyspace implements Keyspace {
     return this.#parts.databases.has(database);
   }
 
-  /** What the members report about their backups. Undefined with shards. */
+  /** The backup status that each member has reported. Undefined with shards. */
   get backups(): BackupReports | undefined {
     return this.#parts.backups;
   }

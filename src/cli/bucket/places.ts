@@ -18,7 +18,7 @@ import { nodeRuntime } from "../../runtime/node/node-runtime.ts";
 import { KEY_VARIABLE, TARGET_KEY_VARIABLE } from "../arguments/environment.ts";
 import { type Environment, UsageError } from "../arguments/given.ts";
 
-/** What all steps of one command share. */
+/** The context that all steps of one subcommand use. */
 export interface Job {
   readonly environment: Environment;
   readonly progress: Progress;

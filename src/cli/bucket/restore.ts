@@ -65,7 +65,7 @@ interface Loaded extends LoadResult {
   /** The time that the user has asked for, or else that of the latest data. */
   readonly at: number;
   readonly data: LoadedData;
-  /** What the data had at that time. */
+  /** The key counts at that time. */
   readonly counts: ReturnType<typeof countKeys>;
 }
 

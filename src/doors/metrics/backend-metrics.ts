@@ -118,7 +118,7 @@ export function addBackendMetrics(metrics: MetricRegistry, backend: Backend): vo
     name: "ringlet_backend_queued_bytes",
     type: "gauge",
     unit: "bytes",
-    help: "Bytes of commands that wait to be sent to the backend.",
+    help: "Bytes of commands queued for the backend.",
     read: () => backend.queues.inBytes,
   });
 }

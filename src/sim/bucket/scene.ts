@@ -11,7 +11,7 @@ import { World, type WorldOptions } from "../world.ts";
 import { Machine } from "./machine.ts";
 import { KEYS, SimTable } from "./table.ts";
 
-/** The time with faults, and the time in which the processes must then recover, in ms. */
+/** The durations of the fault injection phase and of the recovery phase after it, in ms. */
 const FAULTS_MS = 150_000;
 const RECOVERY_MS = 200_000;
 /** Short enough for a paused process to sleep through it. */

@@ -65,7 +65,7 @@ export async function startWithBackup(
   return node;
 }
 
-/** What the data directory stores about its backup, as JSON. Earlier releases ignore the record. */
+/** The backup's metadata in the data directory, as JSON. Earlier releases ignore the record. */
 interface BackupRecord {
   readonly dataset: string;
   /** The dataset of the restore that the node has adopted. */

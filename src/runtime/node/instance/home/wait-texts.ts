@@ -3,7 +3,7 @@ import { shellWord } from "../../../../base/shell-word.ts";
 import type { RecordHeader } from "../../../../bucket/format.ts";
 import { TAKEOVER_MS } from "../../../../bucket/lease.ts";
 
-/** What keeps an instance from using the writer that the last record names. */
+/** The reasons why an instance cannot use the writer that the last record names. */
 export const OBSTACLES = {
   standalone: "it is a standalone node, which has no standbys",
   ownAddress: "that is this instance's own address",
