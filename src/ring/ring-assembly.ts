@@ -119,6 +119,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     changed: ring.fenceChanged,
     comparer: () => (typeof antiEntropy === "string" ? undefined : antiEntropy),
     isOwed,
+    waitingSince: () => omitted.waitingSince,
     announce: () => status.sayToAll(),
   });
   const heldBack = new HeldBack({
@@ -167,7 +168,7 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     if (keeper.version !== 0) foreign.expect();
     ring.claims?.noteLateWrites();
   };
-  const omitted = new OmittedValues({
+  const omitted: OmittedValues = new OmittedValues({
     ring,
     store,
     windowOf,
@@ -178,7 +179,6 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     refused,
     awaitsRefused: () => catchingUp.awaitsRefused,
   });
-  const restore = (link: number, batch: Uint8Array) => omitted.restore(link, batch);
   const frames: HostFrames = new HostFrames({
     ring,
     store,
@@ -187,12 +187,12 @@ export function assembleRing(ring: RingDriver, requests: LinkRequests, parts: As
     quorums,
     refused,
     knowsParts,
-    restore,
+    restore: (link, batch) => omitted.restore(link, batch),
   });
-  const taken = new TakenHints({ store, refused, passOn, restore });
-  requests.onRequest(REQUEST_KIND.hints, ({ link, body }) => {
+  const taken = new TakenHints({ store, refused, passOn });
+  requests.onRequest(REQUEST_KIND.hints, ({ body }) => {
     beforeLateWrites();
-    return taken.apply(body, link);
+    return taken.apply(body);
   });
   let hasTables = false;
   const format: FormatSwitch = new FormatSwitch({

@@ -114,7 +114,7 @@ export class WriteHolders {
   /**
    * Waits until the write has been forwarded within a remote datacenter. Only one member there
    * receives the write, and that member forwards it before responding to a later request. Returns
-   * false if a member is still fetching omitted values.
+   * false if a member is still fetching omitted values, or has not answered in time.
    */
   async #passOn({ datacenter }: Member, waitLimitMs: number): Promise<boolean> {
     const { ring } = this.#parts;
@@ -124,7 +124,9 @@ export class WriteHolders {
     const answers = await Promise.allSettled(
       near.map((one) => this.#request(one, false, 0, waitLimitMs)),
     );
-    return answers.every((answer) => answer.status === "rejected" || answer.value);
+    return answers.every((answer) =>
+      answer.status === "fulfilled" ? answer.value : answer.reason.code !== "DEADLINE",
+    );
   }
 
   /** Waits for the omitted values that are being fetched. Returns false on a failure or a timeout. */

@@ -49,6 +49,8 @@ export interface CatchingUpParts {
   comparer(): RangeComparer | undefined;
   /** Returns true if this node has undelivered writes for a member. */
   isOwed(member: Member): boolean;
+  /** Returns the oldest stamp of the writes that have arrived and are waiting for their values. */
+  waitingSince?(): bigint | undefined;
   /** Sends this node's state to its peers. */
   announce(): void;
 }
@@ -230,9 +232,14 @@ export class CatchingUp {
   /** The oldest stamp that this node may lack. */
   get lacksSince(): bigint {
     const keptForIt = this.#parts.peers.all.map(({ state }) => state?.missed);
+    const unapplied = oldestOf(this.#refused, this.#parts.waitingSince?.());
     return keptForIt.reduce<bigint>(
       (oldest, missed) => oldestOf(oldest, missed)!,
-      oldestOf(this.stampBefore(0), this.#catchUp.lacksSince)!,
+      oldestOf(
+        this.stampBefore(0),
+        this.#catchUp.lacksSince,
+        unapplied && this.#before(unapplied),
+      )!,
     );
   }
 

@@ -23,6 +23,7 @@ import { maxBatchBytes } from "../quorum/replication-frames.ts";
 import { omittedBytes, restoreValue, withWrites } from "../quorum/short-writes.ts";
 import { REQUEST_KIND, type RingPort } from "../ring-api.ts";
 import type { WindowOf } from "../transfer/page-windows.ts";
+import { oldestOf } from "./oldest.ts";
 
 export interface OmittedValuesParts {
   readonly ring: Pick<RingPort, "topology" | "request" | "onRequest"> & {
@@ -67,7 +68,7 @@ export class OmittedValues {
   readonly #feed: RecordFeed;
   /** For each link, the latest page that has not been requested yet. */
   readonly #open = new Map<number, Page>();
-  readonly #fetches = new Set<Promise<void>>();
+  readonly #fetches = new Map<Page, Promise<void>>();
   #waitingBytes = 0;
   /** True if a write was left to catching up, which may not have brought it yet. */
   #hasGivenUp = false;
@@ -108,7 +109,16 @@ export class OmittedValues {
   whenFetched(): Promise<boolean> | undefined {
     this.#hasGivenUp &&= this.#parts.awaitsRefused();
     if (this.#fetches.size === 0 && !this.#hasGivenUp) return undefined;
-    return Promise.allSettled(this.#fetches).then(() => !this.#hasGivenUp);
+    return Promise.allSettled(this.#fetches.values()).then(() => !this.#hasGivenUp);
+  }
+
+  /** The oldest stamp of the writes that are waiting for their values. */
+  get waitingSince(): bigint | undefined {
+    let oldest: bigint | undefined;
+    for (const { changes } of this.#fetches.keys()) {
+      for (const { stamp } of changes) oldest = oldestOf(oldest, stamp);
+    }
+    return oldest;
   }
 
   #giveUp(stamp: bigint): void {
@@ -141,9 +151,9 @@ export class OmittedValues {
     this.#open.set(link, page);
     const done = this.#complete(link, page, Math.max(pageBytes, page.valueBytes)).finally(() => {
       this.#waitingBytes -= page.waitingBytes;
-      this.#fetches.delete(done);
+      this.#fetches.delete(page);
     });
-    this.#fetches.add(done);
+    this.#fetches.set(page, done);
   }
 
   async #complete(link: number, page: Page, expectedBytes: number): Promise<void> {
@@ -176,7 +186,7 @@ export class OmittedValues {
     }
     const wanted: { readonly change: Change; readonly at: number }[] = [];
     for (const change of page.changes) {
-      // An earlier page or a hint may have brought the value meanwhile.
+      // An earlier page or another write may have brought the value meanwhile.
       change.writes = change.writes.map((write) => this.#restored(write));
       for (const [at, write] of change.writes.entries()) {
         if (isShort(write)) wanted.push({ change, at });

@@ -4,18 +4,9 @@
  */
 import { RingletError } from "../../base/errors.ts";
 import { concat } from "../../codec/concat.ts";
-import {
-  decodeBatch,
-  FRAME,
-  FRAME_BYTES,
-  FRAME_FLAG,
-  frameHead,
-  frameLength,
-} from "../../link/frame.ts";
+import { decodeBatch, FRAME, FRAME_BYTES, FRAME_FLAG, frameHead } from "../../link/frame.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { RecordFeed } from "../../store/replication/record-feed.ts";
-import type { RestoredBatch } from "../quorum/host-frames.ts";
-import { hasShortWrites } from "../quorum/short-writes.ts";
 
 const APPLIED = new Uint8Array(0);
 
@@ -25,8 +16,6 @@ export interface TakenHintsParts {
   passOn(frame: Uint8Array): void;
   /** Reports that a write was refused because of its stamp, so this node may be missing it. */
   refused(stamp: bigint): void;
-  /** Restores the values that a BATCH omits. See catch-up/omitted-values.ts. */
-  restore(link: number, batch: Uint8Array): RestoredBatch;
 }
 
 export class TakenHints {
@@ -40,35 +29,18 @@ export class TakenHints {
 
   /**
    * Applies a sequence of whole frames and returns the response for the sender. Afterwards, this
-   * node holds each record or a newer one, is fetching its omitted value, or has reported the record
-   * through refused().
+   * node holds each record or a newer one, or has reported the record through refused().
    *
    * Throws BAD_HINTS if the frames are malformed, and OutOfMemory if memory is full. The frames
    * before the error remain applied.
    */
-  apply(frames: Uint8Array, link: number): Uint8Array {
-    let start = 0;
-    for (let at = 0, length = 0; at < frames.length; at += length) {
-      length = frameLength(frames, at);
-      if (length < FRAME_BYTES.header || at + length > frames.length) break;
-      if (!hasShortWrites(frames, at)) continue;
-      // An earlier hint may have the value that this batch omits.
-      this.#applyWhole(frames.subarray(start, at));
-      start = at + length;
-      const { batch } = this.#parts.restore(link, frames.subarray(at, start));
-      if (batch !== undefined) this.#applyWhole(batch);
-    }
-    this.#applyWhole(frames.subarray(start));
-    return APPLIED;
-  }
-
-  #applyWhole(frames: Uint8Array): void {
-    if (frames.length === 0) return;
+  apply(frames: Uint8Array): Uint8Array {
     const { writes, spread } = sortOut(frames);
     if (!this.#feed.apply(writes)) {
       throw new RingletError("BAD_HINTS", "the hints of another node are malformed");
     }
     for (const frame of spread) this.#parts.passOn(frame);
+    return APPLIED;
   }
 }
 

@@ -5,7 +5,6 @@
 import { concat } from "../../codec/concat.ts";
 import { FRAME, FRAME_BYTES, FRAME_FLAG, frameLength, newFrame, view } from "../../link/frame.ts";
 import { MAX_BATCH_BYTES } from "./replication-frames.ts";
-import { omitOldValues } from "./short-writes.ts";
 
 /** The ballot of a batch that needs no claim: at DC_ONE, or in another datacenter. */
 export const NO_BALLOT = 1;
@@ -19,8 +18,6 @@ export interface ExecutedHeader {
   readonly ballot: number;
   /** True if the receiver must pass the frames on to the other replicas in its datacenter. */
   readonly spread: boolean;
-  /** True if a string whose expiry has changed is sent without its value (short-writes.ts). */
-  readonly omitsValues?: boolean;
   /** The maximum total size of the records in a BATCH. Defaults to MAX_BATCH_BYTES. */
   readonly maxBytes?: number;
 }
@@ -78,7 +75,7 @@ function batchOf(writes: Uint8Array, count: number, header: ExecutedHeader): Uin
   data.setUint32(BALLOT_AT + 2, Math.floor(header.ballot / 0x1_0000), true);
   data.setUint32(24, count, true);
   frame.set(writes, FRAME_BYTES.batch);
-  return header.omitsValues ? omitOldValues(frame) : frame;
+  return frame;
 }
 
 /** Returns the ballot of a BATCH frame, or 0 if the frame was not made by executedFrames(). */

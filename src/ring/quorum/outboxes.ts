@@ -6,6 +6,7 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { LINK, LINK_FLAG, NO_SLOT } from "../../store/kernel/kernel-ring.ts";
 import type { Peer, Peers } from "../peers/peers.ts";
 import type { HeldBack } from "./backpressure.ts";
+import { liveForm } from "./short-writes.ts";
 
 export interface OutboxesParts {
   readonly store: EmbeddedStore;
@@ -58,7 +59,7 @@ export class Outboxes {
    * missed the write.
    */
   post(link: number, frame: Uint8Array, slot: number = NO_SLOT): boolean {
-    const isSent = this.#append(link, frame, slot);
+    const isSent = this.#append(link, liveForm(frame, this.#parts.store), slot);
     if (!isSent) this.#parts.heldBack.miss(link, frame);
     return isSent;
   }

@@ -6,10 +6,12 @@
 //
 //   0 u64 stamp of the last write to the value   8 u32 length of the value   12 u32 its CRC-32
 //
-// Only a BATCH whose `aux` field is 1 contains short writes.
+// Only a BATCH whose `aux` field is 1 contains short writes. A hint never does, because it is deleted
+// when it is acknowledged, and by then its holder may no longer have the value.
 
 import { crc32 } from "../../base/crc32.ts";
 import { setU32, u32At } from "../../base/little-endian.ts";
+import { RING_FORMAT } from "../../base/ring-format.ts";
 import { concat } from "../../codec/concat.ts";
 import {
   decodeBatch,
@@ -24,6 +26,7 @@ import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { RECORD } from "../../store/kernel/kernel.ts";
 import { flagsOf, peekRecord, stampTime, valueAt } from "../../store/records.ts";
 import { stateFrames } from "../../store/replication/state-frames.ts";
+import { ballotOf } from "./executed-frames.ts";
 
 /** A shorter value is always sent, because it is smaller than the rest of its frame. */
 const MIN_OMITTED_BYTES = 128;
@@ -44,8 +47,21 @@ interface WrittenValue {
   readonly writtenAt: bigint;
 }
 
+/**
+ * Returns a frame as it is sent over an open link. Only an executor's BATCH that another datacenter
+ * passes on is shortened, because no quorum waits for it.
+ */
+export function liveForm(frame: Uint8Array, store: EmbeddedStore): Uint8Array {
+  const mayOmit =
+    (frame[5]! & FRAME_FLAG.spread) !== 0 &&
+    frame[4] === FRAME.batch &&
+    ballotOf(frame) !== 0 &&
+    store.ringFormat >= RING_FORMAT.smallMessages;
+  return mayOmit ? omitOldValues(frame) : frame;
+}
+
 /** Returns a BATCH without the long values that were written before the stamp in its header. */
-export function omitOldValues(batch: Uint8Array): Uint8Array {
+function omitOldValues(batch: Uint8Array): Uint8Array {
   let at: number = FRAME_BYTES.batch;
   while (at < batch.length && !isLongCounter(batch, at)) at += frameLength(batch, at);
   if (at >= batch.length) return batch;
@@ -55,9 +71,8 @@ export function omitOldValues(batch: Uint8Array): Uint8Array {
   return withWrites(batch, shortened, true);
 }
 
-/** Returns true if the frame at `at` is a BATCH with short writes. */
-export const hasShortWrites = (bytes: Uint8Array, at = 0): boolean =>
-  bytes[at + 4] === FRAME.batch && bytes[at + BATCH.isShort] === 1;
+/** Returns true if a BATCH has short writes. */
+export const hasShortWrites = (batch: Uint8Array): boolean => batch[BATCH.isShort] === 1;
 
 /** Returns the length of the value that a WRITE frame omits, or 0. */
 export function omittedBytes(write: Uint8Array): number {

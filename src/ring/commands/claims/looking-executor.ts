@@ -242,18 +242,15 @@ export class LookingExecutor {
     const { result, changes } = this.#timed(work);
     const deadline = Math.max(requested, this.#minDeadline);
     if (changes.every(({ length }) => length === 0)) return { result, sent: [] };
-    const framesOf = (ballot: number, spread: boolean, omitsValues = false) =>
-      executedFrames(changes, { since, node: self.index, ballot, spread, maxBytes, omitsValues });
+    const framesOf = (ballot: number, spread: boolean) =>
+      executedFrames(changes, { since, node: self.index, ballot, spread, maxBytes });
     if (!countsEveryDatacenter(level)) {
       for (const members of receiversOf(set)) {
         // The executor of that datacenter sees the write first, so its looks find nothing newer.
         const order = executorOrder(members, port);
         const receiver = order.find((member) => port.isUp(member)) ?? order[0];
         if (receiver === undefined) continue;
-        const omitsValues = this.#context.store.ringFormat >= RING_FORMAT.smallMessages;
-        for (const frame of framesOf(NO_BALLOT, true, omitsValues)) {
-          void port.send([receiver], frame, 0);
-        }
+        for (const frame of framesOf(NO_BALLOT, true)) void port.send([receiver], frame, 0);
       }
     }
     const sent: Promise<void>[] = [];

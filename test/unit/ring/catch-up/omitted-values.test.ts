@@ -84,6 +84,12 @@ async function start(settings: Partial<SettingValues> = {}, facts: Partial<Clust
       await (await ring.connect(writer)).run(ONE, ...keys.map((key) => `SET ${key} ${VALUE}`));
       await ring.settle(5);
     },
+    /** Leaves all requests for omitted values unanswered. */
+    withholdValues() {
+      for (const node of near) {
+        ringOf(node).onRequest(REQUEST_KIND.records, () => new Promise(() => {}));
+      }
+    },
     cut() {
       for (const open of pairs.flatMap((pair) => ring.network.between(...pair))) open.cut("reset");
       return ring.settle(DELAY_MS + 10).then(() => ring.partition("block", ...near));
@@ -152,13 +158,20 @@ describe("a change of expiry crosses to another datacenter without the value", (
     expectEqualRecords();
   });
 
-  it("as a hint, also after the hint that has the value", async () => {
-    const { forAllKeys, bytesPerKey, expectEqualRecords, cut, heal, ring } = await start();
+  it("but not as a hint, which is deleted when it is acknowledged", async () => {
+    const { ring, executor, far, forAllKeys, cut, heal, expectRemotely, expectEqualRecords } =
+      await start();
+    await forAllKeys(`SET K ${VALUE} EX 2`);
+    await ring.settle(FETCH_MS);
     await cut();
-    await ring.settle(100);
-    await forAllKeys(`SET K ${VALUE}`);
-    for (let n = 1; n <= 10; n++) await forAllKeys(`EXPIRE K ${n}000`);
-    expect(await bytesPerKey(heal)).toBeLessThan(VALUE.length + 10 * 500);
+    await forAllKeys("EXPIRE K 600");
+    await ring.settle(3000);
+    await expectRemotely(`EXISTS ${KEYS.join(" ")}`, 0);
+    const { hints } = ringOf(executor);
+    ring.partition("unblock", ...far);
+    await ring.until(() => hints.counts.delivered >= KEYS.length);
+    expect(far.map((node) => storeOf(node).databases[0]!.size)).toEqual(far.map(() => KEYS.length));
+    await heal();
     expectEqualRecords();
   });
 
@@ -245,7 +258,7 @@ describe("a replica that does not hold the omitted value", () => {
     await client.run("EXPIRE k 600", "EXPIRE {k}held 600");
     const sender = ringOf(executor);
     const since = storeOf(executor).newestStamp;
-    const header = { since, node: 0, ballot: NO_BALLOT, spread: false, omitsValues: true };
+    const header = { since, node: 0, ballot: NO_BALLOT, spread: true };
     const outcomes = ["k", "{k}held"].map((key) => {
       const [batch] = executedFrames(recordFrames(storeOf(executor), 0, fromLatin1(key)), header);
       return sender.send(
@@ -287,6 +300,50 @@ describe("a replica that does not hold the omitted value", () => {
     await ring.until(() => client.replies.length > 1);
     expect(client.replies).toEqual([1, 3]);
     await expectRemotely("GET k", VALUE);
+  });
+
+  it("does not count for WAIT if its answer is too late on a slow link", async () => {
+    const { ring, client, near, far, withholdValues, expectRemotely } = await start();
+    for (const one of near) {
+      for (const other of far) {
+        ring.network.delay(one.host, other.host, 200);
+        ring.network.delay(other.host, one.host, 200);
+      }
+    }
+    withholdValues();
+    await client.run(`SET k ${VALUE} PX 1000`);
+    await ring.settle(980);
+    expect(await client.run("PERSIST k")).toBe(1);
+    await ring.settle(30);
+    await expectRemotely("GET k", null);
+    expect(await client.run("WAIT 3 3000")).toBe(1);
+  });
+
+  it("copies the value if it restarts during a long fetch, also in a cache", async () => {
+    const { ring, client, far, withholdValues, expectRemotely } = await start(
+      { cache: true, maxStampAheadMs: 500, requestTimeoutMs: 500 },
+      { disks: true },
+    );
+    withholdValues();
+    await client.run(`SET k ${VALUE} PX 1000`);
+    await ring.settle(980);
+    client.send("PERSIST k");
+    await ring.settle(30);
+    await expectRemotely("GET k", null);
+    expect(await client.read()).toBe(1);
+    // Later writes advance the stamp from which a restarted member copies.
+    for (let second = 0; second < 8; second++) {
+      await ring.settle(1000);
+      await client.run(`SET other ${second}`);
+    }
+    await expectRemotely("GET k", null);
+    for (const node of far) node.crash("process");
+    for (const node of far) node.start();
+    await ring.whole();
+    await ring.settle(5000);
+    for (const node of far) {
+      expect(await (await ring.connect(node)).run(ONE, "STRLEN k")).toBe(VALUE.length);
+    }
   });
 
   it("catches up if the link breaks before the value arrives", async () => {
