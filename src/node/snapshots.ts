@@ -24,7 +24,6 @@ import { ServerCommands } from "../snapshot/commands/server-commands.ts";
 import { TableCommands } from "../snapshot/commands/table-commands.ts";
 import { EntropyError } from "../snapshot/entropy-error.ts";
 import { FitCheck } from "../snapshot/fit-check.ts";
-import { type HomeParts, sinkInHome, sourceInHome } from "../snapshot/home-snapshots.ts";
 import { InTurn } from "../snapshot/in-turn.ts";
 import { joinedSinks, joinedSources } from "../snapshot/joined-snapshots.ts";
 import { LogSnapshot, type RecordsLog } from "../snapshot/log-snapshot.ts";
@@ -38,6 +37,12 @@ import {
 } from "../snapshot/program-snapshots.ts";
 import type { StreamSink, StreamSource } from "../snapshot/snapshot.ts";
 import { Staging, type StagingParts } from "../snapshot/staged-bytes.ts";
+import {
+  type HomeParts,
+  sinkInHome,
+  sinkOnDisk,
+  sourceInHome,
+} from "../snapshot/stored-snapshots.ts";
 import { TableSnapshot, type TableSnapshotParts } from "../snapshot/table-snapshot.ts";
 import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { DATABASES, type KernelExports } from "../store/kernel/kernel.ts";
@@ -213,7 +218,8 @@ function sinkOf(node: RingletNode, staging: Staging, parts: EntropyParts): Strea
     isStrict(database)
       ? (strict!()!.shards?.owns(keySlot(key)) ?? true)
       : (ring?.holds(key) ?? true);
-  return new FitCheck({ runtime, settings, codec, storeOf, holds }, snapshots);
+  const stored = node.persisted ? sinkOnDisk(snapshots, store, node.persisted) : snapshots;
+  return new FitCheck({ runtime, settings, codec, storeOf, holds }, stored);
 }
 
 /** Sends a command directly to the backend, because the ring only routes commands that it knows. */

@@ -659,6 +659,11 @@ export class PersistedTable implements Settling {
     return this.#storingFormat;
   }
 
+  /** True once close() has been called. Later changes are not stored. */
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   /** Writes and syncs the remaining changes, and closes the files. */
   async close(): Promise<void> {
     if (this.#isClosed) return;

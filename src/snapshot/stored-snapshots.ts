@@ -1,7 +1,9 @@
-// Makes the snapshots of a node whose home is a bucket wait for that bucket, as replies do.
+// Makes snapshots wait for the node's disk, or for the bucket that is its home, as replies do.
 
 import type { ChangeFeed } from "../store/changes/feed.ts";
 import type { Settling } from "../store/disk/held-stream.ts";
+import type { PersistedTable } from "../store/disk/persisted-table.ts";
+import type { EmbeddedStore } from "../store/embedded-store.ts";
 import { EntropyError } from "./entropy-error.ts";
 import type { StreamSink, StreamSource } from "./snapshot.ts";
 
@@ -15,6 +17,24 @@ export interface HomeParts {
   /** Returns undefined if the node has no home. */
   readonly home: () => SnapshotHome | undefined;
 }
+
+/** Acknowledges a stream only when it is as durable as the fsync mode requires. */
+export const sinkOnDisk = (
+  sink: StreamSink,
+  store: EmbeddedStore,
+  disk: PersistedTable,
+): StreamSink => ({
+  async take(stream, from) {
+    const taken = await sink.take(stream, from);
+    while (store.changes.isHeld) await store.changes.released();
+    // After a failure of the disk, output no longer waits for it.
+    if (!disk.isClosed && (await settled(disk)) && store.refusal === undefined) return taken;
+    throw new EntropyError(
+      "ENTROPY_NOT_APPLIED",
+      "the node has applied the stream, but its disk may not have stored it. Free space on the disk, or see the log of the node, and send the snapshot again",
+    );
+  },
+});
 
 /** Acknowledges a stream only when the bucket has it, which also limits the pace of an import. */
 export const sinkInHome = (sink: StreamSink, parts: HomeParts): StreamSink => ({
@@ -51,5 +71,9 @@ async function waitForHome(parts: HomeParts, until: "stored" | "settled"): Promi
   // The home does not count the changes since the start of a suspended script.
   while (changes.isHeld) await changes.released();
   if (until === "stored" && !(await home.disk.sync())) return false;
-  return new Promise((resolve) => home.output.whenSettled((_, isKept) => resolve(isKept)));
+  return settled(home.output);
 }
+
+/** Resolves to false if the changes so far were not stored. */
+const settled = (settling: Settling): Promise<boolean> =>
+  new Promise((resolve) => settling.whenSettled((_, isKept) => resolve(isKept)));
