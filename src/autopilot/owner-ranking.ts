@@ -9,9 +9,11 @@ export interface OwnerRanking {
   readonly suitable: readonly string[];
   /** The addressKey() of the first owner, if it is the Raft leader of all databases. */
   readonly leader: string | undefined;
+  /** The addressKey() of each owner that still reports that it leads, although it was replaced. */
+  readonly deposed: readonly string[];
 }
 
-export const NO_OWNERS: OwnerRanking = { owners: [], suitable: [], leader: undefined };
+export const NO_OWNERS: OwnerRanking = { owners: [], suitable: [], leader: undefined, deposed: [] };
 
 /** Without a leader, the first owner of `previous` stays first for as long as it is suitable. */
 export function rankOwners(reports: readonly Report[], previous: OwnerRanking): OwnerRanking {
@@ -32,6 +34,7 @@ export function rankOwners(reports: readonly Report[], previous: OwnerRanking): 
     owners: serving.map(({ address }) => address),
     suitable: serving.filter((one) => conditionOf(one) === conditionOf(first)).map(keyOf),
     leader: leads(first) ? keyOf(first) : undefined,
+    deposed: serving.filter(({ view }) => (view!.leaderTerm ?? term) < term).map(keyOf),
   };
 }
 

@@ -80,6 +80,11 @@ export class ClientState implements Client {
 
   /** True for a connection of the application that embeds the node. */
   isTrusted = false;
+  /**
+   * True once a CLIENT command has returned the ID, or has redirected invalidations to it. HELLO does
+   * not count, because every RESP3 client sends it.
+   */
+  isIdInUse = false;
   /** The values set by CLIENT SETNAME and CLIENT SETINFO. */
   name = "";
   library = "";

@@ -72,6 +72,8 @@ export class ClientRegistry {
   };
   /** The total number of clients that were disconnected because of each limit. */
   readonly disconnected: Record<BufferLimit, number> = { input: 0, output: 0, budget: 0 };
+  /** Added to the ID of each new client, on a node that is not a member of `--members`. */
+  idBase = 0;
   /** The total number of accepted connections. */
   accepted = 0;
   /** The total number of rejected connections. */

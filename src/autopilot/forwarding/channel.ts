@@ -34,11 +34,10 @@ export const MESSAGE = {
   status: 10,
   /** Like `status`, but answered only once. */
   health: 11,
-  /**
-   * Like `mayMove`, but only to reach the Raft leader, which is not worth a subscriber's messages or
-   * a cursor. Nodes of 0.4.0 ignore it.
-   */
-  mayFollow: 12,
+  /** From the relay: see Channel.isTied(). Nodes of 0.4.0 ignore it. */
+  askTied: 12,
+  /** The node's answer, a packed boolean. */
+  tied: 13,
 } as const;
 
 export interface Opening {
@@ -50,8 +49,6 @@ export interface Opening {
   readonly isEmbedded?: boolean;
   /** True if the relay's instance requires the client to authenticate. */
   readonly needsLogin: boolean;
-  /** See Route.open(). Relays of 0.4.0 omit it. */
-  readonly attempt?: number;
   /** Moved.state, unless the connection is new. */
   readonly state: Uint8Array | undefined;
 }
@@ -80,13 +77,17 @@ export class Channel {
   readonly stream: ByteStream;
   handler: ChannelHandler;
   #isClosed = false;
+  /** Receive the answers to isTied(), in the order of the questions. */
+  readonly #askers: ((isTied: boolean) => void)[] = [];
 
   constructor(stream: ByteStream, handler: ChannelHandler) {
     this.stream = stream;
     this.handler = handler;
     const splitter = new FrameSplitter(MAX_FRAME_BYTES);
     const take = (frame: Uint8Array) => {
-      if (!this.#isClosed) this.handler.received(frame[4]!, frameBody(frame));
+      if (this.#isClosed) return false;
+      if (frame[4] === MESSAGE.tied) this.#askers.shift()?.(unpack(frameBody(frame)));
+      else this.handler.received(frame[4]!, frameBody(frame));
       return !this.#isClosed;
     };
     stream.start({
@@ -123,11 +124,21 @@ export class Channel {
     }
   }
 
+  /** Asks the node whether the connection has state that a move to another node would break. */
+  async isTied(): Promise<boolean> {
+    if (this.#isClosed) return false;
+    return new Promise((resolve) => {
+      this.#askers.push(resolve);
+      this.send(MESSAGE.askTied);
+    });
+  }
+
   /** Closes the channel, and discards unsent messages. The handler is notified asynchronously. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.stream.destroy();
+    for (const answer of this.#askers.splice(0)) answer(false);
     void Promise.resolve().then(() => this.handler.closed());
   }
 }

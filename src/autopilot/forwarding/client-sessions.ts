@@ -21,11 +21,19 @@ export function acceptClients(
   });
 }
 
-/** Resolves to a channel once the owner has proved the secret. Rejects like InstanceLinks.dial(). */
-export async function dialClient(links: InstanceLinks, owner: HostPort): Promise<ByteStream> {
+/**
+ * Resolves to a channel once the owner has proved the secret. Rejects like InstanceLinks.dial().
+ * For `onAnswer`, see SessionStream.
+ */
+export async function dialClient(
+  links: InstanceLinks,
+  owner: HostPort,
+  onAnswer?: SessionStream["onAnswer"],
+): Promise<ByteStream> {
   let stream!: SessionStream;
   await links.dial(owner, PURPOSE, (session) => {
     stream = new SessionStream(session);
+    stream.onAnswer = onAnswer;
     return stream;
   });
   return stream;

@@ -27,8 +27,6 @@ export class HostedClient implements ByteStream {
   #connection: RespConnection | undefined;
   #phase: "opening" | "serving" | "halted" | "has-all-input" | "moved" = "opening";
   #wantsToMove = false;
-  /** True if the only reason to move is that another node is the Raft leader. */
-  #onlyFollows = false;
   /** The monotonic time from which the connection moves even if the client can notice it. */
   #graceEndsAt = Number.POSITIVE_INFINITY;
   #timer: Timer | undefined;
@@ -51,6 +49,8 @@ export class HostedClient implements ByteStream {
       drained: () => this.#handler?.drained(),
       closed: () => {
         this.#timer?.cancel();
+        // A moved connection can be named in a REDIRECT until it closes.
+        if (this.hasMoved) this.#closeRedirectingClients();
         this.#handler?.closed();
         closed();
       },
@@ -68,7 +68,6 @@ export class HostedClient implements ByteStream {
   /** Returns the connection to its relay. Unless `isRequired`, only when the client cannot notice. */
   move(isRequired: boolean): void {
     this.#wantsToMove = true;
-    this.#onlyFollows = false;
     if (isRequired) this.#graceEndsAt = Math.min(this.#graceEndsAt, this.#now + GRACE_MS);
     this.#checkSoon();
   }
@@ -102,10 +101,8 @@ export class HostedClient implements ByteStream {
       case MESSAGE.mustMove:
         this.move(type === MESSAGE.mustMove);
         return;
-      case MESSAGE.mayFollow:
-        if (this.#wantsToMove) return;
-        this.move(false);
-        this.#onlyFollows = true;
+      case MESSAGE.askTied:
+        this.#channel.send(MESSAGE.tied, pack(this.#isTied));
         return;
       case MESSAGE.lastInput:
         this.#phase = "has-all-input";
@@ -170,7 +167,6 @@ export class HostedClient implements ByteStream {
   #tryToHalt(): void {
     const connection = this.#connection!;
     if (connection.closing || connection.isFinishing) return;
-    if (this.#onlyFollows && (this.isSubscribed || this.#mayHaveCursor(connection))) return;
     const { watched, lastCommand } = connection.session;
     const isWatching = watched.size !== 0 || (lastCommand === "watch" && connection.awaitsReply);
     const isRequired = Number.isFinite(this.#graceEndsAt);
@@ -184,6 +180,14 @@ export class HostedClient implements ByteStream {
       this.#channel.stream.resume();
       this.#channel.send(MESSAGE.halted);
     }
+  }
+
+  /** See Channel.isTied(). */
+  get #isTied(): boolean {
+    const connection = this.#connection;
+    if (connection === undefined) return false;
+    if (connection.session.isIdInUse || this.isSubscribed) return true;
+    return !isMovable(connection) || this.#mayHaveCursor(connection);
   }
 
   /** The cursors of search commands belong to the node, and any of its clients may read them. */
@@ -212,6 +216,19 @@ export class HostedClient implements ByteStream {
       isSubscribed: this.isSubscribed,
     };
     this.#channel.send(MESSAGE.moved, pack(moved));
+    this.#closeRedirectingClients();
+  }
+
+  /**
+   * Closes the clients that redirect their invalidations to this moved connection. In RESP2, nothing
+   * else would notify them that their caches are no longer updated.
+   */
+  #closeRedirectingClients(): void {
+    const { id, isIdInUse } = this.#connection!.session;
+    if (!isIdInUse) return;
+    for (const client of [...this.#served.dispatcher.clients]) {
+      if (client.session.tracker?.pending.redirect === id) client.kill(true);
+    }
   }
 
   /** Takes back a blocking command, so that the next node waits for the rest of its timeout. */

@@ -1,14 +1,16 @@
 /**
- * Chooses the owner for each connection of an instance, and decides when a connection should move.
- * An owner uses its own node. A standby prefers the Raft leader, to which any other owner would have
- * to forward its commands.
+ * Chooses the owner for the connections of an instance, and decides when they should move. An owner
+ * uses its own node. A standby uses one owner for all its connections, because client IDs and search
+ * cursors are valid only there. It prefers the Raft leader, to which any other owner would have to
+ * forward its commands.
  */
-import { addressKey } from "../../base/host-port.ts";
+import { RingletError } from "../../base/errors.ts";
+import { addressKey, type HostPort } from "../../base/host-port.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import type { ByteStream } from "../../transport/stream.ts";
 import type { InstanceLinks } from "../instance-links.ts";
 import type { OwnerRanking } from "../owner-ranking.ts";
-import { MESSAGE } from "./channel.ts";
+import type { Channel } from "./channel.ts";
 import { dialClient } from "./client-sessions.ts";
 import type { HostedClients } from "./hosted-clients.ts";
 import type { ChooseMove } from "./relay.ts";
@@ -21,55 +23,152 @@ interface Pilot {
   onChange(listener: () => void): unknown;
 }
 
-/** Open connections follow a new leader after it has led for this many ms. New ones do so at once. */
-const STABLE_LEADER_MS = 2000;
+/** The time between an election and the first attempt to follow the leader, and between attempts, in ms. */
+const FOLLOW_MS = 2000;
+/** Answers to Channel.isTied() are outdated if they take longer to collect, in ms. */
+const MAX_ASK_MS = 500;
+/** How long a new connection waits for a former leader, in ms. */
+const FROZEN_MS = 500;
 
 export class OwnerRoute {
+  readonly #runtime: Runtime;
   readonly #pilot: Pilot;
+  readonly #reroute: (choose: ChooseMove) => void;
   /** The addressKey() of the owner at the other end of each channel that is not local. */
   readonly #owners = new WeakMap<ByteStream, string>();
+  /** The owner of all connections while the local node takes none. */
+  #current: string | undefined;
+  /** The owners that have refused a connection since the last successful one. */
+  readonly #refusing = new Set<string>();
   #leader: string | undefined;
-  /** Runs until the leader counts as stable. */
-  #probation: Timer | undefined;
+  /** The timer of the next or the running attempt to follow the leader. */
+  #following: Timer | undefined;
 
-  /** `reroute` is called whenever some connections may have to move. */
+  /** `reroute` must call `choose` for every open channel before it returns. */
   constructor(runtime: Runtime, pilot: Pilot, reroute: (choose: ChooseMove) => void) {
+    this.#runtime = runtime;
     this.#pilot = pilot;
-    const confirmLeader = () => {
-      this.#probation = undefined;
-      reroute(this.#chooseMove);
-    };
-    pilot.onChange(() => {
-      const { leader } = pilot.ranking;
-      if (leader !== this.#leader) {
-        this.#leader = leader;
-        this.#probation?.cancel();
-        this.#probation = leader ? runtime.after(STABLE_LEADER_MS, confirmLeader) : undefined;
-      }
-      reroute(this.#chooseMove);
-    });
+    this.#reroute = reroute;
+    pilot.onChange(() => this.#rankingChanged());
   }
 
   /** See Route.open(). Resolves to undefined if no owner accepts clients. */
-  async open(attempt: number): Promise<ByteStream | undefined> {
-    const { owner, ranking, links } = this.#pilot;
-    if (owner?.clients.isAccepting) return owner.clients.connect();
-    if (ranking.owners.length === 0) return undefined;
-    const address = ranking.owners[attempt % ranking.owners.length]!;
-    const stream = await dialClient(links, address);
-    this.#owners.set(stream, addressKey(address));
-    return stream;
+  async open(): Promise<ByteStream | undefined> {
+    const local = this.#localClients;
+    if (local !== undefined) return local.connect();
+    const address = this.#nextOwner();
+    if (address === undefined) return undefined;
+    const owner = addressKey(address);
+    const onAnswer = (hasAccepted: boolean) => {
+      if (hasAccepted) this.#accepted(owner);
+      else this.#refusing.add(owner);
+    };
+    try {
+      const stream = await this.#unlessFrozen(
+        owner,
+        dialClient(this.#pilot.links, address, onAnswer),
+      );
+      this.#owners.set(stream, owner);
+      return stream;
+    } catch (error) {
+      onAnswer(false);
+      throw error;
+    }
   }
 
-  readonly #chooseMove: ChooseMove = (channel) => {
-    const { owner, ranking } = this.#pilot;
-    const used = this.#owners.get(channel);
-    // The local node returns its connections by itself when it stops serving.
-    if (used === undefined) return undefined;
-    if (owner !== undefined) return MESSAGE.mayMove;
-    if (ranking.owners.length === 0) return undefined;
-    if (!ranking.suitable.includes(used)) return MESSAGE.mayMove;
-    const hasStableLeader = this.#leader !== undefined && this.#probation === undefined;
-    return hasStableLeader && used !== this.#leader ? MESSAGE.mayFollow : undefined;
-  };
+  /** Rejects before the link's timeout if the owner is a former leader that does not respond. */
+  #unlessFrozen(owner: string, dialing: Promise<ByteStream>): Promise<ByteStream> {
+    return new Promise((resolve, reject) => {
+      let isAbandoned = false;
+      const timer = this.#runtime.every(FROZEN_MS, () => {
+        isAbandoned ||= this.#pilot.ranking.deposed.includes(owner);
+        if (isAbandoned) reject(new RingletError("LINK_DOWN", `${owner} does not respond`));
+      });
+      void dialing
+        .then((stream) => (isAbandoned ? stream.destroy() : resolve(stream)), reject)
+        .finally(() => timer.cancel());
+    });
+  }
+
+  get #localClients(): HostedClients | undefined {
+    const clients = this.#pilot.owner?.clients;
+    return clients?.isAccepting ? clients : undefined;
+  }
+
+  /** Returns the current owner, or the best one that has not refused a connection. */
+  #nextOwner(): HostPort | undefined {
+    const { owners } = this.#pilot.ranking;
+    if (owners.every((one) => this.#refusing.has(addressKey(one)))) this.#refusing.clear();
+    const usable = owners.filter((one) => !this.#refusing.has(addressKey(one)));
+    return usable.find((one) => addressKey(one) === this.#current) ?? usable[0];
+  }
+
+  #accepted(owner: string): void {
+    const next = this.#nextOwner();
+    // The route may have changed while the channel was being opened.
+    if (this.#localClients || (next && addressKey(next) !== owner)) this.#moveStrays();
+    else if (owner === this.#current) this.#refusing.clear();
+    else this.#switchTo(owner);
+  }
+
+  #rankingChanged(): void {
+    const { suitable, leader } = this.#pilot.ranking;
+    const [best] = suitable;
+    const hasNewLeader = leader !== this.#leader;
+    this.#leader = leader;
+    const mayStay = this.#localClients === undefined && suitable.includes(this.#current ?? "");
+    if (best !== undefined && !mayStay) this.#switchTo(best);
+    else {
+      if (hasNewLeader) this.#followLater();
+      this.#moveStrays();
+    }
+  }
+
+  #switchTo(owner: string): void {
+    this.#current = owner;
+    this.#refusing.clear();
+    this.#followLater();
+    this.#moveStrays();
+  }
+
+  /** Moves the connections that are at another owner than they should be. */
+  #moveStrays(): void {
+    const wanted = this.#localClients === undefined ? this.#current : undefined;
+    this.#reroute(({ stream }) => {
+      const owner = this.#owners.get(stream);
+      // The local node returns its connections by itself when it stops serving.
+      return owner !== undefined && owner !== wanted;
+    });
+  }
+
+  /** Cancels any attempt to follow the leader, and schedules the next one if it is needed. */
+  #followLater(lastTied?: Channel): void {
+    const leader = this.#leader;
+    this.#following?.cancel();
+    this.#following = undefined;
+    if (leader === undefined || leader === this.#current) return;
+    this.#following = this.#runtime.after(FOLLOW_MS, () => void this.#follow(leader, lastTied));
+  }
+
+  /** Moves all connections to the leader, unless one of them is tied to the current owner. */
+  async #follow(leader: string, lastTied: Channel | undefined): Promise<void> {
+    const attempt = this.#following;
+    const startedAt = this.#runtime.monotonic();
+    // A connection usually stays tied, so that one question is enough for most attempts.
+    const tied = (await lastTied?.isTied()) ? lastTied : await this.#findTied();
+    if (attempt !== this.#following) return;
+    const isRecent = this.#runtime.monotonic() - startedAt <= MAX_ASK_MS;
+    if (tied === undefined && isRecent) this.#switchTo(leader);
+    else this.#followLater(tied);
+  }
+
+  async #findTied(): Promise<Channel | undefined> {
+    const channels: Channel[] = [];
+    this.#reroute((channel) => {
+      if (this.#owners.get(channel.stream) === this.#current) channels.push(channel);
+      return false;
+    });
+    const answers = await Promise.all(channels.map((channel) => channel.isTied()));
+    return channels[answers.indexOf(true)];
+  }
 }

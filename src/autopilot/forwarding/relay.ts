@@ -18,16 +18,14 @@ import { MessageOverlap } from "./message-overlap.ts";
 
 /** The way to a node that serves clients. */
 export interface Route {
-  /** Opens a channel. `attempt` counts the failures so far. Rejects if no node is available now. */
-  open(attempt: number): Promise<ByteStream>;
+  /** Opens a channel. Rejects if no node is available now. */
+  open(): Promise<ByteStream>;
   /** Returns the reason why no node is available. */
   whyNot(): string;
 }
 
-/** Returns the message that asks a channel's node to return the connection, or undefined to stay. */
-export type ChooseMove = (
-  channel: ByteStream,
-) => typeof MESSAGE.mayMove | typeof MESSAGE.mayFollow | undefined;
+/** Returns true if the connection of a channel should move. */
+export type ChooseMove = (channel: Channel) => boolean;
 
 export interface RelayParts {
   readonly runtime: Runtime;
@@ -83,9 +81,8 @@ export class Relay {
   }
 
   /** Moves the connection to the route's current node, as soon as the client cannot notice it. */
-  reroute(choose: ChooseMove = () => MESSAGE.mayMove): void {
-    const request = this.#channel && choose(this.#channel.stream);
-    if (request !== undefined) this.#channel!.send(request);
+  reroute(choose: ChooseMove = () => true): void {
+    if (this.#channel !== undefined && choose(this.#channel)) this.#channel.send(MESSAGE.mayMove);
   }
 
   /** Discards further input. The node answers the earlier commands, and closes the connection. */
@@ -125,7 +122,8 @@ export class Relay {
   }
 
   #connect(): void {
-    this.#parts.route.open(this.#attempt++).then(
+    this.#attempt++;
+    this.#parts.route.open().then(
       (stream) => (this.#phase === "closed" ? stream.destroy() : this.#open(stream)),
       () => this.#retry(),
     );
@@ -160,7 +158,6 @@ export class Relay {
       isTrusted,
       isEmbedded,
       needsLogin,
-      attempt: this.#attempt - 1,
       state: this.#state,
     };
     this.#channel.send(MESSAGE.open, pack(opening));

@@ -7,6 +7,8 @@ import { MAX_UNSENT_BYTES } from "./channel.ts";
 export class SessionStream implements ByteStream, SessionHandler {
   readonly remoteAddress: string;
   readonly localAddress = "";
+  /** Called once: with true before the first input, or with false if the peer closes without any. */
+  onAnswer: ((hasAnswered: boolean) => void) | undefined;
   readonly #session: LinkSession;
   #handler: StreamHandler | undefined;
   /** Output waits here, because a session closes if its own queue grows too long. */
@@ -69,15 +71,24 @@ export class SessionStream implements ByteStream, SessionHandler {
   }
 
   destroy(): void {
+    this.onAnswer = undefined;
     this.#session.close("the client has gone");
   }
 
   received(body: Uint8Array): void {
+    this.#reportAnswer(true);
     this.#handler?.received(body);
   }
 
   closed(): void {
+    this.#reportAnswer(false);
     this.#handler?.closed();
+  }
+
+  #reportAnswer(hasAnswered: boolean): void {
+    const { onAnswer } = this;
+    this.onAnswer = undefined;
+    onAnswer?.(hasAnswered);
   }
 }
 

@@ -26,9 +26,8 @@ export class Splice {
   }
 
   /** See Relay.reroute(). */
-  reroute(choose: ChooseMove = () => MESSAGE.mayMove): void {
-    const request = this.#toNode && choose(this.#toNode.stream);
-    if (request !== undefined) this.#toNode!.send(request);
+  reroute(choose: ChooseMove = () => true): void {
+    if (this.#toNode !== undefined && choose(this.#toNode)) this.#toNode.send(MESSAGE.mayMove);
   }
 
   /** Makes the node return the connection to its relay, even if the client can notice it. */

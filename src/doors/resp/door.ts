@@ -164,8 +164,9 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
       return undefined;
     }
     if (known !== undefined) this.#nextId = known.id;
+    const { state, clients } = this.dispatcher;
     const facts = {
-      id: (this.dispatcher.state.machine?.clientIdBase ?? 0) + this.#nextId++,
+      id: (state.machine?.clientIdBase ?? clients.idBase) + this.#nextId++,
       remoteAddress: stream.remoteAddress,
       localAddress: stream.localAddress,
       connectedAt: known?.connectedAt ?? this.now(),
@@ -186,7 +187,7 @@ export class RespDoor implements ConnectionOwner<RespConnection> {
     if (role === "embedded") this.#embeddedCount++;
     this.#node.wake();
     this.#byAddress.set(kernelConnection, connection);
-    this.dispatcher.clients.add(connection);
+    clients.add(connection);
     served.start(connection);
     connection.keepPace();
     return connection;

@@ -6,6 +6,7 @@ import { InstanceClients } from "../../../src/autopilot/forwarding/instance-clie
 import { OwnerRoute } from "../../../src/autopilot/forwarding/owner-route.ts";
 import { SessionStream } from "../../../src/autopilot/forwarding/session-stream.ts";
 import type { Owner } from "../../../src/autopilot/parts.ts";
+import { fromLatin1, latin1 } from "../../../src/base/latin1.ts";
 import { SILENT } from "../../../src/base/logger.ts";
 import { Settings } from "../../../src/base/settings/settings.ts";
 import { nodeOf } from "../../../src/group/membership/member-id.ts";
@@ -15,6 +16,8 @@ import { Deployment, SETTINGS } from "../../../src/sim/autopilot/deployment.ts";
 import { GRACE_MS } from "../../../src/sim/autopilot/episodes.ts";
 import type { SimInstance } from "../../../src/sim/autopilot/instance.ts";
 import { World } from "../../../src/sim/world.ts";
+import { EMBEDDED_ADDRESS } from "../../../src/transport/embedded-address.ts";
+import { memoryPipe } from "../../../src/transport/memory-pipe.ts";
 import { platformUnderTest } from "../sim/platform.ts";
 import { settle } from "../sim/settle.ts";
 
@@ -48,8 +51,8 @@ function applicationOn(instance: SimInstance) {
   };
   acceptClients(pilot.links, () => hosting.owner?.clients);
   const route = new OwnerRoute(runtime, hosting, (choose) => clients.reroute(choose));
-  const open = async (attempt: number) => {
-    const stream = await route.open(attempt);
+  const open = async () => {
+    const stream = await route.open();
     if (stream === undefined) throw new Error("no owner");
     opened.push(stream instanceof SessionStream ? stream.remoteAddress.split(":")[0]! : "local");
     return stream;
@@ -61,7 +64,33 @@ function applicationOn(instance: SimInstance) {
     codec: loadClientCodec(),
     log: SILENT,
   });
-  return { instance, client: clients.client, opened };
+  /** Opens a RESP2 connection. send() resolves to the bytes that arrive in the next 100 ms. */
+  const connect = () => {
+    const [ours, theirs] = memoryPipe(EMBEDDED_ADDRESS);
+    let input = "";
+    const connection = {
+      isClosed: false,
+      async send(command = "") {
+        if (command !== "") ours.write(fromLatin1(`${command}\r\n`));
+        await advance(100);
+        const received = input;
+        input = "";
+        return received;
+      },
+      id: async () => Number((await connection.send("CLIENT ID")).slice(1)),
+      close: () => ours.destroy(),
+    };
+    const closed = () => {
+      connection.isClosed = true;
+    };
+    const received = (bytes: Uint8Array) => {
+      input += latin1(bytes);
+    };
+    ours.start({ received, drained() {}, ended: closed, closed });
+    clients.acceptEmbedded(theirs);
+    return connection;
+  };
+  return { instance, client: clients.client, opened, connect };
 }
 
 type Application = ReturnType<typeof applicationOn>;
@@ -149,11 +178,7 @@ it("a standby's GET takes two messages with any leader, and a follower's SET tak
   }
 });
 
-it("a standby moves once after a series of elections, and its subscriber stays", async () => {
-  const subscription = standby.client.subscribe("news");
-  const messages: unknown[] = [];
-  subscription.onMessage((message) => messages.push(message));
-  await finish(subscription.ready);
+it("a standby moves once after a series of elections", async () => {
   const [first, second, third] = [leader(), ...followers()];
   await whileCounting(standby, async () => {
     for (const next of [second, third, first, second, third]) {
@@ -162,15 +187,79 @@ it("a standby moves once after a series of elections, and its subscriber stays",
     }
     await advance(FOLLOW_MS);
   });
-  expect(standby.opened).toEqual([first, first, third].map((one) => one!.instance.host));
-  await finish(standby.client.execute(["PUBLISH", "news", "hello"]));
-  await advance(100);
-  expect(messages).toHaveLength(1);
+  expect(standby.opened).toEqual([first, third].map((one) => one!.instance.host));
+});
 
-  // The subscriber does move when its owner loses the majority.
-  deployment.cut([first!.instance], [second!.instance, third!.instance]);
+it("a subscriber keeps all connections of a standby at its owner, until that is cut off", async () => {
+  const subscription = standby.client.subscribe("news");
+  const messages: unknown[] = [];
+  subscription.onMessage((message) => messages.push(message));
+  await finish(subscription.ready);
+  const [first, second, third] = [leader(), ...followers()];
+  await transferTo(third!);
+  await advance(FOLLOW_MS);
+  expect(await standby.connect().send("PUBLISH news hello")).toBe(":1\r\n");
+  expect(messages).toHaveLength(1);
+  expect(standby.opened).toEqual(Array(3).fill(first.instance.host));
+
+  deployment.cut([first.instance], [second!.instance, third!.instance]);
   await advance(4500);
-  expect(standby.opened.slice(3)).toEqual([third!.instance.host]);
+  expect(standby.opened.slice(3)).toEqual(Array(3).fill(third!.instance.host));
+});
+
+it("client IDs from before an election stay valid on all connections of a standby", async () => {
+  const [subscriber, blocked, older] = [standby.connect(), standby.connect(), standby.connect()];
+  const [subscriberId, blockedId] = [await subscriber.id(), await blocked.id()];
+  await blocked.send("BLPOP list 0");
+  await transferTo(followers()[0]!);
+  await advance(FOLLOW_MS);
+  await subscriber.send("SUBSCRIBE __redis__:invalidate");
+  const newer = standby.connect();
+  for (const tracker of [older, newer]) {
+    expect(await tracker.send(`CLIENT TRACKING ON REDIRECT ${subscriberId}`)).toBe("+OK\r\n");
+    await tracker.send("GET key");
+    await finish(leader().client.set("key", "new"));
+    expect(await subscriber.send()).toContain("*1\r\n$3\r\nkey\r\n");
+    await tracker.send("CLIENT TRACKING OFF");
+  }
+  expect(await newer.send(`CLIENT UNBLOCK ${blockedId}`)).toBe(":1\r\n");
+  expect(await blocked.send()).toBe("*-1\r\n");
+  expect(await newer.send(`CLIENT LIST ID ${subscriberId}`)).toContain(" sub=1 ");
+  expect(await newer.send(`CLIENT KILL ID ${subscriberId}`)).toBe(":1\r\n");
+  expect(subscriber.isClosed).toBe(true);
+
+  // The standby follows the leader once no ID is in use.
+  blocked.close();
+  await advance(FOLLOW_MS);
+  expect(standby.opened.slice(5)).toEqual(Array(3).fill(leader().instance.host));
+});
+
+it("a REDIRECT ends visibly when its target moves, and the old ID names no other client", async () => {
+  const [subscriber, tracker] = [standby.connect(), standby.connect()];
+  const redirect = `CLIENT TRACKING ON REDIRECT ${await subscriber.id()}`;
+  await subscriber.send("SUBSCRIBE __redis__:invalidate");
+  expect(await tracker.send(redirect)).toBe("+OK\r\n");
+  const others = followers();
+  for (const other of others) for (let i = 0; i < 20; i++) other.connect();
+  deployment.cut(
+    [leader().instance],
+    others.map(({ instance }) => instance),
+  );
+  await advance(4500);
+  expect([subscriber.isClosed, tracker.isClosed]).toEqual([false, true]);
+  expect(await standby.connect().send(redirect)).toContain("does not exist");
+});
+
+it("all connections of a standby move to the same owner if theirs refuses a new connection", async () => {
+  const subscriber = standby.connect();
+  await subscriber.send("SUBSCRIBE news");
+  const refusing = leader().instance.pilot.owner!.served;
+  vi.spyOn(refusing, "isDraining", "get").mockReturnValueOnce(true);
+  expect(await standby.connect().send("PING")).toBe("+PONG\r\n");
+  await advance(FOLLOW_MS);
+  const other = standby.opened.at(-1);
+  expect(other).not.toBe(leader().instance.host);
+  expect(standby.opened.slice(3)).toEqual(Array(3).fill(other));
 });
 
 it("a standby leaves a leader that was frozen, and opens new connections at its successor", async () => {

@@ -111,8 +111,8 @@ export class ClusterSource implements Source {
     return this.#backup?.health(this.#pilot) ?? this.#pilot.health();
   }
 
-  async open(attempt: number): Promise<ByteStream> {
-    const stream = await this.#route?.open(attempt);
+  async open(): Promise<ByteStream> {
+    const stream = await this.#route?.open();
     if (stream === undefined) throw notReady(this.status);
     return stream;
   }
@@ -237,7 +237,7 @@ export class ClusterSource implements Source {
       log,
       links: pilot.links,
       route: {
-        open: (attempt) => this.open(attempt),
+        open: () => this.open(),
         whyNot: () => this.status.reason ?? "all owners are down or unreachable",
       },
       hasOwner: () => pilot.owner !== undefined || pilot.owners.length > 0,

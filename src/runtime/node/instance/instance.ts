@@ -87,7 +87,7 @@ class Instance implements Stoppable {
       codec: loadClientCodec(),
       log: options.node.log,
       route: {
-        open: (attempt) => this.#source?.open(attempt) ?? Promise.reject(notReady(this.#status)),
+        open: () => this.#source?.open() ?? Promise.reject(notReady(this.#status)),
         whyNot: () => this.#status.reason ?? "all owners are down or unreachable",
       },
     });

@@ -1,11 +1,5 @@
 /** Serves the other processes of this machine, for the process that holds the data directory. */
-import {
-  Channel,
-  MESSAGE,
-  type Opening,
-  pack,
-  unpack,
-} from "../../../autopilot/forwarding/channel.ts";
+import { Channel, MESSAGE, pack } from "../../../autopilot/forwarding/channel.ts";
 import { MOVE_TIMEOUT_MS } from "../../../autopilot/forwarding/hosted-clients.ts";
 import { pollUntil } from "../../../autopilot/forwarding/poll-until.ts";
 import type { ChooseMove } from "../../../autopilot/forwarding/relay.ts";
@@ -24,8 +18,6 @@ export class ProcessServer {
   /** The status channel of each other process, and the JSON of the status that it has received. */
   readonly #followers = new Map<Channel, string>();
   readonly #timer = nodeRuntime.every(STATUS_MS, () => this.#sendStatus());
-  /** Stands for the attempt of a relay that does not report it, so that retries reach other owners. */
-  #opened = 0;
 
   constructor(source: Source) {
     this.#source = source;
@@ -69,7 +61,7 @@ export class ProcessServer {
 
   #received(channel: Channel, type: number, body: Uint8Array): void {
     if (type === MESSAGE.open) {
-      const opened = this.#source.open(unpack<Opening>(body).attempt ?? this.#opened++);
+      const opened = this.#source.open();
       this.#splices.set(channel, new Splice(channel, new Uint8Array(body), opened));
     } else if (type === MESSAGE.status) {
       this.#followers.set(channel, "");

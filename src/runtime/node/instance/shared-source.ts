@@ -102,9 +102,9 @@ export class SharedSource implements Source {
     return this.#isInCluster && this.#isSuccessor && this.#status.role === "owner";
   }
 
-  async open(attempt: number): Promise<ByteStream> {
+  async open(): Promise<ByteStream> {
     const own = await this.#ownIfHolder();
-    return own === undefined ? this.#dialHolder() : own.open(attempt);
+    return own === undefined ? this.#dialHolder() : own.open();
   }
 
   async health(): Promise<InstanceHealth> {

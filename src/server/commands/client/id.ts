@@ -13,6 +13,7 @@ export const clientId: SessionCommand = subcommand(
     summary: "Returns the unique ID of this connection.",
   },
   ({ session, reply }) => {
+    session.isIdInUse = true;
     reply.integer(session.facts.id);
   },
 );

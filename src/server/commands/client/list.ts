@@ -21,7 +21,10 @@ export const list: SessionCommand = subcommand(
   },
   (call) => {
     let lines = "";
-    for (const handle of selectClients(call, RULES)) lines += `${clientLine(call, handle)}\n`;
+    for (const handle of selectClients(call, RULES)) {
+      handle.session.isIdInUse = true;
+      lines += `${clientLine(call, handle)}\n`;
+    }
     call.reply.verbatim("txt", lines);
   },
 );
@@ -38,6 +41,7 @@ export const clientInfo: SessionCommand = subcommand(
   (call) => {
     const handle = call.host.clients.get(call.session.facts.id);
     if (handle === undefined) throw new CommandError("ERR this connection is not listed");
+    call.session.isIdInUse = true;
     call.reply.verbatim("txt", `${clientLine(call, handle)}\n`);
   },
 );

@@ -69,6 +69,7 @@ function readRequest({ host, args, remoteTarget }: SessionCall): TrackingRequest
       if (remoteTarget === undefined && (local === undefined || isHidden(local.role))) {
         throw new CommandError("ERR The client ID you want redirect to does not exist");
       }
+      if (local !== undefined) local.session.isIdInUse = true;
     } else if (["bcast", "optin", "optout", "noloop"].includes(word)) words.add(word);
     else throw syntaxError();
   }
