@@ -27,7 +27,8 @@ export const LOG_VERSION = {
   trimPolicies: 5,
   /**
    * Scripts can call WAIT and WAITAOF. No error that a script receives says that nothing was run or
-   * changed. A range by rank ignores the offset of LIMIT. An empty stream has no lag.
+   * changed. A range by rank ignores the offset of LIMIT. An empty stream has no lag. A string
+   * that grows gets one stamp, whether or not its record moves.
    */
   waitInScripts: 6,
 } as const;

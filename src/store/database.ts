@@ -1,5 +1,6 @@
 // Reads and writes the keys of one database for commands that run in the host.
 
+import { LOG_VERSION } from "../base/log-version.ts";
 import { EntryReader } from "./entry-reader.ts";
 import { RECORD } from "./kernel/kernel.ts";
 import { flagsOf, mintStamp } from "./records.ts";
@@ -107,8 +108,11 @@ export class Database extends EntryReader {
   extend(key: Key, length: number): Uint8Array<ArrayBuffer> {
     const old = this.find(key);
     const before = old === 0 ? 0 : this.length(old);
-    const entry = old !== 0 && before >= length ? old : this.#grow(key, old, before, length);
-    if (entry === old) this.changed(entry);
+    const grows = old === 0 || before < length;
+    const entry = grows ? this.#grow(key, old, before, length) : old;
+    // Growing has issued a stamp. Older log versions issue another if the record has not moved.
+    const stampsAgain = entry === old && this.#store.logVersion < LOG_VERSION.waitInScripts;
+    if (!grows || stampsAgain) this.changed(entry);
     this.#store.memory.bytes[entry + this.#store.records.access]! |= RECORD.raw;
     return this.value(entry);
   }

@@ -42,6 +42,8 @@ export interface Table {
   /** The kernel's current time, in ms since the epoch. */
   readonly now: number;
   readonly expiredUpTo: number;
+  /** The version of the rules by which commands run (base/log-version.ts). */
+  readonly logVersion: number;
   /** The size limit up to which a list has the encoding "listpack". */
   readonly listListpackSize: number;
   /** A page of linear memory that receives the kernel's output for walk(). */

@@ -50,7 +50,7 @@ function runFields(argv: u32, argc: u32, hash: u32, onlyReads: bool): i32 {
   value = record == 0 ? 0 : recordValue(record);
   length = lengthOrZero(record);
   const isNew = neededBytes > length;
-  // When the host extends a string, the number of its stamps depends on whether the record moves.
+  // Before log version 6, the number of stamps for a growing string depends on whether its record moves.
   if (isNew && record != 0) return HOST;
   if (onlyReads ? neededBytes != 0 : !isAdmitted(argv, argc, isNew ? <u64>neededBytes : 0)) return HOST;
   if (onlyReads) noteHit(record);

@@ -51,3 +51,28 @@ it("a range by rank ignores the offset of LIMIT, except in a log of version 5 or
   strict.store.logVersion = LOG_VERSION.trimPolicies;
   expect(ranges(strict)).toEqual([[], ["a"], 1]);
 });
+
+it.each([
+  "BITFIELD k SET u8 #35 1",
+  "SETRANGE k 35 x",
+  "SETBIT k 280 1",
+  "APPEND k 0123456789012345",
+])(
+  "%s issues one stamp from log version 6 on, whether or not the record has spare capacity",
+  (line) => {
+    const stampsIn = (logVersion: number, runBy: "kernel" | "host") =>
+      // A member that has loaded a snapshot lacks the spare capacity that APPEND has reserved.
+      ["APPEND k 567890123456789", "SET k 01234567890123456789"].map((before) => {
+        const db = new Harness({ runBy });
+        db.store.logVersion = logVersion;
+        db.run("SET", "k", "01234");
+        db.run(...before.split(" "));
+        const stamp = db.store.newestStamp;
+        db.run(...line.split(" "));
+        return Number(db.store.newestStamp - stamp);
+      });
+    expect(stampsIn(LOG_VERSION.waitInScripts, "kernel")).toEqual([1, 1]);
+    expect(stampsIn(LOG_VERSION.waitInScripts, "host")).toEqual([1, 1]);
+    expect(stampsIn(LOG_VERSION.trimPolicies, "host")).toEqual([2, 1]);
+  },
+);
