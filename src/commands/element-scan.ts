@@ -22,6 +22,7 @@ const STEP_ELEMENTS = 250;
 export function scanElements(call: Call, kind: number): void {
   const { args, database, reply, store } = call;
   const start = store.walker.placeOf(readCursor(args, 2));
+  const entry = database.peek(call.key(1));
   const { size } = openElements(store, database, call.key(1), kind);
   if (size === 0) {
     reply.array(2);
@@ -31,7 +32,7 @@ export function scanElements(call: Call, kind: number): void {
   }
   const asked = readScanOptions(args, 3, kind === KIND.hash ? "novalues" : undefined);
   // Redis returns a compact collection whole regardless of COUNT, and applications rely on that.
-  const isCompact = database.encoding(database.peek(call.key(1))) !== "hashtable";
+  const isCompact = database.encoding(entry) !== "hashtable";
   const options = isCompact ? { ...asked, count: size + 1 } : asked;
   const scan = new Scan(store, database, args.bytes(1), kind, start, options);
   if (Math.min(size, options.count) > FEW_ELEMENTS) {

@@ -39,6 +39,8 @@ export function lookThrough<Result>(
     if (steps !== undefined) runNow(steps);
     return;
   }
+  // Count the keyspace hits and misses, which the steps do not.
+  for (const index of keys) database.peek(call.key(index));
   const names = new Map(keys.map((index) => [index, args.bytes(index)]));
   const kept = { store, database, key: (index: number) => store.place(names.get(index)!) };
   call.goOn(new LongLook(kept, keys, look));

@@ -57,10 +57,13 @@ export function runCommand(
   const call = new CommandCall(store, table, args, reply, options);
   if (noTouch !== undefined) store.countsAccesses = !noTouch || row.fullName === "touch";
   store.countsHits = row.reads;
+  store.countedArgument = 0;
   try {
     requireFormatOf(store, command);
     if (store.watch === undefined || options.notifies !== true) command.run(call);
     else store.watch.around({ store, command, args, database }, () => command.run(call));
+    // The steps of a long command look up keys that have already counted.
+    store.countsHits = false;
     if (call.work !== undefined && onWork !== undefined) return onWork(call.work);
     if (call.waitRequest !== undefined && onWait !== undefined) return onWait(call.waitRequest);
     call.finish();
@@ -122,7 +125,7 @@ class CommandCall implements Call {
   }
 
   key(index: number): Key {
-    return { pointer: this.args.pointer(index), length: this.args.size(index) };
+    return { pointer: this.args.pointer(index), length: this.args.size(index), argument: index };
   }
 
   goOn(work: LongWork): void {

@@ -233,12 +233,19 @@ export class Database extends EntryReader {
   #look(key: Key, touch: 0 | 1): Entry {
     const store = this.#store;
     const entry = store.kernel.hostFind(this.index, key.pointer, key.length, touch) >>> 0;
-
-    if (store.countsHits) {
-      if (entry === 0) store.hostMisses++;
-      else store.hostHits++;
-    }
+    if (store.countsHits) this.#countLookup(key, entry);
     return entry;
+  }
+
+  /** Counts a hit or a miss. A key argument counts once, however often its command looks it up. */
+  #countLookup({ argument }: Key, entry: Entry): void {
+    const store = this.#store;
+    if (argument !== undefined) {
+      if (argument <= store.countedArgument) return;
+      store.countedArgument = argument;
+    }
+    if (entry === 0) store.hostMisses++;
+    else store.hostHits++;
   }
 
   #write(key: Key, length: number, flags: number, expiry: number, slack: number): Entry {

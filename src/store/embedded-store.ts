@@ -119,6 +119,7 @@ export class EmbeddedStore implements Table {
    * True if lookups count as keyspace hits and misses, which is while the host runs a read command.
    */
   countsHits = false;
+  countedArgument = 0;
   /** The hits and misses that the host has counted. */
   hostHits = 0;
   hostMisses = 0;

@@ -18,6 +18,8 @@ export type Entry = number;
 export interface Key {
   readonly pointer: number;
   readonly length: number;
+  /** The index of the command argument, if the key is one. */
+  readonly argument?: number;
 }
 
 /** The state that the databases of a store share. */
@@ -54,6 +56,8 @@ export interface Table {
   readonly countsFrequency: boolean;
   /** True if lookups count as keyspace hits and misses. */
   readonly countsHits: boolean;
+  /** The last key argument of the running command that has counted. Keys count from left to right. */
+  countedArgument: number;
   hostHits: number;
   hostMisses: number;
   /** The definitions of search indexes, which a flush drops. */

@@ -13,7 +13,7 @@ import { find, remove } from "../types/named";
 import { hasRoomFor, OTHER, peekKey } from "./collection";
 import { argument, argumentLength, DONE, HOST, readInteger, refuse, touch, WORD_EX, WORD_EXAT, WORD_PX, WORD_PXAT, wordAt } from "./command";
 import { commandHset } from "./hashes";
-import { addArgument, beginWords, hasFailed, isAdmitted, leaveToHost, wordCount, words } from "./shortcut";
+import { addArgument, beginWords, finishRead, hasFailed, isAdmitted, leaveToHost, wordCount, words } from "./shortcut";
 
 const WORD_FIELDS: u64 = 0x73646c656966;
 const WORD_PERSIST: u64 = 0x74736973726570;
@@ -70,7 +70,7 @@ function replyExpiries(argv: u32, argc: u32, hash: u32, unit: f64, since: u64): 
     if (expiry == 0) replyInteger(element == 0 ? MISSING : NO_EXPIRY);
     else replyInteger(<i64>floor((<f64>expiry - <f64>since + unit / 2) / unit));
   }
-  return DONE;
+  return finishRead(record, false);
 }
 
 export function commandHexpire(argv: u32, argc: u32, hash: u32): i32 {

@@ -5,11 +5,11 @@ import { INITIAL_LOG, logVersion } from "../log-version";
 import { parsedInteger } from "../number";
 import { randomBelow } from "../random";
 import { outNext, replyArray, replyNull, resp3 } from "../reply";
-import { noteHit } from "../table/lookups";
 import { record, size } from "../types/collection";
 import { OTHER, peekKey, tooLong } from "./collection";
-import { argument, argumentLength, DONE, HOST, readInteger, touch, word } from "./command";
+import { argument, argumentLength, DONE, HOST, readInteger, word } from "./command";
 import { NAMES, NESTED, putElements, replyWhole, SCORES, VALUES } from "./elements";
+import { finishRead } from "./shortcut";
 
 const WORD_WITH: u64 = 0x68746977;
 const WORD_VALUES: u64 = 0x7365756c6176;
@@ -43,10 +43,7 @@ function replyRandom(argv: u32, argc: u32, hash: u32, kind: u32): i32 {
   if (argc > 2) replyArray(argc == 4 && !resp3 ? count << 1 : count);
   else if (all == 0) replyNull();
   const outcome = count == all && !mayRepeat ? replyWhole(start, all, what) : replyDrawn(start, count, mayRepeat, what);
-  if (outcome != DONE) return outcome;
-  noteHit(record);
-  if (record != 0) touch(record);
-  return DONE;
+  return outcome == DONE ? finishRead(record, true) : outcome;
 }
 
 /** Returns true if argv[3] is WITHVALUES for a hash, or WITHSCORES for a sorted set. */

@@ -5,12 +5,12 @@ import { RING } from "../features";
 import { INITIAL_LOG, logVersion } from "../log-version";
 import { parsedInteger } from "../number";
 import { outNext, replyArray, replyText, resp3, setProtocol } from "../reply";
-import { noteHit } from "../table/lookups";
 import { flags, record, size } from "../types/collection";
 import { SPREAD } from "../types/encoding";
 import { peekKey, THERE } from "./collection";
-import { DONE, HOST, readInteger, touch, wordAt } from "./command";
+import { DONE, HOST, readInteger, wordAt } from "./command";
 import { NAMES, replyWhole, SCORES, VALUES } from "./elements";
+import { finishRead } from "./shortcut";
 
 const WORD_COUNT: u64 = 0x746e756f63;
 const DEFAULT_COUNT: i64 = 10;
@@ -43,10 +43,7 @@ function scanWhole(argv: u32, argc: u32, hash: u32, kind: u32, what: u32): i32 {
   setProtocol(false);
   const outcome = replyWhole(start, size(), what);
   setProtocol(wasResp3);
-  if (outcome != DONE) return outcome;
-  noteHit(record);
-  if (kind == SORTED_SET) touch(record);
-  return DONE;
+  return outcome == DONE ? finishRead(record, kind == SORTED_SET) : outcome;
 }
 
 /** Outside a ring, every cursor without a name starts a scan. See src/store/walker.ts. */

@@ -4,8 +4,9 @@
 import { recordExpiry, recordValue, recordValueLength } from "../records/record";
 import { outEnd, outNext, setOutput } from "../reply";
 import { entryRemove, entryWrite, foundSlot } from "../table/entries";
+import { noteHit } from "../table/lookups";
 import { hasRoom } from "../table/room";
-import { answer, argument, argumentLength, database, findKey, hashOf, HOST, touch, word } from "./command";
+import { answer, argument, argumentLength, database, DONE, findKey, hashOf, HOST, touch, word } from "./command";
 
 /** An upper bound for the memory that one argument of a write needs in addition to its bytes. */
 export const WORD_OVERHEAD_BYTES: u32 = 128;
@@ -29,10 +30,17 @@ export function isAdmitted(argv: u32, argc: u32, moreBytes: u64): bool {
   return bytes <= MAX_WRITE_BYTES && hasRoom(<u32>bytes);
 }
 
-// The next three functions accept 0 for a missing key. They are not inlined, to keep the module small.
+// The next four functions accept 0 for a missing key. They are not inlined, to keep the module small.
 
 export function noteAccess(record: u32): void {
   if (record != 0) touch(record);
+}
+
+/** Ends a read: counts its key as a hit or a miss, and as an access if `isAccess` is true. */
+export function finishRead(record: u32, isAccess: bool): i32 {
+  noteHit(record);
+  if (isAccess) noteAccess(record);
+  return DONE;
 }
 
 export function lengthOrZero(record: u32): u32 {

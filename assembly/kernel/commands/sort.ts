@@ -4,13 +4,13 @@ import { LIST, SET, SORTED_SET } from "../collections/kinds";
 import { DECIMAL, parsedDecimal, parseDecimal, READ_AS_VALUE } from "../decimal";
 import { parsedInteger } from "../number";
 import { outEnd, outNext, replyArray, setOutput } from "../reply";
-import { forgetHit, noteHit } from "../table/lookups";
+import { forgetHit } from "../table/lookups";
 import { record, size } from "../types/collection";
 import { collectionOpen } from "../types/host";
 import { argument, argumentLength, database, DONE, hashOf, HOST, readInteger, withKeyAt, wordAt } from "./command";
 import { BACKWARDS, SCORES, tellingOf } from "./elements";
 import { endItemsAt, gather, ITEM_BYTES, itemCount, itemsEnd, LENGTH, replyItems, SCORE, sliceItems, sortItems, storeItems } from "./gathered";
-import { hasFailed, hasReadOnlyName, isAdmitted, leaveToHost, noteAccess, scratch } from "./shortcut";
+import { finishRead, hasFailed, hasReadOnlyName, isAdmitted, leaveToHost, noteAccess, scratch } from "./shortcut";
 import { commandZrange } from "./sorted-ranges";
 
 const WORD_ASC: u64 = 0x637361;
@@ -25,8 +25,7 @@ export function commandSort(argv: u32, argc: u32, _: u32): i32 {
 
 export function commandSort_ro(argv: u32, argc: u32, _: u32): i32 {
   if (!hasReadOnlyName(argv) || sort(argv, argc, false) != DONE) return HOST;
-  noteHit(record);
-  return DONE;
+  return finishRead(record, false);
 }
 
 function sort(argv: u32, argc: u32, mayStore: bool): i32 {

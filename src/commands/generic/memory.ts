@@ -26,6 +26,8 @@ const usage: Subcommand = {
   run(call) {
     const { args, database, reply } = call;
     checkOptions(args);
+    // As in Redis, this is neither a keyspace hit nor a miss.
+    call.store.countsHits = false;
     const entry = database.peek(call.key(2));
     if (entry === 0) {
       reply.null();

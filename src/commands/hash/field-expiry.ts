@@ -147,6 +147,8 @@ export const tellingExpiry =
   (call) => {
     const fields = readFields(call, 3, 1, syntaxError);
     const { now } = call.store;
+    // Count the keyspace hit or miss.
+    call.database.peek(call.key(1));
     const told = expiriesOf(call, fields).map((expiry) => {
       if (expiry <= 0) return expiry === 0 ? OUTCOME.without : OUTCOME.missing;
       const time = form.absolute ? expiry : expiry - now;

@@ -2,7 +2,6 @@
 // must be equal too, because members of earlier releases apply the same strict log in the host.
 
 import { describe, expect, it } from "vitest";
-import { SHORTCUTS_OUTSIDE_RING } from "../../../src/base/generated/commands.ts";
 import { breadth } from "../../breadth.ts";
 import { type Argument, Harness } from "./harness.ts";
 import { RandomSource } from "./random-source.ts";
@@ -154,9 +153,7 @@ function outcomeOf(harness: Harness, words: readonly Argument[]): string {
   const [hits, misses] = [store.counter("hits"), store.counter("misses")];
   const reply = harness.raw(...words);
   const lookups = [store.counter("hits") - hits, store.counter("misses") - misses];
-  // The host counts the key of some other shortcuts twice.
-  const isCounted = SHORTCUTS_OUTSIDE_RING.includes(`${words[0]}`) && !reply.startsWith("-");
-  return `${reply} ${store.newestStamp} ${isCounted ? lookups : ""}`;
+  return `${reply} ${store.newestStamp} ${reply.startsWith("-") ? "" : lookups}`;
 }
 
 describe.each([2, 3] as const)("with RESP%i", (protocol) => {
