@@ -27,6 +27,13 @@ export function damaged(
   );
 }
 
+/** `time` is the last one that can be restored. */
+export const openGap = (url: string, time: number, { writer }: RecordHeader): RingletError =>
+  new RingletError(
+    "BUCKET_GAP",
+    `${url} lacks any writes after ${timeText(time)}, because ${writer.description} has not completed a snapshot since then. Nothing was restored. If the node or cluster is running, wait until its backup is current, and try again. To get the data without the later writes, run \`ringlet bucket restore\` with --at ${timeText(time)}`,
+  );
+
 export const foreign = (url: string, name: string): RingletError =>
   new RingletError(
     "BUCKET_FOREIGN",

@@ -7,6 +7,7 @@ import {
   damaged,
   hasCode,
   notEmpty,
+  openGap,
   overtakenRestore,
   timeText,
   unfinishedRestore,
@@ -32,13 +33,14 @@ export interface LoadResult {
   readonly time: number;
   /** The last record that was read, with the role and the dataset. */
   readonly record: RecordHeader;
-  /** True if the log goes on after `time`, but with a gap that no snapshot has closed yet. */
-  readonly isBeforeGap: boolean;
 }
 
 /**
- * Loads the state at the time `at`, or the latest state that can be restored. It writes nothing, and
- * does not disturb a writer.
+ * Loads the state at the time `at`, or the latest state. It writes nothing, and does not disturb a
+ * writer.
+ *
+ * Without `at`, rejects with RingletError BUCKET_GAP if the log ends in a gap that no snapshot has
+ * closed. The table then has the state before the gap.
  *
  * Rejects with RingletError BUCKET_TIME, which lists the restorable periods, if the bucket is empty
  * or the time lies in a gap, before the retention or in the future. Rejects with another BUCKET_*
@@ -69,7 +71,8 @@ async function loadLatest(session: Session, table: LoadedTable): Promise<LoadRes
   }
   if (time === undefined || last === undefined)
     throw notRestorable(session, await inspect(session));
-  return { time, record: last, isBeforeGap: gap !== undefined };
+  if (gap !== undefined) throw openGap(url, time, gap);
+  return { time, record: last };
 }
 
 async function loadUpTo(session: Session, table: LoadedTable, at: number): Promise<LoadResult> {
@@ -93,7 +96,7 @@ async function loadUpTo(session: Session, table: LoadedTable, at: number): Promi
   }
   // This throws if the log ends early because its last records have been deleted.
   if (time < at && !reader.hasPassedLimit) requireFinished(session, await findHead(session));
-  return { time, record: last, isBeforeGap: false };
+  return { time, record: last };
 }
 
 /** Returns true if the last record belongs to a restore that is running or was interrupted. */

@@ -224,16 +224,12 @@ async function explainingFile<T>(path: string, work: () => Promise<T>): Promise<
 // ---- The summary ----
 
 function summaryOf(loaded: Loaded, keys: number, to: string, others: readonly string[]): string[] {
-  const { url, at, time, record, counts, isBeforeGap } = loaded;
+  const { url, at, time, record, counts } = loaded;
   const lines = [
     `Restored ${count(keys, "key")} from ${url} to ${to}.`,
     `The data is as of ${timeText(at)}${time < at ? `, and was last written at ${timeText(time)}` : ""}.`,
   ];
-  if (isBeforeGap) {
-    lines.push(
-      "Warning: later changes were not restored. The log continues with a gap, and its writer has not completed a snapshot since.",
-    );
-  } else if (record.time < at && record.kind !== "release") {
+  if (record.time < at && record.kind !== "release") {
     lines.push("The log ends there, so any changes that were not uploaded are missing.");
   }
   const expired = counts.keys - keys;

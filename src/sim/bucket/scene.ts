@@ -212,6 +212,8 @@ export class Scene {
     const since = this.world.nowMs;
     // A bucket without a restorable state counts as an empty table.
     await loadAt(this.#auditor.bucket, table).catch((error) => {
+      // The checkers decide whether the state before a gap is recent enough.
+      if (hasCode(error, "BUCKET_GAP")) return;
       if (!hasCode(error, "BUCKET_TIME")) throw error;
       table.reset();
     });

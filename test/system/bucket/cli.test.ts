@@ -219,7 +219,13 @@ it("shows the periods and gaps of a backup, and refuses the times outside them",
   await expectRun(["status", url("a"), "--verify"], 1, [
     `Incomplete: nothing after ${iso(ends[1])}`,
   ]);
-  await expectRun(restore, 0, ["Restored 2 keys", "Warning: later changes were not restored"]);
+  const toPrefix = ["restore", url("a"), "--to", url("b")];
+  const refusal = new RegExp(`BUCKET_GAP: .*Nothing was restored.* --at ${iso(ends[1])}`);
+  await expectError(restore, 1, refusal);
+  expect(names()).toEqual(["a"]);
+  await expectRun(toPrefix, 1, [refusal]);
+  await expect(homeIn(await bucketAt(url("b")))).rejects.toMatchObject({ code: "BUCKET_ROLE" });
+  await expectRun([...toPrefix, "--at", iso(ends[1])], 0, ["Restored 2 keys"]);
 });
 
 it("reports a missing or changed object, also if only an earlier time needs it", async () => {
