@@ -38,6 +38,17 @@ export function answerHealth(links: InstanceLinks, read: () => InstanceHealth | 
 
 /** Never rejects. The status is "unknown" if no owner answers. */
 export async function readHealth(instance: Instance): Promise<InstanceHealth> {
+  const found = await healthOrReason(instance);
+  return typeof found === "string" ? unknownHealth(found) : found;
+}
+
+export const unknownHealth = (reason: string): InstanceHealth => ({
+  ...summarized(["Unknown", reason], unknownTolerance(reason)),
+  standbys: 0,
+});
+
+/** Resolves to an owner's report, or to the reason why no owner has answered. */
+export async function healthOrReason(instance: Instance): Promise<InstanceHealth | string> {
   if (instance.owner !== undefined) return healthAt(instance.owner);
   let reason = instance.state.reason ?? "no owner accepts clients";
   for (const address of instance.owners) {
@@ -47,7 +58,7 @@ export async function readHealth(instance: Instance): Promise<InstanceHealth> {
       reason = `the owner ${formatHostPort(address)} did not answer (${messageOf(error)})`;
     }
   }
-  return { ...summarized(["Unknown", reason], unknownTolerance(reason)), standbys: 0 };
+  return reason;
 }
 
 const healthAt = ({ served }: Owner): InstanceHealth => ({

@@ -9,7 +9,7 @@ import { isInTransit } from "./quorums.ts";
 import { type ToleranceReport, type Tolerances, unknownTolerance } from "./tolerance.ts";
 import type { MemberDescription, RingDescription } from "./view.ts";
 
-/** The first words of `ringlet status`, and their names in the API and the metrics. */
+/** The first words of `ringlet status`, from best to worst, and their names in the API and metrics. */
 export const VERDICTS = {
   Healthy: "healthy",
   "At risk": "at-risk",
@@ -56,6 +56,13 @@ export function summarized(
   return { status: VERDICTS[verdict], summary: `${verdict}: ${explanation}.`, availability, data };
 }
 
+/** Replaces the verdict of `health` if `finding` is worse. */
+export function withFinding(health: ClusterHealth, finding: Health): ClusterHealth {
+  const order = Object.values(VERDICTS);
+  const isWorse = order.indexOf(VERDICTS[finding[0]]) > order.indexOf(health.status);
+  return isWorse ? { ...health, ...summarized(finding, health) } : health;
+}
+
 const toleranceIn = ({ tolerance }: RingDescription): ToleranceReport =>
   tolerance ?? unknownTolerance("this member runs an older release");
 
@@ -99,6 +106,9 @@ export function standaloneHealth({ at, info }: { at?: string; info: Info }): Hea
   const verdict = (info.get("bucket_health") ?? "Healthy") as Health[0];
   const ofBucket: Health | undefined =
     verdict === "Healthy" ? undefined : [verdict, `${node} ${info.get("bucket_problem")}`];
+  if (ofBucket === undefined && info.get("loading") === "1") {
+    return ["Unavailable", `${node} has only a part of its data, and replies LOADING`];
+  }
   // A home that refuses writes reports that in the same field as a disk does.
   if (ofBucket !== undefined && info.get("bucket_role") === "home") return ofBucket;
   if (info.get("aof_last_write_status") === "err") {

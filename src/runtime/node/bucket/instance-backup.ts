@@ -1,7 +1,12 @@
 // The bucket of an instance under `discover`. It outlives the instance's nodes, keeps instances that
 // have lost their cluster from creating an empty one, and shows the backup on a standby.
 import type { Autopilot } from "../../../autopilot/autopilot.ts";
-import { type InstanceHealth, readHealth } from "../../../autopilot/health.ts";
+import {
+  healthOrReason,
+  type InstanceHealth,
+  readHealth,
+  unknownHealth,
+} from "../../../autopilot/health.ts";
 import type { Wait } from "../../../autopilot/parts.ts";
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Timer } from "../../../base/runtime.ts";
@@ -9,7 +14,7 @@ import type { SettingValues } from "../../../base/settings/setting-table.ts";
 import { readHead } from "../../../bucket/head.ts";
 import type { BucketStatus } from "../../../bucket/status.ts";
 import type { DescribedBackup } from "../../../group/status/described-group.ts";
-import { summarized } from "../../../ring/report/health.ts";
+import { withFinding } from "../../../ring/report/health.ts";
 import { withoutWriter } from "../../../strict/backup-reports.ts";
 import type { NodeOptions } from "../node-options.ts";
 import type { BucketHooks } from "./bucket-hooks.ts";
@@ -64,7 +69,12 @@ export class InstanceBackup {
   /** Like Autopilot.health(), but during a deployment only some owners may know of the bucket. */
   async health(pilot: Pilot): Promise<InstanceHealth> {
     const { links, state, owner, owners } = pilot;
-    let health = await readHealth(pilot);
+    let health = await healthOrReason(pilot);
+    if (typeof health === "string") {
+      this.#known = undefined;
+      // "Degraded" would claim that clients are served.
+      return { ...unknownHealth(health), backup: this.#withoutWriter };
+    }
     for (const address of owner === undefined ? owners.slice(1) : []) {
       if (health.backup?.url === this.#link.url) break;
       const other = await readHealth({ links, state, owner, owners: [address] });
@@ -75,9 +85,8 @@ export class InstanceBackup {
     this.#known = isKnown ? health.backup : undefined;
     if (isKnown) return health;
     const backup = this.#withoutWriter;
-    const isWorse = ["degraded", "unavailable"].includes(health.status) || owners.length === 0;
-    const degraded = summarized(["Degraded", `the cluster ${backup.problem}`], health);
-    return { ...health, ...(!isWorse && degraded), backup };
+    const worst = withFinding(health, [backup.verdict, `the cluster ${backup.problem}`]);
+    return { ...health, ...worst, backup };
   }
 
   /** Keeps `status` current. */
