@@ -20,7 +20,7 @@ import { loadKernelOf } from "../runtime/node/wasm/kernel.ts";
 import { loadCodec } from "../runtime/node/wasm/whole-codec.ts";
 import { commandsFor } from "../server/archived-values.ts";
 import { errorOf, numberOf } from "../snapshot/commands/reply-values.ts";
-import type { EmbeddedStore } from "../store/embedded-store.ts";
+import { OutOfMemory } from "../store/embedded-store.ts";
 import {
   currentBeginning,
   markerCode,
@@ -29,6 +29,7 @@ import {
 } from "../strict/machine/import-marker.ts";
 import { progressIn } from "./progress.ts";
 import { importChecked } from "./rdb/import-checked.ts";
+import { ImportError, replyCode } from "./rdb/import-error.ts";
 import { lookThroughInTurns } from "./rdb/look-through.ts";
 import { MemoryFile } from "./rdb/memory-file.ts";
 import { NodeConnection } from "./rdb/node-connection.ts";
@@ -53,7 +54,10 @@ export interface RestoredImport {
 
 export type ImportCache = Map<string, Awaited<ReturnType<typeof stage>>>;
 
-/** Resolves when the import is done, or another member must do it. Rejects if it has failed. */
+/**
+ * Resolves when the import is done, or another member must do it. Rejects if it has failed, with an
+ * error that quotes none of the data.
+ */
 export async function importRestored(parts: RestoredImport): Promise<void> {
   const { link, served, admit } = parts;
   const { group } = served.dispatcher.strict!;
@@ -78,13 +82,25 @@ export async function importRestored(parts: RestoredImport): Promise<void> {
     admit(numberOf(await node.require("CLIENT", "ID")));
     await runSteps(parts, node);
   } catch (error) {
-    if (!isCancelled) throw error;
+    if (!isCancelled) throw new RingletError("BUCKET_IMPORT", withoutData(error));
   } finally {
     group.isImporting = false;
     parts.signal.removeEventListener("abort", cancel);
     unsubscribe();
     disconnect();
   }
+}
+
+/** Uses only messages that are known to quote no key, value or error reply. */
+function withoutData(error: unknown): string {
+  if (error instanceof ImportError && error.withoutData !== undefined) return error.withoutData;
+  const isOwn = error instanceof RingletError;
+  if (isOwn && (error.code.startsWith("BUCKET_") || error instanceof OutOfMemory)) {
+    return error.message;
+  }
+  const name = isOwn ? error.code : error instanceof Error ? error.name : "an error";
+  const reply = isOwn && typeof error.cause === "string" ? ` (${replyCode(error.cause)})` : "";
+  return `it has failed with ${name}${reply}. Check that all members are up, run this release, and have enough memory`;
 }
 
 async function runSteps(parts: RestoredImport, node: NodeConnection): Promise<void> {
@@ -122,20 +138,19 @@ async function runSteps(parts: RestoredImport, node: NodeConnection): Promise<vo
 
 /** Resolves to a summary. */
 async function importData(parts: RestoredImport, node: NodeConnection): Promise<string> {
-  const { link, served, head, cache } = parts;
+  const { link, head, cache } = parts;
   if (!cache.has(head.id)) cache.set(head.id, await stage(parts, node));
-  const { file, values, indexes } = cache.get(head.id)!;
+  const { file, values } = cache.get(head.id)!;
   await node.require("FLUSHALL", "SYNC");
   // These come first, so that every member has them long before it admits a client.
   await importValues(values, node, link);
   const now = Date.now();
   const contents = await lookThroughInTurns(file.input(), now, node.progress);
-  const summary = await importChecked(link.url, { file, contents, now }, node, {
+  return importChecked(link.url, { file, contents, now }, node, {
     functions: "required",
+    needsDefinitions: true,
     loadKernel: loadKernelOf,
   });
-  if (countIndexes(served.dispatcher.strict!.store!) >= indexes) return summary;
-  throw new RingletError("BUCKET_IMPORT", `a search index was not created: ${summary}`);
 }
 
 /** Converts the data into an RDB file. The table that it was loaded into is freed afterwards. */
@@ -154,10 +169,9 @@ async function stage({ link, head, signal }: RestoredImport, { progress }: NodeC
   if (data.store.devices?.isUsed) {
     link.log.warn("A cluster does not import the records of offline devices.");
   }
-  const indexes = countIndexes(data.store);
   const file = new MemoryFile(link.url);
   await writeRdb(data, file, undefined, job);
-  return { file, values: data.values, indexes };
+  return { file, values: data.values };
 }
 
 async function importValues(values: ServerValues, node: NodeConnection, { log }: BucketLink) {
@@ -166,11 +180,11 @@ async function importValues(values: ServerValues, node: NodeConnection, { log }:
     const refusal = errorOf(await node.probe(...command));
     if (refusal === undefined) continue;
     if (name !== "CONFIG") {
-      throw new RingletError("BUCKET_IMPORT", `the user ${subject} was not created: ${refusal}`);
+      const problem = `the user ${subject} was not created (${replyCode(refusal)})`;
+      throw new RingletError("BUCKET_IMPORT", problem);
     }
-    log.warn(`The cluster cannot use a restored setting: ${refusal}.`, { setting: subject! });
+    log.warn("The cluster has refused a restored setting, and keeps its own value.", {
+      setting: subject!,
+    });
   }
 }
-
-const countIndexes = ({ databases, indexCatalog }: EmbeddedStore): number =>
-  databases.reduce((sum, { index }) => sum + (indexCatalog?.entries(index, "index").size ?? 0), 0);

@@ -261,6 +261,11 @@ export class StrictMember {
     this.#requests.giveUpAll(why);
   }
 
+  /** Rejects the pending calls of catchUp(). */
+  cancelReads(): void {
+    this.#reads.expire(Number.POSITIVE_INFINITY);
+  }
+
   /**
    * Flags proposals that run Lua. From log version 2 on, a read-only script in the log is treated
    * as a write, because it may have to be suspended.

@@ -97,7 +97,8 @@ async function untilFree(node: NodeConnection, first: NodeMemory, bytes: number)
 
 async function lackIn({ nodes }: Placement, index: number, growth: number, memory: MemoryState) {
   const free = freeMemory(memory);
-  if (!(await nodes[index]!.isObject())) return misfit(lackOfMemory(growth, free));
+  const reason = lackOfMemory(growth, free);
+  if (!(await nodes[index]!.isObject())) return misfit(reason, reason);
   const option =
     free.flag === "--maxmemory"
       ? "maxMemoryBytes"
@@ -180,8 +181,7 @@ export async function ringDatabasesOf(
 ): Promise<(database: number) => boolean> {
   const isMember = (await node.info("ring")).get("ring_enabled") === "1";
   const hasBackend = (await node.info("memory")).get("mem_allocator") !== "ringlet";
-  const [, setting] = itemsOf(await node.probe("CONFIG", "GET", "strict"));
-  const strict = stringOf(setting).toLowerCase();
+  const strict = (await node.setting("strict")).toLowerCase();
   if (!isMember || hasBackend || strict.includes("all")) return () => false;
   const numbers = strict.match(/\d+/g)?.map(Number) ?? [];
   return (database) => !numbers.includes(database);

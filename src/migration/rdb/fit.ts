@@ -1,16 +1,15 @@
 // Checks whether a node can store the contents of an RDB file. The node itself is asked, so that
 // the answer is right for rings, strict databases and backends.
 
-import { stringOf } from "../../codec/resp-value.ts";
 import { sealPayload } from "../../rdb/payload.ts";
-import { RdbError } from "../../rdb/rdb-error.ts";
 import { RdbOutput } from "../../rdb/rdb-output.ts";
 import { shownKey } from "../../rdb/shown-key.ts";
 import { TYPE, versionOf } from "../../rdb/value-types.ts";
 import { writeRest } from "../../rdb/write-stream.ts";
-import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import { DATABASES } from "../../store/kernel/kernel.ts";
 import { typeNamed } from "../../store/types/registry.ts";
+import { ImportError } from "./import-error.ts";
 import { moduleKeysRefusal, type RdbContents } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
@@ -18,7 +17,8 @@ const PROBE_KEY = "ringlet:import:probe";
 /** The size of a command without its key and its longest argument: see commands-of.ts. */
 const COMMAND_MARGIN_BYTES = 1024;
 
-export const misfit = (reason: string): RdbError => new RdbError("RDB_DOES_NOT_FIT", reason);
+export const misfit = (reason: string, withoutData?: string): ImportError =>
+  new ImportError("RDB_DOES_NOT_FIT", reason, withoutData);
 
 /** Checks everything but memory. Rejects with RdbError RDB_DOES_NOT_FIT, with nothing changed. */
 export async function requireFit(node: NodeConnection, contents: RdbContents): Promise<void> {
@@ -35,7 +35,10 @@ export async function requireFit(node: NodeConnection, contents: RdbContents): P
       const probe = probeOf(feature);
       const reason = probe && errorOf(await node.probe(...probe));
       if (!reason) continue;
-      throw misfit(`database ${database} cannot store the key ${shownKey(key)}: ${reason}`);
+      throw misfit(
+        `database ${database} cannot store the key ${shownKey(key)}: ${reason}`,
+        `database ${database} does not support the feature "${feature}". Upgrade all members`,
+      );
     }
     if (!features.has("stream")) continue;
     for (const type of contents.streamTypes) {
@@ -89,12 +92,10 @@ async function requireLength(node: NodeConnection, { longest }: RdbContents): Pr
     ["max-frame", "maxFrameBytes", key.length + COMMAND_MARGIN_BYTES],
   ] as const) {
     if (setting === "max-frame" && (await node.info("ring")).get("ring_enabled") !== "1") continue;
-    const [, value] = itemsOf(await node.probe("CONFIG", "GET", setting));
-    const limit = Number(stringOf(value));
+    const limit = Number(await node.setting(setting));
     if (!(limit > 0) || bytes + margin <= limit) continue;
     const name = (await node.isObject()) ? `${option} in its options` : `--${setting}`;
-    throw misfit(
-      `the value of ${shownKey(key)} has ${bytes} bytes, and the node accepts at most ${limit - margin}: give it a higher ${name}`,
-    );
+    const problem = `has ${bytes} bytes, and the node accepts at most ${limit - margin}: give it a higher ${name}`;
+    throw misfit(`the value of ${shownKey(key)} ${problem}`, `a value ${problem}`);
   }
 }

@@ -8,6 +8,7 @@ import { errorOf } from "../../snapshot/commands/reply-values.ts";
 import type { LoadKernel } from "../scale.ts";
 import { misfit, requireFit } from "./fit.ts";
 import { requireMemory, ringDatabasesOf } from "./fit-memory.ts";
+import { ImportError, replyCode } from "./import-error.ts";
 import type { CheckedFile, RdbContents } from "./look-through.ts";
 import { NoAnswerError, type NodeConnection } from "./node-connection.ts";
 import { placeKeys } from "./placement.ts";
@@ -17,6 +18,8 @@ import { writeKeys } from "./write-keys.ts";
 export interface CheckedOptions {
   /** Whether to import function libraries. With "optional", an error suggests skipping them. */
   readonly functions: "required" | "optional" | "skipped";
+  /** If true, a refused search definition is an error instead of a note in the summary. */
+  readonly needsDefinitions?: boolean;
   readonly loadKernel: LoadKernel;
   /** Called when all keys have been written. */
   readonly onWritten?: (counts: { readonly keys: number; readonly expired: number }) => void;
@@ -47,7 +50,7 @@ export async function importChecked(
   path: string,
   checked: CheckedFile,
   node: NodeConnection,
-  { functions, loadKernel, onWritten }: CheckedOptions,
+  { functions, needsDefinitions, loadKernel, onWritten }: CheckedOptions,
 ): Promise<string> {
   const { file, contents, now } = checked;
   const placement = await placeKeys(checked, node);
@@ -74,12 +77,15 @@ export async function importChecked(
     const advice = isObject
       ? "Use more shards or raise the option maxMemoryBytes"
       : "Give it a higher --maxmemory";
-    throw new RdbError(
+    const problem = `the node reached its memory limit during the import and evicted ${evicted} keys`;
+    throw new ImportError(
       "RDB_BROKE_OFF",
-      `the node reached its memory limit during the import and evicted ${evicted} keys, so some keys of the file may be missing. ${advice}, and import the file again`,
+      `${problem}, so some keys of the file may be missing. ${advice}, and import the file again`,
+      `${problem}. ${advice}`,
     );
   }
-  const indexes = await createIndexes(node, contents.searchCommands).catch((cause: unknown) => {
+  const creating = createIndexes(node, contents.searchCommands, needsDefinitions);
+  const indexes = await creating.catch((cause: unknown) => {
     throw brokeOff("all keys were imported, but not all search indexes were created", cause);
   });
   return summaryOf(contents, path, at, functions === "skipped") + indexes;
@@ -105,7 +111,8 @@ function brokeOff(done: string, cause: unknown): unknown {
   if (!(cause instanceof RdbError || cause instanceof NoAnswerError)) return cause;
   const [reason] = cause.message.split("; nothing was written");
   const message = `${done}: ${reason}. It is safe to import the file again`;
-  return new RdbError("RDB_BROKE_OFF", message, { cause });
+  const withoutData = cause instanceof ImportError ? cause.withoutData : undefined;
+  return new ImportError("RDB_BROKE_OFF", message, withoutData ?? done, { cause });
 }
 
 /** Returns a function that counts the keys that the node has evicted since this call. */
@@ -141,7 +148,10 @@ export async function loadFunctions(
     need === "optional"
       ? "To import only the keys, add --skip-functions"
       : "Delete the library on the server, and save again";
-  throw misfit(`it has functions, and the node says: ${refusal.replace(/\.$/, "")}. ${advice}`);
+  throw misfit(
+    `it has functions, and the node says: ${refusal.replace(/\.$/, "")}. ${advice}`,
+    `a function library was refused (${replyCode(refusal)})`,
+  );
 }
 
 function summaryOf(

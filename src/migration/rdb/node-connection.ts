@@ -6,7 +6,7 @@ import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
 import type { CommandConnection } from "../../snapshot/commands/command-runner.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
-import { errorOf } from "../../snapshot/commands/reply-values.ts";
+import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { Progress } from "../progress.ts";
 import { Outages, UNAVAILABLE } from "./outage.ts";
 
@@ -133,6 +133,13 @@ export class NodeConnection {
   async info(section: string): Promise<Map<string, string>> {
     const lines = stringOf(await this.probe("INFO", section)).matchAll(/^(\w+):(.*)$/gm);
     return new Map(Array.from(lines, ([, name, value]) => [name!, value!]));
+  }
+
+  /** Returns the value of a setting, or "" if it is unknown or CONFIG is disabled or forbidden. */
+  async setting(name: string): Promise<string> {
+    const reply = await this.probe("CONFIG", "GET", name);
+    // A connection inside the process uses RESP3.
+    return stringOf(reply.type === "map" ? reply.entries[0]?.[1] : itemsOf(reply)[1]);
   }
 
   /** Resolves to true for a Durable Object, which has options instead of flags. */

@@ -4,6 +4,7 @@ import { latin1 } from "../../base/latin1.ts";
 import type { SearchCommand } from "../../rdb/search-commands.ts";
 import { shownKey } from "../../rdb/shown-key.ts";
 import { bytesOf, errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
+import { ImportError, replyCode } from "./import-error.ts";
 import type { NodeConnection } from "./node-connection.ts";
 
 /**
@@ -30,11 +31,12 @@ export async function readIndexes(
 
 /**
  * Creates indexes and aliases, adds synonyms and dictionary words, and returns a note for the
- * summary. An existing index is kept.
+ * summary. An existing index is kept. With `needsAll`, rejects with RdbError for any other refusal.
  */
 export async function createIndexes(
   node: NodeConnection,
   commands: readonly SearchCommand[],
+  needsAll = false,
 ): Promise<string> {
   if (commands.length === 0) return "";
   const refusals: string[] = [];
@@ -54,7 +56,12 @@ export async function createIndexes(
       firstTerm === undefined ? [definitions, 1] : [terms, words.length - firstTerm];
     tally.all += count;
     if (reason === undefined) tally.done += count;
-    else refusals.push(`${shownKey(words[1]!)} was refused: ${reason}`);
+    else if (!needsAll) refusals.push(`${shownKey(words[1]!)} was refused: ${reason}`);
+    else if (/ already exists$/.test(reason)) tally.done += count;
+    else {
+      const problem = `${latin1(words[0]!)} has failed (${replyCode(reason)})`;
+      throw new ImportError("RDB_REFUSED", problem, problem);
+    }
   }
   let note = "";
   if (definitions.all !== 0)

@@ -5,11 +5,11 @@
 // twice. A member applies the commands that it receives in order, so a command with an unknown
 // outcome cannot take effect after its repetition.
 
-import { RdbError } from "../../rdb/rdb-error.ts";
 import { readFile } from "../../rdb/read-file.ts";
-import { CommandRunner } from "../../snapshot/commands/command-runner.ts";
+import { type CommandFailure, CommandRunner } from "../../snapshot/commands/command-runner.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { commandsOf, weightOf } from "./commands-of.ts";
+import { ImportError, replyCode } from "./import-error.ts";
 import type { CheckedFile } from "./look-through.ts";
 import type { NodeConnection } from "./node-connection.ts";
 import { UNAVAILABLE } from "./outage.ts";
@@ -49,19 +49,22 @@ export async function writeKeys(
     await Promise.all(writers.map((writer) => writer.drain()));
     const least = writers.reduce((sum, { confirmedKeys }) => sum + confirmedKeys, 0);
     const where = nodes.length === 1 ? "" : `shard ${nodes.indexOf(error.node)} failed at `;
-    throw new RdbError(
+    throw new ImportError(
       "RDB_BROKE_OFF",
       `the import was aborted: ${where}${error.message.replace(/\.$/, "")}. At most ${Math.min(keys + 1, contents.keys)} of ${contents.keys} keys were imported, at least ${least} of them completely. It is safe to import the file again when the cause is fixed`,
+      error.withoutData,
     );
   }
 }
 
 class WriteFailure extends Error {
   readonly node: NodeConnection;
+  readonly withoutData: string;
 
-  constructor(node: NodeConnection, reason: string) {
-    super(reason);
+  constructor(node: NodeConnection, { name, reason }: CommandFailure) {
+    super(`${name}: ${reason}`);
     this.node = node;
+    this.withoutData = `${name} has failed (${replyCode(reason)})`;
   }
 }
 
@@ -119,11 +122,11 @@ class BatchWriter {
   async confirm(lastKey: () => Iterable<Command> = () => []): Promise<void> {
     await this.#settle();
     for (let failure = this.#failure; failure !== undefined; failure = this.#failure) {
-      const { name, reason } = failure;
+      const { reason } = failure;
       const mayRetry = UNAVAILABLE.test(reason)
         ? await this.#node.outages.pause(reason)
         : await this.#node.reconnect();
-      if (!mayRetry) throw new WriteFailure(this.#node, `${name}: ${reason}`);
+      if (!mayRetry) throw new WriteFailure(this.#node, failure);
       this.#runner = new CommandRunner(this.#node.client);
       await this.#repeat(lastKey());
     }

@@ -206,8 +206,10 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     return nodeCommands;
   };
   let forwardingModule: { readonly Forwarding: typeof Forwarding } | undefined;
+  let followImports: ((served: ServedNode, strict: StrictKeyspace) => void) | undefined;
   const openStrict = async () => {
     const module = await import("./cluster/strict.ts");
+    followImports = module.followImports;
     const shards = await module.openShards(node!, data?.persistence);
     if (shards !== undefined) forwardingModule = await import("../../server/shards/forwarding.ts");
     if (closing !== undefined) throw new RingletError("CLOSED", "the node is closed");
@@ -255,6 +257,7 @@ export async function startNode(given: NodeOptions, supervised?: Supervised): Pr
     loadEmbeddedWeb: async () =>
       (await import("../../doors/web/listen.ts")).embeddedWeb(served, codec),
   });
+  if (bucket === undefined) served.dispatcher.onStrict((opened) => followImports!(served, opened));
   served.dispatcher.state.startupParameter = (name) => findStartupParameter?.(name);
   const { confFile } = given;
   const firstLogLevel = log.level;

@@ -2,6 +2,11 @@
 import { readdirSync, rmSync } from "node:fs";
 import type { Redis } from "ioredis";
 import { describe, it } from "vitest";
+import { Bucket } from "../../../src/bucket/bucket.ts";
+import { readHead } from "../../../src/bucket/head.ts";
+import { openBucket } from "../../../src/runtime/node/bucket/open-bucket.ts";
+import { nodeRuntime as runtime } from "../../../src/runtime/node/node-runtime.ts";
+import { markerCode } from "../../../src/strict/machine/import-marker.ts";
 import { breadth } from "../../breadth.ts";
 import { Fleet } from "../autopilot/fleet.ts";
 import { freePorts } from "../cluster-harness.ts";
@@ -20,8 +25,8 @@ const sum = (balances: unknown) =>
 const fieldOf = async (redis: Redis, name: string) =>
   new RegExp(`^bucket_${name}:(.*)\r$`, "m").exec(await redis.info("persistence"))?.[1];
 
-async function restore(from: string, to: string): Promise<string> {
-  const { code, stderr } = await runRinglet(["bucket", "restore", from, "--to", to]);
+async function restore(from: string, to: string, ...flags: string[]): Promise<string> {
+  const { code, stderr } = await runRinglet(["bucket", "restore", from, "--to", to, ...flags]);
   if (code !== 0) throw new Error(stderr);
   return to;
 }
@@ -83,7 +88,10 @@ describe.concurrent("a strict cluster", () => {
       /^Degraded: .*is waiting for .*State waiting on \S+, lag [\d.]+ s/,
     );
     if (breadth(false, true)) {
-      const inGap = await site.node({ bucket: await restore(site.url, site.urlOf("in gap")) });
+      const { stdout } = await runRinglet(["bucket", "status", site.url]);
+      const at = stdout.match(/(?<=^Restorable +\S+ to )\S+/gm)!.at(-1)!;
+      const bucket = await restore(site.url, site.urlOf("in gap"), "--at", at);
+      const inGap = await site.node({ bucket });
       expect(sum(await inGap.execute(["MGET", ...ACCOUNTS], TEXT))).toBe(TOTAL);
     }
     await untilHealthy(redis);
@@ -181,6 +189,23 @@ describe.concurrent("a strict cluster", () => {
     await node.ready();
     expect(await node.get("key", TEXT)).toBe("value");
     await until(async () => /^Healthy/.test(await healthOf(node)));
+  });
+
+  it("without the bucket option refuses clients beside an unfinished import", async (context) => {
+    const { expect } = context;
+    const site = new Site(context);
+    const options = { strict: "all", data: site.path("data") };
+    const first = await site.node(options);
+    await first.set("key", "value");
+    await until(async () => /^Healthy/.test(await healthOf(first)));
+    const opened = await openBucket({ url: site.url, environment: {} });
+    const { dataset } = (await readHead(new Bucket({ ...opened, runtime })))!;
+    const marker = markerCode(dataset, { source: "a restore", isComplete: false });
+    await first.execute(["FUNCTION", "LOAD", marker]);
+    await first.close();
+    const plain = await site.node({ ...options, bucket: undefined });
+    await until(async () => /^Unavailable/.test(await healthOf(plain)));
+    await expect(plain.get("key")).rejects.toThrow(/LOADING .*has not finished importing/);
   });
 
   it("needs all databases strict, also under discover", async (context) => {

@@ -10,7 +10,7 @@ import { archiveOfLoaded } from "../../../src/bucket/table/table-loader.ts";
 import "../../../src/migration/import-restored.ts";
 import { nodeCommands } from "../../../src/runtime/node/all-commands.ts";
 import { StrictHooks } from "../../../src/runtime/node/bucket/strict-node.ts";
-import { openStrict } from "../../../src/runtime/node/cluster/strict.ts";
+import { followImports, openStrict } from "../../../src/runtime/node/cluster/strict.ts";
 import { loadTypes } from "../../../src/runtime/node/wasm/kernel.ts";
 import { usersOf } from "../../../src/server/users/users.ts";
 import { PlainSealer, StoreConnection } from "../../../src/sim/bucket/memory-store.ts";
@@ -185,7 +185,7 @@ export class BackedUpCluster {
     const prefix = this.prefixes[this.nodes.indexOf(node)]!;
     // This also loads the cluster-wide settings.
     void usersOf(node.served!.dispatcher).open(PERSISTENCE.get(node.served!.node));
-    if (prefix === "") return;
+    if (prefix === "") return followImports(node.served!, node.served!.dispatcher.strict!);
     const say = (message: string) => void this.logged.push(`${node.host} ${message}`);
     const log = { debug() {}, info: say, warn: say, error: say };
     const bucket = this.#bucketOf(prefix, node.process!, node.served!.node.runtime, log);

@@ -227,6 +227,40 @@ describe("a cluster that has lost its disks", () => {
     expect(differences(await contents(await cluster.dataOf("b")), data)).toEqual([]);
   });
 
+  it("shows no part of an import at a member without a bucket", async () => {
+    const { cluster, data } = await filled(15);
+    await cluster.startEmpty("b", "b", "");
+    const plain = cluster.nodes[2]!;
+    const [blocked, early] = [cluster.client(plain), cluster.client(plain)];
+    blocked.stream.send(["SELECT", "2"], ["BLPOP", "list", "0"]);
+    await cluster.until(() => keysAt(plain) > 0);
+    expect(await early.run("DBSIZE")).toEqual({ error: expect.stringMatching(/^LOADING /) });
+    expect(blocked.stream.take()).toMatch(/^\+OK\r\n-/);
+
+    // This read is admitted before the member has replayed the marker.
+    cluster.prefixes = ["", "", ""];
+    await cluster.restart(...cluster.nodes);
+    expect(await cluster.client(plain).run("DBSIZE")).toHaveProperty("error");
+    await cluster.untilSummary(/^Unavailable: .*has not finished importing/);
+
+    cluster.prefixes = ["b", "b", ""];
+    await cluster.restart(...cluster.nodes);
+    await cluster.untilSummary(/^Healthy/);
+    expect(differences(await contents(cluster.client(plain)), data)).toEqual([]);
+  });
+
+  it("reports a refused import without quoting the data", async () => {
+    const cluster = await BackedUpCluster.start();
+    await cluster.run("SET", "session:private", "private".repeat(160_000));
+    await cluster.ring.settle(1500);
+    await cluster.restore("a", "b");
+    await cluster.startEmpty("b", "b", "b");
+    for (const { served } of cluster.nodes) served!.node.settings.set("maxBulkBytes", 2 ** 20);
+    await cluster.untilSummary(/^Unavailable: .*1120000 bytes.*higher --proto-max-bulk-len/);
+    expect(cluster.logged.join()).toContain("could not be imported");
+    expect(cluster.logged.join() + cluster.health(cluster.leader).summary).not.toContain("private");
+  });
+
   it("ignores an importer that wakes after its successor has admitted clients", async () => {
     const { cluster } = await filled(15);
     await cluster.startEmpty("b", "b", "b");

@@ -8,19 +8,17 @@
  *   any other   the cluster waits, and names the command that restores the data
  */
 import { messageOf, RingletError } from "../../../base/errors.ts";
-import { latin1 } from "../../../base/latin1.ts";
 import { notABackup, timeText, unfinishedRestore } from "../../../bucket/errors.ts";
 import type { RecordHeader } from "../../../bucket/format.ts";
 import { readHead } from "../../../bucket/head.ts";
 import { isUnfinishedRestore } from "../../../bucket/restore.ts";
 import type { ServedNode } from "../../../doors/served-node.ts";
-import type { CommandRow } from "../../../engine/command-table.ts";
 import type { ImportCache } from "../../../migration/import-restored.ts";
-import type { Loading } from "../../../server/serving-state.ts";
 import type { StrictKeyspace } from "../../../strict/keyspace.ts";
 import { datasetIdOf } from "../../../strict/machine/archive-source.ts";
 import { beginningOf, currentBeginning, markUsed } from "../../../strict/machine/import-marker.ts";
 import type { BucketLink } from "./bucket-link.ts";
+import { ClientGate } from "./client-gate.ts";
 import { restoreCommand } from "./restore-command.ts";
 
 /** The pause after a failure, in ms. After a failed import it doubles, up to the maximum. */
@@ -28,8 +26,6 @@ export const RETRY_MS = 5000;
 const MAX_RETRY_MS = 60_000;
 /** The pause after the strict databases were unavailable, and between requests for leadership. */
 const PAUSE_MS = 500;
-/** The subcommands that use keys although their family has the flag "loading". */
-const ON_KEYS = /^ringlet\|(changes|once|snapshot|sync)$/;
 
 /** Returns the reason why no cluster may start without data beside `head`, if there is one. */
 export function refusalOf(url: string, head: RecordHeader | undefined): RingletError | undefined {
@@ -51,13 +47,8 @@ export function checkingProblem(link: BucketLink): string {
     : "has no data yet, and is checking its bucket";
 }
 
-export class StartGate implements Loading {
-  error: RingletError | undefined;
-  wait: Promise<void> | undefined;
-  ended: Promise<void> = Promise.resolve();
-  clientId: number | undefined;
+export class StartGate extends ClientGate {
   readonly #link: BucketLink;
-  readonly #served: ServedNode;
   readonly #strict: StrictKeyspace;
   readonly #stop = new AbortController();
   readonly #cache: ImportCache = new Map();
@@ -68,8 +59,6 @@ export class StartGate implements Loading {
   /** The dataset of the restore that this member has found in its bucket. */
   #source: string | undefined;
   #hasMarker = false;
-  /** True if clients have needed no password at some time before they were admitted. */
-  #wasOpenAccess = false;
   /** Why the last attempt has failed, on one line. */
   #failure: string | undefined;
   #failedImports = 0;
@@ -77,11 +66,10 @@ export class StartGate implements Loading {
   #retryAt = 0;
   #waitUntil = 0;
   #endWait = (): void => {};
-  #end = (): void => {};
 
   constructor(link: BucketLink, served: ServedNode) {
+    super(served);
     this.#link = link;
-    this.#served = served;
     this.#strict = served.dispatcher.strict!;
     // A replaced table has the same dataset, unless all members have lost the Raft log.
     this.#strict.machine.onStore(() => this.#check());
@@ -103,7 +91,6 @@ export class StartGate implements Loading {
     return !this.#hasMarker && !this.isRefused;
   }
 
-  /** A clause that continues "The cluster …" or "The node …". */
   get problem(): string {
     const { group } = this.#strict;
     if (this.#failure !== undefined) return `serves no clients (${this.#failure})`;
@@ -111,18 +98,6 @@ export class StartGate implements Loading {
     if (this.#hasMarker) return "is importing restored data";
     if (this.#source === undefined) return checkingProblem(this.#link);
     return `waits for its leader to import the restored data in ${this.#link.url}`;
-  }
-
-  get reason(): string {
-    return `the ${this.#served.ring === undefined ? "node" : "cluster"} ${this.problem}`;
-  }
-
-  get replyText(): string {
-    return latin1(new TextEncoder().encode(this.reason));
-  }
-
-  blocks({ keyspace, facts, fullName }: CommandRow): boolean {
-    return keyspace !== undefined || !facts.flags.includes("loading") || ON_KEYS.test(fullName);
   }
 
   close(): void {
@@ -138,7 +113,7 @@ export class StartGate implements Loading {
   }
 
   get #now(): number {
-    return this.#served.node.runtime.monotonic();
+    return this.served.node.runtime.monotonic();
   }
 
   #tick(): void {
@@ -164,7 +139,7 @@ export class StartGate implements Loading {
     if (this.dataset !== undefined) return true;
     const { machine } = this.#strict;
     const dataset = this.#currentDataset;
-    const { state, access } = this.#served.dispatcher;
+    const { state, access } = this.served.dispatcher;
     if (dataset !== undefined && machine.isSettled) {
       const found = beginningOf(machine.store!, dataset);
       if (found === "used") {
@@ -172,43 +147,32 @@ export class StartGate implements Loading {
         return true;
       }
       this.#hasMarker = found !== "new";
-      this.#wasOpenAccess ||= access.isOpen;
+      this.wasOpenAccess ||= access.isOpen;
     }
     if (state.loading === undefined) this.#shut();
     return false;
   }
 
   #shut(): void {
-    const { state, settings } = this.#served.dispatcher;
+    const { settings } = this.served.dispatcher;
     this.#admitted = this.#source = undefined;
     this.#waitUntil = this.#now + settings.get("requestTimeoutMs");
-    this.ended = new Promise((resolve) => (this.#end = resolve));
     this.wait = new Promise((resolve) => {
       this.#endWait = () => {
         this.wait = undefined;
         resolve();
       };
     });
-    state.setLoading(this);
+    this.refuseClients();
   }
 
   #open(dataset: string): void {
-    const { state, access, clients } = this.#served.dispatcher;
-    // The clients that have connected before the restored users existed have not logged in.
-    if (this.#hasMarker && this.#wasOpenAccess && !access.isOpen) {
-      for (const client of [...clients]) {
-        if (client.session.isTrusted) continue;
-        client.explain("user");
-        client.kill(false);
-      }
-    }
     this.#admitted = dataset;
     this.#cache.clear();
     this.error = this.#failure = undefined;
+    this.admitClients(this.#hasMarker);
     this.#hasMarker = false;
-    state.setLoading(undefined);
     this.#endWait();
-    this.#end();
   }
 
   async #advance(dataset: string): Promise<void> {
@@ -243,11 +207,11 @@ export class StartGate implements Loading {
     const { group, backups } = this.#strict;
     const ofLeader = backups!.recent.find(([member]) => member === group.leader)?.[1];
     if (ofLeader?.own.url === this.#link.url || group.leader === undefined) return;
-    await group.manage("lead", this.#served.node.agreeing.links.self);
+    await group.manage("lead", this.served.node.agreeing.links.self);
   }
 
   async #import(dataset: string, head: RecordHeader): Promise<void> {
-    const served = this.#served;
+    const { served } = this;
     const { state } = served.dispatcher;
     const admit = (clientId: number | undefined) => {
       this.clientId = clientId;
@@ -262,7 +226,6 @@ export class StartGate implements Loading {
       const error = new RingletError(
         "BUCKET_IMPORT",
         `The restored data could not be imported: ${messageOf(cause).replace(/\.$/, "")}. The bucket is unchanged, and the import is repeated until it succeeds.`,
-        { cause },
       );
       this.#fail(error, Math.min(MAX_RETRY_MS, RETRY_MS * 2 ** this.#failedImports++));
       // The first failure may be due to a member that is still starting.
