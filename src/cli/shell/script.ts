@@ -48,13 +48,28 @@ function argumentsOf(line: Bytes, { state }: Session): Args | Error {
       "the input is RESP. Write one command per line, or use ringlet snapshot import",
     );
   }
+  let args: Args;
   try {
-    return splitBytes(line);
+    args = splitBytes(line);
   } catch (error) {
     const isNeeded = state.isInTransaction || /^\s*["']?(?:select|multi|watch)\b/i.test(line);
     if (isNeeded) throw new CannotAskError((error as Error).message);
     return error as Error;
   }
+  if (hasInnerReturn(line, args)) {
+    throw new CannotAskError(
+      "the lines end with CR alone, so they would run as one command. Save the input with LF or CRLF line ends",
+    );
+  }
+  return args;
+}
+
+/** Returns true if a CR separates two of the line's arguments. Inside quotes, it is data. */
+function hasInnerReturn(line: Bytes, args: Args): boolean {
+  const text = line.trim();
+  if (!text.includes("\r")) return false;
+  const outer = line.split("\r").length - text.split("\r").length;
+  return splitBytes(line.replaceAll("\r", " x ")).length > args.length + outer;
 }
 
 /** Reads all of standard input. Rejects with CannotAskError if it is too long. */

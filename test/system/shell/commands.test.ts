@@ -153,6 +153,15 @@ describe("commands from a pipe", () => {
     });
   });
 
+  it("are refused if their lines end with CR alone", async () => {
+    expect(await pipe('SET returns "a\rb"\r\r\nSTRLEN returns\r')).toEqual(printed("OK\n3\n"));
+    expect(await pipe("DEL other\rGET returns\r")).toEqual({
+      code: 1,
+      stdout: "",
+      stderr: matching(/^ringlet: stopped at line 1: .*CR alone.*\n$/),
+    });
+  });
+
   it("never run in the wrong database, or as part of a transaction", async () => {
     for (const script of [
       "SELECT 99\nSET unsafe 1\n",
