@@ -114,3 +114,10 @@ it("--test-conf checks the data directory without creating it", async () => {
   });
   expect(readdirSync(folder)).not.toContain("new");
 });
+
+it("--test-conf refuses an empty secret file, as a start does", async () => {
+  writeFileSync(join(folder, "b.yml"), "p:\n  listen: 127.0.0.1:1\n  data_store: embedded\n");
+  writeFileSync(join(folder, "secret"), "\n");
+  const flags = [...peers, "--cluster-secret-file", "secret"];
+  await refused(["serve", "-t", "-c", "b.yml", ...flags], /secret .* has 0 characters/);
+});

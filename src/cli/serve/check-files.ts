@@ -3,6 +3,7 @@
 import { SILENT } from "../../base/logger.ts";
 import { Settings } from "../../base/settings/settings.ts";
 import { clientListenersOf } from "../../conf/client-listeners.ts";
+import { checkSecret } from "../../ring/placement/topology.ts";
 import { readClusterFiles } from "../../runtime/node/cluster/complete-cluster.ts";
 import { checkDataFolder } from "../../runtime/node/disk/data-folder.ts";
 import { checkClientFiles } from "../../runtime/node/files/check-client-files.ts";
@@ -24,7 +25,7 @@ export async function checkFiles(options: ServeOptions): Promise<void> {
   checkLogFile(logFile);
   if (settings.members) checkMembers(options);
   try {
-    if (cluster !== undefined) readClusterFiles(cluster);
+    if (cluster !== undefined) checkSecret(readClusterFiles(cluster).secret);
     const all = new Settings(settings);
     const hasBackend = options.backend !== undefined;
     if (usesBucket(settings)) {

@@ -333,7 +333,7 @@ function checkDistribution(distribution: string): Distribution {
   );
 }
 
-function checkSecret(secret: string | undefined): void {
+export function checkSecret(secret: string | undefined): void {
   if (secret === undefined || secret.length >= MIN_SECRET_LENGTH) return;
   throw new RingletError(
     "BAD_SECRET",
