@@ -28,6 +28,7 @@ export function sourceOfLines(lines: string): AclSource | undefined {
 }
 
 const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
+const NO_BREAK_SPACE = "\xc2\xa0";
 
 /** Throws RingletError BAD_ACL_FILE, which names the first invalid line. */
 export function readUsers(text: string, name: string, context: RuleContext): UserRules[] {
@@ -53,11 +54,19 @@ export function readUsers(text: string, name: string, context: RuleContext): Use
         error.rule === undefined ? "" : `Error in applying operation '${shown(error.rule)}': `;
       throw new RingletError(
         "BAD_ACL_FILE",
-        `${name}:${index + 1}: ${rule}${error.message.replace(/\.$/, "")}. No user was changed`,
+        `${name}:${index + 1}: ${rule}${error.message.replace(/\.$/, "")}${hintFor(line, rules, error)}. No user was changed`,
       );
     }
   }
   return [...users.values()];
+}
+
+/** Returns a sentence for an error whose cause the message does not show. */
+function hintFor(line: string, rules: readonly string[], { rule }: RuleError): string {
+  if (line.includes(NO_BREAK_SPACE)) return ". Replace the line's no-break spaces with spaces";
+  const at = rule === undefined || shown(rule) !== "..." ? -1 : rules.indexOf(rule);
+  if (at === -1) return "";
+  return `. Check word ${at + 3} of the line. A password starts with >, and has no spaces`;
 }
 
 /** A rule that is not understood may be a password without its ">". */

@@ -262,6 +262,10 @@ describe("a standalone node", () => {
     const aclFile = join(folder(), "users.acl");
     writeFileSync(aclFile, "user ann");
     const { send } = connect(await startOne({ aclFile }));
+    writeFileSync(aclFile, "user\u00a0bob\u00a0on");
+    expect(await send("ACL LOAD")).toMatch(/users.acl:1: .*no-break spaces/);
+    writeFileSync(aclFile, "user bob on >two words");
+    expect(await send("ACL LOAD")).toMatch(/users.acl:1: .*'\.\.\.'.*word 5 of the line/);
     writeFileSync(aclFile, "user bob\nuser cy on +nonsense");
     expect(await send("ACL LOAD")).toMatch(/users.acl:2: .*'\+nonsense': Unknown command/);
     expect(await send("ACL USERS")).toEqual(["ann", "default"]);
