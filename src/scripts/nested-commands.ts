@@ -226,17 +226,13 @@ export class NestedCommands {
     const args = this.#takeIn(count, request, bytes);
     const known = this.#find(args);
     if (known === undefined) return this.#refuse(UNKNOWN);
-    const { arity, command } = known;
-    if (arity < 0 ? count < -arity : count !== arity) return this.#refuse(WRONG_ARITY);
-    if (known.isRefused) return this.#refuse(NOT_ALLOWED);
-    const { rights } = this;
-    if (rights.onlyReads && (command.write || known.reachesOthers)) return this.#refuse(ONLY_READS);
-    if (command.write) {
-      if (store.refusal !== undefined) return this.#refuse(store.refusal);
+    const { command } = known;
+    const refusal = this.#refusalOf(known, args);
+    if (refusal !== undefined) {
+      command.counters.rejected.total++;
+      return this.#refuse(refusal);
     }
-    if (command.denyOom && !this.#mayGrow()) return this.#refuse(OOM);
-    const refusal = this.#host.refusal(rights.client, command, args, rights.database);
-    if (refusal !== undefined) return this.#refuse(refusal);
+    const { rights } = this;
     if (command.write || command.facts.changesValue === true) {
       this.#lua.scripts.noteWrite(count, request);
     }
@@ -257,6 +253,18 @@ export class NestedCommands {
     if (watch === undefined || keyspace === undefined) return this.#runOne(known, args);
     const watched = { store, command: keyspace, args, database: rights.database };
     return watch.around(watched, () => this.#runOne(known, args));
+  }
+
+  /** Returns the reason why the script may not run a command, or undefined if it may. */
+  #refusalOf(known: KnownCommand, args: Arguments): string | RingRefusal | undefined {
+    const { arity, command } = known;
+    if (arity < 0 ? args.length < -arity : args.length !== arity) return WRONG_ARITY;
+    if (known.isRefused) return NOT_ALLOWED;
+    const { rights } = this;
+    if (rights.onlyReads && (command.write || known.reachesOthers)) return ONLY_READS;
+    if (command.write && this.#store.refusal !== undefined) return this.#store.refusal;
+    if (command.denyOom && !this.#mayGrow()) return OOM;
+    return this.#host.refusal(rights.client, command, args, rights.database);
   }
 
   #runOne(known: KnownCommand, args: Arguments): number {

@@ -17,7 +17,7 @@ export interface ScriptCommand {
   readonly write: boolean;
   readonly reads: boolean;
   readonly denyOom: boolean;
-  readonly counters: { readonly calls: { total: number }; readonly failed: { total: number } };
+  readonly counters: Readonly<Record<"calls" | "rejected" | "failed", { total: number }>>;
 }
 
 /** The connection state of a script, which has no real connection. */

@@ -148,6 +148,17 @@ describe("command statistics", () => {
     expect(after).not.toContain("errorstat_ERR");
     expect(after).toContain("total_commands_processed:1\r\n");
   });
+
+  it("count the commands that a script was not allowed to call as rejected", () => {
+    const client = new TestNode().connect();
+    client.run("EVAL", "redis.pcall('get') redis.call('get', 'a')", 0);
+    client.run("EVAL_RO", "redis.pcall('set', 'a', 'x')", 0);
+    client.run("CONFIG", "SET", "maxmemory", 1);
+    client.run("EVAL", "redis.pcall('set', 'a', 'x')", 0);
+    const stats = String(client.run("INFO", "commandstats"));
+    expect(stats).toMatch(/cmdstat_get:calls=1,.*,rejected_calls=1,failed_calls=0\r\n/);
+    expect(stats).toMatch(/cmdstat_set:calls=0,.*,rejected_calls=2,failed_calls=0\r\n/);
+  });
 });
 
 describe("errors returned by the kernel", () => {
