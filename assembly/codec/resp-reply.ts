@@ -356,6 +356,7 @@ function isDouble(pos: u32, end: u32): bool {
 
 // ---- Parsing a whole chunk in one call ----
 
+const CRLF: u16 = 0x0a0d;
 const INDEX_STATE: usize = memory.data(272, 16);
 
 /**
@@ -376,6 +377,13 @@ export function replyIndex(input: u32, length: u32, out: u32, capacity: u32, mos
   let status = REPLY_COMPLETE;
   replyWanted = 0;
   while (consumed < end && replies < most) {
+    const next = token + 12 > outEnd ? 0 : indexBulk(consumed, end, token, input);
+    if (next != 0) {
+      consumed = next;
+      token += 12;
+      replies++;
+      continue;
+    }
     memory.fill(state, 0, 16);
     status = scanReply(consumed, end, state, token, outEnd, input);
     if (status != REPLY_COMPLETE) break;
@@ -389,4 +397,27 @@ export function replyIndex(input: u32, length: u32, out: u32, capacity: u32, mos
   store<u32>(out, status == REPLY_INCOMPLETE ? replyWanted : 0, 12);
   store<u32>(out, (token - out) >> 2, 16);
   return status;
+}
+
+/**
+ * A fast path for the most common reply. If a complete and valid bulk string of 1 to 99,999 bytes
+ * starts at `pos`, writes its token and returns its end. Otherwise returns 0.
+ */
+function indexBulk(pos: u32, end: u32, token: u32, base: u32): u32 {
+  // Shorter input could end within the length line.
+  if (end - pos < 9 || load<u8>(pos) != 36 /* $ */) return 0;
+  let size = <u32>load<u8>(pos, 1) - 48;
+  if (size - 1 > 8) return 0;
+  let last = pos + 2;
+  for (; last < pos + 6; last++) {
+    const digit = <u32>load<u8>(last) - 48;
+    if (digit > 9) break;
+    size = size * 10 + digit;
+  }
+  const body = last + 2;
+  if (load<u16>(last) != CRLF || end - body < size + 2 || load<u16>(body + size) != CRLF) return 0;
+  store<u32>(token, 36);
+  store<u32>(token, body - base, 4);
+  store<u32>(token, size, 8);
+  return body + size + 2;
 }

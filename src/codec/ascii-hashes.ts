@@ -7,6 +7,7 @@ import { CRC16, SLOTS } from "../base/key-slot.ts";
 export const NOT_ASCII = -1;
 
 const MURMUR_MULTIPLIER = 0x5bd1e995;
+const FNV_PRIME = 0x01000193;
 
 /** The hash of assembly/codec/hash/murmur.ts. */
 export function asciiMurmur(key: string): number {
@@ -37,12 +38,23 @@ export function asciiMurmur(key: string): number {
 
 /** The hash fnv1a_32 of assembly/codec/hash/fnv.ts. */
 export function asciiFnv1a(key: string): number {
+  const { length } = key;
   let hash = 0x811c9dc5 | 0;
   let bits = 0;
-  for (let at = 0; at < key.length; at++) {
+  let at = 0;
+  for (; at + 4 <= length; at += 4) {
+    const a = key.charCodeAt(at);
+    const b = key.charCodeAt(at + 1);
+    const c = key.charCodeAt(at + 2);
+    const d = key.charCodeAt(at + 3);
+    bits |= a | b | c | d;
+    hash = Math.imul(Math.imul(hash ^ a, FNV_PRIME) ^ b, FNV_PRIME);
+    hash = Math.imul(Math.imul(hash ^ c, FNV_PRIME) ^ d, FNV_PRIME);
+  }
+  for (; at < length; at++) {
     const code = key.charCodeAt(at);
     bits |= code;
-    hash = Math.imul(hash ^ code, 0x01000193);
+    hash = Math.imul(hash ^ code, FNV_PRIME);
   }
   return bits < 0x80 ? hash >>> 0 : NOT_ASCII;
 }
