@@ -176,14 +176,10 @@ class LmdbPersistence implements Persistence {
       for (const change of changes) this.#make(change);
     };
     // Clearing a range needs a transaction callback, which sees all earlier writes.
-    const committed = changes.some(({ kind }) => kind === "clear")
-      ? database.transaction(make)
-      : database.batch(make);
-    // The package starts a commit with the global setImmediate(), or once six operations are queued.
-    if (typeof setImmediate === "function" && isFake(setImmediate)) {
-      for (let i = 0; i < EMPTY_BATCHES; i++) database.batch(() => {}).catch(() => {});
-    }
-    return committed;
+    const hasClear = changes.some(({ kind }) => kind === "clear");
+    return withoutFakeImmediate(() =>
+      hasClear ? database.transaction(make) : database.batch(make),
+    );
   }
 
   #make(change: Change): void {
@@ -234,11 +230,24 @@ class LmdbPersistence implements Persistence {
 
 /** A key that sorts after all key areas. See write(). */
 const STEP = Uint8Array.of(0xff);
-/** The batches that start a commit under fake timers. */
-const EMPTY_BATCHES = 6;
 const PAGE_BYTES = 4096;
 /** An allowance for transaction overhead and for space that file systems reserve. */
 const MARGIN_BYTES = 1024 * 1024;
+
+/**
+ * Runs `queue`, which queues a write. The package starts the commit with the global setImmediate(),
+ * and has no option to start it at once. So a fake is replaced for the duration of the call.
+ */
+function withoutFakeImmediate<T>(queue: () => T): T {
+  const current = globalThis.setImmediate;
+  if (typeof current !== "function" || !isFake(current)) return queue();
+  Object.assign(globalThis, { setImmediate: (start: () => void) => void start() });
+  try {
+    return queue();
+  } finally {
+    globalThis.setImmediate = current;
+  }
+}
 
 /**
  * Converts a Buffer to a plain Uint8Array. Callers expect slice() to copy, and Buffer's does not.
