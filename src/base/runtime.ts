@@ -34,10 +34,25 @@ export interface Runtime {
    * sleeping node uses it to notice a jump of the clock. If omitted, every() is used once a minute.
    */
   watchClock?(task: () => void): Timer;
+  /**
+   * The time as the application sees it, which its tests may fake. If this is set, monotonic() and
+   * the timers above are always real. See application-time.ts.
+   */
+  readonly application?: ApplicationTime | undefined;
   /** Returns the state of the JavaScript heap, if it is known. `usedBytes` includes garbage. */
   heap?(): { usedBytes: number; limitBytes: number } | undefined;
   /** Checks internal rules. Only tests and simulations set it. */
   readonly invariant?: Invariant | undefined;
+}
+
+/** The application's timers and clocks. */
+export interface ApplicationTime extends Pick<Runtime, "after" | "every"> {
+  /** Returns the real time in ms since the Unix epoch, whereas Runtime.now() may be fake. */
+  readonly realNow: () => number;
+  /** Returns the fake time in ms since the Unix epoch, or undefined while the time is real. */
+  readonly fakeNow: () => number | undefined;
+  /** Like fakeNow(), from the origin of Runtime.monotonic(). */
+  readonly fakeMonotonic: () => number | undefined;
 }
 
 /** A handle for a scheduled task. */

@@ -27,8 +27,11 @@ export interface Instant {
 
 export const instantOf = (runtime: Runtime): Instant => ({
   monotonic: runtime.monotonic(),
-  wall: runtime.now(),
+  wall: wallOf(runtime),
 });
+
+/** The lease ignores the fake time of a test, which a successor in another process does not have. */
+const wallOf = (runtime: Runtime): number => runtime.application?.realNow() ?? runtime.now();
 
 /** Stands for an ask that does not exist. */
 export const NO_ASK: Uint8Array = new Uint8Array(0);
@@ -57,7 +60,9 @@ export class Lease {
   get isValid(): boolean {
     const { runtime } = this.#bucket;
     const { monotonic, wall } = this.#since;
-    return runtime.monotonic() - monotonic < LEASE_MS && Math.abs(runtime.now() - wall) < LEASE_MS;
+    return (
+      runtime.monotonic() - monotonic < LEASE_MS && Math.abs(wallOf(runtime) - wall) < LEASE_MS
+    );
   }
 
   get needsAnswer(): boolean {

@@ -1,6 +1,7 @@
 /** A call of the client API, from sending its commands until its promise is settled. */
+import { afterTimeout, type TimeoutRuntime } from "../base/application-time.ts";
 import { RingletError } from "../base/errors.ts";
-import type { Runtime, Timer } from "../base/runtime.ts";
+import type { Timer } from "../base/runtime.ts";
 import type { RespValue } from "../codec/resp-value.ts";
 import type { ExecuteOptions } from "./call-options.ts";
 import type { LongReplyTaker, NodeConnection, Waiter } from "./pipelined-client.ts";
@@ -47,7 +48,7 @@ export class Call implements Waiter, LongReplyTaker {
   }
 
   /** Makes the call fail when `signal` is aborted, or after `timeoutMs`. */
-  limit({ signal, timeoutMs }: ExecuteOptions, runtime: Pick<Runtime, "after">): void {
+  limit({ signal, timeoutMs }: ExecuteOptions, runtime: TimeoutRuntime): void {
     if (signal !== undefined) {
       const abort = () => {
         const text = "the command was aborted; it may have been run";
@@ -57,7 +58,7 @@ export class Call implements Waiter, LongReplyTaker {
       this.#removeListener = () => signal.removeEventListener("abort", abort);
     }
     if (timeoutMs === undefined) return;
-    this.#timer = runtime.after(timeoutMs, () => {
+    this.#timer = afterTimeout(runtime, timeoutMs, () => {
       const text = `the command timed out after ${timeoutMs} ms; it may have been run`;
       this.failed(new RingletError("TIMEOUT", text));
     });

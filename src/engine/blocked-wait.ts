@@ -1,14 +1,14 @@
 // The wait of a blocked client in a replicated keyspace, where each attempt to run its command is a
 // request to other members.
 
-import type { Runtime } from "../base/runtime.ts";
+import { afterTimeout, type TimeoutRuntime } from "../base/application-time.ts";
 import { type BlockedClients, UNBLOCKED } from "./client.ts";
 
 /** The error reply after CLIENT UNBLOCK … ERROR. */
 export const UNBLOCKED_REPLY = new TextEncoder().encode(`-${UNBLOCKED}\r\n`);
 
 export interface BlockedWaitParts {
-  readonly runtime: Pick<Runtime, "after">;
+  readonly runtime: TimeoutRuntime;
   readonly clients: BlockedClients;
 }
 
@@ -60,7 +60,8 @@ export class BlockedWait {
     const mark = (giveUp?: () => void) =>
       clients.setWaiting(this.#id, this.cancel, giveUp, timeoutMs);
     mark(this.cancel);
-    const timer = timeoutMs === 0 ? undefined : runtime.after(timeoutMs, () => this.cancel());
+    const timer =
+      timeoutMs === 0 ? undefined : afterTimeout(runtime, timeoutMs, () => this.cancel());
     try {
       for (await this.#turn(); this.#end === undefined; await this.#turn()) {
         const prepared = prepare();

@@ -2,6 +2,7 @@
  * Makes a node a member of a ring, and creates the services that run over the links between
  * members.
  */
+import { followFakeTime } from "../base/application-time.ts";
 import { isAnywhere } from "../base/host-port.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Runtime } from "../base/runtime.ts";
@@ -20,7 +21,7 @@ import type { DynomitePeers } from "../ring/dynomite/dynomite-peers.ts";
 import { topologyFrom } from "../ring/membership/from-document.ts";
 import { MessageLinks } from "../ring/messages/message-links.ts";
 import { groupPlaces, RingGroupLinks } from "../ring/peers/group-links.ts";
-import { GuardedClock } from "../ring/peers/guarded-clock.ts";
+import { GuardedClock, MAX_CLOCK_STEP_MS } from "../ring/peers/guarded-clock.ts";
 import { MapLinks } from "../ring/peers/map-links.ts";
 import type { ClusterOptions } from "../ring/placement/cluster-options.ts";
 import { moveMember, placeName } from "../ring/placement/member.ts";
@@ -94,7 +95,10 @@ export class Membership {
   /** Throws SettingError or RingletError if the configuration is invalid for a member. */
   constructor(parts: ClusterParts, node: NodeConfig) {
     const { options, crypto, codec } = parts;
-    const { settings, runtime, log } = node;
+    const { settings, log } = node;
+    // Members compare their real clocks. Fake time applies only to stamps and expiry.
+    const { application } = node.runtime;
+    const runtime = application ? { ...node.runtime, now: application.realNow } : node.runtime;
     requireTimeToSettle(settings);
     const { security, secret = security?.key.secret } = options;
     requireMeansToEncrypt(settings, secret, crypto);
@@ -106,10 +110,12 @@ export class Membership {
     }
     if (security !== undefined) warnOfKeyLength(security, log);
     this.#parts = parts;
-    this.#node = node;
+    this.#node = { ...node, runtime };
     this.#clock = new GuardedClock(
       () => runtime.now(),
       () => runtime.monotonic(),
+      MAX_CLOCK_STEP_MS,
+      followFakeTime(runtime, "fakeNow"),
     );
     this.runtime = withClock(runtime, this.#clock);
     this.#placement = buildPlacement(topologyOf(parts), codec.hashKey);
@@ -225,6 +231,7 @@ function withClock(runtime: Runtime, clock: GuardedClock): Runtime {
     every: (periodMs, task) => runtime.every(periodMs, task),
     endOfTurn: (task) => runtime.endOfTurn(task),
     ...(runtime.nextTurn && { nextTurn: (task) => runtime.nextTurn!(task) }),
+    application: runtime.application,
     heap: () => runtime.heap?.(),
     invariant: runtime.invariant,
   };

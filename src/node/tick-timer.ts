@@ -29,7 +29,11 @@ export class TickTimer {
   #isClosed = false;
 
   constructor(parts: TickTimerParts) {
-    this.#parts = parts;
+    // The rounds of a node that may sleep expire keys, so they follow fake timers. Those of a member
+    // or a proxy also retry and time out requests.
+    const { runtime, idleMs } = parts;
+    const timers = idleMs && runtime.application;
+    this.#parts = timers ? { ...parts, runtime: { ...runtime, ...timers } } : parts;
     this.#repeat();
     if (parts.idleMs !== undefined) this.#watch = parts.runtime.watchClock?.(() => this.#check());
   }

@@ -1,5 +1,6 @@
 // Implements CLIENT PAUSE, which delays all commands, or only writes, until a deadline.
 
+import { afterTimeout, followFakeTime } from "../base/application-time.ts";
 import type { Runtime, Timer } from "../base/runtime.ts";
 import type { CommandRow } from "../engine/command-table.ts";
 import type { Arguments } from "../store/arguments.ts";
@@ -11,6 +12,8 @@ export type PauseMode = "all" | "write";
 
 export class Pause {
   readonly #runtime: Runtime;
+  /** Returns the monotonic time, which is fake in a test with fake timers. */
+  readonly #now: () => number;
   readonly #clients: ClientRegistry;
   readonly #holdExpiry: (held: boolean) => void;
   #mode: PauseMode | undefined;
@@ -22,6 +25,8 @@ export class Pause {
   /** `holdExpiry` suspends key expiration, so that the data does not change during a pause. */
   constructor(runtime: Runtime, clients: ClientRegistry, holdExpiry: (held: boolean) => void) {
     this.#runtime = runtime;
+    const follow = followFakeTime(runtime, "fakeMonotonic");
+    this.#now = () => follow(runtime.monotonic());
     this.#clients = clients;
     this.#holdExpiry = holdExpiry;
     clients.onAdd((handle) => {
@@ -37,7 +42,7 @@ export class Pause {
   /** The time until the pause ends, in whole ms. 0 if clients are not paused. */
   get remainingMs(): number {
     if (this.#mode === undefined) return 0;
-    return Math.max(0, Math.floor(this.#until - this.#runtime.monotonic()));
+    return Math.max(0, Math.floor(this.#until - this.#now()));
   }
 
   /** Returns true if the command must wait for the pause to end. */
@@ -54,7 +59,7 @@ export class Pause {
 
   /** Starts a pause. An active pause can become longer or stricter, but never shorter or weaker. */
   begin(durationMs: number, mode: PauseMode): void {
-    const until = this.#runtime.monotonic() + durationMs;
+    const until = this.#now() + durationMs;
     if (this.#mode === undefined) {
       this.#mode = mode;
       this.#until = until;
@@ -82,12 +87,12 @@ export class Pause {
   }
 
   #wait(): void {
-    const left = this.#until - this.#runtime.monotonic();
+    const left = this.#until - this.#now();
     if (left <= 0) {
       this.end();
       return;
     }
-    this.#timer = this.#runtime.after(left, () => this.#wait());
+    this.#timer = afterTimeout(this.#runtime, left, () => this.#wait());
   }
 }
 

@@ -1,6 +1,7 @@
 // Tracks a blocked client until it gets a reply, times out, or is released by CLIENT UNBLOCK.
 
-import type { Runtime, Timer } from "../base/runtime.ts";
+import { afterTimeout, type TimeoutRuntime } from "../base/application-time.ts";
+import type { Timer } from "../base/runtime.ts";
 import type { RespWriter } from "../codec/resp-writer.ts";
 import { type Client, UNBLOCKED } from "../engine/client.ts";
 import type { LaterReply, LateWrite } from "../engine/kernel-driver.ts";
@@ -8,7 +9,7 @@ import type { ClientRegistry } from "./clients.ts";
 
 export interface WaitingParts {
   readonly clients: Pick<ClientRegistry, "setWaiting">;
-  readonly runtime: Pick<Runtime, "after">;
+  readonly runtime: TimeoutRuntime;
   /** The client ID. */
   readonly id: number;
   /** The timeout in ms. 0 waits forever. */
@@ -37,7 +38,8 @@ export class WaitingClient {
       return true;
     };
     clients.setWaiting(id, release, () => this.answer(() => {}), timeoutMs);
-    this.#timer = timeoutMs === 0 ? undefined : runtime.after(timeoutMs, () => release("timeout"));
+    this.#timer =
+      timeoutMs === 0 ? undefined : afterTimeout(runtime, timeoutMs, () => release("timeout"));
   }
 
   get isAnswered(): boolean {

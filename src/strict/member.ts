@@ -6,6 +6,7 @@
  *                                                                └──> replies, on the proposer
  */
 
+import { followFakeTime } from "../base/application-time.ts";
 import { capitalised } from "../base/capitalised.ts";
 import { RingletError } from "../base/errors.ts";
 import { LOG_VERSION } from "../base/log-version.ts";
@@ -97,7 +98,11 @@ export class StrictMember {
     const { runtime, settings, machine } = parts;
     this.#parts = parts;
     this.#leader = new KnownLeader(runtime.monotonic());
-    this.#clock = new LogClock({ wall: () => runtime.now(), monotonic: () => runtime.monotonic() });
+    const follow = followFakeTime(runtime, "fakeMonotonic");
+    this.#clock = new LogClock({
+      wall: () => runtime.now(),
+      monotonic: () => follow(runtime.monotonic()),
+    });
     this.#limits = new LogLimits({
       dataBytes: () => machine.store?.counter("usedBytes") ?? 0,
       rewriteMinBytes: () => settings.get("rewriteMinBytes"),

@@ -1,8 +1,14 @@
 // Tests an embedded node in a test that uses fake timers.
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
 import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { createNode } from "../../src/runtime/node/create-node.ts";
-import { Site, TEXT } from "./bucket/nodes.ts";
+import { FREE, PACKAGE, SECRET, Site, TEXT } from "./bucket/nodes.ts";
+import { freePorts } from "./cluster-harness.ts";
 import { RawClient } from "./differential/raw-client.ts";
+
+const { setTimeout: setRealTimeout } = globalThis;
+const SYNCHRONOUS = { bucketSync: "always" } as const;
 
 afterEach(() => void vi.useRealTimers());
 
@@ -47,4 +53,95 @@ it("reaches the next turn if the timers were faked before the import", async () 
   const { afterTurn } = await import(module.href);
   await new Promise((resolve) => afterTurn(resolve));
   expect(vi.getTimerCount()).toBe(0);
+});
+
+/** Returns the options of three members. */
+async function membersWith(options: object) {
+  const ports = await freePorts(3);
+  const seeds = ports.map((port) => `127.0.0.1:${port}:rack${port}:localdc:0`);
+  return ports.map((port) => ({
+    bucket: "",
+    cluster: { rack: `rack${port}`, tokens: "0", listen: { host: "127.0.0.1", port }, seeds },
+    readConsistency: "dc_quorum",
+    writeConsistency: "dc_quorum",
+    ...options,
+  }));
+}
+
+const startMembers = async (site: Site, options: object) =>
+  Promise.all((await membersWith(options)).map((each) => site.node(each)));
+
+const MODES = {
+  "a synchronous home": async (site: Site) => [await site.node(SYNCHRONOUS)],
+  "an owner with a standby": async (site: Site) => {
+    const owner = await site.instance(SYNCHRONOUS);
+    await owner.ready();
+    return [owner, await site.instance(SYNCHRONOUS)];
+  },
+  "a ring": (site: Site) => startMembers(site, {}),
+  "a strict cluster": (site: Site) => startMembers(site, { strict: true }),
+};
+
+it.for(Object.keys(MODES))(
+  "in %s, only expiry and the timeouts of commands wait for fake timers",
+  async (mode, context) => {
+    vi.useFakeTimers();
+    const nodes = await MODES[mode](new Site(context));
+    await Promise.all(nodes.map((node) => node.ready()));
+    for (const node of nodes) {
+      for (let i = 0; i < 3; i++) await node.execute(["INCR", "n"]);
+    }
+    const node = nodes.at(-1);
+    await node.set("key", "value", { expiresInMs: 3_600_000 });
+    const popped = node.execute(["BLPOP", "list", 3000]);
+    const isBlocked = async (each) =>
+      (await each.execute(["INFO", "clients"], TEXT)).includes("blocked_clients:1");
+    while (!(await isBlocked(node))) await new Promise((resolve) => setRealTimeout(resolve, 10));
+    vi.advanceTimersByTime(3_599_000);
+    expect(await popped).toBe(null);
+    expect(await node.execute(["PTTL", "key"])).toBe(1000);
+    vi.advanceTimersByTime(1001);
+    for (const each of nodes) expect(await each.get("key")).toBe(undefined);
+    vi.useRealTimers();
+    expect(await node.execute(["INCR", "n"])).toBe(3 * nodes.length + 1);
+    vi.useFakeTimers();
+    for (const each of nodes.reverse()) await each.close();
+  },
+);
+
+it("CLIENT PAUSE ends when the fake time has passed", async (context) => {
+  const node = await new Site(context).node({ bucket: "", listen: FREE });
+  const client = await RawClient.connect(node.address);
+  onTestFinished(() => client.close());
+  vi.useFakeTimers();
+  await client.send([["CLIENT", "PAUSE", 3_600_000, "WRITE"]]);
+  const counted = client.send([["INCR", "n"]]);
+  vi.advanceTimersByTime(3_600_000);
+  expect(await counted).toEqual([":1\r\n"]);
+});
+
+it("starts, writes and closes under the mock timers of node:test from before the import", async (context) => {
+  const site = new Site(context);
+  const instance = { bucket: site.url, secret: SECRET, dynListen: FREE, ...SYNCHRONOUS };
+  const members = (await membersWith({ listen: false })).map((options, at) => ({
+    ...options,
+    data: site.path(`data${at}`),
+    fsync: ["always", "everysec", "no"][at],
+  }));
+  const program = `
+    import { mock } from "node:test";
+    mock.timers.enable({ now: Date.now() });
+    const { createNode, joinCluster } = await import(${JSON.stringify(PACKAGE)});
+    const starts = ${JSON.stringify(members)}.map((options) => createNode(options));
+    const nodes = await Promise.all([...starts, joinCluster(${JSON.stringify(instance)})]);
+    await Promise.all(nodes.map((node) => node.ready()));
+    for (const node of nodes) console.log(await node.execute(["INCR", "n"]));
+    // By default, the mock time starts in 1970.
+    mock.timers.reset();
+    mock.timers.enable();
+    for (const node of nodes) console.log(await node.execute(["INCR", "n"]));
+    await Promise.all(nodes.map((node) => node.close()));`;
+  const args = ["--input-type=module", "--eval", program];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { signal: context.signal });
+  expect(stdout.trim().split("\n").map(Number)).toEqual([1, 2, 3, 1, 4, 5, 6, 2]);
 });

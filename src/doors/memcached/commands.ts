@@ -1,5 +1,6 @@
 // Runs the requests of memcached clients in order, and writes their replies.
 
+import { afterTimeout } from "../../base/application-time.ts";
 import { latin1 } from "../../base/latin1.ts";
 import type { Logger } from "../../base/logger.ts";
 import { MAY_HAVE_CHANGED } from "../../base/outcome-texts.ts";
@@ -304,7 +305,7 @@ export class MemcachedCommands {
           log.warn(`flush_all did not reach all nodes: ${this.#errorTextOf(error, "flush_all")}`);
         }
       };
-      this.#flushTimer = runtime.after(delayMs, () => void flushLater());
+      this.#flushTimer = afterTimeout(runtime, delayMs, () => void flushLater());
       if (!noreply) replies.line("OK");
       return "answered";
     }

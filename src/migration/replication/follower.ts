@@ -5,11 +5,11 @@
 // starts again with a new snapshot. The target's data is replaced only after the whole snapshot has
 // arrived and has been checked, and from then on the source is not needed to complete it.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { latin1 } from "../../base/latin1.ts";
 import { concat } from "../../codec/concat.ts";
 import { RdbInput } from "../../rdb/rdb-input.ts";
 import { readFile } from "../../rdb/read-file.ts";
+import { clearTimeout, performance, setTimeout, sleep } from "../../runtime/node/real-time.ts";
 import { loadKernelOf } from "../../runtime/node/wasm/kernel.ts";
 import { selecting } from "../../snapshot/commands/command-words.ts";
 import { type Command, nameOf } from "../../snapshot/commands/read-commands.ts";

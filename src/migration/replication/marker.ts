@@ -1,9 +1,9 @@
 // The key that marks a target as incomplete. It is a hash in database 0, so every member sees it,
 // and it outlives the process that wrote it.
 
-import { setTimeout } from "node:timers/promises";
 import { type RespValue, stringOf } from "../../codec/resp-value.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
+import { sleep } from "../../runtime/node/real-time.ts";
 import { itemsOf } from "../../snapshot/commands/reply-values.ts";
 import type { NodeConnection } from "../rdb/node-connection.ts";
 import { clear } from "../rdb/node-data.ts";
@@ -56,7 +56,7 @@ export async function findMarker(node: NodeConnection): Promise<Marker> {
   for (let waited = 0; ; waited += POLL_MS) {
     const marker = await readMarker(node);
     if (marker.state !== undefined || waited >= GAP_MS) return marker;
-    await setTimeout(POLL_MS);
+    await sleep(POLL_MS);
   }
 }
 
@@ -64,7 +64,7 @@ export async function findMarker(node: NodeConnection): Promise<Marker> {
 export async function isRunning(node: NodeConnection, marker: Marker): Promise<boolean> {
   if (marker.heartbeat === undefined || marker.state === "failed") return false;
   for (let waited = 0; waited < HEARTBEAT_TIMEOUT_MS; waited += POLL_MS) {
-    await setTimeout(POLL_MS);
+    await sleep(POLL_MS);
     if ((await readMarker(node)).heartbeat !== marker.heartbeat) return true;
   }
   return false;

@@ -2,11 +2,11 @@
 // target has a marker key (marker.ts) until the cut-over has succeeded.
 
 import { randomUUID } from "node:crypto";
-import { setTimeout as sleep } from "node:timers/promises";
 import { RingletError } from "../../base/errors.ts";
 import { shellWord } from "../../base/shell-word.ts";
 import type { Codec } from "../../codec/codec.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
+import { performance, sleep } from "../../runtime/node/real-time.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { CrossSlot } from "../cross-slot.ts";
 import type { Progress } from "../progress.ts";

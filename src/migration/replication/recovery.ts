@@ -1,8 +1,8 @@
 // Decides whether all data is copied again after a failure of the target.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { replyError } from "../../client/plain-reply.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
+import { sleep } from "../../runtime/node/real-time.ts";
 import type { Progress } from "../progress.ts";
 import { NoAnswerError } from "../rdb/node-connection.ts";
 import { MigrationError, reasonOf, UnknownOutcome } from "./errors.ts";

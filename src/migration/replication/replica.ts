@@ -6,6 +6,7 @@ import { ClientConnections } from "../../client/client-connections.ts";
 import type { Codec } from "../../codec/codec.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import { dialPrograms } from "../../runtime/node/net/tcp-transport.ts";
+import { performance } from "../../runtime/node/real-time.ts";
 import { syncFields } from "../../server/commands/info/replication.ts";
 import type { Primary } from "../../server/serving-state.ts";
 import { numberOf } from "../../snapshot/commands/reply-values.ts";

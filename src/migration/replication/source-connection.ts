@@ -3,6 +3,7 @@
 
 import type { HostPort } from "../../base/host-port.ts";
 import type { Codec } from "../../codec/codec.ts";
+import { clearTimeout, setTimeout } from "../../runtime/node/real-time.ts";
 import type { ByteStream, StreamHandler } from "../../transport/stream.ts";
 import { oneLine, SourceError } from "./errors.ts";
 

@@ -3,8 +3,8 @@
 // resynchronization), so its reader sees each byte exactly once.
 
 import { closeSync, openSync, writeFileSync } from "node:fs";
-import { setTimeout } from "node:timers/promises";
 import type { Codec } from "../../codec/codec.ts";
+import { clearInterval, performance, setInterval, sleep } from "../../runtime/node/real-time.ts";
 import type { Progress } from "../progress.ts";
 import { type RdbFile, temporaryFile } from "../rdb/rdb-file.ts";
 import { Backlog } from "./backlog.ts";
@@ -153,7 +153,7 @@ export class SourceLink {
         clearInterval(acks);
         this.#disconnect();
       }
-      await setTimeout(pauseMs, undefined, { ref: false });
+      await sleep(pauseMs, undefined, { ref: false });
       pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
     }
   }

@@ -1,11 +1,11 @@
 // Sends pipelined commands to the target of a migration, and checks every reply. No command is ever
 // sent twice.
 
-import { setImmediate } from "node:timers/promises";
 import type { RingletError } from "../../base/errors.ts";
 import { replyError } from "../../client/plain-reply.ts";
 import { isPermanent } from "../../client/stream-client.ts";
 import type { RespValue } from "../../codec/resp-value.ts";
+import { nextTurn } from "../../runtime/node/real-time.ts";
 import type { Command } from "../../snapshot/commands/read-commands.ts";
 import { errorOf, itemsOf } from "../../snapshot/commands/reply-values.ts";
 import { shown } from "../aof/replay.ts";
@@ -70,7 +70,7 @@ export class TargetWriter {
   async settled(): Promise<void> {
     await new Promise((resolve) => this.#client.send(["PING"], resolve, resolve));
     // A target in this process replies in microtasks, which would starve its other clients.
-    await setImmediate();
+    await nextTurn();
     if (this.#failure !== undefined) throw this.#failure;
   }
 

@@ -7,6 +7,14 @@ import { fromLatin1 } from "../../base/latin1.ts";
 import type { RespWriter } from "../../codec/resp-writer.ts";
 import type { ServedNode } from "../../doors/served-node.ts";
 import type { LaterReply, RestOfReply } from "../../engine/kernel-driver.ts";
+import {
+  clearInterval,
+  clearTimeout,
+  performance,
+  type RealTimer,
+  setInterval,
+  setTimeout,
+} from "../../runtime/node/real-time.ts";
 import type { ClientState } from "../../server/client-state.ts";
 import { FreeSpace } from "./free-space.ts";
 import { notWritten } from "./saves.ts";
@@ -95,7 +103,7 @@ export async function download(served: ServedNode, session: ClientState): LaterR
   const written = write();
 
   const firstPart = async (): LaterReply => {
-    let timer: NodeJS.Timeout | undefined;
+    let timer: RealTimer | undefined;
     const idle = new Promise<undefined>((resolve) => {
       timer = setTimeout(() => resolve(undefined), KEEP_ALIVE_MS);
     });

@@ -4,7 +4,7 @@
 import type { FileHandle } from "node:fs/promises";
 import type { Runtime } from "../../base/runtime.ts";
 import { RdbError } from "../../rdb/rdb-error.ts";
-import { laterTurn, sleep } from "../../runtime/web/turns.ts";
+import { nextTurn, performance, sleep } from "../../runtime/node/real-time.ts";
 import { KnownKeys } from "../../snapshot/commands/known-keys.ts";
 import type { EmbeddedStore } from "../../store/embedded-store.ts";
 import { expiryTime } from "../../store/far-expiry.ts";
@@ -67,7 +67,7 @@ async function copyTable(source: TableSource, spools: Spools): Promise<TableCopy
       do {
         if (steps.next().done) return copy;
       } while (performance.now() < endAt);
-      await Promise.all([spools.scanned.flush(), spools.changed.flush(), laterTurn()]);
+      await Promise.all([spools.scanned.flush(), spools.changed.flush(), nextTurn()]);
     }
   } finally {
     steps.return();
@@ -95,7 +95,7 @@ async function writeNewest(
         const first = body.length > PIECE_BYTES ? body.subarray(0, PIECE_BYTES) : body;
         writer.key(database, key, expiryTime(expiry), { body: first, version });
         for (let at = PIECE_BYTES; at < body.length; at += PIECE_BYTES) {
-          await laterTurn();
+          await nextTurn();
           writer.parts(body.subarray(at, at + PIECE_BYTES), version);
         }
         keys++;

@@ -3,6 +3,8 @@
  * trusted until other members confirm the new time, because a stamp from the future would win over
  * every other write until that time arrives.
  */
+import type { Follower } from "../../base/application-time.ts";
+
 /**
  * The largest step of the wall clock that is accepted without confirmation, in ms. Time
  * synchronization makes smaller steps.
@@ -15,6 +17,7 @@ export class GuardedClock {
   readonly #wall: () => number;
   readonly #monotonic: () => number;
   readonly #maxStepMs: number;
+  readonly #follow: Follower;
   /** The wall clock minus the monotonic clock, at the last trusted reading. */
   #base = 0;
   /** The last reading of the wall clock, or NaN if that reading was not trusted. */
@@ -25,9 +28,15 @@ export class GuardedClock {
 
   /**
    * `wall` returns ms since the Unix epoch, and `monotonic` returns ms that never decrease. A step
-   * larger than `maxStepMs` is not trusted.
+   * larger than `maxStepMs` is not trusted. `follow` applies the fake time of a test to now().
    */
-  constructor(wall: () => number, monotonic: () => number, maxStepMs = MAX_CLOCK_STEP_MS) {
+  constructor(
+    wall: () => number,
+    monotonic: () => number,
+    maxStepMs = MAX_CLOCK_STEP_MS,
+    follow: Follower = (realMs) => realMs,
+  ) {
+    this.#follow = follow;
     this.#wall = wall;
     this.#monotonic = monotonic;
     this.#maxStepMs = maxStepMs;
@@ -39,7 +48,7 @@ export class GuardedClock {
    * that it would show if it had not jumped.
    */
   now(): number {
-    return this.#read() + this.#correctionMs;
+    return this.#follow(this.#read() + this.#correctionMs);
   }
 
   /** The offset that now() adds to the wall clock to agree with the majority of members, in ms. */

@@ -1,38 +1,48 @@
 /** Implements Runtime (clocks, timers and randomness) for Node.js. */
 import { randomFillSync } from "node:crypto";
-import * as timers from "node:timers";
 import { afterAnyTime } from "../../base/long-timer.ts";
-import type { Runtime, Timer } from "../../base/runtime.ts";
+import type { ApplicationTime, Runtime, Timer } from "../../base/runtime.ts";
 import { afterTurn } from "./after-turn.ts";
+import * as real from "./real-time.ts";
 
 /** V8's heap limit includes the young generation, which cannot hold lasting data. */
 const MAX_YOUNG_BYTES = 192 * 1024 * 1024;
 const MAX_YOUNG_SHARE = 0.25;
 
 const WATCH_CLOCK_MS = 1000;
-/** Captured at load time, because fake timers may replace the functions of the module later. */
-const { setInterval: setRealInterval, clearInterval: clearRealInterval } = timers;
+/** The wall clock time at which monotonic() was 0. It is whole, so that fake durations are exact. */
+const ORIGIN_MS = Math.floor(real.performance.timeOrigin);
 
-export const nodeRuntime: Runtime = {
-  now: () => Date.now(),
-  monotonic: () => performance.now(),
-  randomBytes: (length) => randomFillSync(new Uint8Array(length)),
-  after: (delayMs, task) => afterAnyTime(start, delayMs, task),
+/** Reads the globals at each use, because fake timers replace them. */
+const application: ApplicationTime = {
+  after: (delayMs, task) => afterAnyTime(startGlobal, delayMs, task),
   every(periodMs, task) {
-    const clear = clearInterval;
-    return timer(setInterval(task, periodMs), (handle) => {
+    const clear = globalThis.clearInterval;
+    return timer(globalThis.setInterval(task, periodMs), (handle) => {
       clear(handle);
       // The mock timers of Node.js 20 restart an interval that is cleared by its own task.
       if (typeof handle === "object") Reflect.set(handle, "interval", undefined);
     });
   },
+  realNow: real.realNow,
+  fakeNow: () => (real.isDateFake() ? Date.now() : undefined),
+  fakeMonotonic: () => (real.isDateFake() ? Date.now() - ORIGIN_MS : undefined),
+};
+
+export const nodeRuntime: Runtime = {
+  now: () => Date.now(),
+  monotonic: () => real.performance.now(),
+  randomBytes: (length) => randomFillSync(new Uint8Array(length)),
+  after: (delayMs, task) => afterAnyTime(start, delayMs, task),
+  every,
   endOfTurn: (task) => {
     afterTurn(task);
   },
   nextTurn: (task) => {
     afterTurn(task);
   },
-  watchClock: (task) => timer(setRealInterval(task, WATCH_CLOCK_MS), clearRealInterval),
+  watchClock: (task) => every(WATCH_CLOCK_MS, task),
+  application,
   heap() {
     // Bun does not run on V8, and only imitates these statistics.
     if ("bun" in process.versions) return undefined;
@@ -45,9 +55,16 @@ export const nodeRuntime: Runtime = {
   invariant: Reflect.get(globalThis, Symbol.for("ringlet.invariant")),
 };
 
-const start = (delayMs: number, task: () => void): Timer =>
-  timer(setTimeout(task, delayMs), clearTimeout);
+function every(periodMs: number, task: () => void): Timer {
+  return timer(real.setInterval(task, periodMs), real.clearInterval);
+}
 
-function timer(handle: NodeJS.Timeout, clear: (handle: NodeJS.Timeout) => void): Timer {
+const start = (delayMs: number, task: () => void): Timer =>
+  timer(real.setTimeout(task, delayMs), real.clearTimeout);
+
+const startGlobal = (delayMs: number, task: () => void): Timer =>
+  timer(globalThis.setTimeout(task, delayMs), globalThis.clearTimeout);
+
+function timer<Handle>(handle: Handle, clear: (handle: Handle) => void): Timer {
   return { cancel: () => clear(handle) };
 }

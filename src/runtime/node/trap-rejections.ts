@@ -1,5 +1,7 @@
 /** Prevents a kernel trap from crashing the process through an unhandled rejection. */
+
 import { KernelTrap } from "../../store/kernel/trap-guard.ts";
+import { setTimeout } from "./real-time.ts";
 
 /** How long after the node has closed its promises may still settle, in ms. */
 const LINGER_MS = 1000;

@@ -92,12 +92,12 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
       whenReady().then(resolve, fail);
     });
     pending.add(reject);
-    const startedAt = performance.now();
+    const startedAt = node.runtime.monotonic();
     let hadMajorityAt = startedAt;
     let explainedAt = startedAt;
     const check = () => {
       if (isClosed) return closedError();
-      const now = performance.now();
+      const now = node.runtime.monotonic();
       if (strict?.own.needsRecovery !== true) hadMajorityAt = now;
       if (now - hadMajorityAt >= CONFIRM_MS) return lostMajority(parts);
       const failure = permanentFailure(parts);
@@ -117,20 +117,17 @@ export function readyMethod(parts: ReadyParts): (options?: NodeReadyOptions) => 
       }
       return undefined;
     };
-    const timer = setInterval(
-      () => {
-        const error = check();
-        if (error !== undefined) reject(error);
-      },
-      Math.min(CHECK_MS, Math.max(timeoutMs, 1)),
-    );
+    const timer = node.runtime.every(Math.min(CHECK_MS, Math.max(timeoutMs, 1)), () => {
+      const error = check();
+      if (error !== undefined) reject(error);
+    });
     try {
       await unlessAborted(promise, signal);
     } catch (error) {
       if (error === signal?.reason) explainAbort(error, delayOf(parts).reason);
       throw error;
     } finally {
-      clearInterval(timer);
+      timer.cancel();
       pending.delete(reject);
     }
   };

@@ -1,4 +1,5 @@
 /** Schedules work for a later turn of the event loop, on any runtime. */
+import { afterTurn } from "../node/after-turn.ts";
 
 /**
  * Returns an implementation of Runtime.nextTurn(). It uses no timers, which browsers delay in a
@@ -6,7 +7,7 @@
  */
 export function turnScheduler(): (task: () => void) => void {
   // An open MessageChannel would keep a Node.js process alive.
-  if (typeof setImmediate === "function") return (task) => void setImmediate(task);
+  if (typeof afterTurn === "function") return (task) => void afterTurn(task);
   const tasks: (() => void)[] = [];
   const channel = new MessageChannel();
   channel.port1.addEventListener("message", () => tasks.shift()!());

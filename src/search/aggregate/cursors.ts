@@ -1,5 +1,6 @@
 // The open cursors of FT.AGGREGATE and FT.HYBRID on one node.
 
+import { afterTimeout } from "../../base/application-time.ts";
 import type { Runtime, Timer } from "../../base/runtime.ts";
 import { CommandError } from "../../store/command.ts";
 import type { ByteString } from "../definition.ts";
@@ -84,6 +85,6 @@ export class Cursors {
   }
 
   #expire(id: number, { idleMs }: Cursor): Timer {
-    return this.#runtime.after(idleMs, () => this.delete(id));
+    return afterTimeout(this.#runtime, idleMs, () => this.delete(id));
   }
 }

@@ -2,7 +2,8 @@
  * Runs a blocking command, such as BLPOP, at a member of its shard. The client's own member holds
  * the timeout, so the wait can move to another member after a shutdown or a split.
  */
-import type { Runtime, Timer } from "../../base/runtime.ts";
+import { afterTimeout, type TimeoutRuntime } from "../../base/application-time.ts";
+import type { Timer } from "../../base/runtime.ts";
 import { UNBLOCKED } from "../../engine/client.ts";
 import { type LaterReply, type LateWrite, lateBytes } from "../../engine/kernel-driver.ts";
 import type { ClientRegistry } from "../clients.ts";
@@ -14,7 +15,7 @@ import { type Attempts, FIRST_ATTEMPT, type Router } from "./router.ts";
 export interface ForwardedWaitParts {
   readonly router: Router;
   readonly clients: Pick<ClientRegistry, "get" | "setWaiting">;
-  readonly runtime: Pick<Runtime, "after">;
+  readonly runtime: TimeoutRuntime;
 }
 
 type End = "timeout" | "error" | "disconnect";
@@ -66,7 +67,8 @@ export class ForwardedWait {
     if (this.#isBlocked) return;
     this.#isBlocked = true;
     const { clients, runtime } = this.#parts;
-    if (timeoutMs !== 0) this.#timer = runtime.after(timeoutMs, () => this.#cancel("timeout"));
+    if (timeoutMs !== 0)
+      this.#timer = afterTimeout(runtime, timeoutMs, () => this.#cancel("timeout"));
     const release = (reason: End) => {
       this.#cancel(reason);
       return true;

@@ -144,6 +144,7 @@ export class TrapGuard {
         this.absorb(error);
       }
     };
+    const { application } = runtime;
     return {
       now: () => runtime.now(),
       monotonic: () => runtime.monotonic(),
@@ -151,6 +152,11 @@ export class TrapGuard {
       after: (delayMs, task) => runtime.after(delayMs, contained(task)),
       every: (periodMs, task) => runtime.every(periodMs, contained(task)),
       endOfTurn: (task) => runtime.endOfTurn(contained(task)),
+      application: application && {
+        ...application,
+        after: (delayMs, task) => application.after(delayMs, contained(task)),
+        every: (periodMs, task) => application.every(periodMs, contained(task)),
+      },
       heap: () => runtime.heap?.(),
       invariant: runtime.invariant,
       ...(runtime.nextTurn && { nextTurn: (task) => runtime.nextTurn!(contained(task)) }),

@@ -1,6 +1,6 @@
 // The tests that each S3 server must pass.
 import { inspect } from "node:util";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { probeStore } from "../../../src/bucket/probe.ts";
 import { nodeRuntime } from "../../../src/runtime/node/node-runtime.ts";
 import { breadth } from "../../breadth.ts";
@@ -36,6 +36,14 @@ export function testS3Contract(serverOf: ReturnType<typeof sharedS3Server>): voi
       for (const value of Object.values(wrong)) expect(shown).not.toContain(value);
     },
   );
+
+  it("signs requests with the real time while the timers are fake", async (context) => {
+    const url = await (await serverOf(context)).freshBucket();
+    const store = await openStore(context, { url, environment });
+    vi.useFakeTimers({ now: 0 });
+    context.onTestFinished(() => void vi.useRealTimers());
+    expect(await store.list("")).toEqual([]);
+  });
 
   it("refuses the store behind a proxy that strips conditions", async (context) => {
     const server = await serverOf(context);

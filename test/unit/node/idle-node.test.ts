@@ -198,7 +198,7 @@ describe("a node on Node.js with fake timers", () => {
     mock.timers.enable({ apis: ["setInterval"] });
     onTestFinished(() => mock.timers.reset());
     const task = vi.fn(() => timer.cancel());
-    const timer: Timer = nodeRuntime.every(100, task);
+    const timer: Timer = nodeRuntime.application!.every(100, task);
     mock.timers.tick(1000);
     expect(task).toHaveBeenCalledOnce();
   });

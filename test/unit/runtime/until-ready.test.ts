@@ -1,13 +1,15 @@
 // ready() warns of a long wait, but not of each short step that follows it.
 import { expect, it, onTestFinished, vi } from "vitest";
 import { readyMethod } from "../../../src/runtime/node/until-ready.ts";
+import { webRuntime } from "../../../src/runtime/web/web-runtime.ts";
 
 it("ready() warns about a second reason for waiting only if that reason also persists", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const warnings: string[] = [];
   const never = new Promise(() => {});
-  const node = { traps: { onTrap() {} }, log: { warn: (text: string) => warnings.push(text) } };
+  const log = { warn: (text: string) => warnings.push(text) };
+  const node = { traps: { onTrap() {} }, log, runtime: webRuntime };
   const strict = {
     isReady: false,
     own: {},

@@ -1,8 +1,8 @@
 // Keeps a target equal to a Redis Cluster, with one follower for each shard (shard.ts).
 
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Codec } from "../../../codec/codec.ts";
 import { RdbError } from "../../../rdb/rdb-error.ts";
+import { performance, sleep } from "../../../runtime/node/real-time.ts";
 import type { Progress } from "../../progress.ts";
 import { loadFunctions } from "../../rdb/import-checked.ts";
 import { NoAnswerError, type NodeConnection } from "../../rdb/node-connection.ts";

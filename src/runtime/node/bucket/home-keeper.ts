@@ -5,7 +5,7 @@
  *
  * The keeper knows nothing of listeners or clients: `start` decides what a node is.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { SettingValues } from "../../../base/settings/setting-table.ts";
@@ -18,6 +18,7 @@ import type { WriterEnd } from "../../../bucket/log-writer.ts";
 import type { BucketStatus, WriterStatus } from "../../../bucket/status.ts";
 import type { TakeoverWait } from "../../../bucket/takeover.ts";
 import type { Node } from "../node-api.ts";
+import { sleep } from "../real-time.ts";
 import type { BucketHooks } from "./bucket-hooks.ts";
 import type { BucketLink } from "./bucket-link.ts";
 import { HomeTerm } from "./home-term.ts";

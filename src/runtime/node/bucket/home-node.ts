@@ -3,7 +3,7 @@
  * valid while the nodes of a HomeKeeper come and go. The ports for clients are open only while this
  * process is the writer, and the HTTP endpoints for operators always.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
 import { RingletError } from "../../../base/errors.ts";
 import { Settings } from "../../../base/settings/settings.ts";
 import { READY_OPTIONS, readNumber, readOptions } from "../../../client/call-options.ts";
@@ -13,6 +13,7 @@ import { watchExit } from "../instance/exit-watch.ts";
 import { listenAcrossNodes } from "../net/lasting-stats.ts";
 import type { Node } from "../node-api.ts";
 import type { ListenAddress, NodeOptions } from "../node-options.ts";
+import { performance, sleep } from "../real-time.ts";
 import { doorTls } from "../tls/settings.ts";
 import type { TlsOptions } from "../tls/tls.ts";
 import type { NodeReadyOptions } from "../until-ready.ts";

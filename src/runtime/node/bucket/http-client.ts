@@ -1,8 +1,10 @@
 // Sends single HTTP requests over persistent connections, with timeouts and bounded replies. It
 // never retries or follows a redirect. It uses node:http, because fetch() takes about four times
 // the processor time per request.
+
 import * as http from "node:http";
 import * as https from "node:https";
+import { clearTimeout, type RealTimer, setTimeout } from "../real-time.ts";
 import { joined } from "./objects.ts";
 
 export interface HttpRequest {
@@ -38,7 +40,7 @@ export class HttpClient {
       const request = this.#protocol.request(url, { method, headers, agent: this.#agent });
       const bytes = body?.length ?? 0;
       const stepMs = STEP_MS + Math.min(bytes, MAX_BUFFERED_BYTES) / MIN_UPLOAD_BYTES_PER_MS;
-      let timer: NodeJS.Timeout | undefined;
+      let timer: RealTimer | undefined;
       let isSent = false;
       let isSettled = false;
 

@@ -1,7 +1,8 @@
 // What the stores and the sealer share: the rules for objects, and the handling of long ones.
-import { setImmediate as nextTurn } from "node:timers/promises";
+
 import { RingletError } from "../../../base/errors.ts";
 import { unlessAborted } from "../../../base/unless-aborted.ts";
+import { clearTimeout, nextTurn, type RealTimer, setTimeout } from "../real-time.ts";
 
 /** The most that Node.js reads from a file in one call. */
 export const MAX_OBJECT_BYTES = 2 ** 31 - 1;
@@ -30,7 +31,7 @@ export function within<T>(
   late: () => Error,
   signal: AbortSignal | undefined,
 ): Promise<T> {
-  let timer: NodeJS.Timeout;
+  let timer: RealTimer;
   const timeout = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(late()), ms);
   });

@@ -1,5 +1,6 @@
 // An object store under one prefix of an S3 bucket. Only a reply that the S3 API defines counts as a
 // result, so that a proxy's page is never taken for a stored or a missing object.
+
 import { createHash } from "node:crypto";
 import { AwsV4Signer } from "aws4fetch";
 import { RingletError } from "../../../base/errors.ts";
@@ -9,6 +10,7 @@ import type {
   ObjectStore,
   RequestOptions,
 } from "../../../bucket/object-store.ts";
+import { realNow } from "../real-time.ts";
 import type { S3Location } from "./bucket-options.ts";
 import { HttpClient, type HttpReply } from "./http-client.ts";
 import {
@@ -186,6 +188,8 @@ export class S3Store implements ObjectStore {
       service: "s3",
       region: this.#address.region,
       cache: this.#signingKeys,
+      // The store refuses a signature with the fake time of a test.
+      datetime: new Date(realNow()).toISOString().replace(/[:-]|\.\d+/g, ""),
     }).sign();
     // Proxies may change Accept-Encoding, so it is not signed.
     return { ...Object.fromEntries(signed.headers), "accept-encoding": "identity" };

@@ -1,10 +1,12 @@
 /** Queries seed providers for the cluster members, over HTTP or DNS. */
+
 import { Resolver } from "node:dns/promises";
 import { get } from "node:http";
 import { isIP } from "node:net";
 import { formatHostPort, type HostPort } from "../../../base/host-port.ts";
 import type { SeedLookup } from "../../../conf/ask-seeds.ts";
 import { lookUp, lookUpAhead } from "../net/name-lookups.ts";
+import { clearTimeout, setTimeout } from "../real-time.ts";
 
 /** The timeout of one query. */
 const TIMEOUT_MS = 5000;

@@ -6,6 +6,7 @@
  * candidates, the later one always finds the earlier one, so at most one wins. The operating system
  * closes the socket when its process exits for any reason, and no name is ever taken over.
  */
+
 import { createHash, randomBytes, randomInt } from "node:crypto";
 import {
   chmodSync,
@@ -22,6 +23,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { RingletError } from "../../../base/errors.ts";
 import { removeSync } from "../files/busy-files.ts";
+import { sleep } from "../real-time.ts";
 import { closeServer, listenAt, type Probe, probe } from "./lock-socket.ts";
 import { fitsSocket, withShortPath } from "./short-path.ts";
 
@@ -89,7 +91,7 @@ function lockWithSocket(directory: string, real: string): Promise<Release> {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const release = await tryToLock(directory, real, base);
       if (release !== undefined) return release;
-      await new Promise((done) => setTimeout(done, randomInt(MAX_PAUSE_MS)));
+      await sleep(randomInt(MAX_PAUSE_MS));
     }
     throw inUse(directory, { state: "silent" });
   });

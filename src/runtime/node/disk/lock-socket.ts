@@ -2,7 +2,9 @@
  * Uses Unix sockets as locks. The operating system accepts connections exactly as long as the
  * listening process is alive.
  */
+
 import { connect, createServer, type Server } from "node:net";
+import { clearTimeout, setTimeout } from "../real-time.ts";
 
 /** How long a listener may take to answer, in ms. */
 const ANSWER_MS = 3000;

@@ -3,9 +3,10 @@
  * indexers and backup programs do that on Windows, and also in the Windows directories that WSL and
  * containers mount. No other module calls these functions of node:fs.
  */
+
 import fs, { type RmOptions } from "node:fs";
 import { dirname } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { sleep } from "../real-time.ts";
 
 export const renameSync = (from: string, to: string): void =>
   whileBusy(from, () => fs.renameSync(from, to));

@@ -1,4 +1,5 @@
 /** Runs the autopilot on Node.js, and routes clients to this instance's node or to another owner. */
+
 import { isIP } from "node:net";
 import { Autopilot, type Departure } from "../../../autopilot/autopilot.ts";
 import { discoveryTimeout, PartialDiscoveryError } from "../../../autopilot/discovery.ts";
@@ -19,6 +20,7 @@ import type { Node } from "../create-node.ts";
 import { localHostTowards } from "../net/own-address.ts";
 import { type NodeOptions, usesBucket } from "../node-options.ts";
 import { nodeRuntime } from "../node-runtime.ts";
+import { performance } from "../real-time.ts";
 import { peerTls } from "../tls/settings.ts";
 import { warnVisibly } from "../visible-warning.ts";
 import { loadCodec } from "../wasm/whole-codec.ts";

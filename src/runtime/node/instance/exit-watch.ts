@@ -1,6 +1,8 @@
 /** Notices that the process exits while an instance or a bucket is open. */
+
 import { constants } from "node:os";
 import { processWide } from "../process-wide.ts";
+import { performance } from "../real-time.ts";
 import { SAME_REQUEST_MS } from "../stop-request.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;

@@ -1,6 +1,6 @@
 /** Assembles an instance for joinCluster() and `ringlet serve`. */
+
 import cluster from "node:cluster";
-import { setTimeout as sleep } from "node:timers/promises";
 import { InstanceClients } from "../../../autopilot/forwarding/instance-clients.ts";
 import { messageOf, RingletError } from "../../../base/errors.ts";
 import { SILENT } from "../../../base/logger.ts";
@@ -12,6 +12,7 @@ import { withClientAddress } from "../net/client-address.ts";
 import { checkTlsPort, listenOnPorts } from "../net/client-ports.ts";
 import { listenUnix } from "../net/unix-socket.ts";
 import { nodeRuntime } from "../node-runtime.ts";
+import { performance, sleep } from "../real-time.ts";
 import { doorTls } from "../tls/settings.ts";
 import type { NodeReadyOptions } from "../until-ready.ts";
 import { warnVisibly } from "../visible-warning.ts";

@@ -6,8 +6,8 @@
  * The last process to stop must hand over to another machine. A follower therefore stops only after
  * the holder has confirmed it, and otherwise takes the lock first.
  */
+
 import { join, resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Departure } from "../../../autopilot/autopilot.ts";
 import { Channel, MESSAGE, unpack } from "../../../autopilot/forwarding/channel.ts";
 import { pollUntil } from "../../../autopilot/forwarding/poll-until.ts";
@@ -21,6 +21,7 @@ import { removeSync } from "../files/busy-files.ts";
 import { dialBackend } from "../net/tcp-transport.ts";
 import { listenUnix } from "../net/unix-socket.ts";
 import { nodeRuntime } from "../node-runtime.ts";
+import { performance, sleep } from "../real-time.ts";
 import type { InstanceHealth, InstanceStatus } from "./instance-api.ts";
 import { ProcessServer } from "./process-server.ts";
 import { notHandedOver, notReady, type Source, type SourceEvents, waitingFor } from "./source.ts";

@@ -2,12 +2,13 @@
  * Implements handleSignals(). On a request to stop, it runs the application's shutdown, closes the
  * instances of the process, and exits.
  */
+
 import cluster from "node:cluster";
-import { setTimeout as sleep } from "node:timers/promises";
 import { RingletError } from "../../../base/errors.ts";
 import { typeName } from "../../../base/type-name.ts";
 import { readNumber, readOptions } from "../../../client/call-options.ts";
 import { processWide } from "../process-wide.ts";
+import { performance, sleep } from "../real-time.ts";
 import { StopRequest } from "../stop-request.ts";
 import type { HandleSignalsOptions } from "./instance-api.ts";
 

@@ -1,8 +1,10 @@
 /** Resolves the host names of `--peers` and `discover`, and lists the addresses of this machine. */
+
 import type { LookupAddress } from "node:dns";
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { HostLookup } from "../../../conf/own-peer.ts";
+import { clearTimeout, setTimeout } from "../real-time.ts";
 import { lookUp, lookupTimeout, NameLookups } from "./name-lookups.ts";
 
 /** How long one attempt waits for a lookup, in ms. The next attempt gets a later answer. */

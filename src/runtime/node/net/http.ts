@@ -1,4 +1,5 @@
 /** Serves a `fetch`-style handler over HTTP or HTTPS with node:http. */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import type { Socket } from "node:net";
@@ -7,6 +8,7 @@ import { isLoopback } from "../../../base/host-port.ts";
 import type { HttpHandler, HttpRefusal } from "../../../doors/http/stats.ts";
 import type { Listener } from "../../../transport/stream.ts";
 import type { PeerAddress } from "../../../transport/transport.ts";
+import { setTimeout } from "../real-time.ts";
 import type { TlsOptions } from "../tls/tls.ts";
 import { distrustOf } from "../tls/trust.ts";
 import { answerFaults, type Refuse, refuseAsText } from "./http-faults.ts";

@@ -3,8 +3,10 @@
  * waits 5 s for a dead name server before it asks the next one. A lookup cannot be cancelled, and
  * waits in libuv's thread pool with those of the application, so a retry must not start another.
  */
+
 import type { LookupAddress, LookupOptions } from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
+import { performance } from "../real-time.ts";
 
 /** The option of node:net that replaces its own lookup. */
 export interface LookupOption {

@@ -1,9 +1,11 @@
 /** Implements ByteStream for an inbound or outbound TCP connection, with or without TLS. */
+
 import { connect, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Views } from "../../../base/views.ts";
 import type { ClosingReason } from "../../../transport/closing.ts";
 import type { ByteStream, StreamHandler } from "../../../transport/stream.ts";
+import { clearTimeout, setTimeout } from "../real-time.ts";
 import { GatheredReplies } from "./gathered-replies.ts";
 import { HandleWriter, type SocketHandle, WriteParts } from "./handle-writer.ts";
 

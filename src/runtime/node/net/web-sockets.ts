@@ -1,4 +1,5 @@
 /** Adapts inbound and outbound WebSockets to byte streams on Node.js. */
+
 import type { IncomingHttpHeaders, IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
@@ -12,6 +13,7 @@ import {
   type MessageSocket,
   WebSocketStream,
 } from "../../../transport/web-socket-stream.ts";
+import { clearInterval, performance, setInterval, setTimeout } from "../real-time.ts";
 import type { LookupOption } from "./name-lookups.ts";
 import { CLOSE_GRACE_MS, hostPort, whenQuiet } from "./tcp-stream.ts";
 

@@ -1,4 +1,5 @@
 /** TLS listeners for clients, and the TLS transport between members. */
+
 import type { Socket } from "node:net";
 import { connect, createServer, type TLSSocket } from "node:tls";
 import { RingletError } from "../../../base/errors.ts";
@@ -8,6 +9,7 @@ import { NameLookups } from "../net/name-lookups.ts";
 import { type KeepAlive, keepConnectionsAlive, listenOn } from "../net/tcp.ts";
 import { hostPort, SharedBuffers, TcpStream, timeoutError } from "../net/tcp-stream.ts";
 import { dialError } from "../net/tcp-transport.ts";
+import { clearTimeout, performance, type RealTimer, setTimeout } from "../real-time.ts";
 import type { TlsIdentity } from "./identity.ts";
 import { type Authentication, distrustOf, tlsFailure } from "./trust.ts";
 import { exchangeVerdicts } from "./verdict.ts";
@@ -108,7 +110,7 @@ async function listenSecured(
   });
   keepConnectionsAlive(server, keepAlive);
   /** The timeout of each handshake in progress, by remote address. */
-  const pending = new Map<string, NodeJS.Timeout>();
+  const pending = new Map<string, RealTimer>();
   const settle = (remoteAddress: string) => {
     clearTimeout(pending.get(remoteAddress));
     pending.delete(remoteAddress);

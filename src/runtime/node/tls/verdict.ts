@@ -8,8 +8,10 @@
  * TLS alerts cannot express most reasons, and in TLS 1.3 the client finishes its handshake before
  * the server has checked the client's certificate.
  */
+
 import type { TLSSocket } from "node:tls";
 import { CLOSE_GRACE_MS } from "../net/tcp-stream.ts";
+import { clearTimeout, setTimeout } from "../real-time.ts";
 
 const GREETING = "RINGLET-TLS ";
 const OK = "ok";

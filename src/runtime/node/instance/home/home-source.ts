@@ -3,6 +3,7 @@
  * runs a standalone node. All other instances are standbys, which forward their clients to it. See
  * docs/internals/bucket.md.
  */
+
 import { createHash } from "node:crypto";
 import type { Departure } from "../../../../autopilot/autopilot.ts";
 import { acceptClients, dialClient } from "../../../../autopilot/forwarding/client-sessions.ts";
@@ -30,6 +31,7 @@ import type { Node } from "../../create-node.ts";
 import { checkClientFiles } from "../../files/check-client-files.ts";
 import type { NodeOptions } from "../../node-options.ts";
 import { nodeRuntime } from "../../node-runtime.ts";
+import { performance } from "../../real-time.ts";
 import { peerTls } from "../../tls/settings.ts";
 import { warnVisibly } from "../../visible-warning.ts";
 import { loadCodec } from "../../wasm/whole-codec.ts";

@@ -5,6 +5,7 @@
  *
  * These decisions affect only availability. The protocol of the bucket ensures that there is one owner.
  */
+
 import { type InstanceLinks, sendMessage } from "../../../../autopilot/instance-links.ts";
 import { messageOf } from "../../../../base/errors.ts";
 import { type HostPort, parseHostPort } from "../../../../base/host-port.ts";
@@ -20,6 +21,7 @@ import { encodeMessage } from "../../../../ring/membership/messages.ts";
 import type { BucketLink } from "../../bucket/bucket-link.ts";
 import type { KeeperStandby, TermRules } from "../../bucket/home-keeper.ts";
 import type { HomeTerm } from "../../bucket/home-term.ts";
+import { performance } from "../../real-time.ts";
 import type { InstanceStatus } from "../instance-api.ts";
 import { waitingFor } from "../source.ts";
 import type { Conditions } from "./conditions.ts";
