@@ -3,13 +3,14 @@
 // Runs alone, because the promises have time limits. RINGLET_TEST_ROUNDS=1 gives a short run.
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, type TestContext, vi } from "vitest";
+import { until } from "../until.ts";
 import { audit, type Write } from "./acceptance/audit.ts";
 import { ask, connectTo } from "./acceptance/clients.ts";
 import { type Deployment, Platform, type Rollout } from "./acceptance/platform.ts";
 import { FREE, SECRET } from "./nodes.ts";
 import { sharedS3Server } from "./s3-servers.ts";
 
-vi.setConfig({ maxConcurrency: 100 });
+vi.setConfig({ maxConcurrency: 100, testTimeout: 600_000 });
 
 const ROUNDS = Number(process.env.RINGLET_TEST_ROUNDS ?? 10);
 /** Half of the kills have a healthy bucket, and half a faulty one. */
@@ -18,6 +19,8 @@ const KILLS = Math.ceil(ROUNDS / 2);
 const FEW_ROUNDS = Math.ceil(ROUNDS / 5);
 /** The time between the starts of a deployment's tests, so that few processes start at once. */
 const STAGGER_MS = 1100 * ROUNDS;
+/** Several clusters share the cores, so a leader that waits for one must not lose its leadership. */
+const ELECTION_MS = process.env.RINGLET_TEST_ELECTION_MS ?? "750";
 const SERVERS = { minio: sharedS3Server("minio"), seaweedfs: sharedS3Server("seaweedfs") };
 const FAULTS = { delay: 0.1, dropRequest: 0.04, dropReply: 0.04, fail: 0.04, failAfter: 0.04 };
 /** A node notes the time of a write just after its reply, and can be preempted in between. */
@@ -43,6 +46,20 @@ const stopFirst: Rollout = async (platform, old) => {
   await platform.terminate(old);
   await (await platform.start(old.index)).ready;
 };
+
+/** Replaces a member of a cluster, which needs it before the next one can stop. */
+const restartMember: Rollout = async (platform, old) => {
+  await platform.terminate(old);
+  await startMember(platform, old.index);
+};
+
+async function startMember(platform: Platform, index: number): Promise<void> {
+  const member = await platform.start(index);
+  await member.ready;
+  const client = await connectTo(member.port);
+  await until(async () => typeof (await ask(client, ["DBSIZE"])) === "number");
+  client.close();
+}
 
 const home = (mode: "everysec" | "always"): Deployment => ({
   name: `a home (${mode})`,
@@ -81,7 +98,23 @@ const DEPLOYMENTS: readonly Deployment[] = [
   },
   instances("everysec"),
   instances("always"),
+  {
+    name: "a strict cluster with a backup",
+    isSynchronous: false,
+    isBackup: true,
+    instances: 3,
+    flags: ({ index, disk, peers }) => [
+      ...["--strict", "all", "--data", disk, "--group-election", ELECTION_MS],
+      ...["--peers", peers.join(), "--dyn-listen", peers[index]],
+    ],
+    rollouts: [restartMember],
+  },
 ];
+
+function groupOf({ instances, isBackup }: Deployment) {
+  if (instances === 1) return "one instance";
+  return isBackup ? "a cluster" : "several instances";
+}
 
 // ---- Scenarios ----
 
@@ -214,6 +247,25 @@ const failedOwner =
     }
   };
 
+/** The cluster survives each kill of the member that uploads. At the end, only its backup survives. */
+const killedWriter: Scenario = async (platform, context) => {
+  const { clients, peers } = platform;
+  for (let round = 0; round < KILLS; round++) {
+    await runLoad(platform, 1000);
+    const info = await platform.untilCurrent();
+    const { process, ended, index } = platform.serving.find(({ index }) =>
+      info.includes(`bucket_member:${peers[index]}\r`),
+    )!;
+    process.kill("SIGKILL");
+    await ended;
+    await clients.nextAcknowledgement();
+    await startMember(platform, index);
+    await platform.untilCurrent();
+    await platform.audit();
+  }
+  await kills(1)(platform, context);
+};
+
 /** The bad release crashes soon after its first reply, and in every other start before it is ready. */
 const crashLoop: Scenario = async (platform) => {
   await runLoad(platform, 1000);
@@ -279,6 +331,11 @@ function testDeployment(deployment: Deployment, phase: number): void {
   test("keeps its promise when all instances are killed, with a faulty bucket", kills(KILLS));
   test("keeps its promise when all instances are killed", kills(KILLS), { isFaulty: false });
   test("gets its data back after a release that crashes in a loop", crashLoop);
+  if (groupOf(deployment) === "a cluster") {
+    test("continues its backup when the uploading member is killed", killedWriter);
+    // The remaining scenarios concern the writer and the store, which a standalone node shares.
+    return;
+  }
   if (deployment.instances > 1) {
     test("replaces a frozen owner with a standby, and takes it back", failedOwner("SIGSTOP"));
     test("replaces a killed owner with a standby", failedOwner("SIGKILL"));
@@ -298,9 +355,9 @@ function testDeployment(deployment: Deployment, phase: number): void {
 }
 
 // The groups run one after the other, because together they saturate two cores.
-for (const hasStandbys of [false, true]) {
-  describe(hasStandbys ? "several instances" : "one instance", () => {
-    const group = DEPLOYMENTS.filter(({ instances }) => instances > 1 === hasStandbys);
+for (const name of new Set(DEPLOYMENTS.map(groupOf))) {
+  describe(name, () => {
+    const group = DEPLOYMENTS.filter((each) => groupOf(each) === name);
     // describe.concurrent.for() would run the tests one at a time.
     for (const [at, each] of group.entries()) {
       describe.concurrent(each.name, () => testDeployment(each, at / group.length));

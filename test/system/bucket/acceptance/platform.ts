@@ -30,6 +30,8 @@ export interface Place {
   /** The instance's number, which its replacement inherits, and the directory for that number. */
   readonly index: number;
   readonly disk: string;
+  /** An address for each instance number, at which the members of a cluster reach each other. */
+  readonly peers: readonly string[];
   /** True if the platform waits for this instance before it stops the one that it replaces. */
   readonly startsFirst: boolean;
 }
@@ -52,6 +54,7 @@ export class Platform {
   readonly random: Random;
   readonly clients: Clients;
   readonly audits: Audit[] = [];
+  readonly peers: readonly string[];
   readonly #context: TestContext;
   readonly #site: Site;
   readonly #instances: Instance[] = [];
@@ -63,7 +66,9 @@ export class Platform {
   static async open(context: TestContext, server: S3Server, deployment: Deployment) {
     const seed = `${SEED}/${deployment.name}/${context.task.name}`;
     const proxy = await FaultyProxy.start(context, server, seed);
-    return new Platform(context, deployment, proxy, await server.freshBucket(proxy.endpoint), seed);
+    const bucket = await server.freshBucket(proxy.endpoint);
+    const peers = (await freePorts(deployment.instances)).map((port) => `127.0.0.1:${port}`);
+    return new Platform(context, deployment, proxy, bucket, peers, seed);
   }
 
   private constructor(
@@ -71,12 +76,14 @@ export class Platform {
     deployment: Deployment,
     proxy: FaultyProxy,
     bucket: string,
+    peers: readonly string[],
     seed: string,
   ) {
     this.#context = context;
     this.deployment = deployment;
     this.proxy = proxy;
     this.#bucket = bucket;
+    this.peers = peers;
     this.random = new Random(seed);
     const ports = () => this.serving.map(({ port }) => port);
     this.clients = new Clients(ports, this.random, deployment.isSynchronous);
@@ -97,7 +104,7 @@ export class Platform {
   async start(index: number, startsFirst = false): Promise<Instance> {
     const [port] = await freePorts(1);
     const disk = this.#site.path(`disk-${this.#losses}-${index}`);
-    const flags = await this.deployment.flags({ index, disk, startsFirst });
+    const flags = await this.deployment.flags({ index, disk, peers: this.peers, startsFirst });
     const args = ["serve", "--listen", `127.0.0.1:${port}`, "--bucket", this.#bucket, ...flags];
     const env = { ...ENVIRONMENT, ...this.deployment.variables };
     const started = this.#site.spawn(args, { env });
@@ -128,14 +135,15 @@ export class Platform {
     await Promise.all((await this.launch()).map(({ ready }) => ready));
   }
 
-  /** Waits for the writer. A backup protects nothing until it has its first snapshot. */
-  async untilCurrent(also = ""): Promise<void> {
+  /** Waits for the writer, and returns INFO. A backup protects nothing before its first snapshot. */
+  async untilCurrent(also = ""): Promise<string> {
     let info = "";
     const isCurrent = async () => {
       info = String(await this.clients.require("INFO", "persistence"));
       return info.includes("bucket_state:current") && info.includes(also);
     };
     await until(isCurrent, () => info);
+    return info;
   }
 
   /** Returns the instance that has the data. Standbys forward INFO to it. */
