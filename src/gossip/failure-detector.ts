@@ -61,6 +61,8 @@ const HELPERS = 3;
  */
 const ASK_HELPERS_AFTER = 0.3;
 const HELPERS_WAIT = 0.4;
+/** The longest interval between ticks, as a fraction of a period, at which a ping is held back. */
+const MAX_HOLD = 0.15;
 /**
  * The number of silent periods after which a member with two accusers is dead. A single accuser
  * waits longer, because it may be the faulty node itself.
@@ -99,6 +101,8 @@ interface Watched {
 interface Probe {
   readonly watched: Watched;
   sentAt: number;
+  /** True while the ping is held back, because other traffic will probably complete the probe. */
+  isHeld: boolean;
   /** For an indirect ping, the node that requested it and that node's sequence number. */
   readonly for: { readonly id: string; readonly number: number } | undefined;
   helpers: number;
@@ -125,10 +129,12 @@ export class FailureDetector {
   #turn = 0;
   #probeAt: number;
   #calledAt: number;
+  #tickedAt: number;
 
   constructor(options: FailureDetectorOptions, now: number) {
     this.#options = options;
     this.#calledAt = now;
+    this.#tickedAt = now;
     this.#probeAt = now + options.draw.below(options.periodMs());
   }
 
@@ -200,6 +206,7 @@ export class FailureDetector {
       this.#probeAt = Math.max(now, this.#probeAt + periodMs() / (WATCHED + 1));
       this.#probeNext(now);
     }
+    this.#tickedAt = now;
     for (const watched of this.#suspects) {
       if (watched.accusers.length > 0) this.#judge(watched, now);
     }
@@ -323,23 +330,28 @@ export class FailureDetector {
     watched.accusers.length = 0;
   }
 
-  /** Pings the next member that this node watches. */
+  /**
+   * Pings the next member that this node watches. If the member is sending other traffic, the ping
+   * is sent only if that traffic stops by the next tick. The timeouts start now in either case.
+   */
   #probeNext(now: number): void {
     const { members, next } = this.#inOrder();
     const { length } = members;
     if (length === 0) return;
     const turn = this.#turn++ % (WATCHED + 1);
     const at = turn === WATCHED ? this.#options.draw.below(length) : (next + turn) % length;
-    this.#ping(members[at]!, undefined, now);
+    const watched = members[at]!;
+    const mayHold = now - this.#tickedAt <= MAX_HOLD * this.#options.periodMs();
+    this.#ping(watched, undefined, now, mayHold && watched.heardAt === now);
   }
 
-  #ping(watched: Watched, asker: Probe["for"], now: number): void {
+  #ping(watched: Watched, asker: Probe["for"], now: number, isHeld = false): void {
     const number = (this.#number % MAX_NUMBER) + 1;
     this.#number = number;
     watched.silentSince ??= now;
-    const probe: Probe = { watched, sentAt: now, for: asker, helpers: 0, heardOf: 0 };
+    const probe: Probe = { watched, sentAt: now, isHeld, for: asker, helpers: 0, heardOf: 0 };
     this.#probes.set(number, probe);
-    this.#options.send(watched.id, { kind: "ping", number });
+    if (!isHeld) this.#options.send(watched.id, { kind: "ping", number });
     if (asker === undefined && !this.#options.reaches(watched.id)) this.#askHelpers(number, probe);
   }
 
@@ -348,6 +360,9 @@ export class FailureDetector {
     const waited = (now - sentAt) / this.#options.periodMs();
     if (watched.heardAt !== undefined && watched.heardAt > sentAt) {
       this.#answerWithout(number, probe);
+    } else if (probe.isHeld) {
+      probe.isHeld = false;
+      this.#options.send(watched.id, { kind: "ping", number });
     } else if (probe.for !== undefined) {
       if (waited < HELPERS_WAIT) return;
       this.#probes.delete(number);

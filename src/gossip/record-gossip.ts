@@ -31,6 +31,9 @@ const PAGE_BYTES = 64 * 1024;
 const EAGER_ANSWERS = 5;
 /** After that, only one in this many is answered. */
 const ANSWERED_OF_MANY = 32;
+/** After this many rounds without a change or a difference, only some rounds send the hash. */
+const CALM_ROUNDS = 25;
+const SENT_OF_CALM = 5;
 
 /** A pair of different hashes, and how many consecutive times the peer has sent its hash. */
 interface Difference {
@@ -46,6 +49,8 @@ export class RecordGossip {
    */
   readonly #fresh = new Map<string, string | undefined>();
   readonly #differences = new Map<string, Difference>();
+  /** The rounds since a record has changed, a peer has connected, or a peer's hash has differed. */
+  #calmRounds = 0;
 
   constructor(options: RecordGossipOptions) {
     this.#options = options;
@@ -57,6 +62,7 @@ export class RecordGossip {
    */
   changed(id: string, from: string | undefined): void {
     this.#fresh.set(id, from);
+    this.#calmRounds = 0;
   }
 
   /** True if push() has records to send. */
@@ -82,13 +88,16 @@ export class RecordGossip {
   /** Runs one round: sends the table's hash to a few random peers. */
   round(peers: readonly string[]): void {
     const { table, draw, send } = this.#options;
-    for (const to of draw.some(peers, HASH_PEERS)) send(to, { kind: "hash", hash: table.hash });
+    const chosen = draw.some(peers, HASH_PEERS);
+    if (++this.#calmRounds > CALM_ROUNDS && this.#calmRounds % SENT_OF_CALM !== 0) return;
+    for (const to of chosen) send(to, { kind: "hash", hash: table.hash });
   }
 
   /** Starts a comparison with a peer that has just connected. */
   greet(peer: string): void {
     const { table, send } = this.#options;
     this.#differences.delete(peer);
+    this.#calmRounds = 0;
     send(peer, { kind: "hash", hash: table.hash });
   }
 
@@ -105,6 +114,7 @@ export class RecordGossip {
       this.#differences.delete(from);
       return;
     }
+    this.#calmRounds = 0;
     let difference = this.#differences.get(from);
     if (difference?.here !== here || difference.there !== there) {
       difference = { here, there, times: 0 };

@@ -11,7 +11,7 @@ export const MEMBER_SETTINGS = {
     flag: "member-gossip-ms",
     atRunTime: true,
     description:
-      "Interval at which a member compares its membership information with two other members.",
+      "Interval at which a member compares its membership information with two other members. It is five times longer while nothing changes.",
   },
   memberFanout: {
     type: "choice",

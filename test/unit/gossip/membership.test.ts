@@ -3,7 +3,8 @@
  * ones are not declared dead.
  */
 import { describe, expect, it } from "vitest";
-import type { Health } from "../../../src/gossip/failure-detector.ts";
+import { Draw } from "../../../src/gossip/draw.ts";
+import { FailureDetector, type Health } from "../../../src/gossip/failure-detector.ts";
 import {
   type HealthChange,
   MemberWorld,
@@ -191,5 +192,67 @@ describe("the failure detector", () => {
     world.crash(1);
     world.run(10_000);
     expect(phi()).toBeGreaterThan(3);
+  });
+});
+
+describe("an idle cluster", () => {
+  it("compares hashes once a second, and five times a second after a change", () => {
+    const { world } = worldOf({ seed: "calm", members: 3 });
+    const sent = () => world.members.reduce((sum, { sentMessages }) => sum + sentMessages, 0);
+    const perMemberAndSecond = () => {
+      const before = sent();
+      world.run(4000);
+      return Math.round((sent() - before) / 3 / 4);
+    };
+    world.run(5000);
+    // Four pings and their four replies, and one hash for each of two peers per round.
+    expect(perMemberAndSecond()).toBe(8 + 2);
+    world.let(0, ({ table }, { wallMs }) => table.say({ epoch: "another" }, wallMs));
+    world.run(200);
+    expect(perMemberAndSecond()).toBe(8 + 2 * 5);
+  });
+
+  /** Watches a member that sends other traffic until `lastAt`, and never answers a ping. */
+  function watch(periodMs: number, lastAt: number) {
+    const pingedAt: number[] = [];
+    const foundAt: Partial<Record<Health, number>> = {};
+    let now = 0;
+    const detector = new FailureDetector(
+      {
+        self: "a",
+        draw: new Draw(1),
+        periodMs: () => periodMs,
+        fanout: () => "unbounded",
+        nameOf: (id) => id,
+        send: (_, { kind }) => kind === "ping" && pingedAt.push(now),
+        reaches: () => true,
+        accused: () => false,
+        changed: (_, health) => {
+          foundAt[health] = now;
+        },
+      },
+      now,
+    );
+    detector.recorded({ id: "b", state: "active", incarnation: 1 } as never, now);
+    for (now = 100; now <= lastAt + 5000; now += 100) {
+      if (now <= lastAt) detector.heard("b", now);
+      detector.tick(now);
+    }
+    return { pingedAt, foundAt };
+  }
+
+  it.each([3000, 3100, 3200, 3300, 3400])(
+    "sends no pings to a member whose traffic lasts until %i ms, and finds it dead on time",
+    (lastAt) => {
+      const { pingedAt, foundAt } = watch(1000, lastAt);
+      expect(pingedAt[0]).toBeGreaterThan(lastAt);
+      expect(pingedAt[0]).toBeLessThanOrEqual(lastAt + 200);
+      expect(foundAt.suspect).toBeLessThanOrEqual(lastAt + 200 + 1000);
+      expect(foundAt.dead).toBeLessThanOrEqual(lastAt + 200 + 2300);
+    },
+  );
+
+  it("sends every ping at once if a tick is a large part of the period", () => {
+    expect(watch(200, 3000).pingedAt[0]).toBeLessThanOrEqual(200);
   });
 });
