@@ -72,6 +72,14 @@ export class Slowness<Id> {
     return history !== undefined && history.laggedMs > 0 && history.verdict === undefined;
   }
 
+  /** Returns true if the passing of time without lag would change nothing for a member. */
+  isSettled(id: Id): boolean {
+    const history = this.#histories.get(id);
+    if (history === undefined) return true;
+    const { verdict, laggedMs, excusedMs, periodMs } = history;
+    return verdict === undefined && laggedMs + excusedMs + periodMs === 0;
+  }
+
   forget(id: Id): void {
     this.#histories.delete(id);
   }

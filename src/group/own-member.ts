@@ -439,7 +439,7 @@ export class OwnMember {
       this.#owner.beginEmpty(newLog.after);
       raft.startNewLog(newLog);
     }
-    this.delays.tick(raft.configuration.voters, raft.leader);
+    this.delays.tick(raft.configuration.voters, raft.leader, raft.log.last.index);
     this.#manageMembers(raft);
     this.#owner.ticked(raft);
     this.#owner.touch();

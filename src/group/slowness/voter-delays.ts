@@ -5,9 +5,9 @@
  * without it.
  */
 import type { Runtime } from "../../base/runtime.ts";
-import { Slowness } from "../../base/slowness.ts";
+import { lagLimitMs, Slowness } from "../../base/slowness.ts";
 import { majority } from "../../raft/configuration.ts";
-import type { NodeId } from "../../raft/position.ts";
+import type { LogIndex, NodeId } from "../../raft/position.ts";
 import type { GroupLinks } from "../links/links.ts";
 import { nodeOf } from "../membership/member-id.ts";
 import { datacenterOf } from "../membership/voters.ts";
@@ -26,6 +26,10 @@ export interface VoterDelaysParts {
 const MIN_VOTERS = 3;
 /** The minimum interval between reports, in ms. */
 const ROUND_MS = 125;
+/** The interval between reports while the group is idle and no voter lags, in ms. */
+const RESTING_ROUND_MS = 1000;
+/** A group is idle with at most this many entries per round. Some entries only advance the time. */
+const MAX_IDLE_ENTRIES = 2;
 /** One round counts as at most this long, because this process may have been paused. In ms. */
 const MAX_ROUND_MS = 400;
 /** A voter that has sent no report for this long is left out, in ms. */
@@ -52,6 +56,10 @@ export class VoterDelays {
   /** The delays of the last round, including this node's. */
   readonly #delays = new Map<string, number>();
   #roundAt = 0;
+  /** The rounds since the group was busy, or since anything has suggested that a voter lags. */
+  #calmRounds = 0;
+  /** The end of the log at the last round. */
+  #roundIndex: LogIndex = 0;
 
   constructor(parts: VoterDelaysParts) {
     this.#parts = parts;
@@ -81,9 +89,11 @@ export class VoterDelays {
     const at = runtime.monotonic();
     const roundTrips = this.#heard.get(from)?.roundTrips ?? new Samples();
     this.#heard.set(from, { report, at, roundTrips });
+    if (report.isReceiverSlow || !isShort(report.delayMs)) this.#calmRounds = 0;
     if (report.echo === undefined) return;
     const ms = Math.max(0, at - report.echo);
     roundTrips.add(ms);
+    if (!isShort(this.#beyondDistance(from, ms))) this.#calmRounds = 0;
     if (datacenterOf(from) === datacenterOf(links.self)) return;
     this.#distances.set(from, Math.min(ms, this.#distances.get(from) ?? ms));
   }
@@ -92,19 +102,27 @@ export class VoterDelays {
   lost(node: string): void {
     this.#heard.delete(node);
     this.#delays.delete(node);
+    this.#calmRounds = 0;
   }
 
-  /** Judges the voters and queues this node's reports, if a round is due. */
-  tick(voters: readonly NodeId[], leader: NodeId | undefined): void {
+  /**
+   * Judges the voters and queues this node's reports, if a round is due. `lastIndex` is the end of
+   * the log.
+   */
+  tick(voters: readonly NodeId[], leader: NodeId | undefined, lastIndex: LogIndex): void {
     const { links, runtime, isOccupied } = this.#parts;
     const now = runtime.monotonic();
+    const isBusy = lastIndex - this.#roundIndex > MAX_IDLE_ENTRIES;
+    if (isBusy || !isShort(this.disk.ms)) this.#calmRounds = 0;
+    if (now - this.#roundAt < (this.#calmRounds > WINDOW ? RESTING_ROUND_MS : ROUND_MS)) return;
     const passedMs = Math.min(now - this.#roundAt, MAX_ROUND_MS);
-    if (passedMs < ROUND_MS) return;
     this.#roundAt = now;
+    this.#roundIndex = lastIndex;
     this.#delays.clear();
     const others = voters.map(nodeOf).filter((node) => node !== links.self);
     if (voters.length < MIN_VOTERS || others.length === voters.length) {
       this.#heard.clear();
+      this.#calmRounds = 0;
       return;
     }
     for (const [node, { at, report }] of this.#heard) {
@@ -118,14 +136,21 @@ export class VoterDelays {
     const isLeader = (node: string) => leader !== undefined && node === nodeOf(leader);
     this.#slowness.observe(this.#delays, quorum, passedMs, isLeader);
     for (const node of others) this.#report(node, now, delayMs);
+    const isCalm = (node: string) =>
+      isShort(this.#delays.get(node)) && this.#slowness.isSettled(node);
+    this.#calmRounds = isCalm(links.self) && others.every(isCalm) ? this.#calmRounds + 1 : 0;
+  }
+
+  /** Returns the part of a round trip that the distance to a voter does not explain. */
+  #beyondDistance(node: string, roundTripMs: number): number {
+    return Math.max(0, roundTripMs - DISTANCE_FACTOR * (this.#distances.get(node) ?? 0));
   }
 
   /** Returns undefined if fewer than `needed` other voters have been measured. */
   #ownDelay(needed: number): number | undefined {
     const delays = [...this.#heard].flatMap(([node, { roundTrips }]) => {
       const { median } = roundTrips;
-      const distanceMs = DISTANCE_FACTOR * (this.#distances.get(node) ?? 0);
-      return median === undefined ? [] : Math.max(0, median - distanceMs);
+      return median === undefined ? [] : this.#beyondDistance(node, median);
     });
     const networkMs = delays.sort((a, b) => a - b)[needed - 1];
     return networkMs === undefined ? undefined : networkMs + (this.#writes.median ?? 0);
@@ -139,6 +164,9 @@ export class VoterDelays {
     links.send(to, channel, encodeReport({ sentAt, echo, delayMs, isReceiverSlow }));
   }
 }
+
+/** Returns true if a delay is known, and is no lag however fast the other voters are. */
+const isShort = (ms: number | undefined): boolean => ms !== undefined && ms <= lagLimitMs(0);
 
 /** The latest measurements of one duration. */
 class Samples {

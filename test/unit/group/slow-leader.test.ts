@@ -1,6 +1,7 @@
 // Tests when the leadership of a group moves away from a slow member, and when it stays.
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { STABLE_MS } from "../../../src/base/slowness.ts";
+import { VoterDelays } from "../../../src/group/slowness/voter-delays.ts";
 import type { GroupNode, GroupWorld } from "../../../src/sim/group/group-world.ts";
 import { add, begin, done } from "./counting-group.ts";
 
@@ -97,4 +98,30 @@ describe("leadership stays", () => {
       expect(group.leader!.name).not.toBe(distant.name);
     },
   );
+});
+
+describe("the voters of an idle group", () => {
+  it("report their delays once a second, and at the full rate after writes or a lag", async () => {
+    const group = await begin();
+    const received = vi.spyOn(VoterDelays.prototype, "received");
+    onTestFinished(() => received.mockRestore());
+    /** Returns the average number of reports that one voter sends to another in a second. */
+    const countReports = async () => {
+      received.mockClear();
+      await group.world.advance(1000);
+      return received.mock.calls.length / 6;
+    };
+    await group.world.advance(5000);
+    expect(await countReports()).toBeLessThan(1.5);
+    const leader = group.leader!;
+    for (let write = 0; write < 3; write++) await done(group, add(leader, 1));
+    expect(await countReports()).toBeGreaterThan(5);
+    await group.world.advance(3000);
+    expect(await countReports()).toBeLessThan(1.5);
+    group.delayOf = around(leader, 100);
+    await group.world.advance(1200);
+    expect(await countReports()).toBeGreaterThan(6);
+    await group.world.advance(2000);
+    expect(group.leader!.name).not.toBe(leader.name);
+  });
 });
