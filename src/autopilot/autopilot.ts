@@ -253,7 +253,7 @@ export class Autopilot<Node extends Owner = Owner> {
     if (addresses !== rest.addresses || failure !== undefined) return false;
     if (this.#survey.revision !== rest.revision) return false;
     if (this.#member !== undefined && this.#member.loop?.confirmSteady() !== true) return false;
-    return this.#survey.hasPublished(this.#report());
+    return this.#member?.loop?.isResting === true || this.#survey.hasPublished(this.#report());
   }
 
   readonly #tick = (): void => {

@@ -121,6 +121,11 @@ export class MemberLoop {
     return isSteady;
   }
 
+  /** True if the node has been idle for a while, so that `view` has not changed. */
+  get isResting(): boolean {
+    return this.#ring.rest.isOn;
+  }
+
   get view(): Omit<MemberView, "isServing"> {
     const { settings } = this.#served.node;
     return {

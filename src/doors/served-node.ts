@@ -210,10 +210,17 @@ export class ServedNode {
     this.#door = new RespDoor({ node, dispatcher, limits, serve });
     this.#doors = [this.#door];
     const { share } = node;
+    const rest = ring?.rest;
+    rest?.watches(() => dispatcher.statistics.commands("total"));
+    rest?.requires(() => {
+      const { access, tracking, fence } = dispatcher;
+      const isTracking = tracking.counts.clients !== 0 || tracking.reports !== undefined;
+      return !access.hasTicketHolders && !access.isPending && !isTracking && fence === undefined;
+    });
     node.onTick(
       () => {
         share?.holdForClients(this.#door.heldBytes);
-        dispatcher.tick();
+        if (rest?.isOn !== true) dispatcher.tick();
       },
       // A ticket can be revoked at any time.
       () => (dispatcher.access.hasTicketHolders ? 0 : Number.POSITIVE_INFINITY),

@@ -1,7 +1,9 @@
 /** Starts and stops a node's ring, and runs its periodic maintenance. */
 import { despiteTrap } from "../base/despite-trap.ts";
 import type { Timer } from "../base/runtime.ts";
+import { settingNames } from "../base/settings/setting-table.ts";
 import type { Listener } from "../transport/stream.ts";
+import { Rest } from "./rest.ts";
 import type { RingAssembly, RingDriver } from "./ring-assembly.ts";
 import type { RingParts } from "./ring-parts.ts";
 
@@ -24,6 +26,7 @@ const OTHER_DATACENTERS_MS = 5000;
 const GATHERING_MS = 5000;
 
 export class RingLife {
+  readonly rest = new Rest();
   readonly #ring: Pick<RingDriver, "epoch" | "topology">;
   readonly #parts: RingParts;
   readonly #own: RingAssembly;
@@ -36,6 +39,23 @@ export class RingLife {
     this.#ring = ring;
     this.#parts = parts;
     this.#own = own;
+    const { rest } = this;
+    rest.requires(() => this.#isIdle);
+    rest.watches(() => parts.store.newestStamp);
+    own.peers.onChange(rest.interrupt);
+    own.keeper.onChange(rest.interrupt);
+    for (const name of settingNames) parts.settings.onChange(name, rest.interrupt);
+  }
+
+  /** True if all members are connected, and the checks that a rest omits have nothing to do. */
+  get #isIdle(): boolean {
+    const { catchingUp, clockWatch, keeper, peers, slowMembers, status } = this.#own;
+    if (this.#parts.clock.isInDoubt || clockWatch.reason !== undefined) return false;
+    if (catchingUp.awaitsRefused || catchingUp.turns.hasBacklog) return false;
+    for (const { session, state } of peers.all) {
+      if (session === undefined || state?.users !== status.users) return false;
+    }
+    return keeper.isIdle && slowMembers.isIdle;
   }
 
   /** The listener for peers. Undefined until the ring has started. */
@@ -103,6 +123,8 @@ export class RingLife {
     const { kernel } = this.#parts.store;
     const { catchingUp, clockWatch, heartbeats, heldBack, repairs } = this.#own;
     const { hints, keeper, members, peers, readiness, turns } = this.#own;
+    const { rest } = this;
+    rest.tick();
     kernel.ringSetClock(this.#parts.runtime.monotonic());
     if (kernel.expireSlots() !== 0) turns.touch();
     if (this.#isFounding) this.#limitGathering();
@@ -110,18 +132,18 @@ export class RingLife {
       readiness.considerPeers();
       readiness.publish();
     }
-    if (clockWatch.consider()) readiness.publish();
+    if (!rest.isOn && clockWatch.consider()) readiness.publish();
     catchingUp.considerRefused();
     turns.flush();
     hints.tick();
     heldBack.tell(peers.sessions);
     members.tick();
     this.#own.responsiveness.tick();
-    this.#own.slowMembers.tick();
+    if (!rest.isOn) this.#own.slowMembers.tick();
     heartbeats.tick();
-    keeper.tick();
+    if (!rest.isOn) keeper.tick();
     this.#own.format.consider();
-    catchingUp.begin();
+    if (!rest.isOn) catchingUp.begin();
     repairs.tick();
   }
 

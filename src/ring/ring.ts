@@ -39,6 +39,7 @@ import { type Member, type ReplicaSet, type Topology, takersOf } from "./placeme
 import type { ReplyGates } from "./quorum/reply-gate.ts";
 import { waitMs } from "./quorum/speculative-retry.ts";
 import type { AutopilotDescription } from "./report/view.ts";
+import type { Rest } from "./rest.ts";
 import type { FormatView, MemberResponsiveness, SlowMembersView } from "./ring-api.ts";
 import {
   type QuorumOptions,
@@ -200,6 +201,11 @@ export class Ring implements RingDriver {
   /** Sends the pending output to peers now. */
   flushLinks(): void {
     this.#own.turns.flush();
+  }
+
+  /** Says whether the current tick may omit the checks that only look for changes. */
+  get rest(): Rest {
+    return this.#life.rest;
   }
 
   /** Does the periodic work: deadlines, clocks and copies. */

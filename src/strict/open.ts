@@ -166,6 +166,13 @@ export function openStrict(parts: OpeningParts): StrictKeyspace | undefined {
     store: () => machine.store,
   });
   member.onApplied = eviction.look;
+  const rest = node.ring?.rest;
+  if (rest !== undefined) {
+    member.onLeader(rest.interrupt);
+    rest.requires(() => member.leader !== undefined && member.hasState && member.isCurrent);
+    rest.watches(() => machine.changes);
+    rest.watches(() => member.own.raft?.configuration);
+  }
   let luaAt = Number.POSITIVE_INFINITY;
   node.onTick(() => {
     member.runMaintenance();

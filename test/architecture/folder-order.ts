@@ -46,6 +46,7 @@ export const RING_ORDER: FolderOrder = {
     "report",
     "turns.ts",
     "ring-assembly.ts",
+    "rest.ts",
     "ring-life.ts",
     "ring.ts",
     "ring-commands-parts.ts",

@@ -120,6 +120,12 @@ export class TopologyKeeper implements DecidingKeeper, SteppingKeeper, SpokenFor
     this.onChange(look);
   }
 
+  /** True if no change is running or announced, and nothing remains to be cleaned or recovered. */
+  get isIdle(): boolean {
+    if (this.#document?.change !== undefined || this.#awaited.document !== undefined) return false;
+    return this.#parts.foreign.isClean && !this.decisions.lacksVotes && !this.messenger.awaitsNews;
+  }
+
   /** Runs the periodic work. */
   tick(): void {
     const { runtime, foreign } = this.#parts;

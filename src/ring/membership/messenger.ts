@@ -147,7 +147,12 @@ export class TopologyMessenger implements AgreedTopology {
 
   // ---- Sending ----
 
-  /** Reports changes in this node's progress and fetches newer documents. Called on every tick. */
+  /** True if another member has announced a version that this node does not have. */
+  get awaitsNews(): boolean {
+    return this.#heardOf > this.#keeper.newest;
+  }
+
+  /** Reports changes in this node's progress and fetches newer documents. Called periodically. */
   tick(): void {
     const { progress, leader } = this.#keeper;
     const now = this.#parts.runtime.monotonic();
@@ -289,7 +294,7 @@ export class TopologyMessenger implements AgreedTopology {
    */
   #getNews(): void {
     const { runtime, peers } = this.#parts;
-    if (this.#heardOf <= this.#keeper.newest) return;
+    if (!this.awaitsNews) return;
     const now = runtime.monotonic();
     if (now - this.#askedAt < NEWS_MS) return;
     const knowing = peers.open.filter(({ member }) =>

@@ -18,6 +18,11 @@ export class ScriptLoad {
     this.#leftMs = leftMs;
   }
 
+  /** True if no script has run in this window, and the last window was not busy. */
+  get isIdle(): boolean {
+    return this.#ranMs === 0 && !this.isBusy;
+  }
+
   /** Updates `isBusy` at the end of each window. */
   advance(passedMs: number): void {
     this.#windowMs += passedMs;

@@ -72,7 +72,20 @@ export class SlowMembers implements SlowMembersView {
     this.#listeners.push(listener);
   }
 
-  /** Judges the members of this datacenter. Must be called about ten times per second. */
+  /** True if no member of this datacenter lags or has lagged recently, and no scripts are running. */
+  get isIdle(): boolean {
+    const { ring, peers } = this.#parts;
+    if (peers.slow.size !== 0 || !this.scriptLoad.isIdle || this.commonRttMs !== 0) return false;
+    const { datacenter } = ring.topology.self;
+    for (const { member, session } of peers.open) {
+      if (member.datacenter !== datacenter) continue;
+      const lags = (session?.delayMs ?? 0) > lagLimitMs(0);
+      if (lags || !this.#slowness.isSettled(member.index)) return false;
+    }
+    return true;
+  }
+
+  /** Judges the members of this datacenter. Call it about ten times per second, unless `isIdle`. */
   tick(): void {
     const { ring, runtime, peers, announce } = this.#parts;
     const now = runtime.monotonic();

@@ -74,7 +74,10 @@ describe("an idle cluster", () => {
     await advance(3000);
     const ticks = vi.spyOn(LocalMember.prototype, "tick");
     onTestFinished(() => ticks.mockRestore());
+    const views = vi.spyOn(LocalMember.prototype, "view", "get");
+    onTestFinished(() => views.mockRestore());
     await advance(10_000);
+    expect(views.mock.calls.length).toBeLessThan(3 * 70);
     expect(ticks.mock.calls.length).toBeGreaterThanOrEqual(3 * 9);
     expect(ticks.mock.calls.length).toBeLessThan(3 * 15);
     crashed!.crash("process");

@@ -1,5 +1,5 @@
-// The store of an idle member is not swept until a key expires. The tests count sweeps in virtual
-// time.
+// An idle member omits most periodic checks, and its store is not swept until a key expires. The
+// tests count checks and sweeps in virtual time.
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { LATEST_LOG_VERSION } from "../../../src/base/log-version.ts";
 import type { EmbeddedStore } from "../../../src/store/embedded-store.ts";
@@ -103,5 +103,37 @@ describe("the store of an idle member", () => {
       advance(400);
       expect(expiredIn(store)).toBe(key + 1);
     }
+  });
+});
+
+describe("the periodic checks of an idle member", () => {
+  test("run twice a second, and on every tick after any event", async () => {
+    const ring = await RuleRing.whole({ settings: { strictDatabases: "1" } });
+    const { node, dispatcher } = ring.node(0).served!;
+    const [near, far, strict] = [await ring.client(0), await ring.client(1), await ring.client(1)];
+    await strict.ask("SELECT", "1");
+    const spies = [vi.spyOn(node.ring!.keeper, "tick"), vi.spyOn(dispatcher, "tick")];
+    const checksIn = async (ms: number) => {
+      for (const spy of spies) spy.mockClear();
+      await ring.world.advance(ms);
+      return spies.map(({ mock }) => mock.calls.length);
+    };
+    const events = {
+      "a local command": () => near.ask("PING"),
+      "a replicated write": () => far.ask("SET", "key", "value"),
+      "a strict write": () => strict.ask("SET", "key", "value"),
+      "a setting": () => node.settings.set("memberProbeMs", 900),
+      "a crash": () => ring.node(2).end(),
+    };
+    await ring.world.advance(8000);
+    for (const [name, cause] of Object.entries(events)) {
+      await ring.world.advance(2000);
+      expect([name, await checksIn(1000)]).toEqual([name, [2, 2]]);
+      await cause();
+      await ring.world.advance(10);
+      expect([name, await checksIn(500)]).toEqual([name, [5, 5]]);
+    }
+    await ring.world.advance(5000);
+    expect(await checksIn(500)).toEqual([5, 5]);
   });
 });
