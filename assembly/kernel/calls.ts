@@ -1,7 +1,9 @@
 // Statistics of the commands that the kernel runs: calls and errors by command, and errors by code.
 
-/** The number of commands for which there are counters. */
-const COMMANDS: u32 = 256;
+import { RING } from "./features";
+
+/** The number of commands for which there are counters. A ring also counts the scripts that it forwards. */
+const COMMANDS: u32 = RING ? 264 : 256;
 const COUNTER_BYTES: u32 = COMMANDS * 8;
 const MINUS: u32 = 45;
 const LETTER_O: u32 = 79;

@@ -58,8 +58,10 @@ export const GATE_TURN: u32 = 2;
 export const GATE_HOST_NEXT: u32 = 4;
 /** The client has written through an executor, so its reads at DC_ONE prefer the executor. */
 export const GATE_EXECUTED: u32 = 8;
-/** The client has sent WATCH, so its next transaction goes through the host. */
+/** The client has sent WATCH, so its next transaction does not share a run. */
 export const GATE_WATCHING: u32 = 16;
+/** The client's scripts go through the host. */
+export const GATE_HOST_SCRIPTS: u32 = 32;
 
 /** The level of a connection that is not a ring client. */
 export const NO_LEVEL: u32 = 255;

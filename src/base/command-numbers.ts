@@ -3,7 +3,8 @@
 //
 // The kernel's commands come first. It gives its shortcuts the numbers 97 to 121, which it never
 // sends. The host's commands start at 122, and a number is one byte. The shortcuts with
-// `outsideRing` take none of these numbers.
+// `outsideRing` take none of these numbers. Scripts start at 256, and their errors are reported
+// in a format of their own.
 
 /** The full names of commands, by number. */
 export const COMMAND_NUMBERS: Readonly<Record<number, string>> = {
@@ -233,4 +234,10 @@ export const COMMAND_NUMBERS: Readonly<Record<number, string>> = {
   249: "msetex",
   250: "msetnx",
   251: "substr",
+  256: "eval",
+  257: "eval_ro",
+  258: "fcall",
+  259: "fcall_ro",
+  260: "evalsha",
+  261: "evalsha_ro",
 };

@@ -24,7 +24,10 @@ export const RING_FORMAT = {
    * contain transactions and commands of the host.
    */
   datacenters: 5,
-  /** A change of expiry is sent to other datacenters without the value. */
+  /**
+   * A change of expiry is sent to other datacenters without the value. Runs may contain scripts, and
+   * transactions with watched keys.
+   */
   smallMessages: 6,
 } as const;
 

@@ -101,7 +101,7 @@ export class RingCommands {
   readonly #switch: StartGate;
 
   constructor(parts: RingCommandsParts) {
-    const { rememberedWrites, server, items, codeOf, ...shared } = parts;
+    const { rememberedWrites, server, items, codeOf, countFailure: countReply, ...shared } = parts;
     const { topology } = parts.port;
     const isNameless = () => parts.port.hasOlderMembers === true;
     parts.store.joinRing(topology.self.index, indexesIn(topology), isNameless);
@@ -126,11 +126,16 @@ export class RingCommands {
     const runner = items?.runner ?? this.#executor;
     this.#forwarding = new Forwarding(this.#context);
     const runs = new RunExecutor(this.#context, this.#executor.looking);
-    this.runs = new RunBatches(this.#context, runs, this.#forwarding, (run) => ({
-      command: (args) =>
-        this.run({ name: local.find(args)!.name, args, client: clientOfRun(run) })!,
-      transaction: (commands) => this.#execReturned(commands, clientOfRun(run)),
-    }));
+    this.runs = new RunBatches(this.#context, {
+      executor: runs,
+      forwarding: this.#forwarding,
+      runAlone: (run) => ({
+        command: (args) =>
+          this.run({ name: local.find(args)!.name, args, client: clientOfRun(run) })!,
+        transaction: (commands) => this.#execReturned(commands, clientOfRun(run)),
+      }),
+      countFailure: countReply,
+    });
     this.batched = new BatchedCommands(this.#context, this.#executor, this.runs);
     this.#parts = new PartRunner(this.#context, {
       runner,

@@ -113,6 +113,10 @@ export class Scripts implements ScriptRunner {
     return this.#cache.get(digest) !== undefined;
   }
 
+  hasDigestAt(bytes: Uint8Array, start: number): boolean {
+    return this.#cache.find(bytes, start, DIGEST_BYTES) !== undefined;
+  }
+
   /** Returns the source code of a script, or undefined if it is not cached. */
   show(digest: string): Uint8Array | undefined {
     return this.#cache.get(digest)?.code;
@@ -425,6 +429,7 @@ export class Scripts implements ScriptRunner {
 }
 
 const ZERO = 48;
+const DIGEST_BYTES = 40;
 const NOT_AN_INTEGER = "ERR value is not an integer or out of range";
 const MAY_WRITE = "ERR Can not execute a script with write flag using *_ro command.";
 const NOT_IN_CLUSTER = "ERR Can not run script on cluster, 'no-cluster' flag is set.";

@@ -106,6 +106,7 @@ export interface KeyspaceParts extends LocalKeyspaceParts {
   readonly codeOf: RingCommandsParts["codeOf"];
   /** Returns undefined for an unknown command. */
   readonly rowOf: (args: Arguments) => CommandRow | undefined;
+  readonly countFailure: RingCommandsParts["countFailure"];
   /** Returns true during CLIENT PAUSE. */
   readonly isPaused: () => boolean;
   /** Parses a request that the kernel started. The command name is in lower case. */
@@ -172,6 +173,7 @@ export class RingKeyspace extends LocalKeyspace {
       log: parts.log,
       slicer: parts.slicer,
       codeOf: parts.codeOf,
+      countFailure: parts.countFailure,
       requestTimeoutMs: () => settings.get("requestTimeoutMs"),
       waitMs: () => waitMs(settings),
       rememberedWrites: () => settings.get("rememberedWrites"),
@@ -403,11 +405,20 @@ export class RingKeyspace extends LocalKeyspace {
     tracking: TrackedRun["tracking"],
   ): LaterReply {
     const { commands, store } = this;
-    const { tracker } = client.session;
-    const after = this.#earlier(client.session);
-    if (tracker === undefined) return commands.runs.add(run, after);
+    const { session } = client;
+    const { tracker } = session;
+    const after = this.#earlier(session);
     const start = run.requests.byteOffset;
     const end = start + run.requests.length;
+    if (tracker === undefined) {
+      // Only the host holds back the messages that a script publishes until its reply.
+      if (session.subscriber !== undefined && commands.runs.excludeScripts(run.connection)) {
+        return commands.runs.decline(run, run.requests.slice());
+      }
+      return runKernelOf(store).isWatchedRun(run.connection, start, end)
+        ? commands.runs.addWatched(run, session.watched, after)
+        : commands.runs.add(run, after);
+    }
     const keys = keysOfRun(store, start, end);
     // Tracking may have grown the kernel's memory, which invalidates its views.
     const requests = () => store.memory.bytes.subarray(start, end);

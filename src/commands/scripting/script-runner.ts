@@ -12,6 +12,8 @@ export interface ScriptRunner {
    * `onlyReads`, the script may not write.
    */
   evaluate(call: Call, by: "text" | "digest", onlyReads: boolean): void;
+  /** Returns true if the script is cached whose digest of 40 characters is in `bytes` at `start`. */
+  hasDigestAt(bytes: Uint8Array, start: number): boolean;
   /** Runs FCALL. The first argument is the name of a function. */
   callFunction(call: Call, onlyReads: boolean): void;
 }

@@ -81,9 +81,23 @@ function transactionSpansTags(body: u32, end: u32): bool {
       first = argument(commandArgv, firstKey(command));
       firstLength = argumentLength(commandArgv, firstKey(command));
     }
-    for (let i = firstKey(command), last = keysEnd(command, commandArgc); i < last; i = nextKey(command, i)) {
-      if (!haveSameTag(first, firstLength, argument(commandArgv, i), argumentLength(commandArgv, i))) return true;
-    }
+    if (!keysHaveTagOf(command, first, firstLength)) return true;
   }
   return false;
+}
+
+/** Returns true if all keys of the run from `at` to `end` have the hash tag of `key`. */
+export function hasOnlyTagOf(at: u32, end: u32, key: u32, length: u32): bool {
+  for (let command = readCommand(at, end); command != 0; command = readCommand(commandEnd, end)) {
+    if (!keysHaveTagOf(command, key, length)) return false;
+  }
+  return true;
+}
+
+/** Like hasOnlyTagOf(), for the command that readCommand() has returned. */
+function keysHaveTagOf(command: u32, key: u32, length: u32): bool {
+  for (let i = firstKey(command), last = keysEnd(command, commandArgc); i < last; i = nextKey(command, i)) {
+    if (!haveSameTag(key, length, argument(commandArgv, i), argumentLength(commandArgv, i))) return false;
+  }
+  return true;
 }

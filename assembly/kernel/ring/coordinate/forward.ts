@@ -11,17 +11,17 @@
 // Runs also take the host's commands of run-commands.ts. A transaction qualifies if it has arrived
 // completely, and all of its commands qualify and have the same replicas. A blocking pop never starts
 // a run: the executor returns it if there is nothing to pop, which would cost an idle client another
-// round trip.
+// round trip. A transaction after WATCH is a run by itself, to which the host adds the watched keys.
 
 import { countLarge, failCall, uncountCall } from "../../calls";
 import { argument, argumentLength, hashOf, withKeyAt } from "../../commands/command";
-import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, CONNECTION_TRACKED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT, GATE_WATCHING } from "../../connection";
+import { CONNECTION_GATE, CONNECTION_ORDERED_BY_KEY, CONNECTION_RESTRICTED, CONNECTION_TRACKED, connectionFlags, GATE_EXECUTED, GATE_HOST_NEXT, GATE_HOST_SCRIPTS, GATE_WATCHING } from "../../connection";
 import { CTX_CONSUMED, CTX_END, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_LEVEL, CTX_RUN_WRITES } from "../../context";
 import { BLIND, DELETE, EXPIRE, EXPIREAT, GET, MGET, PEXPIRE } from "../../generated/commands";
 import { ordersWrites } from "../../ring-format";
 import { rulesAllow } from "../../rules";
 import { COMMANDS_COORDINATED, incrementCounter } from "../counters";
-import { EXEC, FIRST_ORDINARY, isPop, MULTI } from "../execute/run-commands";
+import { EXEC, FIRST_BY_DIGEST, FIRST_ORDINARY, FIRST_SCRIPT, isPop, MULTI } from "../execute/run-commands";
 import { ARRAY_MARKER, commandArgc, commandArgv, commandEnd, firstKey, isBlind, isRead, keysEnd, kindOf, MAX_RUN_ARGUMENTS, nextKey, readCommand } from "../execute/run-reader";
 import { SELF_COORDINATING, selfFlags } from "../limits";
 import { areWritesObserved, client, mayBeRedirected, noteWritten, readLevel, writeLevel } from "./client";
@@ -43,10 +43,19 @@ const NO_GROUP: u32 = u32.MAX_VALUE;
 const SEVERAL_GROUPS: u32 = 1 << 31;
 
 let hasRunCommands: bool = false;
+let hasScriptsAndWatch: bool = false;
 
-/** Sets whether runs may contain the commands of run-commands.ts, which executors of 0.3.0 return. */
-export function allowRunCommands(allows: bool): void {
+/**
+ * Sets whether runs may contain the commands of run-commands.ts, which executors of 0.3.0 return, and
+ * whether that includes scripts and watched transactions, which executors of 0.4.0 do not know.
+ */
+export function allowRunCommands(allows: bool, withScriptsAndWatch: bool): void {
   hasRunCommands = allows;
+  hasScriptsAndWatch = withScriptsAndWatch;
+}
+
+function hasGateFlag(flag: u32): bool {
+  return (<u32>load<u8>(client, CONNECTION_GATE) & flag) != 0;
 }
 
 /**
@@ -59,8 +68,8 @@ function groupOfCommand(command: u32, argv: u32, argc: u32): u32 {
   let group = NO_GROUP;
   const first = firstKey(command);
   const last = keysEnd(command, argc);
-  // The host counts its own writes on keys with different hash tags, and may refuse them.
-  const needsOneTag = command >= FIRST_ORDINARY && !isRead(command);
+  // The host counts its own writes and scripts on keys with different hash tags, and may refuse them.
+  const needsOneTag = command >= FIRST_SCRIPT || (command >= FIRST_ORDINARY && !isRead(command));
   for (let i = first; i < last; i = nextKey(command, i)) {
     const key = argument(argv, i);
     const length = argumentLength(argv, i);
@@ -76,8 +85,13 @@ function groupOfCommand(command: u32, argv: u32, argc: u32): u32 {
   return group;
 }
 
-/** Returns true if the client's rules allow the command that readCommand() has returned. */
+/** Returns true if the client may put the command that readCommand() has returned into a run. */
 function isAllowed(command: u32): bool {
+  if (command >= FIRST_SCRIPT) {
+    // A run that is split would not count the errors of the scripts that an executor returns.
+    const isByKey = (connectionFlags(client) & CONNECTION_ORDERED_BY_KEY) != 0;
+    if (!hasScriptsAndWatch || isByKey || hasGateFlag(GATE_HOST_SCRIPTS)) return false;
+  }
   if (!(connectionFlags(client) & CONNECTION_RESTRICTED)) return true;
   return command < FIRST_ORDINARY && rulesAllow(command, commandArgv, commandArgc);
 }
@@ -87,15 +101,24 @@ function isRedirectable(command: u32): bool {
   return mayBeRedirected(withKeyAt(commandArgv, firstKey(command)));
 }
 
+/** Returns true if this node is the sole replica of the first key of that command. */
+function isOfSoleReplica(command: u32): bool {
+  const first = firstKey(command);
+  return soleSetOfKey(argument(commandArgv, first), argumentLength(commandArgv, first)) != 0;
+}
+
 /** Set by groupOfTransaction(): the number of requests from MULTI to EXEC, and the address after them. */
 let transactionRequests: u32 = 0;
 let transactionEnd: u32 = 0;
 
 /** Like groupOfCommand(), for the transaction whose MULTI readCommand() has returned. */
 function groupOfTransaction(end: u32): u32 {
-  if (<u32>load<u8>(client, CONNECTION_GATE) & GATE_WATCHING) return NO_GROUP;
+  const isWatched = hasGateFlag(GATE_WATCHING);
+  if (isWatched && !hasScriptsAndWatch) return NO_GROUP;
   const body = commandEnd;
   let group = NO_GROUP;
+  let scripts: u32 = 0;
+  let hasDigest = false;
   for (transactionRequests = 2; transactionRequests <= MAX_RUN_COMMANDS; transactionRequests++) {
     const command = readCommand(commandEnd, end);
     if (command == 0 || !isAllowed(command)) break;
@@ -104,6 +127,12 @@ function groupOfTransaction(end: u32): u32 {
       return isRefusedTransaction(body, end) ? NO_GROUP : group;
     }
     if (command == MULTI || isRedirectable(command)) break;
+    if (command >= FIRST_SCRIPT) {
+      // The executor looks up one digest in advance, and another script could evict it.
+      hasDigest = hasDigest || command >= FIRST_BY_DIGEST;
+      if (++scripts > 1 && hasDigest) break;
+    }
+    if ((isWatched || command >= FIRST_SCRIPT) && isOfSoleReplica(command)) break;
     const next = groupOfCommand(command, commandArgv, commandArgc);
     if (next == NO_GROUP || next == SEVERAL_GROUPS || (group != NO_GROUP && next != group)) break;
     group = next;
@@ -135,10 +164,9 @@ export function startsRunOfHost(context: u32): bool {
   if (level > LEVEL_SAFE) return false;
   if (command == MULTI) return groupOfTransaction(end) != NO_GROUP;
   // At DC_ONE, and at a sole replica, the host may need no other member.
-  if (command == EXEC || isPop(command) || level == LEVEL_ONE) return false;
-  const first = firstKey(command);
-  if (soleSetOfKey(argument(commandArgv, first), argumentLength(commandArgv, first)) != 0) return false;
-  return mayBeFirst(command);
+  const needsExecutor = level != LEVEL_ONE || (command >= FIRST_SCRIPT && !isRead(command));
+  if (command == EXEC || isPop(command) || !needsExecutor) return false;
+  return !isOfSoleReplica(command) && mayBeFirst(command);
 }
 
 /** Like startsRunOfHost(), for a client with CONNECTION_TRACKED. Its runs only read or only write. */
@@ -215,6 +243,8 @@ export function gatherRun(context: u32): void {
     if (command == 0 || command == EXEC || (command >= MULTI && !hasRunCommands) || !isAllowed(command)) break;
     if (isTracked && !isOfKernel(command)) break;
     const isTransaction = command == MULTI;
+    const isWatched = isTransaction && hasGateFlag(GATE_WATCHING);
+    if (isWatched && count != 0) break;
     if (count != 0 && !isTransaction && isRedirectable(command)) break;
     const next = isTransaction ? groupOfTransaction(end) : groupOfCommand(command, commandArgv, commandArgc);
     if (count != 0 && (next == NO_GROUP || (!mayMix && isRead(command) == writes))) break;
@@ -240,6 +270,7 @@ export function gatherRun(context: u32): void {
       countRequests(at, transactionEnd, 1);
       count += transactionRequests;
       at = transactionEnd;
+      if (isWatched) break;
       continue;
     }
     countLarge(command);
@@ -257,6 +288,11 @@ export function gatherRun(context: u32): void {
   store<u32>(context, isSplit ? NO_GROUP : group, CTX_RUN_GROUP);
   store<u32>(context, writes ? writeLevel : readLevel, CTX_RUN_LEVEL);
   store<u32>(context, writes ? 1 : 0, CTX_RUN_WRITES);
+}
+
+/** Returns true if a connection's run from `start` to `end` is a transaction after WATCH. */
+export function isWatchedRun(connection: u32, start: u32, end: u32): bool {
+  return (<u32>load<u8>(connection, CONNECTION_GATE) & GATE_WATCHING) != 0 && readCommand(start, end) == MULTI;
 }
 
 const runGroups: u32 = <u32>memory.data(MAX_RUN_COMMANDS * 8, 8);

@@ -4,7 +4,7 @@
 import { changes } from "../../clock";
 import { argument, argumentLength, DONE, FULL, hashOf, HOST, setDatabase } from "../../commands/command";
 import { CONNECTION_NO_TOUCH, CONNECTION_RESP3 } from "../../connection";
-import { CTX_ARGC, CTX_ARGV, CTX_COMMAND, CTX_CONSUMED, CTX_LARGE, CTX_OUT_LENGTH, CTX_OUTPUT, CTX_OUTPUT_BYTES, CTX_RUN_COMMANDS, CTX_RUN_WRITES } from "../../context";
+import { CTX_ARGC, CTX_ARGV, CTX_COMMAND, CTX_CONSUMED, CTX_LARGE, CTX_OUT_LENGTH, CTX_OUTPUT, CTX_OUTPUT_BYTES, CTX_RUN_COMMANDS, CTX_RUN_GROUP, CTX_RUN_WRITES } from "../../context";
 import { hashed } from "../../generated/commands";
 import { identifyAny } from "../../names";
 import { mayBeAwaited } from "../../table/awaited";
@@ -14,7 +14,7 @@ import { MIN_ROOM, outEnd, outNext, setOutput, setProtocol } from "../../reply";
 import { tableHint } from "../../table/table";
 import { isOutOfMemory, runHere } from "../coordinate/here";
 import { isSoleRun, runSole } from "../coordinate/sole";
-import { EXEC, isPop, MULTI } from "./run-commands";
+import { EXEC, FIRST_BY_DIGEST, FIRST_SCRIPT, isPop, MULTI } from "./run-commands";
 import { commandArgc, commandArgv, commandEnd, firstKey, isRead, keysEnd, readCommand } from "./run-reader";
 
 /** The run is complete, or the output has no space for the next reply. */
@@ -35,6 +35,12 @@ const EXECUTE_FAILED: i32 = 3;
 const EXECUTE_TRANSACTION: i32 = 4;
 /** With `stopsAtWrites`: the next command is a write of the kernel. The fields are those of EXECUTE_HOST. */
 const EXECUTE_WRITE: i32 = 5;
+/** Like EXECUTE_HOST, for a script. */
+const EXECUTE_SCRIPT: i32 = 6;
+
+/** For a script or a transaction: the address of the digest by which it calls a script, or 0. */
+const CTX_DIGEST: u32 = CTX_RUN_GROUP;
+const DIGEST_BYTES: u32 = 40;
 
 const ERROR_MARKER: u32 = 45;
 
@@ -57,6 +63,7 @@ export function executeRun(context: u32, database: u32, flags: u32, at: u32, end
     if (command == 0 || command >= MULTI) {
       if (command == MULTI) status = describeTransaction(context, end);
       else if (command == 0 || command == EXEC) status = EXECUTE_RETURNED;
+      else if (command >= FIRST_SCRIPT) status = describeScript(context, command);
       else if (isPop(command) && hasWaiters(command)) status = handOver(context, EXECUTE_RETURNED);
       else if (!isObserved && runsShortcut(command)) at = commandEnd;
       else status = handOver(context, EXECUTE_HOST);
@@ -119,6 +126,17 @@ function handOver(context: u32, status: i32): i32 {
   return status;
 }
 
+function describeScript(context: u32, command: u32): i32 {
+  store<u32>(context, digestOf(command), CTX_DIGEST);
+  return handOver(context, EXECUTE_SCRIPT);
+}
+
+/** Returns the address of the digest in the command that readCommand() has returned, or 0. */
+function digestOf(command: u32): u32 {
+  const hasDigest = command >= FIRST_BY_DIGEST && argumentLength(commandArgv, 1) == DIGEST_BYTES;
+  return hasDigest ? argument(commandArgv, 1) : 0;
+}
+
 /** Returns true if a blocking pop could overtake clients that are already blocked on its keys. */
 function hasWaiters(command: u32): bool {
   for (let i = firstKey(command), last = keysEnd(command, commandArgc); i < last; i++) {
@@ -133,12 +151,15 @@ function describeTransaction(context: u32, end: u32): i32 {
   let at = body;
   let commands: u32 = 0;
   let writes: u32 = 0;
+  let digest: u32 = 0;
   for (let command = readCommand(at, end); command != EXEC; command = readCommand(at, end)) {
     if (command == 0 || command == MULTI) return EXECUTE_RETURNED;
     at = commandEnd;
     commands++;
     if (!isRead(command)) writes++;
+    if (digest == 0) digest = digestOf(command);
   }
+  store<u32>(context, digest, CTX_DIGEST);
   store<u32>(context, body, CTX_ARGV);
   store<u32>(context, at - body, CTX_ARGC);
   store<u32>(context, commandEnd, CTX_LARGE);

@@ -4,8 +4,8 @@
 export { failCall } from "../../calls";
 export { mayBeAwaited } from "../../table/awaited";
 export { observeWrites } from "../coordinate/client";
-export { allowRunCommands, countRunFailed, gatherRun, hasHostReads, listRunGroups, returnRun } from "../coordinate/forward";
-export { crossTagCount, refuseCrossTag, splitTransactions } from "../coordinate/cross-tag";
+export { allowRunCommands, countRunFailed, gatherRun, hasHostReads, isWatchedRun, listRunGroups, returnRun } from "../coordinate/forward";
+export { crossTagCount, hasOnlyTagOf, refuseCrossTag, splitTransactions } from "../coordinate/cross-tag";
 export { countServed } from "../coordinate/served-keys";
 export { mayBeSole, setSoleRun, soleSetOfKey } from "../coordinate/sole";
 export { addToCounter } from "../counters";

@@ -4,16 +4,22 @@
 import { argument, argumentLength } from "../../commands/command";
 import { findKeys, LAYOUT_SUBCOMMAND } from "./key-layouts";
 
-/** Their numbers: MULTI and EXEC, then the pops that ACL rules cover, and then the ordinary commands. */
+/**
+ * Their numbers: MULTI and EXEC, the pops that ACL rules cover, the ordinary commands, and then the
+ * scripts, of which EVALSHA and EVALSHA_RO come last.
+ */
 export const MULTI: u32 = 122;
 export const EXEC: u32 = 123;
 export const FIRST_ORDINARY: u32 = 128;
+export const FIRST_SCRIPT: u32 = 256;
+export const FIRST_BY_DIGEST: u32 = 260;
+const NUMBERS: u32 = 262;
 
 /**
  * For each number from MULTI on: u8 length of the name   u8 ring kind   i8 arity   u8 1 for a blocking pop
  * u8 layout   u8 first key   i8 last key   u8 step (see key-layouts.ts)   the name.
  */
-const entries: usize = memory.data((256 - MULTI) * 32, 8);
+const entries: usize = memory.data((NUMBERS - MULTI) * 32, 8);
 const NAME_AT: u32 = 8;
 const MAX_NAME_BYTES: u32 = 24;
 
@@ -21,15 +27,15 @@ const MAX_NAME_BYTES: u32 = 24;
 const fullName: u32 = <u32>memory.data(MAX_NAME_BYTES);
 const NAME_SEPARATOR: u8 = 124;
 
-/** A hash table with linear probing, which has a u8 command number in each used place. */
+/** A hash table with linear probing, which has a u16 command number in each used place. */
 const PLACES: u32 = 1024;
-const places: usize = memory.data(PLACES, 8);
+const places: usize = memory.data(PLACES * 2, 8);
 
 /** Defines a command by copying its entry. The name is in lower case, and a negative arity is a minimum. */
 export function defineRunCommand(command: u32, entry: u32): void {
   const length = <u32>load<u8>(entry);
   if (length > MAX_NAME_BYTES) return;
-  store<u8>(placeOf(entry + NAME_AT, length), <u8>command);
+  store<u16>(placeOf(entry + NAME_AT, length), <u16>command);
   memory.copy(entryOf(command), entry, NAME_AT + length);
 }
 
@@ -37,7 +43,7 @@ export function defineRunCommand(command: u32, entry: u32): void {
 export function identifyRunCommand(argv: u32, argc: u32): u32 {
   const length = argumentLength(argv, 0);
   if (length > MAX_NAME_BYTES) return 0;
-  const named = <u32>load<u8>(placeOf(argument(argv, 0), length));
+  const named = <u32>load<u16>(placeOf(argument(argv, 0), length));
   const command = named == 0 && argc > 2 ? subcommandOf(argv) : named;
   if (command == 0) return 0;
   const entry = entryOf(command);
@@ -58,7 +64,7 @@ function subcommandOf(argv: u32): u32 {
   memory.copy(fullName, argument(argv, 0), parentLength);
   store<u8>(fullName + parentLength, NAME_SEPARATOR);
   memory.copy(fullName + parentLength + 1, argument(argv, 1), argumentLength(argv, 1));
-  return load<u8>(placeOf(fullName, length));
+  return load<u16>(placeOf(fullName, length));
 }
 
 export function kindOfRunCommand(command: u32): u32 {
@@ -78,8 +84,8 @@ function placeOf(name: u32, length: u32): usize {
   let hash: u32 = 0;
   for (let i: u32 = 0; i < length; i++) hash = hash * 31 + lowerCaseAt(name + i);
   while (true) {
-    const place = places + (hash++ & (PLACES - 1));
-    const command = <u32>load<u8>(place);
+    const place = places + ((hash++ & (PLACES - 1)) << 1);
+    const command = <u32>load<u16>(place);
     if (command == 0 || hasName(entryOf(command), name, length)) return place;
   }
 }

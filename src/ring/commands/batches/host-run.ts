@@ -13,13 +13,12 @@
 // The source of a script and the permissions of a user are shared, so a batch carries them once. The
 // replies to a host run are byte strings, one for each entry that ran.
 
-import { RingletError } from "../../../base/errors.ts";
 import { FieldReader, FieldWriter } from "../../../base/fields.ts";
 import type { GrowingBytes } from "../../../base/growing-bytes.ts";
-import type { QueuedCommand, WatchedKey } from "../../../engine/transaction.ts";
+import type { QueuedCommand } from "../../../engine/transaction.ts";
 import { appendKey } from "../claims/key-lists.ts";
 import type { EntryOptions, HostEntry, KeyedEntry } from "./entries.ts";
-import type { RunPlace } from "./run-format.ts";
+import { malformed, type RunPlace, readDatabase, readWatched, writeWatched } from "./run-format.ts";
 
 /** The first byte of a host run. A run for the kernel starts with "*". */
 const HOST_RUN = 1;
@@ -68,10 +67,7 @@ export class HostRunWriter {
     if (entry.kind === "command") this.#words(entry.args);
     else if (entry.kind === "versions") out.list(entry.keys);
     else {
-      out.u32(entry.watched.length);
-      for (const { database, key, version } of entry.watched) {
-        out.u8(database).bytes(key).text(version);
-      }
+      writeWatched(out, entry.watched);
       out.u32(entry.commands.length);
       for (const { database, args } of entry.commands) {
         out.u8(database);
@@ -138,10 +134,7 @@ export class HostRunReader {
     if (kind === undefined) throw malformed();
     if (kind === "command") return { kind, options, args: this.#words(reader) };
     if (kind === "versions") return { kind, options, keys: reader.list() };
-    const watched: WatchedKey[] = [];
-    for (let left = reader.u32(); left > 0; left--) {
-      watched.push({ database: readDatabase(reader), key: reader.bytes(), version: reader.text() });
-    }
+    const watched = readWatched(reader);
     const commands: QueuedCommand[] = [];
     for (let left = reader.u32(); left > 0; left--) {
       commands.push({ database: readDatabase(reader), args: this.#words(reader) });
@@ -174,12 +167,3 @@ export class HostRunReader {
     return value;
   }
 }
-
-function readDatabase(reader: FieldReader): number {
-  const database = reader.u8();
-  if (database > 15) throw malformed();
-  return database;
-}
-
-const malformed = (): RingletError =>
-  new RingletError("MALFORMED_REQUEST", "a batch of commands is malformed; nothing of it was run");

@@ -1,9 +1,11 @@
 // Executes the runs in a batch that the kernel has gathered, including the host's commands in them.
 
+import { troubleIn } from "../../../backend/server-trouble.ts";
 import type { GrowingBytes } from "../../../base/growing-bytes.ts";
 import { latin1 } from "../../../base/latin1.ts";
 import { replyTooLongForLink } from "../../../base/link-size-texts.ts";
 import { FIRST_RUN_COMMAND, NUMBERED_COMMANDS } from "../../../base/run-commands.ts";
+import type { ScriptRunner } from "../../../commands/scripting/script-runner.ts";
 import { errorReply, isError, isNull, itemEnd } from "../../../engine/encoded-replies.ts";
 import { Arguments } from "../../../store/arguments.ts";
 import { CONNECTION, CONTEXT } from "../../../store/kernel/kernel.ts";
@@ -11,23 +13,27 @@ import { replyTooLong } from "../../../store/reply.ts";
 import { makeRoomForWrites } from "../../../store/write-memory.ts";
 import type { LocalCommand, RunOptions } from "../local-commands.ts";
 import type { RingContext } from "../ring-context.ts";
+import type { ScriptReach } from "../script-reach.ts";
+import { FIRST_KEY_OF_SCRIPT } from "../script-words.ts";
 import type { BatchChanges } from "./batch-changes.ts";
+import type { BatchPlace } from "./entry-runner.ts";
 import { isPop, numberedCommands } from "./run-commands.ts";
 import type { RunContext } from "./run-context.ts";
 import {
+  appendFailure,
   endRunResult,
   MAX_BYTES_BEFORE_ENTRY,
   RESULT_HEADER_BYTES,
   type RunPlace,
 } from "./run-format.ts";
 import { EXECUTE, runKernelOf } from "./run-kernel.ts";
-import { appendQueued } from "./run-transactions.ts";
+import { appendAborted, appendQueued } from "./run-transactions.ts";
 
-/** The output of a batch so far. */
-export interface RunOutput {
+/** The replicas and the level of a batch, and its output so far. */
+export interface RunOutput extends BatchPlace {
   readonly result: GrowingBytes;
   readonly changes: BatchChanges;
-  /** For each error reply, the number of its command and the first letter of its code. */
+  /** The reports of the error replies, in the format of run-format.ts. */
   readonly failures: number[];
   /** The Runtime.monotonic() time after which the host starts no further command. */
   readonly endsAt: number;
@@ -43,6 +49,9 @@ const MAX_RESULT_BYTES = 4 * 1024 * 1024;
 
 /** The space that is left in a result for the error that may replace a reply. */
 const ERROR_BYTES = 256;
+
+/** The field that has CTX_DIGEST (assembly/kernel/ring/execute/execute.ts). */
+const DIGEST_FIELD = CONTEXT.runGroup;
 
 /** The first byte of a single value, which is sent whatever its length. */
 const DOLLAR = 36;
@@ -100,6 +109,8 @@ export class KernelRuns {
       const next = context.field(CONTEXT.large);
       if (status === EXECUTE.returned) toHost = true;
       else if (status === EXECUTE.host) toHost = !this.#runOnHost(run, writes, output);
+      else if (this.#lacksScript()) toHost = true;
+      else if (status === EXECUTE.script) toHost = !this.#script(run, writes, output);
       else toHost = !writes || !this.#transaction(run, output);
       if (!toHost) at = next;
     }
@@ -167,7 +178,7 @@ export class KernelRuns {
    * go through the client's host: a long read, a pop that must block, or an error such as OOM.
    */
   #runOnHost(run: RunPlace, writes: boolean, output: RunOutput): boolean {
-    const { local, sole, store } = this.#context;
+    const { local, sole } = this.#context;
     const number = this.#kernelContext.field(CONTEXT.command);
     const args = this.#handedArgs();
     const found = this.#handedCommand();
@@ -184,15 +195,54 @@ export class KernelRuns {
       const text = latin1(reply);
       if (mayHaveWritten ? GROUP_ERROR.test(text) : !COMMON_ERROR.test(text)) return false;
     }
-    const linkBytes = output.maxResultBytes - output.result.length;
-    const limitBytes = reply[0] === DOLLAR ? linkBytes : Math.min(linkBytes, store.replyLimitBytes);
-    this.#append(reply.length > limitBytes ? this.#tooLong(limitBytes) : reply, output);
+    this.#appendLimited(reply, output);
     return true;
+  }
+
+  /**
+   * Returns true if the script or transaction that the kernel has described calls a script by a digest
+   * that is not cached here. The client's host then sends the source instead, if it has it.
+   */
+  #lacksScript(): boolean {
+    const { memory, scripts } = this.#context.store;
+    const digest = this.#kernelContext.field(DIGEST_FIELD);
+    return (
+      digest !== 0 && !(scripts as ScriptRunner | undefined)?.hasDigestAt(memory.bytes, digest)
+    );
+  }
+
+  /**
+   * Runs the script that the kernel has handed over, as a change of its own. Returns false if this
+   * node has refused its first write, so that the client's host must try another replica.
+   */
+  #script(run: RunPlace, writes: boolean, output: RunOutput): boolean {
+    const { local, runtime, sole, store } = this.#context;
+    const found = this.#handedCommand();
+    if (found.writes && !writes) return false;
+    const isOwnChange = found.writes && !sole.isRunning;
+    store.setNow(runtime.now());
+    if (isOwnChange) this.#nextChange(output, true);
+    const args = this.#handedArgs();
+    const reply = local.runInPlace(found, args, optionsOf(run), this.#reachOf(args, run, output));
+    const wroteNothing = isOwnChange && !this.#nextChange(output, false);
+    // The script may have taken long, and later commands must not see the time of its start.
+    store.setNow(runtime.now());
+    if (wroteNothing && troubleIn(reply) !== undefined) return false;
+    this.#appendLimited(reply, output);
+    return true;
+  }
+
+  /** Returns the keys that a script may use. The kernel has checked its number of keys. */
+  #reachOf(args: Arguments, { database }: RunPlace, { set, level }: BatchPlace): ScriptReach {
+    const end = FIRST_KEY_OF_SCRIPT + Number(args.text(FIRST_KEY_OF_SCRIPT - 1));
+    const keys: Uint8Array[] = [];
+    for (let index = FIRST_KEY_OF_SCRIPT; index < end; index++) keys.push(args.bytes(index));
+    return this.#context.embedded.reachOf(keys, set, { database, level });
   }
 
   /** Runs the transaction that the kernel has described. Returns false if there is no memory for it. */
   #transaction(run: RunPlace, output: RunOutput): boolean {
-    const { local, sole, store } = this.#context;
+    const { local, runtime, sole, store } = this.#context;
     const { result } = output;
     const context = this.#kernelContext;
     let at = context.field(CONTEXT.argv);
@@ -200,27 +250,46 @@ export class KernelRuns {
     const writes = context.field(CONTEXT.runWrites);
     if (writes > 0 && !makeRoomForWrites(store, end - at, writes)) return false;
     const commands = context.field(CONTEXT.runCommands);
+    if (this.#isAborted(run, output)) {
+      appendAborted(result, commands, optionsOf(run).protocol);
+      return true;
+    }
     appendQueued(result, commands);
     const replicates = writes > 0 && !sole.isRunning;
     if (replicates) this.#nextChange(output, true);
-    const linkBytes = output.maxResultBytes - result.length - commands * ERROR_BYTES;
+    const linkBytes = freeBytesOf(output) - commands * ERROR_BYTES;
     const limitBytes = Math.min(store.replyLimitBytes, linkBytes);
     let left = limitBytes;
+    let ranScript = false;
     while (at < end) {
       const start = result.length;
       const status = this.#step(run, at, end, output);
       at = context.field(CONTEXT.consumed);
       left = this.#limit(result, start, left, limitBytes);
-      if (status !== EXECUTE.host && status !== EXECUTE.returned) continue;
+      const isScript = status === EXECUTE.script;
+      if (status !== EXECUTE.host && status !== EXECUTE.returned && !isScript) continue;
+      ranScript ||= isScript;
       at = context.field(CONTEXT.large);
       const options = optionsOf(run, limitBytes === linkBytes ? undefined : left);
-      const reply = local.runInPlace(this.#handedCommand(), this.#handedArgs(), options);
+      const args = this.#handedArgs();
+      const reach = isScript ? this.#reachOf(args, run, output) : undefined;
+      const reply = local.runInPlace(this.#handedCommand(), args, options, reach);
       const fits = reply.length <= left;
       this.#append(fits ? reply : this.#tooLong(limitBytes), output);
       if (fits) left -= reply.length;
     }
     if (replicates) this.#nextChange(output, false);
+    if (ranScript) store.setNow(runtime.now());
     return true;
+  }
+
+  /** Returns true if a key that the transaction of a run watches has changed. */
+  #isAborted({ watched }: RunPlace, output: RunOutput): boolean {
+    if (watched === undefined) return false;
+    const { embedded, sole } = this.#context;
+    // The versions must include all writes of the earlier runs.
+    if (!sole.isRunning) this.#nextChange(output, false);
+    return embedded.haveChanged(watched.keys);
   }
 
   /** Ends the current change and starts another. Returns false if the ended change is empty. */
@@ -268,9 +337,20 @@ export class KernelRuns {
   /** Appends the reply to that command. */
   #append(reply: Uint8Array, { result, failures }: RunOutput): void {
     result.add(reply);
-    if (isError(reply)) failures.push(this.#kernelContext.field(CONTEXT.command), reply[1]!);
+    if (isError(reply)) appendFailure(failures, this.#kernelContext.field(CONTEXT.command), reply);
+  }
+
+  /** Like #append(), but replaces a reply that exceeds the output limit or a frame with an error. */
+  #appendLimited(reply: Uint8Array, output: RunOutput): void {
+    const { replyLimitBytes } = this.#context.store;
+    const linkBytes = freeBytesOf(output);
+    const limitBytes = reply[0] === DOLLAR ? linkBytes : Math.min(linkBytes, replyLimitBytes);
+    this.#append(reply.length > limitBytes ? this.#tooLong(limitBytes) : reply, output);
   }
 }
+
+const freeBytesOf = ({ maxResultBytes, result, failures }: RunOutput): number =>
+  maxResultBytes - result.length - failures.length;
 
 const isOrdinary = (number: number): boolean => number >= NUMBERED_COMMANDS.length;
 

@@ -2,17 +2,19 @@
 // loop that have the same replicas and level are sent as one batch. A batch costs up to ten messages
 // whatever its size, so while one batch is in flight the next briefly collects further runs.
 
+import { COMMAND_NUMBERS } from "../../../base/command-numbers.ts";
 import { FieldReader } from "../../../base/fields.ts";
 import { GrowingBytes } from "../../../base/growing-bytes.ts";
 import type { Timer } from "../../../base/runtime.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
 import { type ForwardedRun, type LaterReply, lateBytes } from "../../../engine/kernel-driver.ts";
-import type { WatchedKeys } from "../../../engine/transaction.ts";
+import type { WatchedKey, WatchedKeys } from "../../../engine/transaction.ts";
 import { view } from "../../../link/frame.ts";
 import { groupsOfSets } from "../../placement/executors.ts";
 import type { Member, ReplicaSet } from "../../placement/topology.ts";
 import { isSafe, LEVELS } from "../../quorum/levels.ts";
 import { mayBeRead, NoReplicaFailure } from "../../quorum/quorum.ts";
+import { isSameSet } from "../command-keys.ts";
 import { countFailure } from "../failure-counts.ts";
 import type { Forwarding } from "../requests/forwarding.ts";
 import type { RingContext } from "../ring-context.ts";
@@ -20,9 +22,16 @@ import { failureText } from "../ring-error.ts";
 import type { EntryReplies, EntryRoute, EntrySender, KeyedEntry, RoutedEntry } from "./entries.ts";
 import { HostRunWriter } from "./host-run.ts";
 import type { RunExecutor } from "./run-executor.ts";
-import { appendRun, RESULT_HEADER_BYTES, RUN_HEADER_BYTES, runResultAt } from "./run-format.ts";
+import {
+  appendRun,
+  appendWatched,
+  RESULT_HEADER_BYTES,
+  RUN_HEADER_BYTES,
+  readFailures,
+  runResultAt,
+} from "./run-format.ts";
 import { GATE, runKernelOf } from "./run-kernel.ts";
-import { failedReplies, type Unanswered } from "./run-transactions.ts";
+import { failedReplies, isAborted, queuedRequests, type Unanswered } from "./run-transactions.ts";
 import { SEVERAL_GROUPS, SplitRun } from "./split-run.ts";
 
 /** A batch takes no further runs once it has this many bytes. */
@@ -68,6 +77,8 @@ interface WaitingRun {
   readonly start: number;
   readonly end: number;
   readonly answer: Answer;
+  /** True for a transaction with watched keys. */
+  readonly isWatched?: boolean;
   /** Receives the error of a failed batch. By default, it becomes the reply to every command. */
   readonly fail?: (error: unknown) => void;
 }
@@ -81,29 +92,43 @@ type Answer = (replies: Uint8Array, unrun?: Uint8Array, toHost?: boolean) => voi
 /** Runs single commands and transactions of a run through the host. */
 export type RunAlone = (run: ForwardedRun) => Unanswered<Promise<Uint8Array>>;
 
+export interface RunBatchesParts {
+  readonly executor: RunExecutor;
+  readonly forwarding: Forwarding;
+  readonly runAlone: RunAlone;
+  /** Counts a failed call of a script. `reply` is the start of the error reply. */
+  readonly countFailure: ((name: string, reply: Uint8Array) => void) | undefined;
+}
+
 export class RunBatches implements EntrySender {
   readonly #context: RingContext;
   readonly #executor: RunExecutor;
   readonly #forwarding: Forwarding;
   readonly #runAlone: RunAlone;
+  readonly #countFailure: RunBatchesParts["countFailure"];
   /** The lanes of each set, indexed by kindOf() and by the member that is asked first. */
   readonly #lanes = new WeakMap<ReplicaSet, Lane[]>();
   /** For each list of sets, maps a set to the first one with the same members. */
   readonly #groups = new WeakMap<readonly ReplicaSet[], Map<ReplicaSet, ReplicaSet>>();
 
-  constructor(
-    context: RingContext,
-    executor: RunExecutor,
-    forwarding: Forwarding,
-    runAlone: RunAlone,
-  ) {
+  constructor(context: RingContext, parts: RunBatchesParts) {
     this.#context = context;
-    this.#executor = executor;
-    this.#forwarding = forwarding;
-    this.#runAlone = runAlone;
+    this.#executor = parts.executor;
+    this.#forwarding = parts.forwarding;
+    this.#runAlone = parts.runAlone;
+    this.#countFailure = parts.countFailure;
   }
 
-  /** Keeps the transactions of a connection out of runs until its watched keys are cleared. */
+  /** Keeps the scripts of a connection out of later runs. Returns false if that was already so. */
+  excludeScripts(connection: number): boolean {
+    const { bytes } = this.#context.store.memory;
+    const at = connection + GATE.offset;
+    const wasExcluded = (bytes[at]! & GATE.hostScripts) !== 0;
+    bytes[at]! |= GATE.hostScripts;
+    return !wasExcluded;
+  }
+
+  /** Makes a connection's transaction a run by itself, until the watched keys are cleared. */
   noteWatching(connection: number, watched: WatchedKeys): void {
     const { memory } = this.#context.store;
     const at = connection + GATE.offset;
@@ -127,19 +152,62 @@ export class RunBatches implements EntrySender {
     return after.then(() => this.#addWhole(to, copy));
   }
 
+  /**
+   * Like add(), for a transaction after WATCH. The host keeps the transactions that fail in advance,
+   * or that count as cross-tag commands.
+   */
+  addWatched(
+    run: ForwardedRun,
+    watched: WatchedKeys,
+    after: Promise<void> | undefined,
+  ): LaterReply {
+    const { port, store } = this.#context;
+    const set = port.sets[run.group]!;
+    const keys = watched.remote;
+    const owner = watched.owner as ReplicaSet | undefined;
+    const { byteOffset: start, length } = run.requests;
+    // Placing a key may grow the kernel's memory, which invalidates its views.
+    const requests = () => store.memory.bytes.subarray(start, start + length);
+    const hasOneTag = () => {
+      const key = store.place(keys[0]!.key);
+      return runKernelOf(store).hasOnlyTagOf(start, start + length, key.pointer, key.length) !== 0;
+    };
+    const isPlain =
+      owner !== undefined &&
+      port.sets.includes(owner) &&
+      isSameSet(owner, set) &&
+      !watched.hasLocal &&
+      !watched.haveChanged() &&
+      keys.every(({ database }) => database === run.database) &&
+      hasOneTag();
+    if (!isPlain) return this.decline(run, requests().slice());
+    const to = { set, level: run.level, writes: true, first: undefined };
+    if (after === undefined) return this.#addWhole(to, { ...run, requests: requests() }, watched);
+    const copy = { ...run, requests: requests().slice() };
+    return after.then(() =>
+      watched.size === 0 || watched.haveChanged()
+        ? this.decline(copy, copy.requests)
+        : this.#addWhole(to, copy, watched),
+    );
+  }
+
   /** Returns a run to its connection without running it. The host then runs its first command. */
   decline(run: ForwardedRun, requests: Uint8Array): LaterReply {
     const unrun = () => this.#giveBack(run, requests, true);
     return Promise.resolve(Object.assign(() => {}, { unrun }));
   }
 
-  #addWhole(to: Destination, run: ForwardedRun): LaterReply {
+  #addWhole(to: Destination, run: ForwardedRun, watched?: WatchedKeys): LaterReply {
     return new Promise((resolve) => {
-      this.#add(to, run, (replies, left, toHost) => {
+      const answer: Answer = (replies, left, toHost) => {
         const write = lateBytes(replies);
-        if (left === undefined) return resolve(write);
+        if (left === undefined) {
+          watched?.clear();
+          return resolve(write);
+        }
         resolve(Object.assign(write, { unrun: () => this.#giveBack(run, left, toHost === true) }));
-      });
+      };
+      this.#add(to, run, answer, watched?.remote);
     });
   }
 
@@ -208,11 +276,21 @@ export class RunBatches implements EntrySender {
     return !isSafe(level) && set.local.includes(self) && mayBeRead(port, self) ? self : undefined;
   }
 
-  #add(to: Destination, run: ForwardedRun, answer: Answer): void {
-    const batch = this.#batchOf(this.#laneOf(to), to);
-    const start = batch.bytes.length + RUN_HEADER_BYTES;
-    appendRun(batch.bytes, run.database, run.flags, () => batch.bytes.add(run.requests));
-    batch.runs.push({ commands: run.commands, start, end: batch.bytes.length, answer });
+  #add(to: Destination, run: ForwardedRun, answer: Answer, watched?: readonly WatchedKey[]): void {
+    const { bytes, runs } = this.#batchOf(this.#laneOf(to), to);
+    const { commands, requests } = run;
+    appendRun(bytes, run.database, run.flags, () => {
+      if (watched !== undefined) appendWatched(bytes, watched);
+      bytes.add(requests);
+    });
+    const end = bytes.length;
+    runs.push({
+      commands,
+      start: end - requests.length,
+      end,
+      answer,
+      isWatched: watched !== undefined,
+    });
   }
 
   #laneOf(to: Destination): Lane {
@@ -328,11 +406,33 @@ export class RunBatches implements EntrySender {
       const { ran, toHost, end } = runResultAt(data, at);
       const replies = result.subarray(at + RESULT_HEADER_BYTES, end);
       at = end;
+      if (run.isWatched && ran !== 0) this.#uncountIfAborted(batch, run, replies);
       if (run.start + ran === run.end) run.answer(replies, undefined, toHost);
       else run.answer(replies, batch.bytes.bytes.slice(run.start + ran, run.end), toHost);
     }
+    if (at === result.length) return;
     const kernel = runKernelOf(this.#context.store);
-    for (; at < result.length; at += 2) kernel.failCall(result[at]!, result[at + 1]!);
+    readFailures(
+      result,
+      at,
+      (command, letter) => kernel.failCall(command, letter),
+      (command, reply) => this.#countFailure?.(COMMAND_NUMBERS[command]!, reply),
+    );
+  }
+
+  /** Subtracts the calls of the queued commands if a change of a watched key has kept them from running. */
+  #uncountIfAborted(
+    { bytes }: Batch,
+    { commands, start, end }: WaitingRun,
+    replies: Uint8Array,
+  ): void {
+    const queued = commands - 2;
+    if (!isAborted(replies, queued)) return;
+    const { store } = this.#context;
+    const { pointer, length } = store.place(
+      queuedRequests(bytes.bytes.subarray(start, end), queued),
+    );
+    runKernelOf(store).returnRun(0, pointer, pointer + length, false);
   }
 
   /** Prepares the connection to feed requests again that the executor did not run. */

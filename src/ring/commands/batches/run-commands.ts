@@ -6,14 +6,14 @@ import { fromLatin1 } from "../../../base/latin1.ts";
 import { RING_FORMAT } from "../../../base/ring-format.ts";
 import { FIRST_RUN_COMMAND } from "../../../base/run-commands.ts";
 import { commands } from "../../../commands/commands.ts";
-import type { Command, KeyRange } from "../../../store/command.ts";
+import { type Command, type KeyRange, runsScripts } from "../../../store/command.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
+import { FIRST_KEY_OF_SCRIPT } from "../script-words.ts";
+import { FIRST_SCRIPT } from "./run-format.ts";
 import { runKernelOf } from "./run-kernel.ts";
 
 /** The kernel's ring kinds of a read and of a write. */
 const KIND = { read: 1, effect: 3 } as const;
-/** The number of a command is one byte. */
-const MAX_COMMANDS = 256;
 
 /** The ways in which the kernel finds keys. See assembly/kernel/ring/execute/key-layouts.ts. */
 const LAYOUT = {
@@ -61,11 +61,12 @@ function commandsByName(table: readonly Command[] = commands): Map<string, Comma
 export function numberedCommands(table = commands, numbers = COMMAND_NUMBERS): readonly string[] {
   const length = Math.max(...Object.keys(numbers).map(Number)) + 1;
   const names = Array.from({ length }, (_, number) => numbers[number] ?? "");
-  const fitting = new Set(names.slice(0, MAX_COMMANDS));
+  const fitting = new Set(names.slice(0, FIRST_SCRIPT));
   for (const [name, command] of commandsByName(table)) {
-    if (fitting.has(name) || layoutOf(name, command) === undefined) continue;
+    const hasNumber = runsScripts(command) ? names.includes(name) : fitting.has(name);
+    if (hasNumber || layoutOf(name, command) === undefined) continue;
     throw new Error(
-      `the command ${name} needs a number below ${MAX_COMMANDS} in src/base/command-numbers.ts`,
+      `the command ${name} needs a number below ${FIRST_SCRIPT} in src/base/command-numbers.ts`,
     );
   }
   return names;
@@ -78,10 +79,15 @@ export function defineRunCommands(store: EmbeddedStore): readonly string[] {
   const numbered = numberedCommands();
   for (let number = FIRST_RUN_COMMAND; number < numbered.length; number++) {
     const name = numbered[number]!;
+    if (name === "") continue;
     const entry = [name.length, ...fieldsOf(name, byName.get(name)), ...fromLatin1(name)];
     kernel.defineRunCommand(number, store.place(Uint8Array.from(entry)).pointer);
   }
-  const followFormat = () => kernel.allowRunCommands(store.ringFormat >= RING_FORMAT.datacenters);
+  const followFormat = () =>
+    kernel.allowRunCommands(
+      store.ringFormat >= RING_FORMAT.datacenters,
+      store.ringFormat >= RING_FORMAT.smallMessages,
+    );
   followFormat();
   store.onRingFormat(followFormat);
   return numbered;
@@ -106,6 +112,7 @@ function layoutOf(name: string, command: Command): KeyLayout | undefined {
   // The target of MOVE may be a strict database.
   if (group === "search" || name === "move") return undefined;
   if (RING_FORMAT[ring?.format ?? "initial"] > RING_FORMAT.datacenters) return undefined;
+  if (runsScripts(command)) return { kind: "counted", first: FIRST_KEY_OF_SCRIPT, step: 1 };
   const variable = VARIABLE_KEYS.find(([, names]) => names.includes(name));
   if (variable !== undefined) return variable[0];
   if (keys.first === 0 || findKeys !== undefined || patterns !== undefined) return undefined;

@@ -117,7 +117,9 @@ export class RunExecutor {
       : Number.POSITIVE_INFINITY;
     const execution = { batch, runs, entries, keys, set, level, writes, isAlone, maxResultBytes };
     // An offer does not cover the tombstones that WATCH depends on.
-    const needsTombstones = runs.some((run) => isHostRun(batch, run) && hasWatchedKeys(batch, run));
+    const needsTombstones = runs.some((run) =>
+      isHostRun(batch, run) ? hasWatchedKeys(batch, run) : run.watched !== undefined,
+    );
     const reach = { set, level, deadline, startBy, needsTombstones };
     if (set === sole.set) {
       const work = () => this.#runAll(execution);
@@ -182,6 +184,7 @@ export class RunExecutor {
     for (const run of runs) {
       if (isHostRun(batch, run)) lists.push(keysOfHostRun(batch, run));
       else ofKernel.push(run);
+      if (run.watched !== undefined) lists.push(run.watched.list);
     }
     if (ofKernel.length === 0) return concat(lists);
     try {
@@ -201,14 +204,14 @@ export class RunExecutor {
   /** Executes the runs, and adds what they write to #changes. Returns the encoded result. */
   #runAll(execution: Execution): Uint8Array | Promise<Uint8Array> {
     const { runtime } = this.#context;
-    const { batch, runs, entries, writes } = execution;
+    const { batch, runs, entries, writes, set, level, maxResultBytes } = execution;
     const result = this.#spare ?? new GrowingBytes();
     this.#spare = undefined;
     result.length = 0;
     const failures: number[] = [];
     const changes = this.#changes;
     const endsAt = runtime.monotonic() + MAX_BATCH_MS;
-    const output = { result, changes, failures, endsAt, maxResultBytes: execution.maxResultBytes };
+    const output = { result, changes, failures, endsAt, maxResultBytes, set, level };
     let next = 0;
     const finish = (): Uint8Array => {
       for (; next < runs.length; next++) appendUnrun(result, runs[next]!, entries[next], false);

@@ -4,14 +4,18 @@
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 
 export interface RunKernelExports {
-  /** Sets whether runs may contain the commands of run-commands.ts. */
-  allowRunCommands(allows: boolean): void;
+  /** Sets whether runs may contain the commands of run-commands.ts, and scripts and WATCH too. */
+  allowRunCommands(allows: boolean, withScriptsAndWatch: boolean): void;
   /** Defines one of those commands, by copying its entry in the kernel's table. */
   defineRunCommand(number: number, entry: number): void;
   /** Sets whether the kernel leaves the writes that it does not forward to the host. */
   observeWrites(observes: boolean): void;
   /** Returns 1 if the run that was gathered last has reads that the host runs. */
   hasHostReads(): number;
+  /** Returns 1 if a connection's run from `start` to `end` is a transaction after WATCH. */
+  isWatchedRun(connection: number, start: number, end: number): number;
+  /** Returns 1 if all keys of the commands from `at` to `end` have the hash tag of `key`. */
+  hasOnlyTagOf(at: number, end: number, key: number, length: number): number;
   /** Runs the commands from `at` to `end`. Returns one of EXECUTE. */
   executeRun(
     context: number,
@@ -74,10 +78,11 @@ export const EXECUTE = {
   failed: 3,
   transaction: 4,
   write: 5,
+  script: 6,
 } as const;
 
 export const runKernelOf = ({ kernel }: EmbeddedStore): RunKernelExports =>
   kernel as unknown as RunKernelExports;
 
-/** The offset of a connection's GATE_ flags, and GATE_WATCHING (assembly/kernel/connection.ts). */
-export const GATE = { offset: 18, watching: 16 } as const;
+/** The offset of a connection's GATE_ flags, and some of the flags (assembly/kernel/connection.ts). */
+export const GATE = { offset: 18, watching: 16, hostScripts: 32 } as const;

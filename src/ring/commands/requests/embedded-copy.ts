@@ -2,6 +2,7 @@
 
 import type { Runtime } from "../../../base/runtime.ts";
 import { errorReply } from "../../../engine/encoded-replies.ts";
+import type { WatchedKey } from "../../../engine/transaction.ts";
 import type { EmbeddedStore } from "../../../store/embedded-store.ts";
 import { effectOf } from "../../../store/replication/effect.ts";
 import { splitFrames } from "../../../store/replication/state-frames.ts";
@@ -108,10 +109,7 @@ export class EmbeddedCopy implements OwnCopy {
   /** Runs a transaction. The caller records its changes. */
   runAll({ commands, watched, set, options: all }: ReplicaTransaction): TransactionReplies {
     const { store } = this.#parts;
-    const isChanged = watched.some(({ database, key, version }) =>
-      hasChanged(version, versionOf(store, database, store.place(key))),
-    );
-    if (isChanged) return undefined;
+    if (this.haveChanged(watched)) return undefined;
     const limitBytes = store.replyLimitBytes;
     const { protocol, noTouch, permissions, level } = all;
     let left = limitBytes;
@@ -122,6 +120,14 @@ export class EmbeddedCopy implements OwnCopy {
       left -= reply.length;
       return reply;
     });
+  }
+
+  /** Returns true if a key has been written or removed since WATCH. */
+  haveChanged(watched: readonly WatchedKey[]): boolean {
+    const { store } = this.#parts;
+    return watched.some(({ database, key, version }) =>
+      hasChanged(version, versionOf(store, database, store.place(key))),
+    );
   }
 
   versions(keys: readonly PlacedKey[]): readonly string[] {

@@ -30,7 +30,7 @@ it("does not depend on the order of the rows", () => {
 it("fails for a command without a number, or with a number above 255", () => {
   const table = [...commands, added];
   expect(() => numberedCommands(table)).toThrow("added needs a number below 256");
-  expect(() => numberedCommands(table, { ...COMMAND_NUMBERS, 256: "added" })).toThrow(
+  expect(() => numberedCommands(table, { ...COMMAND_NUMBERS, 300: "added" })).toThrow(
     "added needs",
   );
   expect(numberedCommands(table, { ...COMMAND_NUMBERS, 255: "added" })[255]).toBe("added");

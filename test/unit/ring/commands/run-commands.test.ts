@@ -21,11 +21,12 @@ const IN_RUNS = `MSETNX @a 1 @b 12; MSETEX 2 @c x @d y EX 100; RENAME @c @e; REN
   BZMPOP 0 1 @y MAX; RPUSH @l a b c d; BLMOVE @l @m LEFT RIGHT 0; LMPOP 1 @l LEFT; BRPOP @none @l 0;
   XADD @x 1-1 f v; XGROUP Create @x streams 0; XREADGROUP GROUP streams c COUNT 1 STREAMS @x >;
   XREAD STREAMS @x @none 0 0; XINFO GROUPS @x; JSON.MSET @j $ 1 @k $ 2; JSON.MGET @j @k $;
-  INCR @a; INCR @h; SET @a 1 NX; SADD @s 2; SREM @s 2; ZADD @z 1 m; EXPIRE @a 100; DEL @b @none @g`;
+  INCR @a; INCR @h; SET @a 1 NX; SADD @s 2; SREM @s 2; ZADD @z 1 m; EXPIRE @a 100; DEL @b @none @g;
+  EVAL return(redis.call("SET",KEYS[2],ARGV[1])) 2 @a @b @c`;
 
 const NOT_IN_RUNS = `COPY a b DB 1; SORT a by w*; SORT a GET #; GEORADIUS a 0 0 1 m STOREDIST b;
   HSCAN a 17; XREAD BLOCK 0 STREAMS a 0; XREAD COUNT 1 a; ZUNION 3 a b; ZUNION 0 a; ZUNION -1 a;
-  ZUNION 4294967297 a; xgroup|destroy x a g; XGROUP HELP; EVAL s 1 a; MOVE a 1`;
+  ZUNION 4294967297 a; xgroup|destroy x a g; XGROUP HELP; EVAL s 0 a; EVAL s 2 a; MOVE a 1`;
 
 const RINGS: [string, RingOptions][] = [
   ["three members", { cluster: { hashTag: "{}" } }],

@@ -1,9 +1,9 @@
 // Tests writes that wait while their executor runs a series of slow scripts. Time is virtual.
 
 import { expect, it, onTestFinished, vi } from "vitest";
-import { EntryRunner } from "../../../../src/ring/commands/batches/entry-runner.ts";
 import { Claims } from "../../../../src/ring/commands/claims/claims.ts";
 import { notHere } from "../../../../src/ring/commands/ring-error.ts";
+import { Scripts } from "../../../../src/scripts/scripts.ts";
 import type { SimNode } from "../../../../src/sim/cluster.ts";
 import { SimProcess } from "../../../../src/sim/process.ts";
 import { startRing } from "./simulated-ring.ts";
@@ -55,10 +55,10 @@ it("the executor's own writes succeed or are refused during a series of slow scr
   vi.spyOn(SimProcess.prototype, "monotonic").mockImplementation(function (this: SimProcess) {
     return monotonic.call(this) + scriptsMs;
   });
-  const { run } = EntryRunner.prototype;
-  vi.spyOn(EntryRunner.prototype, "run").mockImplementation(function (this: EntryRunner, ...args) {
+  const { evaluate } = Scripts.prototype;
+  vi.spyOn(Scripts.prototype, "evaluate").mockImplementation(function (this: Scripts, ...args) {
     scriptsMs += 2000;
-    return run.apply(this, args);
+    return evaluate.apply(this, args);
   });
   const clients = [];
   for (let i = 0; i < 4; i++) clients.push(await ring.connect(executor));
